@@ -67,6 +67,7 @@ void ProviderSets::publish(std::uint32_t number, std::unique_ptr<const ProviderS
 
 void ProviderSets::give_back(std::uint32_t number) {
     publish(number, nullptr);
+    set_listeners(number, 0, false);
     retired_.push_back({.token = qsbr_.start(), .set = nullptr, .number = number});
     --taken_;
 }

@@ -13,6 +13,7 @@
 
 #include "routing/base/prefetch.h"
 #include "routing/base/qsbr_domain.h"
+#include "routing/capability/listeners.h"
 #include "routing/capability/provider_set.h"
 
 namespace posthaste::routing {
@@ -36,6 +37,16 @@ class ProviderSets {
     void give_back(std::uint32_t number);
     // Replaces the set. Null: no providers.
     void publish(std::uint32_t number, std::unique_ptr<const ProviderSet> next);
+
+    // Sets the rest of listeners(). `by_pattern`: the number of a set, or 0. Replace it before it
+    // is given back.
+    void set_listeners(std::uint32_t number,
+                       std::uint32_t by_pattern,
+                       bool lacks_patterns) noexcept {
+        slots_[number].listeners.store(by_pattern | (lacks_patterns ? kLacksPatterns : 0),
+                                       std::memory_order_release);
+    }
+
     // Frees sets and numbers whose grace period is over.
     void reclaim();
 
@@ -60,6 +71,20 @@ class ProviderSets {
         return number > capacity_ ? nullptr : slots_[number].set.load(std::memory_order_acquire);
     }
 
+    // For a message to all.
+    [[nodiscard]] Listeners listeners(std::uint32_t number) const noexcept {
+        if (number > capacity_) {
+            return {};
+        }
+        std::uint32_t more = slots_[number].listeners.load(std::memory_order_acquire);
+        const ProviderSet* by_pattern = read(more & kCapacityMax);
+        if (more != 0 && by_pattern == nullptr) [[unlikely]] {  // it may just have been replaced
+            more = slots_[number].listeners.load(std::memory_order_acquire);
+            by_pattern = read(more & kCapacityMax);
+        }
+        return {read(number), by_pattern, (more & kLacksPatterns) != 0};
+    }
+
     // Changes whenever a set is published under this number, modulo 2^32. To cache a choice: read
     // the version first, then the set. The choice is valid while the version is unchanged.
     [[nodiscard]] std::uint32_t set_version(std::uint32_t number) const noexcept {
@@ -69,9 +94,12 @@ class ProviderSets {
     void prefetch(std::uint32_t number) const noexcept { prefetch_line(&slots_[number]); }
 
   private:
+    static constexpr std::uint32_t kLacksPatterns = 1U << 31;
+
     struct alignas(16) Slot {
         std::atomic<const ProviderSet*> set{nullptr};
         std::atomic<std::uint32_t> set_version{0};
+        std::atomic<std::uint32_t> listeners{0};  // see set_listeners()
     };
 
     struct Retired {

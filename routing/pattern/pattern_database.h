@@ -18,12 +18,12 @@
 
 #include "routing/capability/capability_name.h"
 
+#include "routing/capability/listeners.h"
+
 struct hs_database;
 struct hs_scratch;
 
 namespace posthaste::routing {
-
-inline constexpr std::size_t kPatternMatchesMax = 256;  // per name; further matches are left out
 
 struct NumberedExpression {
     std::uint32_t number = 0;

@@ -2,7 +2,6 @@
 #include "routing/pattern/pattern_directory.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace posthaste::routing {
@@ -70,9 +69,7 @@ void PatternDirectory::expire(std::uint64_t now_ms, std::size_t budget) {
     names_.expire(now_ms, budget);
     names_.drop_outdated();
     names_.check_some([this](std::string_view name, std::span<const std::uint32_t> cached) {
-        std::array<std::uint32_t, kPatternMatchesMax> patterns;
-        const auto found = table_.match(name, patterns);
-        return std::ranges::equal(std::span(patterns).first(found.count), cached);
+        return std::ranges::equal(match(name), cached);
     });
 }
 
@@ -83,9 +80,7 @@ PatternNames::Found PatternDirectory::look_up(const AgentId& id,
     if (known.known) {
         return known;
     }
-    std::array<std::uint32_t, kPatternMatchesMax> patterns;
-    const auto found = table_.match(name, patterns);
-    return names_.put(id, name, std::span(patterns).first(found.count), now_ms);
+    return names_.put(id, name, match(name), now_ms);
 }
 
 }  // namespace posthaste::routing

@@ -8,8 +8,10 @@
 // next_job() -> run_pattern_job(), on the builder thread -> finish()
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -71,6 +73,11 @@ class PatternDirectory {
                                               std::string_view name,
                                               std::uint64_t now_ms);
 
+    // The same without the cache. Both list one pattern beyond kPatternMatchesMax, if there is one.
+    [[nodiscard]] std::span<const std::uint32_t> match(std::string_view name) {
+        return std::span(matches_).first(table_.match(name, matches_).count);
+    }
+
     // Removes expired names from the cache, at most `budget`, and a slice of those whose patterns
     // have changed.
     void expire(std::uint64_t now_ms, std::size_t budget);
@@ -94,6 +101,7 @@ class PatternDirectory {
 
     PatternTable table_;
     PatternNames names_;
+    std::array<std::uint32_t, kPatternMatchesMax + 1> matches_{};
 };
 
 }  // namespace posthaste::routing

@@ -227,7 +227,7 @@ PatternDatabase::Matches PatternTable::match(std::string_view name,
                            found_.end(),
                            numbers.begin(),
                            numbers.begin() + static_cast<std::ptrdiff_t>(count));
-    const bool overflow = count < found_.size();
+    const bool overflow = std::min(count, kPatternMatchesMax) < found_.size();
     counts_.overflows += overflow ? 1 : 0;
     return {count, overflow};
 }

@@ -123,8 +123,7 @@ class PatternTable {
     // Like added_matches(), for the build adopted last.
     [[nodiscard]] bool added_match(const Adopted& adopted, std::string_view name);
 
-    // All patterns that match, ascending: at most kPatternMatchesMax, and no more than fit into
-    // `numbers`.
+    // All patterns that match, ascending, as far as they fit into `numbers`.
     PatternDatabase::Matches match(std::string_view name, std::span<std::uint32_t> numbers);
 
     [[nodiscard]] std::size_t patterns() const noexcept { return entries_.size(); }
