@@ -18,7 +18,8 @@ namespace {
 std::uint32_t set_count(const CapabilitiesConfig& config) noexcept {
     constexpr std::uint32_t kSlackMin = 64;
     const std::uint32_t live =
-        config.names_max + config.patterns_max + (config.patterns_max == 0 ? 0 : config.name_cache);
+        config.names_max + config.patterns_max +
+        (config.patterns_max == 0 ? 0 : config.name_cache + config.names_max);
     return live + std::max(kSlackMin, live / 16);
 }
 
@@ -103,6 +104,11 @@ const routing::ProviderSet* Capabilities::providers(std::string_view name, std::
     }
     const routing::FibEntry* const entry = fib_.find(routing::capability_key(id));
     return entry == nullptr ? nullptr : sets_.read(entry->provider_set());
+}
+
+const routing::ProviderSet* Capabilities::pattern_listeners(std::string_view name) const {
+    return sets_.listeners(index_.set_of(rib_.names().find(routing::OfferKind::name, name)))
+        .by_pattern;
 }
 
 void Capabilities::discover(std::string_view name, std::uint64_t now_ms) {

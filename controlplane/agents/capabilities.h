@@ -72,6 +72,8 @@ class Capabilities final : public Directory, public ProvidersHere {
 
     [[nodiscard]] const routing::ProviderSet* providers(std::string_view name,
                                                         std::uint64_t now_ms) override;
+    [[nodiscard]] const routing::ProviderSet* pattern_listeners(
+        std::string_view name) const override;
     void discover(std::string_view name, std::uint64_t now_ms) override;
     [[nodiscard]] bool hides(const routing::Provider& provider, std::uint64_t asker) const override;
     [[nodiscard]] routing::Load load(const routing::Provider& provider) const override;

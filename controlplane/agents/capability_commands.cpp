@@ -89,6 +89,26 @@ Json state_of(const Patterns& patterns, std::uint32_t number) {
                                                     : "compiling";
 }
 
+constexpr std::array kCapabilityFindings{
+    FindingKind{"listeners_left_out",
+                Severity::warning,
+                Fails::check_only,
+                "A limit has kept a message to all from some listeners in the last minute."}};
+
+void judge_listeners(const Json& snapshot, HealthFindings& found) {
+    for (const Json& drop : snapshot.at("rates").at("drops")) {
+        if (drop.at("reason") == "fan_out") {
+            found.add(kCapabilityFindings[0],
+                      "messages to all from port " + drop.at("port").get<std::string>() +
+                          " reach only some listeners: a name has more than [capabilities] "
+                          "fan_out_max here, or matches more than " +
+                          std::to_string(routing::kPatternMatchesMax) +
+                          " patterns; see show capabilities, and raise the key, or spread the "
+                          "listeners over more routers");
+        }
+    }
+}
+
 constexpr std::array kCapabilityOnly{
     Parameter{"capability", ValueKind::capability, Need::required, "Name of the capability."},
 };
@@ -143,7 +163,9 @@ constexpr MetricGroup kCapabilityMetricGroups[] = {{70, kCapabilityMetrics}};
 }  // namespace
 
 const ModuleInterface CapabilityCommands::kInterface{.commands = kCapabilityCommands,
-                                                     .metrics = kCapabilityMetricGroups};
+                                                     .metrics = kCapabilityMetricGroups,
+                                                     .health = judge_listeners,
+                                                     .findings = kCapabilityFindings};
 
 void CapabilityCommands::report(Json& snapshot) {
     snapshot["capabilities"] = frames_of(parts_);

@@ -60,7 +60,9 @@ Patterns::Patterns(Builder& builder,
     : builder_(builder),
       names_(names),
       index_(index),
-      directory_(table_options(config), names_options(config)) {}
+      directory_(table_options(config), names_options(config)) {
+    index_.match_by([this](std::string_view name) { return directory_.match(name); });
+}
 
 void Patterns::set_options(const CapabilitiesConfig& config) {
     directory_.set_options(table_options(config), names_options(config));
@@ -200,6 +202,9 @@ void Patterns::build(std::uint64_t now_ms) {
         const auto done =
             std::make_shared<routing::PatternJobDone>(routing::run_pattern_job(std::move(*shared)));
         return [this, done] {
+            if (done->built.build.adds()) {
+                index_.match_again();
+            }
             const std::string failure = directory_.finish(std::move(*done));
             if (!failure.empty()) {
                 ++counts_.build_fails;

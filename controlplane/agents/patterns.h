@@ -46,7 +46,7 @@ class Patterns final : public PatternValidator {
     static constexpr std::size_t kExpiredPerTurn = 256;  // names
 
     // All arguments must outlive this object. It must also outlive its jobs in the builder,
-    // until their completions have run.
+    // until their completions have run, and the last publication of the index.
     Patterns(Builder& builder,
              const routing::OfferNames& names,
              routing::CapabilityIndex& index,
@@ -72,7 +72,7 @@ class Patterns final : public PatternValidator {
     // Submits compilations to the builder, and removes expired names from the index.
     void turn(std::uint64_t now_ms);
 
-    // offered: an agent offers exactly this name, so patterns do not apply.
+    // offered: an agent offers exactly this name, so the index has it already.
     enum class Answer { matched, unmatched, no_room, offered };
 
     // Looks the name up in the patterns and puts the result into the index. `id` is the id of

@@ -6,6 +6,7 @@
 
 #include "routing/base/big_endian.h"
 #include "routing/capability/capability_name.h"
+#include "routing/capability/listeners.h"
 #include "routing/frame/message.h"
 
 namespace posthaste::controlplane {
@@ -62,6 +63,14 @@ std::uint8_t flags_in_effect(const Query& query, const Directory& directory, std
         (query.flags & query_flag::unavailable_only) != 0 && query.since_ms &&
         directory.has_lost_router_since(now_ms - std::min<std::uint64_t>(now_ms, *query.since_ms));
     return widens ? (query.flags & query_flag::local_only) | query_flag::all_states : query.flags;
+}
+
+routing::Listeners sets_to_list(const Query& query,
+                                const routing::ProviderSet& set,
+                                const Directory& directory) {
+    return {&set,
+            (query.flags & query_flag::listeners) != 0 ? directory.pattern_listeners(query.name)
+                                                       : nullptr};
 }
 
 }  // namespace
@@ -146,11 +155,17 @@ const routing::ProviderSet* providers_for(const Query& query,
         directory.discover(query.name, now_ms);
         return nullptr;
     }
-    const routing::ProviderList all = set->providers();
     const auto is_hidden = [&](const Provider& one) { return directory.hides(one, query.tenant); };
-    const bool hides_all = !all.empty() && all.size() <= kPassedPerReply &&
-                           std::all_of(all.begin(), all.end(), is_hidden);
-    return hides_all ? nullptr : set;
+    const auto hides_all = [&](const routing::ProviderSet* each) {
+        if (each == nullptr) {
+            return true;
+        }
+        const routing::ProviderList all = each->providers();
+        return !all.empty() && all.size() <= kPassedPerReply &&
+               std::all_of(all.begin(), all.end(), is_hidden);
+    };
+    return std::ranges::all_of(sets_to_list(query, *set, directory).sets(), hides_all) ? nullptr
+                                                                                       : set;
 }
 
 std::optional<std::size_t> write_reply(const Query& query,
@@ -158,28 +173,39 @@ std::optional<std::size_t> write_reply(const Query& query,
                                        const Directory& directory,
                                        std::span<std::uint8_t> room,
                                        std::uint64_t now_ms) {
-    const routing::ProviderList all = set.providers();
+    // The cursor counts through both sets.
+    const routing::Listeners listed = sets_to_list(query, set, directory);
+    const routing::ProviderSet* const second = listed.by_pattern;
+    const std::size_t middle = set.providers().size();
+    const std::size_t end = middle + (second == nullptr ? 0 : second->providers().size());
     std::array<std::uint8_t, kProviderFixedBytes + kRouterNameMax> value{};
     routing::TlvWriter tlvs(room);
     const std::uint8_t flags = flags_in_effect(query, directory, now_ms);
     const auto next = [&](std::size_t from) {
-        return next_wanted(set, from, directory.routers(), flags);
+        const std::size_t found = next_wanted(set, from, directory.routers(), flags);
+        return found < middle || second == nullptr
+                   ? found
+                   : middle +
+                         next_wanted(
+                             *second, from - std::min(from, middle), directory.routers(), flags);
     };
     std::size_t at = next(query.cursor);
     std::size_t passed = 0;
-    for (; at < all.size() && passed < kPassedPerReply; at = next(at + 1)) {
-        if (directory.hides(all[at], query.tenant) ||
-            is_long_out(all[at], query, directory, now_ms)) {
+    for (; at < end && passed < kPassedPerReply; at = next(at + 1)) {
+        const routing::ProviderSet* const in = at < middle || second == nullptr ? &set : second;
+        const Provider& provider = in->providers()[at < middle ? at : at - middle];
+        if (listed.repeats(in, provider) || directory.hides(provider, query.tenant) ||
+            is_long_out(provider, query, directory, now_ms)) {
             ++passed;
             continue;
         }
-        const std::size_t bytes = describe(all[at], directory, value);
+        const std::size_t bytes = describe(provider, directory, value);
         if (tlvs.size() + routing::kTlvHeadBytes + bytes + kCursorBytes > room.size()) {
             break;
         }
         tlvs.put(Tlv::provider, std::span<const std::uint8_t>(value).first(bytes));
     }
-    if (at < all.size()) {
+    if (at < end) {
         if (tlvs.size() == 0 && (passed < kPassedPerReply || room.size() < kQueryRoom)) {
             return std::nullopt;  // a cursor alone would return the same page for ever
         }

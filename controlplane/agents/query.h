@@ -23,6 +23,7 @@ inline constexpr std::uint8_t all_states =
 inline constexpr std::uint8_t local_only = 2;  // only agents attached to this router
 // Only agents that are draining, stopped or behind a dead router, with or without all_states.
 inline constexpr std::uint8_t unavailable_only = 4;
+inline constexpr std::uint8_t listeners = 8;  // all that get a message to all
 }  // namespace query_flag
 
 // The payload of a query frame.
@@ -47,6 +48,12 @@ class Directory {
     [[nodiscard]] virtual routing::Load load(const routing::Provider& provider) const = 0;
     // Routers that are out of service. No frame reaches the agents behind them.
     [[nodiscard]] virtual const routing::RouterMask& routers() const = 0;
+
+    // Providers of the patterns that match a name which agents offer. Null: there are none.
+    [[nodiscard]] virtual const routing::ProviderSet* pattern_listeners(
+        std::string_view /*name*/) const {
+        return nullptr;
+    }
 
     // Whether the provider's tenant refuses messages of the asker's.
     [[nodiscard]] virtual bool hides(const routing::Provider& /*provider*/,

@@ -15,6 +15,7 @@ namespace {
 constexpr std::uint64_t kSetIsQuietMs = 1'000;
 constexpr std::size_t kPromptChangesMax = 16;
 constexpr std::size_t kNamesDissolvedPerTurn = 1'024;
+constexpr std::size_t kNamesReviewedPerTurn = 512;
 
 }  // namespace
 
@@ -78,7 +79,8 @@ bool CapabilityIndex::is_due(const Feed& feed, std::uint64_t now_ms) const noexc
 }
 
 std::optional<std::uint64_t> CapabilityIndex::next_due_ms() const {
-    if (!prompt_.empty() || !dissolving_.empty() || (!due_.empty() && due_.front() >= kOfMatch)) {
+    if (!prompt_.empty() || !dissolving_.empty() || unreviewed_ > 0 || reviews_again_ ||
+        (!due_.empty() && due_.front() >= kOfMatch)) {
         return 0;
     }
     if (due_.empty()) {
@@ -94,6 +96,7 @@ void CapabilityIndex::publish(std::uint64_t now_ms, std::uint32_t version) {
     pace_.begin_turn(now_ms, options_.providers_per_turn);
     publish_due(now_ms, version, kPassedMax);
     forget_dissolved(kNamesDissolvedPerTurn);
+    review_offered(kNamesReviewedPerTurn);
 }
 
 void CapabilityIndex::publish_more(std::uint64_t now_ms, std::uint32_t version) {
@@ -158,6 +161,7 @@ void CapabilityIndex::publish_all(std::uint64_t now_ms, std::uint32_t version) {
         }
     }
     forget_dissolved(std::numeric_limits<std::size_t>::max());
+    review_offered(std::numeric_limits<std::size_t>::max());
 }
 
 // For a set that was taken from a queue. It queues the set again if work is left.
@@ -183,6 +187,9 @@ CapabilityIndex::Cost CapabilityIndex::step_offer(std::uint32_t offer,
             wait_again(offer);  // a number becomes free after the next grace period
             return cost;
         }
+        if (names_.at(offer).kind != OfferKind::name) {
+            match_again();  // it may have been compiled already
+        }
     }
     ProviderUpdates::Step made = feed.updates.step(sets_.read(feed.set), executor);
     cost.add(made);
@@ -200,6 +207,9 @@ CapabilityIndex::Cost CapabilityIndex::step_offer(std::uint32_t offer,
             feed.published_at_ms = now_ms;
             counts_.lag_ms_worst = std::max(counts_.lag_ms_worst, now_ms - feed.changed_at_ms);
         }
+    }
+    if (!at.in_fib && names_.at(offer).kind == OfferKind::name) {
+        cost.work += match_offered(offer);  // before show(), so that patterns miss no frame
     }
     const bool shown = sets_.read(feed.set) != nullptr && show(offer, at, version);
     if (shown && feed.updates.is_current()) {
@@ -255,6 +265,8 @@ void CapabilityIndex::hide(std::uint32_t offer, Place& at) {
     if (at.in_fib) {
         fib_.remove(capability_key(name.id));
     }
+    sets_.set_listeners(at.feed.set, 0, false);
+    leave(std::exchange(at.match, 0U), offer);
     bool taken_over = false;
     for (const std::uint32_t match : at.matches) {
         taken_over = dissolve(match, offer) || taken_over;

@@ -4,17 +4,20 @@
 //
 // Takes the changes of offers, makes new ProviderSets from them, and keeps a Fib entry for each
 // capability name that has providers. Changes in quick succession are combined, and CapabilityPace
-// bounds the work. Names that match only patterns are added by put_matched(). Bounded by the number
-// of sets, and by the free entries of the Fib.
+// bounds the work. Names that match only patterns are added by put_matched(). Offered names are
+// matched too, for messages to all. Bounded by the number of sets, and by the free entries of the
+// Fib.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -103,6 +106,15 @@ class CapabilityIndex {
     // offered by now. Not needed for names whose pattern is removed.
     void forget(const AgentId& id);
 
+    // --- patterns beside an offered name, which get its messages to all ---
+    // The patterns that match a name. Valid until the next call.
+    using Matcher = std::function<std::span<const std::uint32_t>(std::string_view name)>;
+
+    void match_by(Matcher matcher) { matcher_ = std::move(matcher); }
+
+    // There are new patterns. The next turns match all offered names again.
+    void match_again() noexcept { reviews_again_ = matcher_ != nullptr; }
+
     void set_options(const CapabilityIndexOptions& options) noexcept { options_ = options; }
 
     [[nodiscard]] const CapabilityCounts& counts() const noexcept { return counts_; }
@@ -127,6 +139,7 @@ class CapabilityIndex {
     struct Place {
         Feed feed{};
         bool in_fib = false;
+        std::uint32_t match = 0;  // of a name: number of the match of its patterns; 0: none
         std::vector<std::uint32_t> matches{};  // numbers of the matches_ that contain it
     };
 
@@ -138,7 +151,8 @@ class CapabilityIndex {
         bool owns_set = false;
         bool dissolves = false;  // it has lost a pattern, and its names are being removed
         ProviderUnion parts{};
-        std::set<AgentId> names{};  // a tree, since it grows without a pause
+        std::set<AgentId> names{};         // a tree, since it grows without a pause
+        std::set<std::uint32_t> offers{};  // names that agents offer
     };
 
     // What a step has cost.
@@ -180,7 +194,14 @@ class CapabilityIndex {
     void hide(std::uint32_t offer, Place& place);
     [[nodiscard]] std::vector<const ProviderSet*> parts_of(const Match& match) const;
     [[nodiscard]] std::uint32_t match_of(std::vector<std::uint32_t> patterns);
+    [[nodiscard]] std::vector<std::uint32_t> with_providers(
+        std::span<const std::uint32_t> patterns) const;
+    // Returns its work.
+    std::size_t match_offered(std::uint32_t offer);
+    void review_offered(std::size_t work_max);
     void leave(std::uint32_t match_number, const AgentId& id);
+    void leave(std::uint32_t match_number, std::uint32_t offer);
+    void delete_if_unused(std::uint32_t match_number);
     // True: the match has taken over the pattern's provider set.
     [[nodiscard]] bool dissolve(std::uint32_t match_number, std::uint32_t pattern);
     void forget_dissolved(std::size_t most);
@@ -190,6 +211,9 @@ class CapabilityIndex {
     Fib& fib_;
     CapabilityIndexOptions options_;
     MergeExecutor executor_;
+    Matcher matcher_;
+    std::uint32_t unreviewed_ = 0;  // review_offered() goes down from this offer
+    bool reviews_again_ = false;
     CapabilityPace pace_;
     std::deque<Place> places_;
     std::deque<std::uint32_t> due_;         // sets with work to do, oldest change first

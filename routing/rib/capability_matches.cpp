@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// CapabilityIndex: names that match patterns only.
+// CapabilityIndex: names that match patterns.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -10,15 +10,21 @@
 
 namespace posthaste::routing {
 
+std::vector<std::uint32_t> CapabilityIndex::with_providers(
+    std::span<const std::uint32_t> patterns) const {
+    std::vector<std::uint32_t> kept(patterns.begin(), patterns.end());
+    std::sort(kept.begin(), kept.end());
+    std::erase_if(kept, [this](std::uint32_t pattern) { return set_of(pattern) == 0; });
+    return kept;
+}
+
 bool CapabilityIndex::put_matched(const AgentId& id,
                                   std::span<const std::uint32_t> patterns,
                                   std::uint32_t version) {
     if (is_offered(names_.find(id))) {
         return false;
     }
-    std::vector<std::uint32_t> wanted(patterns.begin(), patterns.end());
-    std::sort(wanted.begin(), wanted.end());
-    std::erase_if(wanted, [this](std::uint32_t pattern) { return set_of(pattern) == 0; });
+    std::vector<std::uint32_t> wanted = with_providers(patterns);
     const std::uint32_t number = wanted.empty() ? 0 : match_of(std::move(wanted));
     if (number == 0) {
         return false;
@@ -59,6 +65,43 @@ void CapabilityIndex::forget(const AgentId& id) {
     leave(match, name);
 }
 
+std::size_t CapabilityIndex::match_offered(std::uint32_t offer) {
+    if (!matcher_) {
+        return 0;
+    }
+    Place& at = place(offer);
+    std::vector<std::uint32_t> wanted = with_providers(matcher_(names_.at(offer).text));
+    const std::size_t patterns = wanted.size();
+    const std::uint64_t published = counts_.published;
+    const std::uint32_t number = patterns == 0 ? 0 : match_of(std::move(wanted));
+    std::uint32_t set = 0;
+    if (number != 0) {
+        matches_[number - 1].offers.insert(offer);
+        set = matches_[number - 1].feed.set;
+    } else if (patterns != 0) {
+        match_again();  // a set becomes free after the next grace period
+    }
+    sets_.set_listeners(at.feed.set, set, patterns > (number == 0 ? 0 : kPatternMatchesMax));
+    if (number != at.match) {
+        leave(std::exchange(at.match, number), offer);
+    }
+    const bool has_made_union = counts_.published != published;
+    return patterns + (has_made_union ? ProviderUpdates::kWorkPerChange +
+                                            std::min(sets_.read(set)->providers().size(),
+                                                     ProviderUpdates::kStepChangesMax)
+                                      : 0);
+}
+
+// A pass ends before the next one begins, so that each name is reached however often patterns come.
+void CapabilityIndex::review_offered(std::size_t work_max) {
+    if (unreviewed_ == 0 && std::exchange(reviews_again_, false)) {
+        unreviewed_ = static_cast<std::uint32_t>(places_.size());
+    }
+    for (std::size_t work = 0; unreviewed_ > 0 && work < work_max; --unreviewed_) {
+        work += 1 + (place(unreviewed_).in_fib ? match_offered(unreviewed_) : 0);
+    }
+}
+
 // Finds or creates the match of exactly these patterns. 0: no free set.
 std::uint32_t CapabilityIndex::match_of(std::vector<std::uint32_t> patterns) {
     const auto [held, added] = match_numbers_.try_emplace(std::move(patterns), 0);
@@ -86,6 +129,7 @@ std::uint32_t CapabilityIndex::match_of(std::vector<std::uint32_t> patterns) {
     }
     if (!alone) {
         sets_.publish(set, match.parts.start(parts_of(match)));
+        sets_.set_listeners(set, 0, match.patterns.size() > kPatternMatchesMax);
         ++counts_.published;
         // One step completes the union, unless several of its parts are large.
         step_union(held->second, executor_, 0);
@@ -99,6 +143,7 @@ std::vector<const ProviderSet*> CapabilityIndex::parts_of(const Match& match) co
     for (const std::uint32_t pattern : match.patterns) {
         parts.push_back(providers_of(pattern));
     }
+    parts.resize(std::min(parts.size(), kPatternMatchesMax));
     std::erase(parts, nullptr);
     return parts;
 }
@@ -161,12 +206,22 @@ CapabilityIndex::Cost CapabilityIndex::step_union(std::uint32_t match_number,
 
 // Removes a name from its match, and the match with its last name. 0: no match.
 void CapabilityIndex::leave(std::uint32_t match_number, const AgentId& id) {
-    if (match_number == 0) {
-        return;
+    if (match_number != 0) {
+        matches_[match_number - 1].names.erase(id);
+        delete_if_unused(match_number);
     }
+}
+
+void CapabilityIndex::leave(std::uint32_t match_number, std::uint32_t offer) {
+    if (match_number != 0) {
+        matches_[match_number - 1].offers.erase(offer);
+        delete_if_unused(match_number);
+    }
+}
+
+void CapabilityIndex::delete_if_unused(std::uint32_t match_number) {
     Match& match = matches_[match_number - 1];
-    match.names.erase(id);
-    if (!match.names.empty()) {
+    if (!match.names.empty() || !match.offers.empty()) {
         return;
     }
     for (const std::uint32_t pattern : match.patterns) {
@@ -199,7 +254,9 @@ bool CapabilityIndex::dissolve(std::uint32_t match_number, std::uint32_t pattern
 void CapabilityIndex::forget_dissolved(std::size_t most) {
     for (; most > 0 && !dissolving_.empty(); --most) {
         const Match& match = matches_[dissolving_.front() - 1];
-        if (match.dissolves) {
+        if (match.dissolves && match.names.empty()) {
+            most -= std::min(most - 1, match_offered(*match.offers.begin()));
+        } else if (match.dissolves) {
             forget(*match.names.begin());
         } else {
             dissolving_.pop_front();  // its last name is gone

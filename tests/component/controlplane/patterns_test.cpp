@@ -7,9 +7,11 @@
 
 #include <memory>
 #include <random>
+#include <set>
 #include <string>
 #include <thread>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "routing/capability/capability_name.h"
@@ -117,6 +119,65 @@ Offer glob(const std::string& text) {
 
 Offer regex(const std::string& text) {
     return {.kind = OfferKind::regex, .text = text};
+}
+
+TEST_F(patterns, listeners_of_an_offered_name_follow_all_changes_of_offers) {
+    const Offer exact{.kind = OfferKind::name, .text = "news/a"};
+    const std::vector<Offer> choice = {exact, glob("news/*"), glob("*/a"), glob("other/*")};
+    std::set<AgentId> expected;
+    std::mt19937 random(1);
+    for (int step = 0; step < 100; ++step) {
+        const auto number = static_cast<std::uint32_t>(1 + random() % 3);
+        const std::size_t which = random() % choice.size();
+        offer(number, {choice[which]});
+        settle();
+        apply();
+        expected.erase(numbered_id(number));
+        if (which != 3) {
+            expected.insert(numbered_id(number));
+        }
+        ask(exact.text);
+        const FibEntry* const entry =
+            fib_->find(routing::capability_key(routing::capability_id(exact.text)));
+        std::set<AgentId> listeners;
+        for (const auto* const set : sets_.listeners(entry->provider_set()).sets()) {
+            for (std::size_t i = 0; set != nullptr && i < set->providers().size(); ++i) {
+                listeners.insert(set->providers()[i].agent);
+            }
+        }
+        ASSERT_EQ(listeners, expected) << step;
+    }
+    for (const std::uint32_t number : {1U, 2U, 3U}) {
+        offer(number, {});
+    }
+    EXPECT_EQ(sets_.taken(), 0U);
+}
+
+TEST_F(patterns, listeners_say_when_too_many_patterns_match) {
+    const std::string name = "abcdefghi";
+    std::vector<Offer> globs;
+    for (std::uint32_t number = 1; number <= routing::kPatternMatchesMax; ++number) {
+        globs.push_back(glob(name));
+        for (unsigned bit = 0; bit < name.size(); ++bit) {
+            globs.back().text[bit] = (number >> bit & 1) != 0 ? '?' : name[bit];
+        }
+        if (globs.size() == 32) {
+            offer(number, std::exchange(globs, {}));
+        }
+    }
+    const auto lacks_patterns_with = [&](std::vector<Offer> more) {
+        offer(1, std::move(more));
+        settle();
+        apply();
+        ask(name);
+        const AgentId key = routing::capability_key(routing::capability_id(name));
+        return sets_.listeners(fib_->find(key)->provider_set()).lacks_patterns;
+    };
+    const Offer exact{.kind = OfferKind::name, .text = name};
+    EXPECT_TRUE(lacks_patterns_with({glob("a*")}));
+    EXPECT_FALSE(lacks_patterns_with({}));
+    EXPECT_TRUE(lacks_patterns_with({glob("a*"), exact}));
+    EXPECT_FALSE(lacks_patterns_with({exact}));
 }
 
 KeptRequest waiting(std::uint32_t agent, const std::string& untried) {
