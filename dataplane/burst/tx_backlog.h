@@ -23,12 +23,20 @@ class alignas(64) TxBacklog {
   public:
     // The capacity is rounded up to a power of two.
     explicit TxBacklog(std::uint32_t capacity)
-        : mask_(std::bit_ceil(capacity) - 1),
-          slots_(std::make_unique<rte_mbuf*[]>(std::size_t{mask_} + 1)) {}
+        : usual_(std::bit_ceil(capacity)),
+          capacity_(usual_),
+          mask_(std::bit_ceil(usual_ + kSpareMin) - 1),
+          slots_(std::make_unique_for_overwrite<rte_mbuf*[]>(std::size_t{mask_} + 1)) {}
 
     [[nodiscard]] std::uint32_t size() const noexcept { return tail_ - head_; }
 
-    [[nodiscard]] std::uint32_t capacity() const noexcept { return mask_ + 1; }
+    [[nodiscard]] std::uint32_t capacity() const noexcept { return capacity_; }
+
+    // Adds spare slots for the newest `count` frames, until these have left.
+    void lengthen(std::uint32_t count) noexcept {
+        capacity_ = std::min({capacity_ + count, usual_ + size(), mask_ + 1});
+        long_until_ = tail_;
+    }
 
     // False: every slot is taken or reserved.
     [[nodiscard]] bool reserve() noexcept {
@@ -40,7 +48,7 @@ class alignas(64) TxBacklog {
     }
 
     // Slots that are neither taken nor reserved. reserve(count) reserves several of them.
-    [[nodiscard]] std::uint32_t room() const noexcept { return mask_ + 1 - size() - reserved_; }
+    [[nodiscard]] std::uint32_t room() const noexcept { return capacity_ - size() - reserved_; }
 
     void reserve(std::uint32_t count) noexcept {
         DCHECK(count <= room());
@@ -48,7 +56,7 @@ class alignas(64) TxBacklog {
     }
 
     // True if a frame without a reservation fits.
-    [[nodiscard]] bool has_room() const noexcept { return size() + reserved_ <= mask_; }
+    [[nodiscard]] bool has_room() const noexcept { return size() + reserved_ < capacity_; }
 
     // Ends all reservations made since set_aside(), or all.
     void give_back_reservations() noexcept { reserved_ = aside_; }
@@ -61,7 +69,7 @@ class alignas(64) TxBacklog {
 
     // Needs a free slot: reserve() returned true in this burst, or size() < capacity().
     void push(rte_mbuf* frame) noexcept {
-        DCHECK(size() <= mask_);
+        DCHECK(size() < capacity_);
         slots_[tail_++ & mask_] = frame;
     }
 
@@ -109,10 +117,22 @@ class alignas(64) TxBacklog {
 
     void pop(std::uint32_t count) noexcept {
         DCHECK(count <= size());
+        if (capacity_ != usual_) [[unlikely]] {
+            const std::uint32_t ahead = long_until_ - head_;
+            capacity_ = std::min(capacity_, usual_ + ahead - std::min(ahead, count));
+        }
         head_ += count;
+        if (head_ == tail_) {
+            head_ = tail_ = 0;  // so that the spare slots stay out of the CPU's cache
+        }
     }
 
   private:
+    static constexpr std::uint32_t kSpareMin = 2'048;
+
+    std::uint32_t usual_;  // capacity without spare slots
+    std::uint32_t capacity_;
+    std::uint32_t long_until_ = 0;  // tail_ at the last lengthen()
     std::uint32_t mask_;
     std::uint32_t head_ = 0;  // head_ and tail_ wrap around; their difference is the size
     std::uint32_t tail_ = 0;

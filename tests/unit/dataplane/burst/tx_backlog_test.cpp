@@ -34,7 +34,7 @@ TEST(tx_backlog, keeps_the_order_around_its_end) {
     std::deque<rte_mbuf*> model;
     std::vector<rte_mbuf> frames(97);
     std::mt19937 random(1);
-    for (int step = 0; step < 10'000; ++step) {
+    for (int step = 0; step < 30'000; ++step) {
         if (random() % 2 == 0 && backlog.size() < backlog.capacity()) {
             rte_mbuf* const frame = &frames[random() % frames.size()];
             backlog.push(frame);
@@ -42,7 +42,11 @@ TEST(tx_backlog, keeps_the_order_around_its_end) {
         } else {
             const auto front = backlog.front();
             ASSERT_EQ(front.empty(), model.empty());
-            const std::uint32_t count = static_cast<std::uint32_t>(random() % (front.size() + 1));
+            // Later it never runs empty, since it would then begin at its first slot again.
+            const std::uint32_t count = static_cast<std::uint32_t>(
+                random() %
+                (front.size() +
+                 (step < 1'000 || front.size() < model.size() || model.empty() ? 1 : 0)));
             for (std::uint32_t i = 0; i < count; ++i) {
                 ASSERT_EQ(front[i], model.front());
                 model.pop_front();
@@ -51,4 +55,17 @@ TEST(tx_backlog, keeps_the_order_around_its_end) {
         }
         ASSERT_EQ(backlog.size(), model.size());
     }
+}
+
+TEST(tx_backlog, spare_slots_leave_with_their_frames) {
+    TxBacklog backlog(2);
+    rte_mbuf frame{};
+    for (int i = 0; i < 5; ++i) {
+        backlog.push(&frame);
+        backlog.lengthen(1);
+    }
+    backlog.push(&frame);
+    EXPECT_EQ(backlog.room(), 1U);
+    backlog.pop(5);
+    EXPECT_EQ(backlog.capacity(), 2U);
 }
