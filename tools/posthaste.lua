@@ -40,6 +40,7 @@ local tlv_types = {
     [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",
     [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature", [48] = "since",
     [64] = "piece", [65] = "pacing", [66] = "status", [67] = "progress", [68] = "void",
+    [75] = "left out",
 }
 local states = { [1] = "running", [2] = "draining", [3] = "stopped" }
 

@@ -111,7 +111,7 @@ struct CapabilitiesConfig {  // [capabilities]
     std::uint32_t database_mb = 64;
     std::uint32_t publish_ms = 5;
     bool local_first = false;
-    std::uint16_t fan_out_max = 64;
+    std::uint16_t fan_out_max = 1'023;
     std::uint32_t conversations = 131'072;  // flow cache entries of each worker
 
     friend bool operator==(const CapabilitiesConfig&, const CapabilitiesConfig&) = default;

@@ -304,7 +304,8 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 1,
          .max = dataplane::ForwardingState::kFanOutMax,
          .reloadable = true,
-         .help = "Recipients of one multicast frame. A frame with more recipients is dropped."}),
+         .help = "Local agents that get one message to all. If more listen, their tenants share "
+                 "this number, and the sender gets an error."}),
     field<&CapabilitiesConfig::conversations>(
         {.name = "conversations",
          .min = 1'024,

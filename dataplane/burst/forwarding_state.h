@@ -108,7 +108,7 @@ struct ForwardingState {
     bool local_first = false;   // prefer local providers of a capability
     bool unsettled = false;     // the tables may be incomplete: errors say so
     bool missed_moves = false;  // it was cut off, so a stopped agent may run at another router
-    std::uint16_t fan_out_max = 64;  // recipients of one multicast frame, at most kFanOutMax
+    std::uint16_t fan_out_max = kFanOutMax;  // local recipients of one multicast frame
     std::vector<PortView> ports;
     std::vector<Adjacency> adjacencies;
     // Null: no policies. Several ForwardingStates may share one set. Only the control thread makes

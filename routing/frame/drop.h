@@ -154,7 +154,7 @@ inline constexpr DropReason kDropReasons[] = {
     {Drop::no_provider, "no_provider", ErrorCode::no_available_provider,
      "No provider of the capability is available."},
     {Drop::fan_out, "fan_out", ErrorCode::too_large,
-     "The message has more recipients than fan_out_max."},
+     "Listeners beyond fan_out_max, or beyond 256 patterns, did not get a message to all."},
     {Drop::policy, "policy", ErrorCode::unauthorised, "A content policy drops the message."},
     {Drop::policy_wait, "policy_wait", ErrorCode::none,
      "A policy has put the fragment aside. A copy may go on later."},

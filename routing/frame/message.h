@@ -174,6 +174,7 @@ enum class Tlv : std::uint8_t {
     router_condition = 49,  // u8: RouterCondition
     heartbeat_ms = 50,      // u32, in an ack: the interval that is enough for an idle agent
     retry_ms = 51,          // u32, in an error: when the sender should ask again
+    left_out = 75,          // empty, in an error: not all listeners have got the message to all
     removed = 255,          // skipped; replaces a TLV that is no longer valid
 };
 
