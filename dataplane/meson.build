@@ -77,6 +77,7 @@ pipeline_lib = static_library(
     'stages/punt.cpp',
     'stages/rate_limit.cpp',
     'stages/receive.cpp',
+    'stages/recipients.cpp',
     'stages/resolve.cpp',
     'stages/rewrite.cpp',
     'stages/route_use.cpp',

@@ -6,16 +6,19 @@
 #include <rte_prefetch.h>
 
 #include <algorithm>
+#include <array>
+#include <cstddef>
 
 #include "dataplane/stages/access.h"
 #include "dataplane/stages/account_and_free.h"
 #include "dataplane/stages/rate_limit.h"
 #include "dataplane/stages/receive.h"
-#include "dataplane/stages/recipient_mark.h"
 #include "dataplane/stages/resolve.h"
 #include "dataplane/stages/rewrite.h"
 #include "dataplane/stages/segments.h"
 #include "dataplane/trace/burst_tracer.h"
+#include "routing/frame/client_flags.h"
+#include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
 
@@ -23,41 +26,8 @@ using routing::Drop;
 using routing::FibEntry;
 using routing::Provider;
 using routing::ProviderSet;
-using routing::RouteKind;
 
 namespace {
-
-// Stands for a router that the ForwardingState does not know yet. Frames to it are dropped as
-// port_down.
-constexpr FibEntry kNowhere = [] {
-    FibEntry entry;
-    entry.kind = RouteKind::remote;
-    return entry;
-}();
-
-const routing::AgentId& sender_of(const Burst& burst, unsigned lane) noexcept {
-    return header_in(burst, lane).source;
-}
-
-// The recipient that a returned frame is marked for. Null if it is no longer a provider.
-const FibEntry* recipient(std::uint32_t mark,
-                          const ProviderSet& set,
-                          const CapabilityTables& tables,
-                          std::uint32_t now_ms) noexcept {
-    if ((mark & kRouterRecipient) != 0) {
-        const auto router = static_cast<std::uint16_t>(mark);
-        return std::ranges::binary_search(set.routers(), router) &&
-                       router < tables.forwarding.routers.size() &&
-                       !tables.fib.routers().out(router)
-                   ? &tables.forwarding.routers[router]
-                   : nullptr;
-    }
-    const Provider* const provider = set.of_slot(mark);
-    return provider != nullptr && provider->local() &&
-                   provider->state == routing::AgentState::running
-               ? route_of(*provider, tables.fib, now_ms)
-               : nullptr;
-}
 
 // Prefetching a frame's recipients takes four steps, and each needs the data of the one before it.
 constexpr unsigned kSteps = 4;
@@ -97,76 +67,28 @@ void gather(std::uint8_t* to, const rte_mbuf* from, std::uint32_t bytes) noexcep
     }
 }
 
-// The number of routers in the set that are not down.
-std::size_t reachable(const ProviderSet& set, const routing::RouterMask& routers) noexcept {
-    const std::span<const std::uint16_t> all = set.routers();
-    return static_cast<std::size_t>(std::count_if(
-        all.begin(), all.end(), [&](std::uint16_t router) { return !routers.out(router); }));
+// Frames of a feed do not ask for errors, since it is no fault if nobody listens. They get this one
+// all the same.
+void drop_partial(Burst& burst, unsigned lane) noexcept {
+    namespace flag = routing::flag;
+    burst.drop(lane, Drop::fan_out);
+    const std::uint16_t flags = header_in(burst, lane).flags;
+    if ((flags & flag::extended) == 0 || (flags & flag::part) == 0 ||
+        burst.view[lane].header_bytes == routing::kHeaderBytesMin) {
+        return;
+    }
+    std::uint8_t* const header = bytes_of(burst.frame[lane]) + burst.view[lane].message;
+    routing::outer::store_be16(header + offsetof(routing::WireHeader, flags),
+                               static_cast<std::uint16_t>(flags | flag::want_error));
+    header[routing::kHeaderBytesMin] = static_cast<std::uint8_t>(routing::Tlv::left_out);
+    header[routing::kHeaderBytesMin + 1] = 0;
+    burst.with_error_tlvs.set(lane);
+    burst.bytes_max[lane] = routing::kTlvHeadBytes;
 }
 
 }  // namespace
 
 FanOut::FanOut(rte_mempool* pool) : pool_(pool), copies_(std::make_unique<Burst>()) {}
-
-void FanOut::add_local(const Burst& burst,
-                       unsigned lane,
-                       const ProviderSet& set,
-                       const CapabilityTables& tables) noexcept {
-    const routing::AgentId sender = sender_of(burst, lane);
-    for (const Provider& provider : set.local()) {
-        const FibEntry* const entry = route_of(provider, tables.fib, burst.now_ms);
-        if (entry != nullptr && provider.agent != sender &&
-            (!burst.judged.has(lane) || may_get_copy(burst, lane, *entry, tables.forwarding))) {
-            recipients_[count_++] = entry;
-        }
-    }
-}
-
-// Adds the routers that are not down. Stops after `most`, since a router may have come back after
-// reachable() counted.
-void FanOut::add_routers(const ProviderSet& set,
-                         const ForwardingState& forwarding,
-                         const routing::RouterMask& routers,
-                         std::size_t most) noexcept {
-    for (const std::uint16_t router : set.routers()) {
-        if (count_ > most) {
-            return;
-        }
-        if (!routers.out(router)) {
-            recipients_[count_++] =
-                router < forwarding.routers.size() ? &forwarding.routers[router] : &kNowhere;
-        }
-    }
-}
-
-Drop FanOut::find(const Burst& burst, unsigned lane, const CapabilityTables& tables) noexcept {
-    count_ = 0;
-    const ProviderSet* const set = tables.sets.read(capability_of(burst, lane).provider_set());
-    if (set == nullptr) {
-        return Drop::no_provider;
-    }
-    const std::uint32_t mark =
-        burst.origin == Origin::resubmitted ? marked_recipient(*burst.frame[lane]) : kNoRecipient;
-    if (mark != kNoRecipient) [[unlikely]] {
-        recipients_[0] = recipient(mark, *set, tables, burst.now_ms);
-        count_ = recipients_[0] == nullptr ? 0 : 1;
-        return count_ == 0 ? Drop::no_provider : Drop::none;
-    }
-    const bool relayed = tables.forwarding.ports[burst.ingress].role == Role::fabric;
-    const std::size_t most = std::min(tables.forwarding.fan_out_max, ForwardingState::kFanOutMax);
-    const std::size_t routers = relayed ? 0 : reachable(*set, tables.fib.routers());
-    if (set->local().size() + routers > most + 1) {  // one more: the sender may be a provider
-        return Drop::fan_out;
-    }
-    add_local(burst, lane, *set, tables);
-    if (!relayed) {
-        add_routers(*set, tables.forwarding, tables.fib.routers(), most);
-    }
-    if (count_ > most) {
-        return Drop::fan_out;
-    }
-    return count_ == 0 ? Drop::no_provider : Drop::none;
-}
 
 // Allocates mbufs behind the lanes that copies_ has already. Returns how many it got.
 unsigned FanOut::allocate(std::size_t wanted) noexcept {
@@ -228,9 +150,10 @@ unsigned FanOut::make(const Burst& burst,
 
 void FanOut::copy(const Burst& burst,
                   unsigned lane,
+                  std::span<const FibEntry* const> to,
                   const CapabilityTables& tables,
                   const OnwardTables& onward) noexcept {
-    std::span<const FibEntry* const> to(recipients_.data(), count_ - 1);
+    has_crowd_ = has_crowd_ || to.size() > kBurstMax;
     onward.counters.capability.copies.add(to.size());
     allow_reports(burst, lane, to, tables.forwarding);
     while (!to.empty()) {
@@ -247,6 +170,19 @@ void FanOut::copy(const Burst& burst,
         if (copies_->received.count() == kBurstMax) {
             send(tables, onward);
         }
+    }
+}
+
+// Copies are made faster than a link sends them. Without more room, the last recipients of a crowd
+// would lose every frame. Receive queues keep a part of the pool.
+void FanOut::lengthen(std::span<TxBacklog> tx) const noexcept {
+    for (LaneMask left = copies_->sent; left.any();) {
+        const LaneMask same = like_first(left, copies_->egress);
+        TxBacklog& backlog = tx[copies_->egress[*left.begin()]];
+        if (backlog.size() > 0 && rte_mempool_avail_count(pool_) > pool_->size / 4) {
+            backlog.lengthen(std::min(same.count(), backlog.size()));
+        }
+        left = left - same;
     }
 }
 
@@ -276,8 +212,36 @@ void FanOut::send(const CapabilityTables& tables, const OnwardTables& onward) no
                 forwarding.ports[port],
                 onward.counters.port[port]);
     }
+    if (has_crowd_) {
+        lengthen(onward.tx);
+    }
     begin(copies, copies.ingress, copies.now_ms);
     copies.origin = Origin::copied;
+}
+
+void FanOut::serve(Burst& burst,
+                   unsigned lane,
+                   const CapabilityTables& tables,
+                   const OnwardTables& onward) noexcept {
+    const auto [to, is_partial] = recipients_.find(burst, lane, tables);
+    if (to.empty() && !is_partial) {
+        onward.counters.capability.no_provider.add(1);
+        if (tables.forwarding.ports[burst.ingress].role == Role::fabric) {
+            burst.misrouted.set(lane);
+        }
+        burst.drop(lane, Drop::no_provider);
+        return;
+    }
+    onward.counters.capability.fan_outs.add(1);
+    for (unsigned i = 0; burst.judged.has(lane) && i < to.size(); ++i) {
+        open_way_back(burst, lane, *to[i], tables.forwarding);
+    }
+    copy(burst, lane, is_partial ? to : to.first(to.size() - 1), tables, onward);
+    if (is_partial) [[unlikely]] {
+        drop_partial(burst, lane);
+    } else {
+        burst.aim(lane, to.back());
+    }
 }
 
 void FanOut::run(Burst& burst,
@@ -289,6 +253,7 @@ void FanOut::run(Burst& burst,
     }
     begin(*copies_, burst.ingress, burst.now_ms);
     copies_->origin = Origin::copied;
+    has_crowd_ = false;
     for (TxBacklog& backlog : onward.tx) {
         backlog.set_aside();
     }
@@ -304,27 +269,9 @@ void FanOut::run(Burst& burst,
                 come_nearer(burst, order[at - step], step, tables);
             }
         }
-        if (at < kSteps) {
-            continue;
+        if (at >= kSteps) {
+            serve(burst, order[at - kSteps], tables, onward);
         }
-        const unsigned lane = order[at - kSteps];
-        const Drop why = find(burst, lane, tables);
-        if (why != Drop::none) {
-            if (why == Drop::no_provider) {
-                onward.counters.capability.no_provider.add(1);
-                if (tables.forwarding.ports[burst.ingress].role == Role::fabric) {
-                    burst.misrouted.set(lane);
-                }
-            }
-            burst.drop(lane, why);
-            continue;
-        }
-        onward.counters.capability.fan_outs.add(1);
-        for (unsigned i = 0; burst.judged.has(lane) && i < count_; ++i) {
-            open_way_back(burst, lane, *recipients_[i], tables.forwarding);
-        }
-        copy(burst, lane, tables, onward);
-        burst.aim(lane, recipients_[count_ - 1]);
     }
     if (copies_->received.any()) {
         send(tables, onward);

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// fan_out: sends a multicast message to every provider of its capability. Runs on the lcore.
+// fan_out: sends a multicast message to its Recipients. Runs on the lcore.
 //
-// Recipients are the running local providers except the sender, and each router that has running
-// providers. A message from another router goes to local providers only. The last recipient gets
-// the original frame, which stays in its lane. The others get copies. The copies run through the
-// remaining stages in bursts of their own, before the original burst continues.
+// The last recipient gets the original frame, which stays in its lane. The others get copies. The
+// copies run through the remaining stages in bursts of their own, before the original burst
+// continues.
 #pragma once
 
-#include <array>
 #include <memory>
 #include <span>
 
@@ -18,6 +16,7 @@
 #include "dataplane/stages/plain_head.h"
 #include "dataplane/stages/policy.h"
 #include "dataplane/stages/punt.h"
+#include "dataplane/stages/recipients.h"
 #include "dataplane/stages/transmit.h"
 #include "routing/lookup/lookup_counters.h"
 #include "routing/lookup/negative_cache.h"
@@ -39,31 +38,23 @@ struct OnwardTables {
 
 class FanOut {
   public:
-    static constexpr unsigned kRecipientsMax =
-        ForwardingState::kFanOutMax + 1;  // the sender may be one
-
     // Copies are allocated from `pool`, whose mbufs hold a frame of the largest MTU. Null: no
     // copies.
     explicit FanOut(rte_mempool* pool);
 
     // Runs the stage, after capability(). Sets dst_route of multicast lanes. Drops lanes without a
-    // recipient or with more than ForwardingState::fan_out_max.
+    // recipient. If listeners are left out, all recipients get copies, and the lane is dropped so
+    // that its sender gets an error.
     void run(Burst& burst, const CapabilityTables& tables, const OnwardTables& onward) noexcept;
 
   private:
-    [[nodiscard]] routing::Drop find(const Burst& burst,
-                                     unsigned lane,
-                                     const CapabilityTables& tables) noexcept;
-    void add_local(const Burst& burst,
-                   unsigned lane,
-                   const routing::ProviderSet& set,
-                   const CapabilityTables& tables) noexcept;
-    void add_routers(const routing::ProviderSet& set,
-                     const ForwardingState& forwarding,
-                     const routing::RouterMask& routers,
-                     std::size_t most) noexcept;
+    void serve(Burst& burst,
+               unsigned lane,
+               const CapabilityTables& tables,
+               const OnwardTables& onward) noexcept;
     void copy(const Burst& burst,
               unsigned lane,
+              std::span<const routing::FibEntry* const> to,
               const CapabilityTables& tables,
               const OnwardTables& onward) noexcept;
     [[nodiscard]] unsigned allocate(std::size_t wanted) noexcept;
@@ -72,14 +63,15 @@ class FanOut {
                   std::span<const routing::FibEntry* const> to,
                   const ForwardingState& forwarding,
                   std::span<TxBacklog> tx) noexcept;
+    void lengthen(std::span<TxBacklog> tx) const noexcept;
     void send(const CapabilityTables& tables, const OnwardTables& onward) noexcept;
 
     rte_mempool* pool_;
     std::unique_ptr<Burst> copies_;
     LaneMask plain_;  // lanes of copies_ that are rewritten already
     PlainHead head_;
-    std::array<const routing::FibEntry*, kRecipientsMax> recipients_;
-    unsigned count_ = 0;  // recipients of the current frame
+    Recipients recipients_;
+    bool has_crowd_ = false;  // a frame of this burst has more copies than a burst holds
 };
 
 }  // namespace posthaste::dataplane

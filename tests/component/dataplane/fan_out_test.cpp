@@ -175,7 +175,7 @@ TEST(fan_out, a_router_that_is_out_gets_nothing) {
     EXPECT_EQ(router.broken_law(), "");
 }
 
-TEST(fan_out, more_recipients_than_allowed_get_nothing) {
+TEST(fan_out, listeners_beyond_the_limit_are_left_out_and_the_sender_is_told) {
     CapabilityRouter router;
     add_edge_agents(router, 60, 100);
     std::vector<std::uint32_t> members = numbers(60, 72);
@@ -190,8 +190,8 @@ TEST(fan_out, more_recipients_than_allowed_get_nothing) {
     router.turn();
     EXPECT_EQ(router.drops(kEdge, Drop::fan_out), 1U);
     const Frames answer = router.leave(kEdge);
-    ASSERT_EQ(answer.size(), 1U);
-    EXPECT_EQ(answer[0][message_offset(answer[0]) + 3],
+    ASSERT_EQ(answer.size(), 12U);
+    EXPECT_EQ(answer[11][message_offset(answer[11]) + 3],
               static_cast<std::uint8_t>(routing::Type::error));
 
     forwarding.fan_out_max = 12;
@@ -206,6 +206,32 @@ TEST(fan_out, more_recipients_than_allowed_get_nothing) {
     EXPECT_EQ(router.broken_law(), "");
 }
 
+TEST(fan_out, tenants_share_the_limit) {
+    CapabilityRouter router;
+    const auto tenant_of = [](std::uint64_t number) {
+        return number < 90 ? 0 : number < 98 ? 1 : 2;
+    };
+    for (const std::uint32_t number : numbers(60, 100)) {
+        routing::FibEntry entry = edge_agent(number);
+        entry.tenant = static_cast<std::uint16_t>(tenant_of(number));
+        ASSERT_TRUE(router.fib().set(entry, 0));
+    }
+    router.provider_sets().set_listeners(router.provide(kTranslate, numbers(60, 99)),
+                                         router.provide("pattern", numbers(95, 100)),
+                                         false);
+    ForwardingState forwarding = small_world();
+    forwarding.fan_out_max = 12;
+    router.publish(forwarding);
+    router.arrive(kEdge, build(to_capability(kTranslate, To::all)));
+    router.turn();
+    std::vector<unsigned> got(3);
+    for (const FrameBytes& frame : router.leave(kEdge)) {
+        ++got[tenant_of(udp_port_of(frame) - 5'000)];
+    }
+    EXPECT_EQ(got, (std::vector<unsigned>{5, 5, 2}));
+    EXPECT_EQ(router.broken_law(), "");
+}
+
 TEST(fan_out, routers_that_are_out_are_no_recipients) {
     CapabilityRouter router;
     router.provide(kTranslate, {kReceiver, kRemote, kRemoteIpv6});
@@ -217,16 +243,35 @@ TEST(fan_out, routers_that_are_out_are_no_recipients) {
         router.turn();
         return router.discard(kEdge) + router.discard(kFabric);
     };
-    EXPECT_EQ(send(), 0U);
-    EXPECT_EQ(router.drops(kEdge, Drop::fan_out), 1U);
+    EXPECT_EQ(send(), 3U);  // the limit is for agents
     router.fib().routers().set_out(kRouterNumber, true);
-    EXPECT_EQ(send(), 0U);
-    EXPECT_EQ(router.drops(kEdge, Drop::fan_out), 2U);
+    EXPECT_EQ(send(), 2U);
     router.fib().routers().set_out(kRouterIpv6Number, true);
     EXPECT_EQ(send(), 1U);
     router.fib().routers().set_out(kRouterIpv6Number, false);
-    EXPECT_EQ(send(), 0U);
-    EXPECT_EQ(router.drops(kEdge, Drop::fan_out), 3U);
+    EXPECT_EQ(send(), 2U);
+    EXPECT_EQ(router.drops(kEdge, Drop::fan_out), 0U);
+    EXPECT_EQ(router.broken_law(), "");
+}
+
+TEST(fan_out, a_crowd_waits_for_a_slow_port_and_leaves_the_backlog_to_others) {
+    RingRouterOptions options;
+    options.mbufs = 8191;
+    options.tx_ring = 64;
+    options.worker.tx_backlog = 128;
+    CapabilityRouter router(options);
+    add_edge_agents(router, 60, 160);
+    router.provide(kTranslate, numbers(60, 160));
+    for (unsigned i = 0; i < 20; ++i) {
+        router.arrive(kEdge, build(to_capability(kTranslate, To::all)));
+        router.arrive(kEdge, build(to_capability(kTranslate, To::any)));
+    }
+    std::size_t sent = 0;
+    for (unsigned turn = 0; turn < 100; ++turn) {
+        router.turn();
+        sent += router.discard(kEdge);
+    }
+    EXPECT_EQ(sent, 20U * 101);
     EXPECT_EQ(router.broken_law(), "");
 }
 
@@ -355,7 +400,6 @@ class Model {
             }
             router.provide("c" + std::to_string(i), {members_[i].begin(), members_[i].end()});
         }
-        published_ = states_;
         for (std::uint32_t count = below(4); count > 0; --count) {  // without the sets knowing yet
             put(router, 60 + below(40), AgentState::stopped);
         }
@@ -395,18 +439,17 @@ class Model {
                 std::uint32_t sender,
                 To to) {
         std::vector<std::uint32_t> recipients;
-        std::size_t known = 0;  // to the set, which refuses far too many at once
         for (const std::uint32_t member : members) {
             if (member != sender && states_[member] == AgentState::running) {
                 recipients.push_back(member);
             }
-            known += published_[member] == AgentState::running ? 1 : 0;
         }
         if (to == To::any) {
             any += recipients.empty() ? 0 : 1;
-        } else if (recipients.size() > limit_ || known > limit_ + 1) {
-            ++refused;
         } else {
+            refused += recipients.size() > limit_ ? 1 : 0;
+            std::ranges::sort(recipients, {}, [](std::uint32_t number) { return agent(number); });
+            recipients.resize(std::min<std::size_t>(recipients.size(), limit_));
             for (const std::uint32_t recipient : recipients) {
                 expected.emplace(message, 5'000 + recipient);
             }
@@ -416,7 +459,6 @@ class Model {
     std::mt19937 random_;
     std::uint32_t limit_;
     std::map<std::uint32_t, AgentState> states_;
-    std::map<std::uint32_t, AgentState> published_;  // as the sets have them
     std::vector<std::set<std::uint32_t>> members_;
 };
 

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/stages/recipients.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "dataplane/stages/access.h"
+#include "dataplane/stages/capability.h"
+#include "dataplane/stages/recipient_mark.h"
+#include "dataplane/stages/segments.h"
+
+namespace posthaste::dataplane {
+
+using routing::FibEntry;
+using routing::Listeners;
+using routing::Provider;
+using routing::ProviderSet;
+
+namespace {
+
+// Stands for a router that the ForwardingState does not know yet. Frames to it are dropped as
+// port_down.
+constexpr FibEntry kNowhere = [] {
+    FibEntry entry;
+    entry.kind = routing::RouteKind::remote;
+    return entry;
+}();
+
+bool has_router(const ProviderSet* set, std::uint16_t router) noexcept {
+    return set != nullptr && std::ranges::binary_search(set->routers(), router);
+}
+
+// The recipient that a returned frame is marked for. Null if the set has it no longer.
+const FibEntry* route_of_mark(std::uint32_t mark,
+                              const ProviderSet* set,
+                              const CapabilityTables& tables,
+                              std::uint32_t now_ms) noexcept {
+    if ((mark & kRouterRecipient) != 0) {
+        const auto router = static_cast<std::uint16_t>(mark);
+        return has_router(set, router) && router < tables.forwarding.routers.size() &&
+                       !tables.fib.routers().out(router)
+                   ? &tables.forwarding.routers[router]
+                   : nullptr;
+    }
+    const Provider* const provider = set == nullptr ? nullptr : set->of_slot(mark);
+    return provider != nullptr && provider->local() &&
+                   provider->state == routing::AgentState::running
+               ? route_of(*provider, tables.fib, now_ms)
+               : nullptr;
+}
+
+routing::ProviderList local_rows_of(const ProviderSet* set) noexcept {
+    return set != nullptr ? set->local() : routing::ProviderList(nullptr, nullptr, 0, 0);
+}
+
+}  // namespace
+
+bool Recipients::add_local(const Burst& burst,
+                           unsigned lane,
+                           const Listeners& listeners,
+                           const CapabilityTables& tables) noexcept {
+    const routing::AgentId sender = header_in(burst, lane).source;
+    const unsigned most = std::min(tables.forwarding.fan_out_max, ForwardingState::kFanOutMax);
+    const bool is_crowded =
+        local_rows_of(listeners.providers).size() + local_rows_of(listeners.by_pattern).size() >
+        most;
+    if (is_crowded) [[unlikely]] {
+        of_tenant_.fill(0);
+    }
+    bool has_read_all = true;
+    for (const ProviderSet* const set : listeners.sets()) {
+        const routing::ProviderList rows = local_rows_of(set);
+        has_read_all = has_read_all && rows.size() <= kRowsMax;
+        for (const Provider& row : rows.part(0, kRowsMax)) {
+            if (is_crowded &&
+                (of_tenant_[row.tenant % kShares] > most || count_ == kCandidatesMax)) {
+                continue;
+            }
+            const FibEntry* const entry = route_of(row, tables.fib, burst.now_ms);
+            if (entry == nullptr || row.agent == sender || listeners.repeats(set, row) ||
+                (burst.judged.has(lane) && !may_get_copy(burst, lane, *entry, tables.forwarding))) {
+                continue;
+            }
+            (*routes_)[count_++] = entry;
+            if (is_crowded) [[unlikely]] {
+                ++of_tenant_[entry->tenant % kShares];
+            }
+        }
+    }
+    if (count_ > most) [[unlikely]] {
+        share_out(most);
+        return false;
+    }
+    return has_read_all;
+}
+
+// Keeps the first candidates of each tenant, so that the same listeners get all frames.
+void Recipients::share_out(unsigned places) noexcept {
+    const auto taken_with = [this](unsigned each) {
+        unsigned sum = 0;
+        for (const unsigned wanted : of_tenant_) {
+            sum += std::min(wanted, each);
+        }
+        return sum;
+    };
+    unsigned share = 0;
+    for (unsigned step = std::bit_floor(places); step > 0; step /= 2) {
+        share += taken_with(share + step) <= places ? step : 0;
+    }
+    unsigned spare = places - taken_with(share);
+    of_tenant_.fill(0);
+    const std::span candidates = std::span(*routes_).first(count_);
+    count_ = 0;
+    for (const FibEntry* const entry : candidates) {
+        const unsigned before = of_tenant_[entry->tenant % kShares]++;
+        if (before < share || (before == share && spare > 0)) {
+            spare -= before == share ? 1 : 0;
+            (*routes_)[count_++] = entry;
+        }
+    }
+}
+
+void Recipients::add_routers(const Listeners& listeners, const CapabilityTables& tables) noexcept {
+    const ForwardingState& forwarding = tables.forwarding;
+    for (const ProviderSet* const set : listeners.sets()) {
+        if (set == nullptr) {
+            continue;
+        }
+        for (const std::uint16_t router : set->routers()) {
+            if (!tables.fib.routers().out(router) &&
+                (set == listeners.providers || !has_router(listeners.providers, router))) {
+                (*routes_)[count_++] =
+                    router < forwarding.routers.size() ? &forwarding.routers[router] : &kNowhere;
+            }
+        }
+    }
+}
+
+Recipients::Found Recipients::find(const Burst& burst,
+                                   unsigned lane,
+                                   const CapabilityTables& tables) noexcept {
+    const Listeners listeners = tables.sets.listeners(capability_of(burst, lane).provider_set());
+    const std::uint32_t mark =
+        burst.origin == Origin::resubmitted ? marked_recipient(*burst.frame[lane]) : kNoRecipient;
+    if (mark != kNoRecipient) [[unlikely]] {
+        for (const ProviderSet* const set : listeners.sets()) {
+            routes_->front() = route_of_mark(mark, set, tables, burst.now_ms);
+            if (routes_->front() != nullptr) {
+                return {std::span(*routes_).first(1)};
+            }
+        }
+        return {};
+    }
+    count_ = 0;
+    const bool has_all = add_local(burst, lane, listeners, tables);
+    if (tables.forwarding.ports[burst.ingress].role != Role::fabric) {
+        add_routers(listeners, tables);
+    }
+    return {std::span(*routes_).first(count_), !has_all || listeners.lacks_patterns};
+}
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Recipients: finds the agents and routers that get a multicast frame. Owned by one lcore;
+// allocates in the constructor only.
+//
+// They are the running local listeners except the sender, and each router that has running
+// listeners. A frame from another router goes to local listeners only. If there are more of those
+// than ForwardingState::fan_out_max, their tenants share that number by max-min fairness.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <span>
+
+#include "dataplane/burst/burst.h"
+#include "dataplane/stages/capability_tables.h"
+#include "routing/capability/listeners.h"
+
+namespace posthaste::dataplane {
+
+class Recipients {
+  public:
+    struct Found {
+        std::span<const routing::FibEntry* const> routes;  // valid until the next find()
+        bool is_partial = false;                           // a limit has left listeners out
+    };
+
+    [[nodiscard]] Found find(const Burst& burst,
+                             unsigned lane,
+                             const CapabilityTables& tables) noexcept;
+
+  private:
+    static constexpr unsigned kRowsMax = 65'536;        // that are read of one set
+    static constexpr unsigned kCandidatesMax = 16'384;  // local ones, before they are shared out
+    static constexpr unsigned kShares = 1'024;          // further tenants double up
+
+    using Routes =
+        std::array<const routing::FibEntry*, kCandidatesMax + routing::RouterMask::kRoutersMax>;
+
+    // False: some are left out.
+    [[nodiscard]] bool add_local(const Burst& burst,
+                                 unsigned lane,
+                                 const routing::Listeners& listeners,
+                                 const CapabilityTables& tables) noexcept;
+    void share_out(unsigned places) noexcept;
+    void add_routers(const routing::Listeners& listeners, const CapabilityTables& tables) noexcept;
+
+    std::unique_ptr<Routes> routes_ = std::make_unique_for_overwrite<Routes>();
+    unsigned count_ = 0;
+    std::array<std::uint16_t, kShares> of_tenant_{};  // candidates, if there may be too many
+};
+
+}  // namespace posthaste::dataplane
