@@ -48,6 +48,7 @@ client_sources += files(
   'feeds/feed_table.c',
   'feeds/feeds.c',
   'feeds/subscription_order.c',
+  'feeds/subscription_shares.c',
   'feeds/subscriptions.c',
   'registration/offer_list.c',
   'registration/pace.c',

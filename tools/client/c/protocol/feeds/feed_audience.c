@@ -9,6 +9,8 @@ enum { MEMBERS_MAX = 16384, ALL_MEMBERS_MAX = 1 << 18 }; /* of one feed, and of 
 
 enum { PAGE_PROVIDERS = 39, ASKS_AT_ONCE = 64, ASKS_MAX = 4 };
 
+enum { WITH_PATTERNS = 8 }; /* a flag of queries */
+
 enum { SOCKET_FRAMES = 128 }; /* what the socket of a provider holds at least */
 
 static const uint64_t kRefresh = 20 * MS;    /* for each page of the list */
@@ -32,12 +34,13 @@ static size_t place_of(const struct feed* feed, const ph_id* id) {
     return low;
 }
 
-struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id) {
+struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed) {
     const size_t place = place_of(feed, id);
     if (place < feed->member_count && same_id(&feed->members[place].id, id)) {
         return &feed->members[place];
     }
-    if (feed->member_count >= MEMBERS_MAX || core->feeds.members >= ALL_MEMBERS_MAX) {
+    const size_t part = listed ? 1 : 2; /* reports alone cannot take the room of providers */
+    if (feed->member_count >= MEMBERS_MAX / part || core->feeds.members >= ALL_MEMBERS_MAX / part) {
         return NULL;
     }
     if (feed->member_count == feed->member_size) {
@@ -64,8 +67,12 @@ uint64_t audience_refresh(const struct feed* feed) {
 
 void audience_list(ph_core* core, struct feed* feed, uint64_t age) {
     if (!feed->listing && (feed->listed_frames == 0 || core->now >= feed->listing_at + age)) {
-        feed->listing =
-            query_new(core, FOR_FEED, &feed->to, core->now + LEAVE_BEHIND_MS * MS) != NULL;
+        struct query* const query =
+            query_new(core, FOR_FEED, &feed->to, core->now + LEAVE_BEHIND_MS * MS);
+        if (query != NULL) {
+            query->flags = WITH_PATTERNS;
+        }
+        feed->listing = query != NULL;
         feed->listing_at = core->now;
         feed->listed_frames = feed->frames;
         feed->dense = 0;
@@ -107,16 +114,18 @@ void audience_listed(ph_core* core, const ph_id* capability, const struct listin
         if (same_id(&listing->providers[i].id, &core->id)) {
             continue;
         }
-        struct member* const member = audience_get(core, feed, &listing->providers[i].id);
+        struct member* const member = audience_get(core, feed, &listing->providers[i].id, true);
         complete &= member != NULL;
         if (member != NULL) {
-            member->listed = true;
+            member->ask_at = may_listen(feed, member) ? member->ask_at : now;
+            member->listed = member->was_listed = true;
             member->absent_at = NEVER;
         }
     }
     forget_absent(core, feed);
     feed->tokens_at = feed->has_list ? feed->tokens_at : now;
     feed->has_list = true;
+    feed->listed_count = listing->count;
     feed->listed_at = complete ? now : feed->listed_at; /* else nothing is packed */
 }
 
@@ -132,7 +141,8 @@ struct review {
 };
 
 static uint64_t timeout_for(const struct feed* feed, const struct member* member) {
-    return QUIET_MS * MS + 2 * member->round_trip + spread_of(feed->member_count);
+    return (QUIET_MS + (is_crowd(feed) ? 2 * CROWD_ROUND_MS : 0)) * MS + 2 * member->round_trip +
+           spread_of(feed->member_count);
 }
 
 /* When a member that lacks frames is asked. Outside of bursts it has time to report unasked. */
@@ -142,9 +152,9 @@ static uint64_t ask_time(const struct feed* feed, const struct member* member) {
     }
     const uint64_t timeout = timeout_for(feed, member);
     uint64_t at = sent_frame(feed, member->frame)->at + (LAZY_MS - QUIET_MS) * MS + timeout;
-    if (feed->hurried && feed->queued == 0) {
+    if (feed->hurried && feed->queued == 0 && !is_crowd(feed)) {
         at = earlier(at, feed->sent_at + MS);
-    } else if (feed->run >= FEED_BURST || feed->queued != 0) {
+    } else if (feed->run >= FEED_BURST || feed->queued != 0 || feed->hurried) {
         at = earlier(at, feed->sent_at + timeout);
     }
     return latest(at, member->ask_at);
@@ -153,7 +163,8 @@ static uint64_t ask_time(const struct feed* feed, const struct member* member) {
 /* False: it is not the time yet. */
 static bool ask_when_due(
     ph_core* core, struct feed* feed, struct member* member, uint64_t at, struct review* review) {
-    if (review->now < at || review->asks == ASKS_AT_ONCE) {
+    if (review->now < at || review->asks == ASKS_AT_ONCE ||
+        !feed_take_turn(feed, ASKS_AT_ONCE, review->now)) {
         review->next = earlier(review->next, latest(at, review->now + MS));
         return false;
     }
@@ -195,7 +206,7 @@ static void count_delays(const struct feed* feed,
                          bool behind,
                          const struct review* review) {
     const bool holds_back =
-        feed->queued != 0 && member->frame + earlier(feed->window, member->room) <= feed->frames;
+        feed->queued != 0 && member->frame + window_for(feed, member) <= feed->frames;
     const uint64_t tolerated = kTolerated + timeout_for(feed, member) - QUIET_MS * MS;
     member->stuck = behind && member->was_behind ? member->stuck + review->elapsed : 0;
     member->was_behind = behind;
@@ -219,8 +230,9 @@ static void review_member(ph_core* core,
     const bool behind = lacks || (feed->queued != 0 && member->room == 0);
     member->frame = lacks ? member->frame : feed->frames;
     count_delays(feed, member, behind, review);
-    if (member->standing == KEEPS_UP) {
-        const unsigned allowed = (unsigned)earlier(feed->window, member->room);
+    feed->debt = latest(feed->debt, earlier(member->debt, LEAVE_BEHIND_MS * MS));
+    if (member->standing == KEEPS_UP && may_listen(feed, member)) {
+        const unsigned allowed = window_for(feed, member);
         ++feed->keeping_up;
         feed->holding_back += member->frame + allowed <= feed->frames;
         feed->allowed = (unsigned)earlier(feed->allowed, latest(allowed, 1));
@@ -239,14 +251,38 @@ static void review_member(ph_core* core,
     }
 }
 
+static void grow_windows(struct feed* feed, unsigned confirmed, uint64_t now) {
+    const unsigned frames = feed->recovery == 0 ? 1 : 8; /* that make it one larger */
+    feed->growth += confirmed;
+    feed->window = (unsigned)earlier(feed->window + feed->growth / frames,
+                                     latest(feed->window, 2 * (uint64_t)feed->allowed));
+    feed->window = (unsigned)earlier(feed->window, FEED_WINDOW_MAX);
+    feed->growth %= frames;
+    if (feed->queued != 0 && feed->slowest > feed->first_frame && is_crowd(feed)) {
+        const bool is_quick = now < sent_frame(feed, feed->slowest - 1)->at + CROWD_ROUND_MS * MS +
+                                        spread_of(feed->member_count);
+        const uint64_t next =
+            is_quick ? feed->crowd_window + confirmed / 2 : feed->crowd_window / 2;
+        feed->crowd_window = (unsigned)latest(CROWD_WINDOW_MIN, earlier(next, feed->window));
+    }
+}
+
 void audience_review(ph_core* core, struct feed* feed) {
+    /* A router may still say that a single message has not reached all. */
+    const uint64_t errors_until = feed->sent_at + UNHEARD_MS * MS;
+    const bool is_unconfirmed =
+        feed->frames != 0 && feed->listed_frames == 0 && core->now < errors_until;
+    if (is_unconfirmed && feed->hurried) {
+        audience_list(core, feed, 0);
+    }
     const uint64_t slowest = feed->slowest;
     struct review review = {
         .now = core->now,
         .elapsed = earlier(core->now, later(feed->review_at, kLateReview)) - feed->reviewed_at,
         .others_wait = feed->holding_back < feed->keeping_up,
-        .next = NEVER,
-        .unsettled = feed->listing && !feed->has_list};
+        .next = is_unconfirmed ? errors_until : NEVER,
+        .unsettled = is_unconfirmed || (feed->listing && !feed->has_list)};
+    feed->debt -= earlier(feed->debt, review.elapsed / 10);
     feed->limit = feed->slowest = NEVER;
     feed->allowed = feed->window;
     feed->keeping_up = feed->holding_back = feed->unheard = 0;
@@ -260,12 +296,7 @@ void audience_review(ph_core* core, struct feed* feed) {
         }
     }
     if (feed->slowest != NEVER && feed->slowest > slowest) {
-        const unsigned frames = feed->recovery == 0 ? 1 : 8; /* that make it one larger */
-        feed->growth += (unsigned)earlier(feed->slowest - slowest, FEED_WINDOW_MAX);
-        feed->window = (unsigned)earlier(feed->window + feed->growth / frames,
-                                         latest(feed->window, 2 * (uint64_t)feed->allowed));
-        feed->window = (unsigned)earlier(feed->window, FEED_WINDOW_MAX);
-        feed->growth %= frames;
+        grow_windows(feed, (unsigned)earlier(feed->slowest - slowest, FEED_WINDOW_MAX), core->now);
     }
     feed->reviewed_at = core->now;
     feed->review_at = review.next;

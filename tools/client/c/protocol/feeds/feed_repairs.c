@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What the providers report of a feed, and the repetitions for each of them. */
+#include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
+#include "protocol/transport/transport.h"
 
 /* Rounds without progress, in which the member has answered. */
 enum {
@@ -9,11 +11,16 @@ enum {
     TRIES_MAX = 12,    /* then the message is given up for this member */
 };
 
+enum { CROWD_REPEATS = 128 }; /* at once; more than statuses, so that those leave room for them */
+
 static const uint64_t kRoundWait = 5 * MS; /* between such rounds */
 static const uint64_t kShared = 2 * MS;
 static const uint64_t kTripMax = 250 * MS;
 static const uint64_t kRaiseSize = 60000 * MS;
 static const uint64_t kAfterOldRouter = 60000 * MS, kAfterPolicy = 10000 * MS; /* without packs */
+static const uint64_t kTellAgain = 60000 * MS;
+/* What a frame costs that a member has had repeated before, and how far ahead it may be spent. */
+static const uint64_t kOwnCost = 4 * MS, kCommonCost = MS / 8, kCredit = 500 * MS;
 
 /* What a report says. */
 struct reported {
@@ -82,7 +89,31 @@ static void repeat_via_all(ph_core* core,
     }
 }
 
-static void repeat_gap(ph_core* core,
+static bool spend(uint64_t* paid_until, uint64_t cost, uint64_t now) {
+    if (*paid_until >= now + kCredit) {
+        return false;
+    }
+    *paid_until = latest(*paid_until, now) + cost;
+    return true;
+}
+
+/* A member gets each frame repeated once for free, which pays for one further repetition. So its
+ * reports cannot use up the sender's link or rate limit. */
+static bool may_repeat(struct feed* feed, struct member* member, uint64_t position, uint64_t now) {
+    const bool is_first = position >= member->repeated;
+    if (!is_first && !spend(&member->paid_until, kOwnCost, now) &&
+        !spend(&feed->paid_until, kCommonCost, now)) {
+        return false;
+    }
+    if (!feed_take_turn(feed, CROWD_REPEATS, now)) {
+        return false;
+    }
+    member->paid_until -= is_first ? earlier(member->paid_until, kOwnCost) : 0;
+    return true;
+}
+
+/* False: the member has used its share. */
+static bool repeat_gap(ph_core* core,
                        struct feed* feed,
                        struct member* member,
                        const uint8_t* gap) {
@@ -94,7 +125,7 @@ static void repeat_gap(ph_core* core,
                             .packs = core->now >= feed->packs_at,
                             .whole = feed->size};
     if (from >= cut.until) {
-        return;
+        return true;
     }
     if (member->standing == KEEPS_UP && from >= feed->recovery) {
         feed->window =
@@ -102,11 +133,16 @@ static void repeat_gap(ph_core* core,
         feed->recovery = feed->unsent.position;
     }
     struct cursor cursor = history_seek(feed, from);
-    while (cursor.position < cut.until && member->repeats < earlier(feed->window, member->room)) {
+    while (cursor.position < cut.until && member->repeats < window_for(feed, member)) {
+        if (!may_repeat(feed, member, cursor.position, core->now)) {
+            return false;
+        }
         (cut.via_all ? repeat_via_all : history_cut)(core, feed, &cursor, &cut);
         member->repaired = cursor.position;
+        member->repeated = latest(member->repeated, cursor.position);
         ++member->repeats;
     }
+    return true;
 }
 
 /* Returns whether anything was sent. */
@@ -119,7 +155,9 @@ static bool repeat_gaps(ph_core* core,
         try_otherwise(core, feed, member);
     }
     for (size_t i = 0; i < reported->gap_count; ++i) {
-        repeat_gap(core, feed, member, reported->gaps + i * GAP_BYTES);
+        if (!repeat_gap(core, feed, member, reported->gaps + i * GAP_BYTES)) {
+            break;
+        }
     }
     return member->repaired != repaired;
 }
@@ -150,6 +188,10 @@ static void start_member(struct feed* feed,
         .standing = KEEPS_UP,
         .incarnation = incarnation,
         .listed = member->listed,
+        .was_listed = member->listed,
+        .debt = feed->debt, /* or new ids and restarts could hold the feed back for ever */
+        .repeated = member->repeated,
+        .paid_until = member->paid_until,
         .since = member->since,
         .absent_at = NEVER,
         .next = (reported->flags & UNPLACED) != 0
@@ -213,7 +255,7 @@ static void answer_report(ph_core* core,
     const uint64_t now = core->now;
     const bool unplaced = (reported->flags & UNPLACED) != 0;
     member->must_answer = unplaced || reported->gap_count != 0;
-    if (!member->listed && member->next < feed->unsent.position) {
+    if (!member->listed && (unplaced || member->next < feed->unsent.position)) {
         /* Only providers get repetitions. */
         audience_list(core, feed, audience_refresh(feed));
     }
@@ -235,7 +277,7 @@ void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at) 
     size_t bytes = 0;
     const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_PROGRESS, &bytes);
     struct member* const member = feed != NULL && value != NULL && bytes >= PROGRESS_BYTES
-                                      ? audience_get(core, feed, &frame->from)
+                                      ? audience_get(core, feed, &frame->from, false)
                                       : NULL;
     if (member == NULL) {
         return;
@@ -262,20 +304,49 @@ void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at) 
     answer_report(core, feed, member, &reported);
 }
 
+/* A router has given the frame to only some of its listeners. */
+static void tell_left_out(ph_core* core, struct feed* feed, uint64_t number) {
+    if (number < feed->left_out_below) {
+        return;
+    }
+    feed->left_out_below = number + 1;
+    deliveries_lost(core, 1, PH_TOO_LARGE);
+    if (core->now < feed->tells_at) {
+        return;
+    }
+    feed->tells_at = core->now + kTellAgain;
+    if (core->for_binding) {
+        ph_message* const name = message_of_text(feed->to.capability, NULL, 0);
+        core_event(core, &(ph_event){.kind = EVENT_UNSENT, .error = PH_TOO_LARGE, .message = name});
+    } else {
+        identity_notify(&core->identity,
+                        PH_TOO_LARGE,
+                        "%s has more listeners than a router serves; see posthastectl check",
+                        feed->to.capability);
+    }
+}
+
 void repairs_error(ph_core* core, const struct frame* error) {
     struct feed* const feed = feed_of(core, error->number);
     const uint64_t position = position_of(error->number);
-    if (feed == NULL || position >= feed->unsent.position) {
+    /* An answer has the ids that its caller has chosen, and those may be of a feed. */
+    if (feed == NULL || position >= feed->unsent.position ||
+        delivery_find(core, error->conversation, error->number, NULL) != NULL) {
         return;
     }
     const uint8_t* const limit = payload_tlv(error, TLV_LIMIT, 2);
-    const bool final = (error->flags & FINAL) != 0;
+    /* An access rule refuses one member, not the message. */
+    const bool final = (error->flags & FINAL) != 0 && error->performative != PH_FORBIDDEN;
     const bool is_kept =
         feed->first_frame != feed->frames && number_at(position) >= number_at(floor_of(feed));
     const uint64_t kept = latest(position, floor_of(feed));
     const bool is_long = is_kept && history_is_divided(core, feed, kept);
     if (error->performative == PH_TOO_LARGE && limit != NULL) {
         lower_size(feed, read16(limit), core->now);
+    } else if (error->performative == PH_TOO_LARGE &&
+               (has_tlv(error, TLV_LEFT_OUT) ||
+                (error->bytes == 0 && may_exceed_old_limit(feed)))) {
+        tell_left_out(core, feed, number_at(position));
     } else if (error->performative == MALFORMED) {
         feed->packs_at = feed->old_router_until = core->now + kAfterOldRouter;
     } else if (error->performative == OVERLOADED && is_long && has_tlv(error, TLV_BEGIN_AGAIN)) {

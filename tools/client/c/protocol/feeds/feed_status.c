@@ -9,6 +9,9 @@ static void send_status(ph_core* core,
                         const struct member* member,
                         const uint64_t status[3],
                         unsigned size) {
+    if (!may_listen(feed, member)) {
+        return;
+    }
     uint8_t tlvs[TLVS_MAX];
     uint8_t* at = begin_tlv(tlvs + write_name(&feed->to, tlvs), TLV_STATUS, STATUS_BYTES);
     at = write64(at, member->standing != UNHEARD ? member->next : NEVER);

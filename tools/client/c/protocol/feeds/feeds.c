@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "frames/ids.h"
 #include "protocol/common/common.h"
 
 enum { FEEDS_MAX = 4096 }; /* then the idlest is forgotten */
@@ -22,7 +23,12 @@ void feeds_open(ph_core* core) {
     list_clear(&core->feeds.timers.line);
     list_clear(&core->subscriptions.by_age);
     list_clear(&core->subscriptions.timers.line);
-    core->feeds.next_id = (uint32_t)(core->own % FEED_IDS);
+    list_clear(&core->subscriptions.by_step);
+    for (unsigned kind = 0; kind < FEED_STOCKS; ++kind) {
+        for (unsigned rank = 0; rank < STOCK_RANKS; ++rank) {
+            list_clear(&core->subscriptions.stocks[kind].ranks[rank]);
+        }
+    }
 }
 
 static void delete_feed(ph_core* core, struct feed* feed) {
@@ -42,6 +48,24 @@ static void delete_feed(ph_core* core, struct feed* feed) {
     free(feed);
 }
 
+/* The listeners of one feed must not know the ids of the others. Random ids would recur while
+ * providers remember them, so this is a secret permutation of a count: a Feistel network. */
+static uint32_t next_feed_id(ph_core* core) {
+    enum { HALF = 1 << 12, ROUNDS = 6 };
+
+    struct feeds* const all = &core->feeds;
+    if (all->begun++ == 0) {
+        write64(write64(all->secret.bytes, random_id(core)), random_id(core));
+    }
+    uint32_t id = all->begun % FEED_IDS;
+    for (uint32_t round = 0; round < ROUNDS; ++round) {
+        const uint32_t input = round * HALF + id % HALF;
+        const uint64_t mask = conversation_of(&all->secret, (const char*)&input, sizeof input);
+        id = id % HALF * HALF + (uint32_t)((id / HALF ^ mask) % HALF);
+    }
+    return id;
+}
+
 static struct feed* new_feed(ph_core* core, const ph_address* to) {
     struct feeds* const all = &core->feeds;
     for (struct link *at = all->by_age.next, *next;
@@ -56,11 +80,12 @@ static struct feed* new_feed(ph_core* core, const ph_address* to) {
     if (feed == NULL) {
         return NULL;
     }
+    uint32_t id;
     do {
-        all->next_id = (all->next_id + 1) % FEED_IDS;
-    } while (feed_of(core, (uint64_t)all->next_id << NUMBER_BITS) != NULL);
+        id = next_feed_id(core);
+    } while (feed_of(core, (uint64_t)id << NUMBER_BITS) != NULL);
     *feed = (struct feed){.to = *to,
-                          .id = all->next_id,
+                          .id = id,
                           .conversation = random_id(core),
                           .began_at = core->now,
                           .review_at = NEVER,
@@ -68,6 +93,7 @@ static struct feed* new_feed(ph_core* core, const ph_address* to) {
                           .slowest = NEVER,
                           .allowed = FEED_WINDOW_FIRST,
                           .has_laggards = true,
+                          .crowd_window = CROWD_WINDOW_MIN,
                           .window = FEED_WINDOW_FIRST,
                           .size = core->deliveries.datagram_bytes,
                           .raise_at = NEVER};
@@ -136,6 +162,10 @@ static bool take_token(struct feed* feed, uint64_t now) {
                           (feed->unheard != 0 && now < feed->unheard_at + UNHEARD_MS * MS);
         feed->tokens = TOKENS;
         feed->tokens_at = now + (slow ? kSlowStep : kPlainStep);
+        if (is_crowd(feed) && feed->keeping_up == 0) {
+            feed->tokens = CROWD_WINDOW_MIN;
+            feed->tokens_at = now + 2 * spread_of(feed->member_count);
+        }
     }
     if (feed->tokens == 0) {
         return false;
@@ -150,21 +180,28 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
                       .packs = known && core->now >= feed->packs_at,
                       .whole = known ? feed->size : core->deliveries.datagram_bytes,
                       .pause_ms = (uint32_t)earlier(pause / MS, UINT32_MAX)};
-    if (++feed->unmarked >= feed->allowed / 4 && feed->has_list) {
+    /* A crowd reports at the end of a window, when the router has time to read. */
+    ++feed->unmarked;
+    const bool ends_window = feed->frames + 1 == feed->limit || feed->unmarked >= feed->window;
+    if (feed->unmarked >= feed->allowed / 4 && (ends_window || !is_crowd(feed)) && feed->has_list) {
         cut.flags = WANTS_REPORT;
         feed->unmarked = 0;
     }
+    cut.flags |= may_exceed_old_limit(feed) ? WANT_ERROR : 0;
     feed->run = pause < kPause ? (unsigned)earlier(feed->run + 1, FEED_BURST) : 1;
     feed->dense += pause < MS && feed->dense < DENSE_FRAMES ? 1 : 0;
     return history_send(core, feed, &cut);
 }
 
-/* Sends what may be sent. Returns when more may be; NEVER: after a message or a report. */
+/* Sends what may be sent. Returns when more may be; NEVER: after a message, report or list. */
 static uint64_t send_queued(ph_core* core, struct feed* feed) {
     const uint64_t now = core->now;
     const bool known = knows_all(feed, now), packs = known && now >= feed->packs_at;
     const size_t room = history_pack_room(feed);
     while (feed->queued != 0 && feed->frames < feed->limit) {
+        if (feed->frames == TOKENS && feed->listing && !feed->has_list) {
+            return NEVER; /* it may have a crowd */
+        }
         if (packs && feed->queued < room && now < feed->sent_at + kPackWait && !feed->hurried &&
             feed->newest->long_bytes == 0) {
             return feed->sent_at + kPackWait;
@@ -186,7 +223,7 @@ static void after_sending(ph_core* core, struct feed* feed) {
     } else if (feed->frames >= feed->listed_frames + 2) {
         audience_list(core, feed, kOldList);
     }
-    if (feed->member_count != 0 || feed->listing) {
+    if (feed->member_count != 0 || feed->listing || feed->listed_frames == 0) {
         feed_set_unsettled(core, feed, true);
     }
     const bool eager = feed->run >= FEED_BURST || feed->queued != 0;

@@ -63,7 +63,7 @@ void status_end(ph_core* core, const struct feed* feed, const struct member* mem
 
 /* --- feed_audience.c --- */
 /* Finds a member, or adds it as an unheard one. NULL: there is no room. */
-struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id);
+struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed);
 /* Starts a query, unless one runs or has begun within `age`. */
 void audience_list(ph_core* core, struct feed* feed, uint64_t age);
 /* The result of that. */
@@ -78,6 +78,19 @@ void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at);
 /* Takes a router's error, if it is about a feed. */
 void repairs_error(ph_core* core, const struct frame* error);
 
+/* --- subscription_shares.c --- */
+/* Counts a new subscription for its sender. False: no memory. */
+bool publisher_join(ph_core* core, struct subscription* subscription, const ph_id* id);
+void publisher_leave(ph_core* core, struct subscription* subscription);
+/* Sets how much a subscription uses. */
+void stock_use(ph_core* core,
+               struct subscription* subscription,
+               enum feed_stock kind,
+               size_t amount);
+/* A subscription of the sender that holds most, within a factor of two. NULL: that sender holds no
+ * more than `beyond`. */
+struct subscription* stock_loser(const ph_core* core, enum feed_stock kind, size_t beyond);
+
 /* --- subscription_order.c --- */
 /* False: the frame is malformed. */
 bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now);
@@ -87,6 +100,8 @@ void subscription_take(ph_core* core, struct subscription* subscription, const s
 void subscription_release(ph_core* core, struct subscription* subscription);
 /* Writes up to FEED_GAPS_MAX ranges that are missing. */
 uint8_t* subscription_gaps(const struct subscription* subscription, uint8_t* at);
+/* Makes the event for `untold`, unless many wait for the program. */
+void subscription_tell(ph_core* core, struct subscription* subscription);
 void subscription_drop_partial(ph_core* core, struct subscription* subscription);
 void subscription_drop_held(ph_core* core, struct subscription* subscription);
 

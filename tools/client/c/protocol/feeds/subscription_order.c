@@ -9,7 +9,11 @@ enum {
     HELD_MAX = FEED_WINDOW_MAX, /* frames of one feed */
     HELD_BYTES_MAX = 32 << 20,  /* of all feeds */
     LONG_BYTES_MAX = 64 << 20,  /* of messages that are not complete */
+    EVENTS_MAX = 1024,          /* about missed messages */
+    STEPS = 16,                 /* of a long message */
 };
+
+static const uint64_t kTrickle = 1000 * MS; /* then a long message gives way to one that waits */
 
 static unsigned count_records(const struct frame* frame) {
     unsigned count = 0;
@@ -86,11 +90,54 @@ static void hand_over(ph_core* core, struct subscription* subscription, struct b
     stored_append(&core->messages, &(struct stored_list){block->stored, block->stored + count - 1});
 }
 
+static void end_partial(ph_core* core, struct subscription* subscription) {
+    stock_use(core, subscription, FEED_LONG, 0);
+    list_remove(&subscription->by_step);
+    subscription->partial = NULL;
+}
+
 void subscription_drop_partial(ph_core* core, struct subscription* subscription) {
     if (subscription->partial != NULL) {
-        core->subscriptions.long_bytes -= subscription->partial->bytes;
         ph_free(subscription->partial);
-        subscription->partial = NULL;
+        end_partial(core, subscription);
+    }
+}
+
+static void begin_anew(ph_core* core, struct subscription* subscription) {
+    subscription_drop_partial(core, subscription);
+    subscription->next = position_of(number_at(subscription->next));
+}
+
+/* Takes the room of a sender that holds more, or of a slow message. One that was slow itself waits,
+ * or slow messages would displace each other for ever. */
+static bool find_long_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
+    struct subscriptions* const all = &core->subscriptions;
+    while (all->stocks[FEED_LONG].used + bytes > LONG_BYTES_MAX) {
+        struct subscription* loser =
+            stock_loser(core, FEED_LONG, subscription->publisher->has[FEED_LONG].amount + bytes);
+        if (loser == NULL) {
+            loser = OWNER(all->by_step.next, struct subscription, by_step);
+            if (subscription->was_slow || core->now < loser->step_at + kTrickle) {
+                return false;
+            }
+            loser->was_slow = true;
+        }
+        begin_anew(core, loser);
+    }
+    return true;
+}
+
+void subscription_tell(ph_core* core, struct subscription* subscription) {
+    struct subscriptions* const all = &core->subscriptions;
+    all->events = core->events.first != NULL ? all->events : 0;
+    if (subscription->untold != 0 && all->events < EVENTS_MAX) {
+        const ph_event event = {.kind = EVENT_MISSED,
+                                .ticket = subscription->untold,
+                                .message = message_of_text(subscription->to.capability, NULL, 0)};
+        core_event_with(
+            core, &event, &(struct event_detail){.key.from = subscription->publisher->id});
+        subscription->untold = 0;
+        ++all->events;
     }
 }
 
@@ -100,12 +147,8 @@ static void miss_until(ph_core* core, struct subscription* subscription, uint64_
     subscription_drop_partial(core, subscription);
     subscription->missed += count;
     core->subscriptions.missed += count;
-    if (core->for_binding && count != 0) {
-        const ph_event event = {.kind = EVENT_MISSED,
-                                .ticket = count,
-                                .message = message_of_text(subscription->to.capability, NULL, 0)};
-        core_event_with(core, &event, &(struct event_detail){.key.from = subscription->from});
-    }
+    subscription->untold += core->for_binding ? count : 0;
+    subscription_tell(core, subscription);
     subscription->next = next;
 }
 
@@ -141,20 +184,25 @@ static bool take_fragment(ph_core* core,
                           const struct piece* piece) {
     const size_t offset = offset_at(piece->start);
     if (subscription->partial == NULL) {
-        const bool fits = core->subscriptions.long_bytes + piece->total <= LONG_BYTES_MAX;
+        const bool fits = find_long_room(core, subscription, piece->total);
         subscription->partial = fits ? message_new(&piece->frame, "", piece->total) : NULL;
         if (subscription->partial == NULL) {
             return false;
         }
-        core->subscriptions.long_bytes += piece->total;
+        stock_use(core, subscription, FEED_LONG, piece->total);
+    }
+    if (!is_listed(&subscription->by_step) ||
+        offset * STEPS / piece->total != (offset + piece->frame.bytes) * STEPS / piece->total) {
+        subscription->step_at = core->now;
+        list_append(&core->subscriptions.by_step, &subscription->by_step);
     }
     struct block* const block = block_of(subscription->partial);
     assert(offset + piece->frame.bytes <= subscription->partial->bytes);
     memcpy(block_data(block) + offset, piece->frame.data, piece->frame.bytes);
     subscription->last = *piece;
     if (offset_at(piece->end) == 0) {
-        core->subscriptions.long_bytes -= piece->total;
-        subscription->partial = NULL;
+        end_partial(core, subscription);
+        subscription->was_slow = false;
         hand_over(core, subscription, block);
     }
     subscription->next = piece->end;
@@ -185,10 +233,33 @@ static size_t size_of_piece(const struct piece* piece) {
     return sizeof *piece + piece->frame.tlv_bytes + piece->frame.bytes;
 }
 
+static void drop_piece(ph_core* core, struct subscription* subscription, struct piece* piece) {
+    const size_t held = subscription->uses[FEED_HELD].amount;
+    assert(subscription->held_count != 0 && held >= size_of_piece(piece));
+    list_remove(&piece->link);
+    --subscription->held_count;
+    stock_use(core, subscription, FEED_HELD, held - size_of_piece(piece));
+    free(piece);
+}
+
+/* A sender that holds more loses its last pieces. */
+static bool find_held_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
+    while (core->subscriptions.stocks[FEED_HELD].used + bytes > HELD_BYTES_MAX) {
+        struct subscription* const loser =
+            stock_loser(core, FEED_HELD, subscription->publisher->has[FEED_HELD].amount + bytes);
+        if (loser == NULL) {
+            return false;
+        }
+        drop_piece(core, loser, OWNER(loser->held.previous, struct piece, link));
+    }
+    return true;
+}
+
 /* Without room the frame is lost, and repeated later. */
 static void hold(ph_core* core, struct subscription* subscription, const struct piece* piece) {
     const struct frame* const frame = &piece->frame;
-    if (subscription->held_count >= HELD_MAX || core->subscriptions.held_bytes >= HELD_BYTES_MAX) {
+    if (subscription->held_count >= HELD_MAX ||
+        !find_held_room(core, subscription, size_of_piece(piece))) {
         return;
     }
     struct link* before = subscription->held.previous;
@@ -207,16 +278,11 @@ static void hold(ph_core* core, struct subscription* subscription, const struct 
         held->frame.data = memcpy(bytes + frame->tlv_bytes, frame->data, frame->bytes);
         list_prepend(before, &held->link);
         ++subscription->held_count;
-        core->subscriptions.held_bytes += size_of_piece(piece);
+        stock_use(core,
+                  subscription,
+                  FEED_HELD,
+                  subscription->uses[FEED_HELD].amount + size_of_piece(piece));
     }
-}
-
-static void drop_piece(ph_core* core, struct subscription* subscription, struct piece* piece) {
-    list_remove(&piece->link);
-    assert(subscription->held_count != 0 && core->subscriptions.held_bytes >= size_of_piece(piece));
-    --subscription->held_count;
-    core->subscriptions.held_bytes -= size_of_piece(piece);
-    free(piece);
 }
 
 static void drop_first(ph_core* core, struct subscription* subscription) {
@@ -231,8 +297,7 @@ static void follow_division(ph_core* core,
         !pieces_differ(piece, &subscription->last)) {
         return;
     }
-    subscription_drop_partial(core, subscription);
-    subscription->next = position_of(number_at(subscription->next));
+    begin_anew(core, subscription);
     for (struct link *at = subscription->held.next, *next; at != &subscription->held; at = next) {
         next = at->next;
         if (pieces_differ(OWNER(at, struct piece, link), piece)) {

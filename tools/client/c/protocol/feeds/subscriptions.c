@@ -6,7 +6,7 @@
 #include "protocol/feeds/feeds.h"
 #include "protocol/registration/registration.h"
 
-enum { SUBSCRIPTIONS_MAX = 16384 }; /* then the idlest is forgotten */
+enum { SUBSCRIPTIONS_MAX = 16384 };
 
 enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 }; /* for all senders; the least for one */
 
@@ -17,6 +17,7 @@ static const uint64_t kFirstSpread = 20 * MS; /* while the audience is not known
 static const uint64_t kReordering = MS;
 static const uint64_t kPeriod = 100 * MS;
 static const uint64_t kLookForRoom = 5 * MS;
+static const uint64_t kIdleFeed = 10000 * MS;
 
 static bool is_offered(const ph_core* core, const char* name) {
     return !core->closing && !core->offers.draining && offers_cover(&core->offers.wanted, name);
@@ -43,27 +44,40 @@ static void report_soon(ph_core* core, struct subscription* subscription, uint64
     }
 }
 
-/* The senders of bursts share the socket. */
-static unsigned count_senders(struct subscriptions* all, uint64_t now) {
+/* At least 1. */
+static unsigned count_bursts(struct bursts* bursts, uint64_t now) {
     const uint64_t period = now / kPeriod + 1;
-    if (period != all->period) {
-        all->senders[1] = period == all->period + 1 ? all->senders[0] : 0;
-        all->senders[0] = 0;
-        all->period = period;
+    if (period != bursts->period) {
+        bursts->count[1] = period == bursts->period + 1 ? bursts->count[0] : 0;
+        bursts->count[0] = 0;
+        bursts->period = period;
     }
-    return (unsigned)latest(1, latest(all->senders[0], all->senders[1]));
+    return (unsigned)latest(1, latest(bursts->count[0], bursts->count[1]));
+}
+
+/* The senders of bursts share the socket, and the feeds of a sender share its part. */
+static void note_burst(ph_core* core, struct subscription* subscription) {
+    struct bursts* const senders = &core->subscriptions.senders;
+    struct bursts* const feeds = &subscription->publisher->feeds;
+    count_bursts(senders, core->now);
+    count_bursts(feeds, core->now);
+    senders->count[0] += feeds->count[0] == 0;
+    feeds->count[0] += subscription->period != feeds->period;
+    subscription->period = feeds->period;
 }
 
 /* A program with sockets of its own has not said how much they hold. */
-static unsigned room_for_one(ph_core* core) {
+static unsigned room_for_one(ph_core* core, struct publisher* publisher) {
     const unsigned socket = core->deliveries.burst_frames;
     const uint64_t all = socket != 0 ? earlier(socket / 3 * 2, ROOM_MAX) : ROOM_FRAMES;
-    return (unsigned)latest(ROOM_MIN, all / count_senders(&core->subscriptions, core->now));
+    return (unsigned)latest(ROOM_MIN,
+                            all / count_bursts(&core->subscriptions.senders, core->now) /
+                                count_bursts(&publisher->feeds, core->now));
 }
 
 static void send_report(ph_core* core, struct subscription* subscription) {
     const struct piece* const first = first_held(subscription);
-    const unsigned room = room_for_one(core);
+    const unsigned room = room_for_one(core, subscription->publisher);
     uint8_t tlvs[TLVS_MAX] = {TLV_PROGRESS};
     tlvs[2] = (uint8_t)((subscription->placed ? 0 : UNPLACED) | (subscription->left ? LEAVES : 0));
     const uint64_t earliest = first != NULL ? first->start : NEVER;
@@ -74,7 +88,7 @@ static void send_report(ph_core* core, struct subscription* subscription) {
     at = subscription->placed ? subscription_gaps(subscription, at) : at;
     tlvs[1] = (uint8_t)(at - tlvs - 2);
     output_frame(core,
-                 &(struct frame){.to = subscription->from,
+                 &(struct frame){.to = subscription->publisher->id,
                                  .conversation = core->incarnation,
                                  .number = (uint64_t)subscription->id << NUMBER_BITS,
                                  .flags = EXTENDED | PART | REPORT,
@@ -105,6 +119,7 @@ static void give_up_before(ph_core* core, struct subscription* subscription, uin
 static void delete_subscription(ph_core* core, struct subscription* subscription) {
     subscription_drop_held(core, subscription);
     subscription_drop_partial(core, subscription);
+    publisher_leave(core, subscription);
     table_remove(&core->subscriptions.table, &subscription->entry);
     list_remove(&subscription->by_age);
     timer_close(&core->subscriptions.timers, &subscription->timer);
@@ -116,20 +131,34 @@ static struct subscription* new_subscription(ph_core* core,
                                              const char* name,
                                              size_t length) {
     struct subscriptions* const all = &core->subscriptions;
+    char text[NAME_MAX_BYTES + 1] = "";
+    memcpy(text, name, length);
+    const ph_address to = ph_to_all(text);
+    /* Routers do not check the name in a frame to an id. */
+    if (!same_id(&frame->to, &to.id) &&
+        !(same_id(&frame->to, &core->id) && (offers_cover(&core->offers.wanted, text) ||
+                                             offers_cover(&core->offers.withdrawn, text)))) {
+        return NULL;
+    }
     if (all->table.count >= SUBSCRIPTIONS_MAX) {
-        struct subscription* const idlest = OWNER(all->by_age.next, struct subscription, by_age);
-        give_up_before(core, idlest, next_message_at(idlest->top));
-        delete_subscription(core, idlest);
+        struct subscription* loser = OWNER(all->by_age.next, struct subscription, by_age);
+        if (core->now < loser->heard_at + kIdleFeed) {
+            loser = stock_loser(core, FEED_PLACES, 0);
+        }
+        give_up_before(core, loser, next_message_at(loser->top));
+        delete_subscription(core, loser);
     }
     struct subscription* const subscription = calloc(1, sizeof *subscription);
     if (subscription == NULL || !timer_open(&all->timers, &subscription->timer)) {
         free(subscription);
         return NULL;
     }
-    char text[NAME_MAX_BYTES + 1] = "";
-    memcpy(text, name, length);
-    subscription->to = ph_to_all(text);
-    subscription->from = frame->from;
+    if (!publisher_join(core, subscription, &frame->from)) {
+        timer_close(&all->timers, &subscription->timer);
+        free(subscription);
+        return NULL;
+    }
+    subscription->to = to;
     subscription->id = (uint32_t)(frame->number >> NUMBER_BITS);
     subscription->report_at = NEVER;
     list_clear(&subscription->held);
@@ -146,7 +175,7 @@ static struct subscription* subscription_for(ph_core* core,
     const uint64_t hash = hash_add(hash_id(&frame->from, core->seed), id);
     for (struct entry* at = NULL; (at = table_find(&all->table, hash, at)) != NULL;) {
         struct subscription* const known = OWNER(at, struct subscription, entry);
-        if (known->id == id && same_id(&known->from, &frame->from)) {
+        if (known->id == id && same_id(&known->publisher->id, &frame->from)) {
             /* Policies have judged the frame by its name. */
             const bool same = length == strlen(known->to.capability) &&
                               memcmp(name, known->to.capability, length) == 0;
@@ -198,10 +227,7 @@ static void take_frame(ph_core* core,
         report_soon(core, subscription, now + kReordering);
     }
     if ((frame->flags & ATTEMPT_BITS) == WANTS_REPORT) {
-        struct subscriptions* const all = &core->subscriptions;
-        count_senders(all, now);
-        all->senders[0] += subscription->period != all->period;
-        subscription->period = all->period;
+        note_burst(core, subscription);
         report_soon(core, subscription, now);
     }
     const uint64_t next = subscription->next;
@@ -229,10 +255,12 @@ static void follow_offers(ph_core* core, struct subscription* subscription) {
 }
 
 static void set_timer(ph_core* core, struct subscription* subscription) {
-    timer_set(
-        &core->subscriptions.timers,
-        &subscription->timer,
-        earlier(subscription->report_at, subscription->full ? core->now + kLookForRoom : NEVER));
+    const uint64_t look_at = subscription->full          ? core->now + kLookForRoom
+                             : subscription->untold != 0 ? core->now + kLazy
+                                                         : NEVER;
+    timer_set(&core->subscriptions.timers,
+              &subscription->timer,
+              earlier(subscription->report_at, look_at));
 }
 
 bool subscriptions_frame(ph_core* core, const struct frame* frame) {
@@ -260,6 +288,7 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame) {
         return true;
     }
     list_append(&core->subscriptions.by_age, &subscription->by_age);
+    stock_use(core, subscription, FEED_PLACES, 1); /* it is the least idle now */
     subscription->heard_at = core->now;
     follow_offers(core, subscription);
     if (status != NULL) {
@@ -282,6 +311,7 @@ static bool is_waiting(const struct subscription* subscription) {
 
 static void serve_subscription(ph_core* core, struct subscription* subscription) {
     const uint64_t now = core->now;
+    subscription_tell(core, subscription);
     if (subscription->full) {
         subscription_release(core, subscription);
         report_within(subscription, subscription->full ? NEVER : now);
@@ -324,9 +354,10 @@ void subscriptions_end(ph_core* core) {
         }
         delete_subscription(core, subscription);
     }
-    assert(all->held_bytes == 0 && all->long_bytes == 0);
+    assert(all->stocks[FEED_HELD].used == 0 && all->stocks[FEED_LONG].used == 0);
+    free(all->publishers.buckets);
     free(all->table.buckets);
     free(all->timers.heap);
-    all->table = (struct table){0};
+    all->table = all->publishers = (struct table){0};
     all->timers = (struct timers){.heap = NULL};
 }

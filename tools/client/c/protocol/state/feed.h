@@ -7,6 +7,8 @@
 
 enum { TLV_PIECE = 64, TLV_PACING, TLV_STATUS, TLV_PROGRESS, TLV_VOID };
 
+enum { TLV_LEFT_OUT = 75 }; /* in an error: not all listeners have got the frame */
+
 enum { PIECE_BYTES = 8, PACING_BYTES = 6, STATUS_BYTES = 30, PROGRESS_BYTES = 21, GAP_BYTES = 16 };
 
 enum { FEED_GAPS_MAX = 8 }; /* in one report */
@@ -90,6 +92,7 @@ struct member {
     enum standing standing;
     uint32_t incarnation;
     bool listed;         /* by the last query */
+    bool was_listed;     /* by any query */
     uint64_t since;      /* it is known */
     uint64_t absent_at;  /* since when queries lack it; NEVER: they do not */
     uint64_t next;       /* it has all before this position */
@@ -105,9 +108,11 @@ struct member {
     /* A round of repetitions lasts until the status behind them is answered. */
     uint64_t repaired; /* position; 0: there is no round */
     uint32_t repaired_stamp;
-    unsigned repeats; /* frames in the round */
-    unsigned tries;   /* rounds without progress */
-    unsigned longest; /* status that it has got in them */
+    unsigned repeats;    /* frames in the round */
+    unsigned tries;      /* rounds without progress */
+    unsigned longest;    /* status that it has got in them */
+    uint64_t repeated;   /* frames before this position count as repeated once */
+    uint64_t paid_until; /* its own allowance for further repetitions is spent until then */
 };
 
 struct feed {
@@ -132,6 +137,7 @@ struct feed {
     struct member* members; /* sorted by id */
     size_t member_count, member_size;
     bool listing, has_list;
+    size_t listed_count;
     uint64_t listing_at, listed_at; /* when the last query began; when one last had a result */
     uint64_t listed_frames;         /* `frames` at `listing_at` */
     unsigned dense;                 /* frames since then that have followed another one closely */
@@ -146,7 +152,13 @@ struct feed {
     uint64_t unheard_at; /* when the last one was listed */
     bool has_laggards;   /* someone else may need the history */
     bool unsettled;      /* a provider is still expected to confirm messages */
+    uint64_t debt;       /* the highest of late; a new member begins with it */
 
+    uint64_t paid_until;     /* like that of a member, for the allowance that all have in common */
+    uint64_t left_out_below; /* messages before this number are counted, if listeners lack them */
+    uint64_t tells_at;       /* when the program may be told of that again */
+    uint64_t direct_until;   /* frames to single members of a crowd have used the time until then */
+    unsigned crowd_window;
     unsigned window, growth;
     uint64_t recovery; /* losses before this position have shrunk the window; 0: none has */
     unsigned unmarked; /* frames since the last one that wanted reports */
@@ -167,8 +179,9 @@ struct feeds {
     struct table by_capability, by_id;
     struct link by_age;
     struct timers timers;
-    struct feed* last; /* that got a message */
-    uint32_t next_id;
+    struct feed* last;                       /* that got a message */
+    uint32_t begun;                          /* feeds so far */
+    ph_id secret;                            /* of their ids */
     size_t queued, kept, members, unsettled; /* of all */
     bool closing;
 };
@@ -182,6 +195,8 @@ enum {
     LAZY_MS = 300,    /* by then a provider has reported unasked */
     QUIET_MS = 20,    /* after a burst; then the providers that lack its end are asked */
     FEED_BURST = 8,
+    CROWD_WINDOW_MIN = 8,
+    CROWD_ROUND_MS = 40, /* for which the copies of one window may occupy a router */
 };
 
 static inline struct sent* sent_frame(const struct feed* feed, uint64_t number) {
@@ -207,7 +222,75 @@ static inline bool has_only_members(const struct feed* feed) {
     return feed->has_list && feed->unheard == 0 && feed->member_count != 0;
 }
 
+/* Then the copies take a router so long that the feed could overload it. */
+static inline bool is_crowd(const struct feed* feed) {
+    return spread_of(feed->has_list ? feed->listed_count : feed->member_count) != 0;
+}
+
+/* The frames that may be on their way to a member. */
+static inline unsigned window_for(const struct feed* feed, const struct member* member) {
+    return (unsigned)earlier(earlier(feed->window, member->room),
+                             is_crowd(feed) ? feed->crowd_window : NEVER);
+}
+
+/* Counts a frame to a single member. False: in a crowd, `burst` of them have just been sent. */
+static inline bool feed_take_turn(struct feed* feed, unsigned burst, uint64_t now) {
+    const uint64_t each = 50;
+    if (is_crowd(feed) && feed->direct_until >= now + burst * each) {
+        return false;
+    }
+    feed->direct_until = is_crowd(feed) ? latest(feed->direct_until, now) + each : 0;
+    return true;
+}
+
+/* A router of an earlier release drops a frame for over 64 listeners, and says so only if asked. */
+static inline bool may_exceed_old_limit(const struct feed* feed) {
+    return feed->unheard > 64;
+}
+
+/* Any agent can send a report. Only the router's list shows that it may know of the feed. */
+static inline bool may_listen(const struct feed* feed, const struct member* member) {
+    return member->was_listed || !feed->has_list;
+}
+
 /* --- the provider --- */
+
+/* What the senders share: subscriptions, bytes of held pieces, and bytes of long messages. */
+enum feed_stock { FEED_PLACES, FEED_HELD, FEED_LONG, FEED_STOCKS };
+
+enum { STOCK_RANKS = 27 };
+
+struct stock {
+    size_t used;
+    struct link ranks[STOCK_RANKS]; /* the shares, by the logarithm of their amounts */
+};
+
+/* Of one sender. */
+struct stock_share {
+    struct link link;
+    size_t amount;
+    struct link subscriptions; /* their parts, the idlest first */
+};
+
+/* Of one subscription. */
+struct stock_part {
+    struct link link;
+    size_t amount;
+};
+
+/* How many have sent bursts of late. */
+struct bursts {
+    uint64_t period;   /* counts tenths of a second */
+    unsigned count[2]; /* in this period, and in the one before */
+};
+
+/* A sender, while the provider knows a feed of it. */
+struct publisher {
+    struct entry entry;
+    ph_id id;
+    struct stock_share has[FEED_STOCKS];
+    struct bursts feeds;
+};
 
 /* A frame of a feed, and the positions that it covers. */
 struct piece {
@@ -223,7 +306,8 @@ struct subscription {
     struct entry entry;
     struct link by_age;
     struct timer timer;
-    ph_id from;
+    struct publisher* publisher;
+    struct stock_part uses[FEED_STOCKS];
     uint32_t id;
     ph_address to;
 
@@ -237,10 +321,14 @@ struct subscription {
     size_t held_count;
     ph_message* partial; /* the long message at `next` */
     struct piece last;   /* of its fragments; without TLVs and data */
+    struct link by_step; /* while it has one */
+    uint64_t step_at;    /* when that began, or had grown by another sixteenth */
+    bool was_slow;       /* it has lost its place for that reason */
     uint64_t missed;     /* since the last message for the program */
+    uint64_t untold;     /* missed messages that wait for their event */
 
     uint64_t heard_at, report_at, reminded_at;
-    uint64_t period;     /* in which it last counted among the senders */
+    uint64_t period;     /* in which it last counted among the bursts */
     unsigned audience;   /* 0: not known */
     unsigned unanswered; /* reminders in a row */
     uint32_t stamp;      /* of the last status */
@@ -257,8 +345,10 @@ struct subscriptions {
     struct table table;
     struct link by_age;
     struct timers timers;
-    size_t held_bytes, long_bytes;
+    struct table publishers;
+    struct stock stocks[FEED_STOCKS];
+    struct link by_step; /* those with a long message, by `step_at` */
     uint64_t missed;
-    uint64_t period;     /* counts tenths of a second */
-    unsigned senders[2]; /* of bursts: in this period, and in the one before */
+    unsigned events; /* about missed messages, since the program had taken all events */
+    struct bursts senders;
 };
