@@ -386,6 +386,9 @@ class Events:
         if agent.on_missed is not None:
             self._tell("on_missed", Missed(uuid.UUID(bytes=sender), capability, count))
 
+    def listeners_left_out(self, capability: str, code: int) -> None:
+        self._agent._losses.left_out(capability, code)
+
     def message_unsent(self, capability: str | None, data: bytes) -> None:
         self._agent._losses.unsent(capability, data)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import uuid
 
-from .errors import Closed, PosthasteError, Undelivered, Unsent, with_delivery
+from .errors import Closed, PosthasteError, Undelivered, Unsent, refusal, with_delivery
 
 CLOSE_SECONDS = 1.0  # for each short step, and for all messages when the program is interrupted
 DELIVER_SECONDS = 30.0
@@ -35,6 +35,14 @@ class Losses:
             self.lost_answers += 1
         else:
             self.lost.append(Unsent(capability, data, with_delivery(Closed("not sent"), False)))
+
+    def left_out(self, capability: str, code: int) -> None:
+        """A message to all has reached only some listeners. close() tells of the first one."""
+        error = refusal(code, "more listeners than a router serves; see posthastectl check")
+        if not self.closing:
+            log.warning("a message to %s has not reached all: %s", capability, error)
+        if self.closing or not self.lost:
+            self.lost.append(Unsent(capability, b"", with_delivery(error, None)))
 
     def tell(self, raising: bool) -> None:
         """Raises Undelivered, or logs it."""

@@ -44,6 +44,8 @@ class Listener(Protocol):
 
     def messages_missed(self, sender: bytes, capability: str, count: int) -> None: ...
 
+    def listeners_left_out(self, capability: str, code: int) -> None: ...
+
     def message_unsent(self, capability: str | None, data: bytes) -> None:
         """At the end: a message to all providers has not left. None: an answer has not arrived."""
 
@@ -263,6 +265,8 @@ class Connection:
             self._listener.offers_changed(ticket, self._refusal(error, code) if error else None)
         elif kind == native.MISSED:
             self._listener.messages_missed(key[:16], text_at(blob, name_at), ticket)
+        elif kind == native.UNSENT and error:
+            self._listener.listeners_left_out(text_at(blob, name_at), error)
         elif kind == native.UNSENT:
             self._listener.message_unsent(text_at(blob, name_at) or None,
                                           self._message(blob, record).data)
