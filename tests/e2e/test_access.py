@@ -324,6 +324,36 @@ def test_a_capability_goes_only_to_providers_that_accept_the_sender(teams):
     assert [each.receive(0.0) for each in closed] == [None] * 4
 
 
+def heard(sender, name, agents):
+    """How many copies of a message to all each agent gets."""
+    copies = []
+    sender.call(name, b"news", to_all=True)
+    for agent in agents:
+        sender.send(agent.id, b"end")
+        copies.append(len([*iter(lambda at=agent: at.receive(HANG_SECONDS).payload, b"end")]))
+    return copies
+
+
+def test_patterns_get_messages_to_all_beside_the_exact_name(teams):
+    name, sender = next(NAMES), teams.raw("shop", 1)
+    globs = [("glob", name[:-4] + end) for end in ("*", "w*")]
+    closed, near, far, twice = (teams.raw(*each) for each in (
+        ("billing", 1, name), ("shop", 1), ("shop", 2), ("shop", 1)))
+    teams.await_providers(name, 1)
+    for agent, patterns in ((near, globs[:1]), (far, globs[1:]), (twice, globs)):
+        agent.register(patterns=patterns, lease_ms=600_000)
+    wait_until(lambda: heard(sender, name, (near, far, twice)) == [1, 1, 1])
+    twice.register(capabilities=[name], patterns=globs, lease_ms=600_000)
+    closed.register(patterns=globs, lease_ms=600_000)
+    teams.await_providers(globs[1][1], 3)
+    assert heard(sender, name, (near, far, twice)) == [1, 1, 1]
+    assert [len(sender.query(name, flags, room=64)) for flags in (0, 8)] == [1, 3]
+    assert all(passes(sender, twice, name, conversation=each) == 0 for each in range(1, 9))
+    assert closed.receive(0.0) is None
+    for agent in (closed, near, far, twice):
+        agent.deregister()
+
+
 def test_messages_to_all_are_reported_to_a_closed_tenant(teams):
     name = next(NAMES)
     providers = [teams.provider("c", "billing", number, name, number) for number in (1, 2)]

@@ -147,6 +147,35 @@ def test_a_burst_of_any_sizes_arrives_whole_and_in_order(place, kind):
         assert place.counted("to_all") - frames < 10 * 2**20 // 1_104 + 5_000
 
 
+@pytest.mark.slow
+@pytest.mark.timed
+def test_a_thousand_listeners_get_all_with_default_settings(place):
+    crowd = place.start(*place.programs["asyncio"], "crowd", place.address, 0, place.name)
+    place.await_providers(1_000)
+    said = send(place.sender("c"), (100, 100), (1, 100_000))
+    assert [crowd.words() for _ in range(1_000)] == [said] * 1_000
+
+
+@pytest.mark.timed
+def test_senders_and_check_are_told_of_too_many_listeners(lab, programs, capfd):
+    space = lab.namespace("r")
+    router = lab.router("r", [socket_port("local", "edge", ["127.0.0.1"]),
+                              ("capabilities", {"fan_out_max": 1})], space).start()
+    place = Place(lab, space, router, "127.0.0.1", programs)
+    listeners = [place.listener("c") for _ in range(2)]
+    place.await_providers(2)
+    sender = place.sender("c")
+    send(sender)
+    sender.process.stdin.close()
+    command = place.start(*programs["python"], "-m", "posthaste", "--router", place.address,
+                          "send", "--all", place.name, "00000001")
+    assert sender.process.wait(PATIENCE) != 0 and command.process.wait(PATIENCE) == 1
+    assert "more listeners than a router serves" in capfd.readouterr().err
+    wait_until(lambda: any(not each.said.empty() for each in listeners), what="one has got it")
+    wait_until(lambda: "listeners_left_out" in str(router.command("check")), what="check warns")
+    place.stop()
+
+
 @pytest.mark.timed
 def test_a_listener_with_a_pattern_is_paced_too(place):
     name, place.name = f"{place.name}/ticks", f"{place.name}/*"

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""to_all_peer.py asyncio|blocking send|listen ROUTER PORT CAPABILITY
+"""to_all_peer.py asyncio|blocking send|listen|crowd ROUTER PORT CAPABILITY
 
 A sender reads lines "COUNT BYTES", sends so many numbered messages to all, and says "sent". It
 closes at the end of its input. A listener checks order and data. At each empty message it prints
-how many messages and bytes came before, and how many it has missed."""
+how many messages and bytes came before, and how many it has missed. A crowd is 1 000 of them."""
 import asyncio
 import itertools
+import resource
 import sys
 
 import posthaste
@@ -35,6 +36,9 @@ class Listener:
             print("wrong", data[:20], self.count, self.told, flush=True)
         self.count, self.bytes = self.count + 1, self.bytes + len(data)
 
+    async def take_in_loop(self, message):
+        self.take(message)
+
 
 def send():
     with posthaste.blocking.Agent(ROUTER) as agent:
@@ -55,15 +59,22 @@ async def send_with_asyncio():
 def listen():
     agent = (posthaste.blocking.Agent if KIND == "blocking" else posthaste.Agent)(ROUTER)
     listener = Listener(agent)
-
-    async def take(message):
-        listener.take(message)
-
-    agent.serve(NAME, listener.take if KIND == "blocking" else take)
+    agent.serve(NAME, listener.take if KIND == "blocking" else listener.take_in_loop)
     agent.run() if KIND == "blocking" else asyncio.run(agent.run())
+
+
+async def listen_in_a_crowd():
+    resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
+    agents = [posthaste.Agent(ROUTER) for _ in range(1_000)]
+    for agent in agents:
+        agent.serve(NAME, Listener(agent).take_in_loop)
+        await agent.open()
+    await asyncio.Event().wait()
 
 
 if ROLE == "listen":
     listen()
+elif ROLE == "crowd":
+    asyncio.run(listen_in_a_crowd())
 else:
     send() if KIND == "blocking" else asyncio.run(send_with_asyncio())
