@@ -112,6 +112,9 @@ TIMED_WAITS = (
 )
 WAITS_BY_DESIGN = (
     "tests/history/",  # its agents pace their messages, and its faults last for a time
+    "tools/benchmark/shares/callers.py",  # they pace their calls
+    "tools/benchmark/client_agents.cpp",  # a provider's work takes time, but no processor
+    "tools/benchmark/clients/agents.py",  # the same
     "tools/ctl/cluster_check.cpp",  # no event tells that a starting router listens
 )
 SHELL_WAITS = ((r"(^|[;&|]|\bdo|\bthen)\s*sleep\s", "waits for a time; wait for the event"),)
