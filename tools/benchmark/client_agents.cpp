@@ -13,6 +13,7 @@
 #include <cstdlib>
 #include <iostream>
 #include <latch>
+#include <sstream>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -23,9 +24,10 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using Seconds = std::chrono::duration<double>;
 
+constexpr std::chrono::microseconds kWorkTime{200};
 constexpr int kUsageError = 2;
 constexpr std::string_view kUsage =
-    "Usage: client-agents (echo|empty|hold) ROUTER CAPABILITY\n"
+    "Usage: client-agents (echo|empty|hold|work) ROUTER CAPABILITY\n"
     "       client-agents ask ROUTER CAPABILITY AGENTS\n";
 
 struct Round {
@@ -60,6 +62,30 @@ ph_agent* open_agent(const char* router, const ph_options* options) {
     return agent;
 }
 
+void send_parts(ph_agent* agent, const ph_message* request, std::string_view count_and_bytes) {
+    // The earlier library lacks this function.
+    static const auto reply_part =
+        reinterpret_cast<decltype(&ph_reply_part)>(dlsym(RTLD_DEFAULT, "ph_reply_part"));
+    std::size_t count = 0;
+    std::size_t bytes = 0;
+    std::istringstream(std::string(count_and_bytes)) >> count >> bytes;
+    const std::string part(bytes, 'x');
+    while (count > 0 && reply_part(agent, request, part.data(), bytes, nullptr) == PH_OK) {
+        --count;
+    }
+}
+
+void work(ph_agent* agent, const ph_message* message) {
+    std::this_thread::sleep_for(kWorkTime);
+    const std::string_view data(reinterpret_cast<const char*>(message->data), message->bytes);
+    if (data.starts_with('s')) {
+        send_parts(agent, message, data.substr(1));
+        ph_reply(agent, message, "", 0);
+    } else if (ph_wants_reply(message)) {
+        ph_reply(agent, message, data.data(), data.size());
+    }
+}
+
 int serve(std::string_view mode, const char* router, const char* capability) {
     const std::array<const char*, 2> capabilities{capability, nullptr};
     const ph_options options{.capabilities = capabilities.data()};
@@ -72,7 +98,11 @@ int serve(std::string_view mode, const char* router, const char* capability) {
             say("holding");
             continue;
         }
-        ph_reply(agent, request, request->data, mode == "echo" ? request->bytes : 0);
+        if (mode == "work") {
+            work(agent, request);
+        } else {
+            ph_reply(agent, request, request->data, mode == "echo" ? request->bytes : 0);
+        }
         ph_free(request);
     }
     return 1;
@@ -153,7 +183,7 @@ int ask(const char* router, const char* capability, std::size_t count) {
 
 int main(int count, char** words) {
     const std::string_view mode = count > 1 ? words[1] : "";
-    if (count == 4 && (mode == "echo" || mode == "empty" || mode == "hold")) {
+    if (count == 4 && (mode == "echo" || mode == "empty" || mode == "hold" || mode == "work")) {
         return serve(mode, words[2], words[3]);
     }
     if (count == 5 && mode == "ask") {

@@ -2,11 +2,13 @@
 """The providers and callers of `tools/bench clients`, with the Python package. They use only what
 the earlier release has too. client_agents.cpp is the same with the C library.
 
-    (asyncio|blocking) (echo|empty|hold) ROUTER CAPABILITY
+    (asyncio|blocking) (echo|empty|hold|work) ROUTER CAPABILITY
     (asyncio|blocking) ask ROUTER CAPABILITY AGENTS
 
 Each prints "ready" when it is registered. A provider answers with the request's data, or with none,
-or prints "holding" and never answers. A caller reads a line for each round:
+or prints "holding" and never answers. `work` is for `tools/bench shares`, and needs the present
+library. It takes 0.2 ms for a message, answers "s COUNT BYTES" with such parts, and echoes other
+requests. A caller reads a line for each round:
 
     REQUESTS AT_ONCE BYTES SECONDS TIMEOUT
 
@@ -26,6 +28,8 @@ from collections.abc import Iterator
 
 import posthaste
 import posthaste.blocking
+
+WORK_SECONDS = 0.0002
 
 
 def say(line: str) -> None:
@@ -112,6 +116,14 @@ def hold_blocking(_: posthaste.Message) -> None:
     threading.Event().wait()
 
 
+def work(message: posthaste.Message) -> bytes | Iterator[bytes]:
+    time.sleep(WORK_SECONDS)
+    if not message.data.startswith(b"s"):
+        return message.data
+    count, size = map(int, message.data.split()[1:])
+    return (b"x" * size for _ in range(count))
+
+
 def serve(blocking: bool, mode: str, router: str, capability: str) -> None:
     def registered(*_: object) -> None:
         agent.on_state = None
@@ -124,6 +136,8 @@ def serve(blocking: bool, mode: str, router: str, capability: str) -> None:
         agent = posthaste.Agent(router, on_state=registered)
     if mode == "hold":
         agent.serve(capability, hold_blocking if blocking else hold)
+    elif mode == "work":
+        agent.serve(capability, work)
     elif mode == "echo":
         agent.serve(capability, lambda message: message.data)
     else:

@@ -18,6 +18,7 @@ from lab.laboratory import Laboratory
 from lab.namespaces import Namespace
 from testing import earlier_release
 
+AGENTS = pathlib.Path(__file__).with_name("agents.py")
 PYTHON_CLIENTS = ("asyncio", "blocking")
 CLIENTS = (*PYTHON_CLIENTS, "C")
 START_SECONDS = 60.0
@@ -72,10 +73,9 @@ class Program:
     """A provider or a caller that is registered. Leaving `with` kills it."""
 
     def __init__(self, lab: Laboratory, host: Namespace, libraries: Libraries, client: str,
-                 *words: object) -> None:
-        script = str(pathlib.Path(__file__).with_name("agents.py"))
+                 *words: object, script: pathlib.Path = AGENTS) -> None:
         command = ([str(lab.build / "tools/benchmark/client-agents")] if client == "C" else
-                   [sys.executable, "-B", script, client])
+                   [sys.executable, "-B", str(script), client])
         self.name = f"the {client} program '{words[0]}'"
         self.process = subprocess.Popen(
             host.command(*command, *words), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -113,6 +113,10 @@ class Program:
         """Resident bytes."""
         pages = pathlib.Path(f"/proc/{self.process.pid}/statm").read_text().split()[1]
         return int(pages) * os.sysconf("SC_PAGE_SIZE")
+
+    def peak_memory(self) -> int:
+        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(status.partition("VmHWM:")[2].split()[0]) * 1024
 
     def descriptors(self) -> int:
         return len(os.listdir(f"/proc/{self.process.pid}/fd"))
