@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import asyncio
 import collections
+import contextlib
 import json
 import os
 import statistics
@@ -15,10 +16,12 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from .agent import Agent
-from .errors import NoAnswer, PosthasteError
+from .base import HANDLERS_MAX
+from .errors import Closed, NoAnswer, PosthasteError
 from .identity import key_id
 from .message import NO_HANDLER, Message, Missed
 from .native import MESSAGE_BYTES_MAX
+from .subprocesses import ServedCommand
 from .tracing import new_traceparent
 
 MISSED_SECONDS = 0.1  # for the messages before a gap to be printed
@@ -113,24 +116,17 @@ async def listen(agent: Agent, options: argparse.Namespace) -> None:
 
 
 def offer_command(agent: Agent, options: argparse.Namespace) -> None:
-    slots = asyncio.Semaphore(options.parallel)
-
-    async def run(message: Message) -> bytes:
-        async with slots:
-            process = await asyncio.create_subprocess_exec(
-                *options.shell, stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE)
-            output, _ = await process.communicate(message.data)
-            if process.returncode:
-                raise RuntimeError(f"{options.shell[0]} ended with status {process.returncode}")
-            return output
-
-    agent.serve(options.capability, run)
-    agent.serve(agent.id, lambda message: message.give_up(*NO_HANDLER))
+    command = ServedCommand(options.shell)
+    command.pass_on_fatal_signals()
+    agent.serve(options.capability, command.answer, cancellable=True)
 
 
 async def serve(agent: Agent, options: argparse.Namespace) -> None:
     """Answers each request with the output of a command that gets the message as its input."""
     print(json.dumps({"registered": str(agent.id)}), flush=True)
+    with contextlib.suppress(Closed):  # run() tells the cause
+        async for message in agent:  # to its id; a handler would wait behind the commands
+            message.give_up(*NO_HANDLER)
     await asyncio.Event().wait()
 
 
@@ -224,7 +220,8 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
 
 async def run(options: argparse.Namespace) -> None:
     agent = Agent(*options.router, port=options.port, name=options.name, id=options.id,
-                  key_file=options.key_file, secret_file=options.secret_file)
+                  key_file=options.key_file, secret_file=options.secret_file,
+                  handlers_max=options.parallel if options.run is serve else HANDLERS_MAX)
     if options.run is serve:
         offer_command(agent, options)  # before it registers, so that a refusal ends the program
     async with agent:
