@@ -29,6 +29,6 @@ def test_no_polite_call_fails_and_the_provider_keeps_its_limits(lab, client):
 @pytest.mark.root
 def test_the_benchmark_has_three_figures_with_goals(build):
     done = run(sys.executable, ROOT / "tools/benchmark/bench_shares.py", "--build", build, "--json",
-               "--quick", "--only", "C", "--kinds", "plain", "--timeout", HANG_SECONDS)
+               "--quick", "--only", "C", "--kinds", "ids", "--timeout", HANG_SECONDS)
     figures = json.loads(done.stdout)["C"].values()
     assert [figure["goal"] for figure in figures if figure["value"] is not None] == [0, 3, 1]

@@ -8,7 +8,7 @@ import pathlib
 import secrets
 import time
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from benchmark.clients.programs import START_SECONDS, Libraries, Program
 from benchmark.messages.servers import DefaultRouter
@@ -18,7 +18,7 @@ from lab.socket_routers import socket_port
 from .callers import CAPABILITY, KINDS, MIB, NARROW_PORT, ROUTER
 
 CALLERS = pathlib.Path(__file__).with_name("callers.py")
-RATE_LIMIT = {"messages_per_second": 200, "bytes_per_second": 200_000}
+RATE_LIMIT: dict[str, Any] = {"messages_per_second": 200, "bytes_per_second": 200_000}
 TRICKLE_BYTES_PER_SECOND = 200_000
 
 # The stated limits. An asyncio agent has one for its handlers, and one for receive().
@@ -84,7 +84,8 @@ class Scene:
             if kinds:
                 others.append(stack.enter_context(self.callers("greedy", seed, patience, *kinds)))
             polite = stack.enter_context(self.callers("polite", seed, seconds, timeout))
-            while True:
+            is_over = False
+            while not is_over:
                 is_over = polite.prints_within(0.1) or time.monotonic() >= until
                 for other in others:
                     if (status := other.process.poll()) is not None:
@@ -92,5 +93,5 @@ class Scene:
                 grown_mib = (provider.peak_memory() - before) / MIB
                 if grown_mib > RUNAWAY * self.limits_mib:
                     raise RuntimeError(f"the provider grew by {grown_mib:.0f} MiB, and was killed")
-                if is_over:
-                    return Outcome(Calls(**json.loads(polite.line(0))), grown_mib)
+            calls = Calls(**json.loads(polite.line(0)))
+        return Outcome(calls, grown_mib)
