@@ -115,6 +115,7 @@ WAITS_BY_DESIGN = (
     "tools/benchmark/shares/callers.py",  # they pace their calls
     "tools/benchmark/client_agents.cpp",  # a provider's work takes time, but no processor
     "tools/benchmark/clients/agents.py",  # the same
+    "tools/client/posthaste/subprocesses.py",  # no event tells that more cancellations follow
     "tools/ctl/cluster_check.cpp",  # no event tells that a starting router listens
 )
 SHELL_WAITS = ((r"(^|[;&|]|\bdo|\bthen)\s*sleep\s", "waits for a time; wait for the event"),)

@@ -14,6 +14,9 @@ from .message import Message
 from .native import MESSAGE_BYTES_MAX
 
 GRACE_SECONDS = 0.5  # from SIGTERM to SIGKILL; less than a closing agent waits for its handlers
+# A caller often gives up many requests at once, and the provider learns of them one by one. So the
+# place of an ended command stays empty for this time.
+PAUSE_SECONDS = 0.05
 
 
 def signal_group(group: int, number: int) -> None:
@@ -56,6 +59,7 @@ class Process(asyncio.SubprocessProtocol):
         finally:
             signal_group(group, signal.SIGKILL)
         await self.exited.wait()
+        await asyncio.sleep(PAUSE_SECONDS)
 
 
 class ServedCommand:
