@@ -13,6 +13,7 @@
 #include <mutex>
 
 #include "controlplane/process/log_writer.h"
+#include "routing/base/characters.h"
 
 namespace posthaste::controlplane {
 
@@ -26,13 +27,7 @@ constexpr std::array<char, 5> kJournalPriority = {'3', '4', '5', '6', '7'};
 // terminal's cursor or begin a line. Newlines are kept, and write() puts a prefix before each
 // line.
 std::string printable(std::string_view text) {
-    std::string result(text.substr(0, kTextBytesMax));
-    for (char& c : result) {
-        const auto byte = static_cast<unsigned char>(c);
-        if ((byte < 0x20 && c != '\n') || byte == 0x7f) {
-            c = '?';
-        }
-    }
+    std::string result = routing::replace_unprintable(text.substr(0, kTextBytesMax), "\n");
     while (!result.empty() && result.back() == '\n') {
         result.pop_back();
     }

@@ -11,6 +11,7 @@
 #include "tools/ctl/frames.h"
 #include "tools/ctl/payload.h"
 #include "tools/ctl/render.h"
+#include "tools/ctl/text.h"
 #include "tools/ctl/verdict.h"
 
 namespace posthaste::tools {
@@ -202,8 +203,7 @@ Result run_command(RouterClient& router,
 }
 
 std::string json_text(const Json& value, const Settings& settings) {
-    return value.dump(settings.one_line ? -1 : 2, ' ', false, Json::error_handler_t::replace) +
-           '\n';
+    return printable_json(value, settings.one_line ? -1 : 2);
 }
 
 Result failure_of(const tl::expected<Json, std::string>& answer, const Settings& settings) {

@@ -8,6 +8,7 @@
 
 #include "tools/ctl/frame_output.h"
 #include "tools/ctl/pcapng.h"
+#include "tools/ctl/text.h"
 #include "tools/ctl/trace_text.h"
 
 namespace posthaste::tools {
@@ -78,14 +79,14 @@ class FrameEncoder {
             return pcapng_packet(frame, lost);
         }
         if (format_ == FrameFormat::otlp) {
-            return controlplane::to_line(trace_spans(frame, random_));
+            return printable_json(trace_spans(frame, random_));
         }
         if (format_ == FrameFormat::text) {
             return trace_text(frame);
         }
         Json line = frame;
         line["lost"] = lost;
-        return controlplane::to_line(line);
+        return printable_json(line);
     }
 
     FrameFormat format_;

@@ -6,6 +6,9 @@
 #include <cstdio>
 #include <ctime>
 
+#include "routing/base/characters.h"
+#include "routing/base/text.h"
+
 namespace posthaste::tools {
 
 namespace {
@@ -36,44 +39,20 @@ std::string two_digits(std::uint64_t number) {
     return (number < 10 ? "0" : "") + std::to_string(number);
 }
 
-std::string escaped(unsigned char byte) {
-    constexpr std::string_view digits = "0123456789abcdef";
-    return {'\\', 'x', digits[byte >> 4U], digits[byte & 15U]};
+std::string hex_byte(std::uint32_t byte) {
+    return {routing::kHexDigits[(byte >> 4U) & 15U], routing::kHexDigits[byte & 15U]};
 }
 
-// The number of bytes at the start of `text` that must be escaped: a control character (C0, DEL,
-// C1) or one that changes the writing direction (U+202A..202E, U+2066..2069).
-std::size_t harmful(std::string_view text) {
-    const auto byte = [text](std::size_t i) {
-        return i < text.size() ? static_cast<unsigned char>(text[i]) : 0U;
-    };
-    if (byte(0) < 0x20 || byte(0) == 0x7f) {
-        return 1;
+std::string escaped_bytes(std::string_view bytes, std::uint32_t /*point*/) {
+    std::string text;
+    for (const char byte : bytes) {
+        text += "\\x" + hex_byte(static_cast<unsigned char>(byte));
     }
-    if (byte(0) == 0xc2 && byte(1) >= 0x80 && byte(1) <= 0x9f) {
-        return 2;
-    }
-    if (byte(0) == 0xe2 && ((byte(1) == 0x80 && byte(2) >= 0xaa && byte(2) <= 0xae) ||
-                            (byte(1) == 0x81 && byte(2) >= 0xa6 && byte(2) <= 0xa9))) {
-        return 3;
-    }
-    return 0;
+    return text;
 }
 
-std::string cleaned(std::string_view text, std::string_view kept) {
-    std::string clean;
-    while (!text.empty()) {
-        const std::size_t bad =
-            kept.find(text.front()) != std::string_view::npos ? 0 : harmful(text);
-        for (std::size_t i = 0; i < bad; ++i) {
-            clean += escaped(static_cast<unsigned char>(text[i]));
-        }
-        if (bad == 0) {
-            clean.push_back(text.front());
-        }
-        text.remove_prefix(std::max<std::size_t>(bad, 1));
-    }
-    return clean;
+std::string escaped_for_json(std::string_view /*bytes*/, std::uint32_t point) {
+    return "\\u" + hex_byte(point >> 8U) + hex_byte(point);
 }
 
 std::string number_cell(std::string_view key, const Json& value) {
@@ -113,11 +92,16 @@ std::string list_cell(std::string_view key, const Json& list) {
 }  // namespace
 
 std::string printable(std::string_view text) {
-    return cleaned(text, "");
+    return routing::replace_unprintable(text, "", escaped_bytes);
 }
 
 std::string printable_lines(std::string_view text) {
-    return cleaned(text, "\n\t");
+    return routing::replace_unprintable(text, "\n\t", escaped_bytes);
+}
+
+std::string printable_json(const Json& value, int indent) {
+    const std::string text = value.dump(indent, ' ', false, Json::error_handler_t::replace);
+    return routing::replace_unprintable(text, "\n", escaped_for_json) + '\n';
 }
 
 std::string grouped(std::uint64_t number) {

@@ -13,10 +13,12 @@ namespace posthaste::tools {
 
 using controlplane::Json;
 
-// Control characters, and those that change the writing direction, become \xNN.
+// Control characters, those that change the writing direction, and invalid bytes become \xNN.
 [[nodiscard]] std::string printable(std::string_view text);
 // Like printable(), but keeps newlines and tabs.
 [[nodiscard]] std::string printable_lines(std::string_view text);
+// JSON with a final newline, in which such characters are \uNNNN. By default it is one line.
+[[nodiscard]] std::string printable_json(const Json& value, int indent = -1);
 // 1234567 is 1,234,567.
 [[nodiscard]] std::string grouped(std::int64_t number);
 [[nodiscard]] std::string grouped(std::uint64_t number);

@@ -14,7 +14,7 @@ const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 // Any member of the cluster can announce any tag, so only ADDRESS:PORT becomes a link.
 const HTTP_ADDRESS = /^([0-9.]+|\[[0-9a-f:.]+\]):[0-9]+$/i;
 // These characters would reverse the text that follows them.
-const BIDI_CONTROLS = /[\u202a-\u202e\u2066-\u2069]/g;
+const BIDI_CONTROLS = /[\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 let statusPages = new Map(); // URLs, by the name of the router
 let inCluster = true; // until the router refuses to show its peers

@@ -46,7 +46,9 @@ TEST(text, what_could_play_tricks_on_a_terminal_is_escaped) {
               "\\xe2\\x80\\xaeabc");
     EXPECT_EQ(printable("gr\xc3\xbc\xc3\x9f \xe2\x82\xac"), "gr\xc3\xbc\xc3\x9f \xe2\x82\xac");
     EXPECT_EQ(printable_lines("a\n\tb\r"), "a\n\tb\\x0d");
-    EXPECT_EQ(printable("\xe2"), "\xe2");
+    EXPECT_EQ(printable("\xe2z\x9b\xe2\x80\x8f"), R"(\xe2z\x9b\xe2\x80\x8f)");
+    EXPECT_EQ(printable_json("\x1b\x7f\xc2\x9b\xe2\x80\x8f\xc3\xbc"),
+              "\"\\u001b\\u007f\\u009b\\u200f\xc3\xbc\"\n");
     EXPECT_EQ(width("gr\xc3\xbc\xc3\x9f"), 4U);
 }
 

@@ -4,23 +4,21 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <climits>
 #include <csignal>
 #include <cstring>
 #include <map>
 
 #include "controlplane/files/write.h"
+#include "routing/base/characters.h"
 #include "tools/link/base/events.h"
 
 namespace posthaste::link {
 
 void say(std::string_view text) {
     // A pipe that is writable takes PIPE_BUF bytes at once.
-    std::string line = "posthaste-link: " + std::string(text.substr(0, PIPE_BUF / 2));
-    std::ranges::replace_if(
-        line, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
-    line += '\n';
+    const std::string line =
+        "posthaste-link: " + routing::replace_unprintable(text.substr(0, PIPE_BUF / 2)) + '\n';
     pollfd error{.fd = STDERR_FILENO, .events = POLLOUT};
     if (::poll(&error, 1, 0) != 0) {
         static_cast<void>(controlplane::write_all(STDERR_FILENO, line));

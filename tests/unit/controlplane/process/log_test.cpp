@@ -129,6 +129,7 @@ TEST_F(log_lines, at_the_end_everything_held_back_is_written) {
 
 TEST_F(log_lines, names_of_strangers_cannot_move_the_cursor_or_fake_a_line) {
     EXPECT_EQ(add(LogLevel::info, "agent \x1b[2J\r\x07 came\n"), "<6>agent ?[2J?? came\n");
+    EXPECT_EQ(add(LogLevel::info, "\xc2\x9b \xe2\x80\x8f \x9b \xc3\xbc"), "<6>? ? ? \xc3\xbc\n");
     EXPECT_EQ(add(LogLevel::info, "one\ntwo"), "<6>one\n<6>two\n");
 }
 
