@@ -468,7 +468,8 @@ def next_heartbeat(agent: Agent) -> float:
 
 
 def say_again(reason: Exception) -> None:
-    print(f"posthaste_client: {reason}; trying again", file=sys.stderr, flush=True)
+    text = "".join(each if each.isprintable() else ascii(each)[1:-1] for each in str(reason))
+    print(f"posthaste_client: {text}; trying again", file=sys.stderr, flush=True)
 
 
 def renew(agent: Agent, options: argparse.Namespace) -> None:

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include <ctype.h>
 #include <posthaste.h>
 #include <stdio.h>
 
@@ -7,8 +8,9 @@ int main(int count, char** words) {
     ph_agent* agent = ph_open(count > 1 ? words[1] : "", NULL);
     if (agent == NULL || ph_request(agent, ph_to("greet/hello"), "Ada", 3, 2000, &answer) != PH_OK)
         return 1;
-    printf("%.*s\n", (int)answer->bytes, (const char*)answer->data);
+    for (size_t i = 0; i < answer->bytes; ++i)
+        printf(isprint(answer->data[i]) ? "%c" : "\\x%02x", answer->data[i]);
+    putchar('\n');
     ph_free(answer);
     ph_close(agent);
-    return 0;
 }

@@ -8,7 +8,9 @@ int main(int, char** words) {
     ph_message* answer = nullptr;
     if (!agent || ph_request(agent, ph_to("greet/hello"), "Ada", 3, 2000, &answer) != PH_OK)
         return 1;
-    std::cout.write(reinterpret_cast<const char*>(answer->data), answer->bytes) << '\n';
+    for (const auto* at = answer->data; at != answer->data + answer->bytes; ++at)
+        std::cout << (*at >= ' ' && *at <= '~' ? static_cast<char>(*at) : '?');
+    std::cout << '\n';
     ph_free(answer);
     ph_close(agent);
 }

@@ -8,6 +8,6 @@ import posthaste
 async def main() -> None:
     async with posthaste.Agent(sys.argv[1]) as agent:
         answer = await agent.request("greet/hello", b"Ada", timeout=2)
-        print(answer.data.decode())
+        print(repr(answer.data.decode(errors="replace"))[1:-1])  # escapes control characters
 
 asyncio.run(main())

@@ -11,5 +11,5 @@ fn main() { unsafe {
     let (router, name) = (CString::new(args().nth(1).unwrap()).unwrap(), CString::new("greet/hello").unwrap());
     let (agent, mut answer) = (ph_open(router.as_ptr(), null()), null());
     assert!(!agent.is_null() && ph_request(agent, ph_to(name.as_ptr()), b"Ada".as_ptr(), 3, 2000, &mut answer) == 0);
-    println!("{}", String::from_utf8_lossy(from_raw_parts((*answer).data, (*answer).bytes)));
+    println!("{}", String::from_utf8_lossy(from_raw_parts((*answer).data, (*answer).bytes)).escape_debug());
 }}

@@ -7,7 +7,9 @@ import asyncio
 import collections
 import contextlib
 import json
+import logging
 import os
+import re
 import statistics
 import sys
 import time
@@ -25,6 +27,8 @@ from .subprocesses import ServedCommand
 from .tracing import new_traceparent
 
 MISSED_SECONDS = 0.1  # for the messages before a gap to be printed
+# C0, DEL, C1, the separators of lines, and what changes the direction of writing.
+CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]")
 EPILOG = """examples:
   posthaste-agent --router 192.0.2.1 serve text/upper -- tr a-z A-Z
   echo hello | posthaste-agent --router 192.0.2.1 request text/upper
@@ -46,6 +50,18 @@ def number(kind: type, least: float, most: float) -> Callable[[str], Any]:
     return read
 
 
+def printable(text: str, kept: str = "") -> str:
+    """Escapes the characters with which another agent could drive a terminal, or fake a line."""
+    return CONTROLS.sub(lambda found: found[0] if found[0] in kept else ascii(found[0])[1:-1], text)
+
+
+class PrintableLog(logging.Formatter):
+    """The package's warnings quote routers and other agents. Only a traceback keeps its lines."""
+
+    def format(self, record: logging.LogRecord) -> str:
+        return printable(super().format(record), "\n" if record.exc_info else "")
+
+
 def read_data(options: argparse.Namespace) -> bytes:
     """The message: the argument, or standard input."""
     return os.fsencode(options.data) if options.data is not None else sys.stdin.buffer.read()
@@ -63,7 +79,11 @@ async def request(agent: Agent, options: argparse.Namespace) -> None:
     """Asks, and writes the answer to standard output."""
     answer = await agent.request(options.to, read_data(options), timeout=options.timeout,
                                  traceparent=options.traceparent)
-    sys.stdout.buffer.write(answer.data)
+    data = answer.data
+    if sys.stdout.isatty():
+        text = printable(data.decode(errors="backslashreplace"), "\n\t")
+        data = text.encode(sys.stdout.encoding, "backslashreplace")
+    sys.stdout.buffer.write(data)
     sys.stdout.buffer.flush()
 
 
@@ -241,16 +261,19 @@ async def run(options: argparse.Namespace) -> None:
 
 def main(arguments: list[str] | None = None) -> int:
     options = parse_arguments(arguments)
+    log = logging.StreamHandler()
+    log.setFormatter(PrintableLog())
+    logging.basicConfig(handlers=[log])
     try:
         if options.command == "id":
             print(key_id(options.key_file))
         else:
             asyncio.run(run(options))
     except ValueError as error:
-        print(f"posthaste-agent: {error}", file=sys.stderr)
+        print(f"posthaste-agent: {printable(str(error))}", file=sys.stderr)
         return 2
     except (PosthasteError, OSError, ImportError) as error:
-        print(f"posthaste-agent: {error}", file=sys.stderr)
+        print(f"posthaste-agent: {printable(str(error))}", file=sys.stderr)
         return 3 if isinstance(error, NoAnswer) else 1
     return 0
 
