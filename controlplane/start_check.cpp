@@ -41,6 +41,7 @@
 #include "controlplane/store/store_check.h"
 #include "dataplane/ports/driver_check.h"
 #include "dataplane/ports/input_queues.h"
+#include "dataplane/sockets/udp_socket.h"
 
 namespace posthaste::controlplane {
 
@@ -176,6 +177,14 @@ class StartCheck {
         }
     }
 
+    // If a UDP port has more than ten sockets, Linux may let one on all addresses join them
+    // (udp_lib_get_port()). The spare sockets of another router then reveal it.
+    static bool is_taken(const routing::IpAddress& address, std::uint16_t port) {
+        const routing::IpAddress spares = dataplane::UdpSocket::spare_address(address.family);
+        return is_in_use(socket_address(address, port), SocketKind::udp) ||
+               (address.is_any() && is_in_use(socket_address(spares, port), SocketKind::udp));
+    }
+
     void check_socket_port(const PortConfig& port) {
         for (const routing::Prefix& own : port.addresses) {
             const SocketAddress local = socket_address(own.address, udp_port_of(config_, port));
@@ -183,7 +192,8 @@ class StartCheck {
                 add("port " + port.name,
                     "addresses",
                     tl::unexpected(own.address.to_text() + ": " + *why));
-            } else if (machine_ == Machine::free && is_in_use(local, SocketKind::udp)) {
+            } else if (machine_ == Machine::free &&
+                       is_taken(own.address, udp_port_of(config_, port))) {
                 add("port " + port.name,
                     "addresses",
                     tl::unexpected("another process uses " + text_of(local) +

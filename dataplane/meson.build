@@ -141,6 +141,7 @@ ports_lib = static_library(
     'sockets/outer_headers.cpp',
     'sockets/socket_reader.cpp',
     'sockets/socket_writer.cpp',
+    'sockets/spare_sockets.cpp',
     'sockets/udp_socket.cpp',
     'trains/packet_ring.cpp',
     'trains/train.cpp',

@@ -246,6 +246,9 @@ Json PortCommands::port_row(std::size_t index, const CounterBase& base) const {
     row["rx_errors"] = device_count(device.rx_errors, base.devices[index].rx_errors);
     row["no_mbuf"] = device_count(device.rx_no_mbuf, base.devices[index].rx_no_mbuf);
     row["tx_errors"] = device_count(device.tx_errors, base.devices[index].tx_errors);
+    row["tx_stuck"] = device_count(device.tx_stuck, base.devices[index].tx_stuck);
+    row["stuck_host"] =
+        device.stuck_host.is_none() ? Json(nullptr) : Json(device.stuck_host.to_text());
     row["reconnects"] = slot.reconnect.restarts();
     return row;
 }
@@ -391,7 +394,9 @@ RateSample PortCommands::port_totals() const {
     RateSample sample{parts_.clock.now_ms(), std::vector<PortTotals>(parts_.ports.size())};
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
         PortTotals& totals = sample.ports[i];
-        totals.missed = parts_.ports[i].own_stats().rx_missed;
+        const dataplane::PortStats device = parts_.ports[i].own_stats();
+        totals.missed = device.rx_missed;
+        totals.stuck = device.tx_stuck;
         totals.drops = parts_.io.counters()[i].drops;
         for (const auto& worker : parts_.workers) {
             const PortCounters& port = worker->counters().port[i];

@@ -46,7 +46,8 @@ class PortCommands final : public Module {
     // answered, answers_suppressed, transmitted, transmitted_bytes, tx_discarded, tx_backlog:
     // frames now, control_consumed, control_resubmitted, control_dropped, control_originated,
     // missed: frames the device lost because its receive queue was full, rx_errors, no_mbuf,
-    // tx_errors, reconnects}]
+    // tx_errors, tx_stuck: those for vanished or slow hosts of a socket port, stuck_host: the last
+    // such host|null, reconnects}]
     //
     // received to answers_suppressed count by ingress port. Between bursts, received +
     // resubmitted + copied == sent + punted + dropped. copied counts the copies for further

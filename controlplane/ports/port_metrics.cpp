@@ -35,6 +35,8 @@ constexpr Metric kPortMetrics[] = {
      "Frames for the port that were discarded before transmission."},
     {"port_receive_errors", kCounter, kByPort, "rx_errors", "Receive errors of the device."},
     {"port_transmit_errors", kCounter, kByPort, "tx_errors", "Transmit errors of the device."},
+    {"port_stuck_frames", kCounter, kByPort, "tx_stuck",
+     "Frames that a socket port dropped because their host has vanished or its link is too slow."},
     {"port_buffer_failures", kCounter, kByPort, "no_mbuf",
      "Times that the device got no buffer to receive into."},
     {"port_backlog_frames", kGauge, kByPort, "tx_backlog", "Frames that wait for transmission."},
@@ -56,6 +58,25 @@ constexpr FindingKind kFramesMissed{"frames_missed",
                                     Severity::warning,
                                     Fails::check_only,
                                     "A port's receive queue overflowed in the last minute."};
+constexpr FindingKind kHostStuck{
+    "host_stuck",
+    Severity::warning,
+    Fails::check_only,
+    "A socket port dropped frames for a vanished or slow host in the last minute."};
+
+void judge_hosts(const Json& port, const Json& rates, HealthFindings& found) {
+    for (const Json& drop : rates.at("drops")) {
+        if (drop.at("reason") == "tx_stuck" && drop.at("port") == port.at("name") &&
+            port.at("stuck_host").is_string()) {
+            found.add(kHostStuck,
+                      "port " + port.at("name").get<std::string>() +
+                          " has dropped frames for hosts that are unreachable or behind a slow "
+                          "link, last for " +
+                          port.at("stuck_host").get<std::string>() +
+                          "; check that host and its link");
+        }
+    }
+}
 
 // Other drops are caused by what senders send, and say nothing about the router.
 void judge_overload(const Json& rates, HealthFindings& found) {
@@ -83,12 +104,13 @@ void judge_overload(const Json& rates, HealthFindings& found) {
 
 constexpr std::array<MetricGroup, 1> kPortMetricGroups = {{{50, kPortMetrics}}};
 
-constexpr std::array<FindingKind, 4> kPortFindings = {
-    kPortDown, kNoPortUp, kOverloaded, kFramesMissed};
+constexpr std::array<FindingKind, 5> kPortFindings = {
+    kPortDown, kNoPortUp, kOverloaded, kFramesMissed, kHostStuck};
 
 void judge_ports(const Json& snapshot, HealthFindings& found) {
     bool any_up = false;
     for (const Json& port : snapshot.at("ports")) {
+        judge_hosts(port, snapshot.at("rates"), found);
         if (port.at("up") == true) {
             any_up = true;
         } else {

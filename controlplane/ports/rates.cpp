@@ -30,14 +30,18 @@ Json Rates::until(const RateSample& now,
         const PortTotals& from = begin->ports[i];
         const PortTotals& to = now.ports[i];
         std::uint64_t dropped = 0;
-        for (std::size_t reason = 0; reason < routing::kDropCount; ++reason) {
-            if (const std::uint64_t frames = to.drops[reason] - from.drops[reason]; frames > 0) {
+        const auto add_drops = [&](std::string_view reason, std::uint64_t frames) {
+            if (frames > 0) {
                 dropped += frames;
                 drops.push_back({{"port", names[i]},
-                                 {"reason", routing::kDropNames[reason]},
+                                 {"reason", reason},
                                  {"dropped_per_second", per_second(frames, ms)}});
             }
+        };
+        for (std::size_t reason = 0; reason < routing::kDropCount; ++reason) {
+            add_drops(routing::kDropNames[reason], to.drops[reason] - from.drops[reason]);
         }
+        add_drops("tx_stuck", to.stuck >= from.stuck ? to.stuck - from.stuck : to.stuck);
         const std::uint64_t missed = to.missed >= from.missed ? to.missed - from.missed : to.missed;
         ports.push_back(
             {{"port", names[i]},

@@ -20,6 +20,7 @@ struct PortTotals {
     std::uint64_t transmitted_bytes = 0;
     std::array<std::uint64_t, routing::kDropCount> drops{};
     std::uint64_t missed = 0;  // by the device; it begins at 0 again when the device is opened anew
+    std::uint64_t stuck = 0;   // PortStats::tx_stuck
 };
 
 struct RateSample {

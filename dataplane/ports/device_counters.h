@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "dataplane/ports/drivers.h"
+#include "routing/base/address.h"
 
 namespace posthaste::dataplane {
 
@@ -21,6 +22,9 @@ struct PortStats {
     std::uint64_t tx_frames = 0;
     std::uint64_t tx_bytes = 0;
     std::uint64_t tx_errors = 0;
+    std::uint64_t tx_stuck =
+        0;  // of these, on a socket port: their host has too much in the kernel
+    routing::IpAddress stuck_host{};  // of the last such frame
 };
 
 class DeviceCounters {

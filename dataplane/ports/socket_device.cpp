@@ -3,6 +3,9 @@
 
 #include <rte_ethdev.h>
 
+#include <array>
+#include <bit>
+
 #include "dataplane/ports/queue_callbacks.h"
 #include "dataplane/sockets/socket_reader.h"
 #include "dataplane/sockets/socket_writer.h"
@@ -121,10 +124,19 @@ PortStats SocketDevice::stats() const noexcept {
         stats.rx_bytes += reader->counters().bytes.read();
         stats.rx_no_mbuf += reader->counters().no_mbuf.read();
     }
+    std::uint64_t stuck_at_ms = 0;
     for (const auto& writer : parts_->writers) {
-        stats.tx_frames += writer->counters().frames.read();
-        stats.tx_bytes += writer->counters().bytes.read();
-        stats.tx_errors += writer->counters().errors.read();
+        const SocketWriter::Counters& counters = writer->counters();
+        stats.tx_frames += counters.frames.read();
+        stats.tx_bytes += counters.bytes.read();
+        stats.tx_errors += counters.errors.read();
+        stats.tx_stuck += counters.stuck.read();
+        if (counters.stuck_at_ms.read() > stuck_at_ms) {
+            stuck_at_ms = counters.stuck_at_ms.read();
+            const std::array halves{counters.stuck_host[0].read(), counters.stuck_host[1].read()};
+            stats.stuck_host = {std::bit_cast<std::array<std::uint8_t, 16>>(halves),
+                                static_cast<routing::Family>(counters.stuck_family.read())};
+        }
     }
     return stats;
 }

@@ -2,6 +2,7 @@
 #include "dataplane/sockets/socket_writer.h"
 
 #include <netinet/udp.h>
+#include <rte_cycles.h>
 #include <rte_mbuf.h>
 
 #include <algorithm>
@@ -21,6 +22,7 @@ namespace {
 
 constexpr std::uint32_t kTrainBytesMax = 65'507;  // of any UDP payload
 constexpr std::uint32_t kTrainSegmentsMax = 64;   // UDP_MAX_SEGMENTS before Linux 6.9
+constexpr std::uint64_t kCareMs = 10'000;         // after the last trouble with a host
 
 template <typename T>
 void add_control(msghdr& message, int level, int type, const T& value) noexcept {
@@ -52,7 +54,42 @@ int send_messages(int fd, std::span<mmsghdr> messages) noexcept {
 SocketWriter::SocketWriter(std::span<UdpSocket* const> sockets, const LocalAddresses& locals)
     : sockets_(sockets),
       locals_(locals),
-      uses_gso_(std::ranges::all_of(sockets_, &UdpSocket::has_gso)) {}
+      uses_gso_(std::ranges::all_of(sockets_, &UdpSocket::has_gso)) {
+    for (const UdpSocket* const socket : sockets_) {
+        spares_of(*socket).open(*socket);
+    }
+}
+
+void SocketWriter::read_clock() noexcept {
+    now_ms_ = rte_rdtsc() / (rte_get_tsc_hz() / 1'000);
+}
+
+void SocketWriter::begin_care() noexcept {
+    read_clock();
+    care_until_ms_ = now_ms_ + kCareMs;
+}
+
+SpareSockets& SocketWriter::spares_of(const UdpSocket& socket) noexcept {
+    return spares_[socket.address().family == Family::ipv4 ? 0 : 1];
+}
+
+SocketWriter::HostWithoutGso& SocketWriter::gso_place_of(const routing::IpAddress& ip) noexcept {
+    return without_gso_[routing::IpAddressHash{}(ip) % without_gso_.size()];
+}
+
+inline bool SocketWriter::takes_trains(const Way& way) noexcept {
+    if (takes_care()) [[unlikely]] {
+        if (const auto& host = gso_place_of(way.peer);
+            host.ip == way.peer && now_ms_ < host.until_ms) {
+            return false;
+        }
+    }
+    return uses_gso_ && way.peer_mac != kSocketPeerWithoutGsoMac;
+}
+
+inline bool SocketWriter::needs_spare(const Way& way) noexcept {
+    return takes_care() && spares_of(*way.socket).keeps(way.peer, now_ms_);
+}
 
 unsigned SocketWriter::send(std::span<rte_mbuf*> frames) noexcept {
     // A chain of mbufs goes alone, since it needs `joined_`.
@@ -61,6 +98,9 @@ unsigned SocketWriter::send(std::span<rte_mbuf*> frames) noexcept {
         std::ranges::find_if(frames, [](const rte_mbuf* frame) { return frame->nb_segs > 1; });
     if (chain != frames.end()) [[unlikely]] {
         frames = frames.first(std::max<std::size_t>(chain - frames.begin(), 1));
+    }
+    if (takes_care()) [[unlikely]] {
+        read_clock();
     }
     form_trains(frames);
     refused_ = 0;
@@ -72,7 +112,6 @@ unsigned SocketWriter::send(std::span<rte_mbuf*> frames) noexcept {
         counters_.bytes.add(frame->pkt_len);
     }
     counters_.frames.add(done - refused_);
-    counters_.errors.add(refused_);
     return done;
 }
 
@@ -123,7 +162,7 @@ std::uint16_t SocketWriter::join_train(const Way& way, std::uint32_t bytes) noex
     train.way = way;
     train.segment_bytes = bytes;
     train.count = 1;
-    const bool grows = uses_gso_ && bytes > 0 && way.peer_mac != kSocketPeerWithoutGsoMac;
+    const bool grows = bytes > 0 && takes_trains(way);
     train.room = static_cast<std::uint16_t>(
         grows ? std::min(kTrainSegmentsMax, kTrainBytesMax / bytes) - 1 : 0);
     return last;
@@ -168,12 +207,17 @@ void SocketWriter::form_trains(std::span<rte_mbuf* const> frames) noexcept {
     }
 }
 
-void SocketWriter::address(Train& train, std::span<iovec> parts, msghdr& message) const noexcept {
+void SocketWriter::address(Train& train,
+                           std::span<iovec> parts,
+                           msghdr& message,
+                           bool by_spare) const noexcept {
     const Way& way = train.way;
     const bool four = way.peer.family == Family::ipv4;
     const bool on_all = way.socket != nullptr && way.socket->address().is_any();
-    const std::optional<LocalAddress> local =
-        on_all ? locals_.address_of(way.peer_mac) : std::nullopt;
+    std::optional<LocalAddress> local = on_all ? locals_.address_of(way.peer_mac) : std::nullopt;
+    if (by_spare && !on_all && way.socket != nullptr) {
+        local = LocalAddress{way.socket->address()};
+    }
     train.to = SocketName::of(way.peer, way.peer_port, local ? local->interface : 0);
     message = {.msg_name = &train.to,
                .msg_namelen = train.to.size(),
@@ -203,33 +247,45 @@ void SocketWriter::address(Train& train, std::span<iovec> parts, msghdr& message
 
 unsigned SocketWriter::send_trains() noexcept {
     unsigned done = 0;
+    unsigned end = 0;  // of the trains that can go in one call
     while (done < train_count_) {
         Train& train = trains_[done];
         if (train.way.socket == nullptr) [[unlikely]] {
             refused_ += train.count;
+            counters_.errors.add(train.count);
             ++done;
             continue;
         }
-        unsigned end = done + 1;
-        while (end < train_count_ && trains_[end].way.socket == train.way.socket) {
-            ++end;
+        const std::span parts = std::span(parts_).subspan(train.first, train.count);
+        int error = 0;
+        if (needs_spare(train.way)) [[unlikely]] {
+            error = send_by_spare(train, parts);
+        } else {
+            end = std::max(end, done + 1);
+            while (end < train_count_ && trains_[end].way.socket == train.way.socket &&
+                   !needs_spare(trains_[end].way)) {
+                ++end;
+            }
+            const int sent = send_messages(train.way.socket->fd(),
+                                           std::span(messages_).subspan(done, end - done));
+            if (sent > 0) {
+                done += static_cast<unsigned>(sent);
+                continue;
+            }
+            error = recover(train, parts, errno);
         }
-        const int sent =
-            send_messages(train.way.socket->fd(), std::span(messages_).subspan(done, end - done));
-        if (sent > 0) {
-            done += static_cast<unsigned>(sent);
-            continue;
-        }
-        const int error = errno;
         if (error == EAGAIN) {
             break;
         }
         // udp_send_skb() refuses a train whose segments exceed the route's MTU. It gives EIO if the
         // route cannot have trains: with IPsec, or before Linux 6.11 without checksum offload.
         if (train.count > 1 && (error == EINVAL || error == EMSGSIZE || error == EIO)) {
-            uses_gso_ = uses_gso_ && error != EIO;
+            if (error == EIO) {
+                begin_care();
+                gso_place_of(train.way.peer) = {train.way.peer, care_until_ms_};
+            }
             send_singly(train);
-        } else {
+        } else if (error != 0) {
             count_refused(train.way, error, train.count);
         }
         ++done;
@@ -237,18 +293,52 @@ unsigned SocketWriter::send_trains() noexcept {
     return done;
 }
 
+int SocketWriter::send_by_spare(Train& train, std::span<iovec> parts) noexcept {
+    begin_care();
+    mmsghdr message{};
+    address(train, parts, message.msg_hdr, true);
+    const int error = spares_of(*train.way.socket).send(message, now_ms_);
+    // The reader learns the MTU from the port's own socket, which tells it also while it is full.
+    const bool is_too_long = error == EMSGSIZE && parts.size() == 1;
+    return is_too_long && send_messages(train.way.socket->fd(), {&message, 1}) > 0 ? 0 : error;
+}
+
+// After a failure of the port's own socket. Other hosts may have filled it, or have caused a run of
+// ICMP errors.
+int SocketWriter::recover(Train& train, std::span<iovec> parts, int error) noexcept {
+    const bool may_be_of_others = error == EAGAIN || error == EHOSTUNREACH ||
+                                  error == ENETUNREACH || error == ECONNREFUSED || error == EACCES;
+    return may_be_of_others && !spares_of(*train.way.socket).empty() ? send_by_spare(train, parts)
+                                                                     : error;
+}
+
 void SocketWriter::send_singly(Train& train) noexcept {
     for (iovec& part : std::span(parts_).subspan(train.first, train.count)) {
         mmsghdr one{};
         address(train, {&part, 1}, one.msg_hdr);
-        if (send_messages(train.way.socket->fd(), {&one, 1}) < 0) {
-            count_refused(train.way, errno, 1);
+        int error = 0;
+        if (needs_spare(train.way)) {
+            error = send_by_spare(train, {&part, 1});
+        } else if (send_messages(train.way.socket->fd(), {&one, 1}) < 0) {
+            error = recover(train, {&part, 1}, errno);
+        }
+        if (error != 0) {
+            count_refused(train.way, error, 1);
         }
     }
 }
 
 void SocketWriter::count_refused(const Way& way, int error, unsigned frames) noexcept {
     refused_ += frames;
+    counters_.errors.add(frames);
+    if (error == ENOBUFS) {  // also if the queue of the host's link is full
+        read_clock();
+        counters_.stuck_host[0].set(outer::load<std::uint64_t>(way.peer.bytes.data()));
+        counters_.stuck_host[1].set(outer::load<std::uint64_t>(&way.peer.bytes[8]));
+        counters_.stuck_family.set(static_cast<std::uint64_t>(way.peer.family));
+        counters_.stuck_at_ms.set(now_ms_);
+        counters_.stuck.add(frames);
+    }
     if (error == EMSGSIZE) {
         std::uint64_t peer = std::uint64_t{way.peer_port} << 48;
         std::memcpy(&peer, way.peer_mac.bytes.data(), way.peer_mac.bytes.size());

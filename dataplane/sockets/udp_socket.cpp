@@ -37,6 +37,10 @@ std::array<std::uint32_t, SK_MEMINFO_VARS> memory_of_socket(int fd) noexcept {
     return memory;
 }
 
+int new_udp_socket(const SocketName& name) noexcept {
+    return ::socket(name.six.sin6_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+}
+
 std::string cause_of_bind_error(int error) {
     switch (error) {
         case EADDRINUSE:
@@ -96,7 +100,7 @@ tl::expected<std::unique_ptr<UdpSocket>, std::string> UdpSocket::open(const IpAd
                                                                       std::uint16_t port,
                                                                       bool is_shared) {
     const SocketName name = SocketName::of(address, port);
-    const int fd = ::socket(name.six.sin6_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const int fd = new_udp_socket(name);
     std::unique_ptr<UdpSocket> opened(fd < 0 ? nullptr : new UdpSocket(fd, address, port));
     if (opened != nullptr) {
         opened->set_options(is_shared);
@@ -109,15 +113,46 @@ tl::expected<std::unique_ptr<UdpSocket>, std::string> UdpSocket::open(const IpAd
                           std::to_string(port) + ": " + cause);
 }
 
+IpAddress UdpSocket::spare_address(Family family) noexcept {
+    return family == Family::ipv4
+               ? IpAddress{{239, 255, 47, 47}, family}
+               : IpAddress{{0xff, 0x15, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x47, 0x47}, family};
+}
+
+// With this socket's address, spares would get some of its datagrams and ICMP errors, and lengthen
+// the kernel's search for each datagram.
+std::unique_ptr<UdpSocket> UdpSocket::open_spare() const {
+    constexpr int kLinuxBufferBytes = 212'992;
+    const IpAddress group = spare_address(address_.family);
+    const SocketName name = SocketName::of(group, port_);
+    const int fd = new_udp_socket(name);
+    if (fd < 0) {
+        return nullptr;
+    }
+    std::unique_ptr<UdpSocket> spare(new UdpSocket(fd, group, port_));
+    spare->set_options(true);
+    spare->set(SOL_SOCKET, SO_SNDBUF, kLinuxBufferBytes);
+    spare->set(SOL_SOCKET, SO_RCVBUF, 0);
+    spare->set(SOL_SOCKET, SO_REUSEADDR, 1);  // beside other spares, also of other routers
+    // A socket on all addresses must admit it. SO_REUSEPORT admits no other user meanwhile.
+    set(SOL_SOCKET, SO_REUSEPORT, 1);
+    const bool is_bound = ::bind(fd, reinterpret_cast<const sockaddr*>(&name), name.size()) == 0;
+    set(SOL_SOCKET, SO_REUSEPORT, is_shared_ ? 1 : 0);
+    spare->set(SOL_SOCKET, SO_REUSEPORT, 0);
+    return is_bound ? std::move(spare) : nullptr;
+}
+
 UdpSocket::~UdpSocket() {
     ::close(fd_);
 }
 
+bool UdpSocket::set(int level, int option, int value) const noexcept {
+    return setsockopt(fd_, level, option, &value, sizeof value) == 0;
+}
+
 // The port works without each of these, as it must in sandboxes that lack some.
 void UdpSocket::set_options(bool is_shared) noexcept {
-    const auto set = [this](int level, int option, int value) {
-        return setsockopt(fd_, level, option, &value, sizeof value) == 0;
-    };
+    is_shared_ = is_shared;
     set(SOL_SOCKET, SO_RCVBUF, wanted_buffer_bytes());
     set(SOL_SOCKET, SO_SNDBUF, wanted_buffer_bytes());
     set(SOL_SOCKET, SO_REUSEPORT, is_shared ? 1 : 0);
@@ -143,6 +178,10 @@ void UdpSocket::set_options(bool is_shared) noexcept {
 bool UdpSocket::is_half_full() const noexcept {
     const auto memory = memory_of_socket(fd_);
     return memory[SK_MEMINFO_RMEM_ALLOC] > memory[SK_MEMINFO_RCVBUF] / 2;
+}
+
+std::uint32_t UdpSocket::unsent_bytes() const noexcept {
+    return memory_of_socket(fd_)[SK_MEMINFO_WMEM_ALLOC];
 }
 
 std::uint32_t UdpSocket::dropped() const noexcept {

@@ -37,6 +37,12 @@ class UdpSocket {
     [[nodiscard]] static tl::expected<std::unique_ptr<UdpSocket>, std::string> open(
         const routing::IpAddress& address, std::uint16_t port, bool is_shared);
 
+    // A socket that sends from the same UDP port, and receives nothing. Null: the system refuses.
+    [[nodiscard]] std::unique_ptr<UdpSocket> open_spare() const;
+
+    // Spares are bound to this multicast group, which they do not join.
+    [[nodiscard]] static routing::IpAddress spare_address(routing::Family family) noexcept;
+
     ~UdpSocket();
     UdpSocket(const UdpSocket&) = delete;
     UdpSocket& operator=(const UdpSocket&) = delete;
@@ -52,6 +58,8 @@ class UdpSocket {
 
     [[nodiscard]] bool is_half_full() const noexcept;  // the receive buffer
 
+    [[nodiscard]] std::uint32_t unsent_bytes() const noexcept;  // in the send buffer
+
     // What the kernel has dropped since the receive buffer was full. A train counts once.
     [[nodiscard]] std::uint32_t dropped() const noexcept;
 
@@ -63,12 +71,14 @@ class UdpSocket {
     UdpSocket(int fd, const routing::IpAddress& address, std::uint16_t port) noexcept
         : fd_(fd), address_(address), port_(port) {}
 
+    bool set(int level, int option, int value) const noexcept;
     void set_options(bool is_shared) noexcept;
 
     int fd_;
     routing::IpAddress address_;
     std::uint16_t port_;
     bool has_gso_ = false;
+    bool is_shared_ = false;
 };
 
 }  // namespace posthaste::dataplane

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/sockets/spare_sockets.h"
+
+#include <sys/resource.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <span>
+#include <utility>
+
+namespace posthaste::dataplane {
+
+namespace {
+
+constexpr std::size_t kHostsInSet = 8;
+
+// A host with so many bytes, of which none has left for this time, gets no more.
+constexpr std::uint32_t kStuckBytes = 16 * 1'024;
+constexpr std::uint64_t kStuckMs = 100;
+// Longer than the 3 s after which Linux gives up on a neighbour and frees its datagrams.
+constexpr std::uint64_t kKeptAfterLossMs = 5'000;
+// A queue that has not been empty for longer is no burst, and gets no further spare.
+constexpr std::uint64_t kLongestBurstMs = 100;
+constexpr unsigned kMovesInBurstMax = 15;
+
+}  // namespace
+
+void SpareSockets::open(const UdpSocket& beside) {
+    // They leave half of the descriptors to the rest of the router.
+    rlimit files{};
+    getrlimit(RLIMIT_NOFILE, &files);
+    while (spares_.size() < kCount) {
+        auto socket = beside.open_spare();
+        if (socket == nullptr) {
+            break;
+        }
+        if (const rlim_t wanted = 2 * static_cast<rlim_t>(socket->fd()); wanted > files.rlim_cur) {
+            files.rlim_cur = wanted;
+            if (wanted > files.rlim_max || setrlimit(RLIMIT_NOFILE, &files) != 0) {
+                break;
+            }
+        }
+        spares_ = std::span(places_).first(spares_.size() + 1);
+        spares_.back().socket = std::move(socket);
+    }
+}
+
+std::uint32_t SpareSockets::Spare::measure() noexcept {
+    const std::uint32_t before = std::exchange(bytes, socket->unsent_bytes());
+    const std::uint32_t stayed = std::min(before, bytes);
+    drained += before - stayed;
+    return bytes - stayed;
+}
+
+SpareSockets::Host& SpareSockets::place_of(const routing::IpAddress& ip) noexcept {
+    const std::size_t first =
+        routing::IpAddressHash{}(ip) % (hosts_.size() / kHostsInSet) * kHostsInSet;
+    const std::span set = std::span(hosts_).subspan(first, kHostsInSet);
+    const auto found = std::ranges::find(set, ip, &Host::ip);
+    return found != set.end() ? *found : *std::ranges::min_element(set, {}, [](const Host& host) {
+        return std::max(host.kept_until_ms, host.bytes == 0 ? 0 : host.progress_at_ms);
+    });
+}
+
+// The kernel does not tell whose bytes have left a spare. Each of its hosts is credited with all of
+// them, so that none is blamed for the bytes of another.
+void SpareSockets::update(Host& host, std::uint64_t now_ms) noexcept {
+    if (host.bytes > 0) {
+        Spare& spare = spares_[host.spare];
+        spare.measure();
+        const std::uint64_t left = spare.drained - std::exchange(host.drained, spare.drained);
+        if (left == 0) {
+            return;
+        }
+        host.bytes -= static_cast<std::uint32_t>(std::min<std::uint64_t>(left, host.bytes));
+    }
+    host.progress_at_ms = now_ms;
+}
+
+bool SpareSockets::keeps(const routing::IpAddress& ip, std::uint64_t now_ms) noexcept {
+    Host& host = place_of(ip);
+    if (host.ip != ip) {
+        return false;
+    }
+    if (now_ms < host.kept_until_ms) {
+        return true;
+    }
+    update(host, now_ms);
+    return host.bytes > 0;
+}
+
+void SpareSockets::move_to_emptiest(Host& host, std::uint64_t now_ms) noexcept {
+    if (std::exchange(all_measured_at_ms_, now_ms) != now_ms) {
+        for (Spare& spare : spares_) {
+            if (spare.bytes > 0) {
+                spare.measure();
+            }
+        }
+    }
+    const auto emptiest = std::ranges::min_element(spares_, {}, &Spare::bytes);
+    if (emptiest->bytes > 0) {
+        emptiest->measure();
+    }
+    host.spare = static_cast<std::uint8_t>(emptiest - spares_.begin());
+    host.bytes = 0;
+    host.drained = emptiest->drained;
+}
+
+// From a full spare: if other hosts have filled it, or for a burst to many agents of the host.
+bool SpareSockets::may_move(const Host& host,
+                            std::uint16_t port,
+                            std::uint64_t now_ms) const noexcept {
+    if (now_ms - host.empty_at_ms > kLongestBurstMs || host.moves >= kMovesInBurstMax) {
+        return false;
+    }
+    return host.bytes < spares_[host.spare].bytes / 2 ||
+           (port != host.last_port &&
+            std::ranges::count(spares_, 0U, &Spare::bytes) > std::ssize(spares_) / 2);
+}
+
+int SpareSockets::send_for(Host& host, mmsghdr& message) noexcept {
+    Spare& spare = spares_[host.spare];
+    if (sendmmsg(spare.socket->fd(), &message, 1, 0) < 0) {
+        return errno;
+    }
+    host.bytes += spare.measure();
+    return 0;
+}
+
+int SpareSockets::send(mmsghdr& message, std::uint64_t now_ms) noexcept {
+    const auto& to = *static_cast<const SocketName*>(message.msg_hdr.msg_name);
+    Host& host = place_of(to.ip());
+    if (host.ip != to.ip()) {
+        host = {.ip = to.ip()};
+    }
+    update(host, now_ms);
+    if (host.bytes == 0) {
+        host.empty_at_ms = now_ms;
+        host.moves = 0;
+        move_to_emptiest(host, now_ms);
+    }
+    const bool is_stuck = host.bytes >= kStuckBytes && now_ms - host.progress_at_ms > kStuckMs;
+    int error = is_stuck ? ENOBUFS : send_for(host, message);
+    if (error == EAGAIN && may_move(host, to.port(), now_ms)) {
+        ++host.moves;
+        move_to_emptiest(host, now_ms);
+        error = send_for(host, message);
+    }
+    host.last_port = to.port();
+    if (error != EAGAIN && error != ENOBUFS) {
+        return error;
+    }
+    host.kept_until_ms = now_ms + kKeptAfterLossMs;
+    return ENOBUFS;
+}
+
+}  // namespace posthaste::dataplane
