@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "dataplane/stages/segments.h"
-#include "routing/frame/answer_flags.h"
 #include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
@@ -16,20 +15,26 @@ using routing::Drop;
 
 namespace {
 
-std::string_view about_sender(const Burst& burst, unsigned lane) noexcept {
+struct AboutSender {
+    std::string_view text;
+    bool is_taken = false;
+};
+
+AboutSender about_sender(const Burst& burst, unsigned lane) noexcept {
     const routing::FibEntry* const sender = burst.src_route[lane];
     if (sender == nullptr) {
-        return "not registered here, or the lease has ended: register";
+        return {"not registered here, or the lease has ended: register"};
     }
     if (sender->kind != routing::RouteKind::local) {
-        return "registered at another router since: register to come back";
+        return {"registered at another router since: register to come back", true};
     }
     if (sender->endpoint.port == burst.ingress &&
         routing::outer::same_mac(bytes_of(burst.frame[lane]) + routing::outer::kMacSource,
                                  sender->endpoint.mac)) {
-        return "registered from another address of this host: register again";
+        return {"registered from another address of this host: register again"};
     }
-    return "another host has registered this id, or this one has a new address: send a heartbeat";
+    return {"another host has registered this id, or this one has a new address: send a heartbeat",
+            true};
 }
 
 constexpr std::size_t kLimitTextMax = 40;
@@ -63,7 +68,9 @@ ErrorText::ErrorText(const Burst& burst, unsigned lane) noexcept {
     if (why == Drop::source_spoofed && burst.heartbeats.has(lane)) {
         text = "registered from another UDP port: register again";
     } else if (why == Drop::source_unknown || why == Drop::source_spoofed) {
-        text = about_sender(burst, lane);
+        const AboutSender about = about_sender(burst, lane);
+        text = about.text;
+        says_taken_ = about.is_taken;
     } else if (why == Drop::bad_tag) {
         text = "no valid tag of this session: register again";
     } else if (why == Drop::access) {
@@ -76,16 +83,13 @@ ErrorText::ErrorText(const Burst& burst, unsigned lane) noexcept {
         const std::uint16_t limit = burst.bytes_max[lane];
         text = limit_text(limit - std::min(limit, view.header_bytes), buffer);
     }
-    says_taken_ = routing::says_taken(text);
-    if (text.empty() || room <= kBefore) {
-        return;
+    if (!text.empty() && kBefore + text.size() <= room) {
+        bytes_[0] = static_cast<std::uint8_t>(routing::Tlv::error);
+        bytes_[1] = static_cast<std::uint8_t>(1 + text.size());
+        bytes_[2] = static_cast<std::uint8_t>(error_of(why));
+        std::memcpy(&bytes_[kBefore], text.data(), text.size());
+        size_ = kBefore + text.size();
     }
-    text = text.substr(0, room - kBefore);
-    bytes_[0] = static_cast<std::uint8_t>(routing::Tlv::error);
-    bytes_[1] = static_cast<std::uint8_t>(1 + text.size());
-    bytes_[2] = static_cast<std::uint8_t>(error_of(why));
-    std::memcpy(&bytes_[kBefore], text.data(), text.size());
-    size_ = kBefore + text.size();
     if (why == Drop::too_large && (header_in(burst, lane).flags & routing::flag::extended) != 0) {
         routing::TlvWriter more({bytes_.data() + size_, room - size_});
         more.put(routing::Tlv::datagram_limit, routing::Be16(burst.bytes_max[lane]).bytes);

@@ -13,8 +13,8 @@ namespace posthaste::dataplane {
 
 class ErrorText {
   public:
-    // For a dropped lane that will be answered. The text is cut so that the error is no longer than
-    // the frame was.
+    // For a dropped lane that will be answered. The text is left out if the error would be longer
+    // than the frame was.
     ErrorText(const Burst& burst, unsigned lane) noexcept;
 
     // The text, and for too-large the limit as a number. Nothing if the error code is enough.
@@ -22,7 +22,7 @@ class ErrorText {
         return std::span(bytes_).first(size_);
     }
 
-    // Whether the text says that the id is registered by another sender, also if it has no room.
+    // Whether the id is registered by another sender.
     [[nodiscard]] bool says_taken() const noexcept { return says_taken_; }
 
   private:

@@ -75,7 +75,9 @@ std::vector<std::uint8_t> error_tlv(ErrorCode code, std::string_view text, std::
     if (room <= kTlvHeadBytes) {
         return {};
     }
-    text = text.substr(0, std::min(room, kTlvBytesMax) - kTlvHeadBytes - 1);
+    if (kTlvHeadBytes + 1 + text.size() > std::min(room, kTlvBytesMax)) {
+        text = {};
+    }
     std::vector<std::uint8_t> tlv(kTlvHeadBytes + 1 + text.size());
     TlvWriter(tlv).put(Tlv::error, static_cast<char>(code) + std::string(text));
     return tlv;

@@ -21,7 +21,7 @@ namespace posthaste::routing {
 
 inline constexpr std::size_t kTlvBytesMax = kTlvHeadBytes + 255;
 
-// TLV 5: the code, then as much of the text as fits.
+// TLV 5: the code, then the text if all of it fits.
 [[nodiscard]] std::vector<std::uint8_t> error_tlv(ErrorCode code,
                                                   std::string_view text,
                                                   std::size_t room = kTlvBytesMax);
