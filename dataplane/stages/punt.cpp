@@ -2,6 +2,7 @@
 #include "dataplane/stages/punt.h"
 
 #include "dataplane/stages/recipient_mark.h"
+#include "dataplane/stages/segments.h"
 
 namespace posthaste::dataplane {
 
@@ -13,12 +14,21 @@ void punt(Burst& burst, PuntRings& rings) noexcept {
         if (why == PuntClass::hold || why == PuntClass::capability) [[unlikely]] {
             mark_recipient(*burst.frame[lane], recipient_of(burst, lane));
         }
-        const Punted item{burst.frame[lane], burst.ingress, adjacency, why};
+        Punted item{burst.frame[lane], burst.ingress, adjacency, why};
+        const bool is_of_agent = why >= PuntClass::registration && burst.view[lane].message != 0;
+        if (is_of_agent) {
+            item.sender = static_cast<std::uint8_t>(
+                routing::AgentIdHash{}(header_in(burst, lane).source) >> 56);
+        }
         PuntRing& ring = rings[static_cast<std::size_t>(why)];
         // Messages to unknown agents may fill only half of the ring. The rest is for messages that
         // have a route and wait for a MAC address.
         const bool to_unknown = why == PuntClass::hold && adjacency == routing::kNoAdjacency;
-        if ((to_unknown && ring.size() >= ring.capacity() / 2) || !ring.push(item)) {
+        // Half a ring of registrations turns newcomers away.
+        const unsigned places =
+            ring.capacity() / (to_unknown || why == PuntClass::registration ? 2 : 1);
+        if ((to_unknown && ring.size() >= places) ||
+            (is_of_agent && ring.has_used_its_share(item.sender, places)) || !ring.push(item)) {
             burst.punted.clear(lane);
             burst.unchecked.set(lane);
             burst.drop(lane, to_unknown ? routing::Drop::unknown_agent : routing::Drop::punt_full);

@@ -2,7 +2,8 @@
 // PuntRing: an SpscRing of punted frames, which the ports share.
 //
 // An eighth of the ring is a reserve, in which all ports have equal parts. So a port that sends
-// more than the control thread can serve does not keep out the frames of another port.
+// more than the control thread can serve does not keep out the frames of another port. Likewise
+// an agent with many frames in the ring leaves the last sixteenth to other agents.
 #pragma once
 
 #include <algorithm>
@@ -26,6 +27,7 @@ struct alignas(16) Punted {
     // other routers say where its agent is.
     std::uint16_t adjacency = routing::kNoAdjacency;
     PuntClass why = PuntClass::neighbour;
+    std::uint8_t sender = 0;  // a hash of the source id
 };
 
 static_assert(sizeof(Punted) == 16);
@@ -52,7 +54,15 @@ class PuntRing {
         if (port < pushed_.size()) {
             pushed_[port].add(1);
         }
+        ++pushed_by_[item.sender];
         return true;
+    }
+
+    // Producer only. `places`: how much of the ring its kind of frame may fill.
+    [[nodiscard]] bool has_used_its_share(std::uint8_t sender, unsigned places) const noexcept {
+        return size() + capacity() / 16 >= std::min(places, capacity() - reserve_) &&
+               pushed_by_[sender] - popped_by_[sender].read() >=
+                   std::max(kBurstMax, capacity() / 16);
     }
 
     // Producer only: of the reserve.
@@ -64,6 +74,7 @@ class PuntRing {
     [[nodiscard]] unsigned pop(std::span<Punted> out) noexcept {
         const unsigned count = ring_.pop(out);
         for (const Punted& item : out.first(count)) {
+            popped_by_[item.sender].add(1);
             if (item.ingress < popped_.size()) {
                 popped_[item.ingress].add(1);
             }
@@ -85,6 +96,9 @@ class PuntRing {
     // By port. The first belongs to the producer, the second to the consumer.
     std::array<routing::Counter, kPortsMax> pushed_{};
     std::array<routing::Counter, kPortsMax> popped_{};
+    // The same by Punted::sender.
+    std::array<std::uint64_t, 256> pushed_by_{};
+    std::array<routing::Counter, 256> popped_by_{};
 };
 
 }  // namespace posthaste::dataplane
