@@ -98,6 +98,9 @@ Worker::Worker(const WorkerOptions& options,
         rx_.emplace_back(options.shed ? queue.frames : 0);
         sorters_.push_back(queue.vlans.empty() ? nullptr : std::make_unique<Sorters>(queue));
     }
+    for (IngressState& ingress : ingress_) {
+        ingress.errors = routing::FairRate(0, options.conversation_seed);
+    }
     now_begins_tsc_ = options.clock.origin_tsc;
     if (options.policy_inboxes != nullptr) {
         options.policy_inboxes->at(options.id) = &policy_inbox_;
@@ -260,7 +263,7 @@ void Worker::shed_frames(const ForwardingState& forwarding,
                          std::uint16_t port,
                          std::span<rte_mbuf* const> frames) noexcept {
     ingress_[port].errors.set_rate(forwarding.ports[port].error_rate);
-    const bool may_answer = routing::TokenBucket(ingress_[port].errors).take(now_ms_);
+    const bool may_answer = ingress_[port].errors.left_for(routing::kShedFrames, now_ms_) > 0;
     if (!forwarding.recordings.empty() || !shed_in_bulk(frames, port, may_answer, counters_)) {
         take_burst(forwarding, port, frames, &Worker::drop_surplus);
         serve_tx(forwarding);  // so that error frames leave room for the next burst
@@ -344,7 +347,7 @@ void Worker::forward(const ForwardingState& forwarding, StageTimer& timer) noexc
 
 void Worker::drop_surplus(const ForwardingState& forwarding, StageTimer& timer) noexcept {
     const PortView& port = forwarding.ports[burst_.ingress];
-    routing::TokenBucket& errors = ingress_[burst_.ingress].errors;
+    routing::FairRate& errors = ingress_[burst_.ingress].errors;
     shed(burst_, port, errors);
     timer.lap(Stage::parse, burst_.received.count());
     answer(burst_, forwarding, nullptr, errors, tx_[burst_.ingress]);
@@ -417,7 +420,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
                 fib_.session_keys(),
                 ingress_[burst_.ingress].herd,
                 tx_[burst_.ingress]);
-    routing::TokenBucket& errors = ingress_[burst_.ingress].errors;
+    routing::FairRate& errors = ingress_[burst_.ingress].errors;
     errors.set_rate(port.error_rate);
     answer(burst_, forwarding, &tables, errors, tx_[burst_.ingress]);
     timer.lap(Stage::answer, frames);

@@ -40,7 +40,7 @@
 #include "dataplane/vlans/vlan_sorter.h"
 #include "routing/base/published.h"
 #include "routing/base/qsbr_domain.h"
-#include "routing/base/token_bucket.h"
+#include "routing/base/sender_shares.h"
 #include "routing/capability/flow_cache.h"
 #include "routing/capability/provider_sets.h"
 #include "routing/identity/tag_hash.h"
@@ -90,7 +90,7 @@ struct WorkerOptions {
 
 // What a worker keeps of the port where a burst came in.
 struct alignas(64) IngressState {
-    routing::TokenBucket errors;
+    routing::FairRate errors;
     Herd herd;
 };
 

@@ -43,8 +43,8 @@ bool shed_in_bulk(std::span<rte_mbuf* const> frames,
     return true;
 }
 
-void shed(Burst& burst, const PortView& port, routing::TokenBucket errors) noexcept {
-    bool may_answer = true;
+void shed(Burst& burst, const PortView& port, routing::FairRate& errors) noexcept {
+    std::uint32_t answers = errors.left_for(routing::kShedFrames, burst.now_ms);
     for (const unsigned lane : burst.live) {
         rte_mbuf* const frame = burst.frame[lane];
         routing::FrameView& view = burst.view[lane];
@@ -56,11 +56,11 @@ void shed(Burst& burst, const PortView& port, routing::TokenBucket errors) noexc
         if (header == nullptr || !wants_error(*header)) {
             continue;
         }
-        may_answer = may_answer && errors.take(burst.now_ms);
-        if (!may_answer) {
+        if (answers == 0) {
             burst.answer_refused.set(lane);
             continue;
         }
+        --answers;
         const routing::ParseResult parsed = routing::parse_frame(
             first_segment(frame), frame->pkt_len, port.rules, hint_of(*frame), view);
         if (parsed.drop != routing::Drop::none ||

@@ -9,7 +9,7 @@
 #include "dataplane/burst/counters.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "dataplane/overload/shed_class.h"
-#include "routing/base/token_bucket.h"
+#include "routing/base/sender_shares.h"
 
 namespace posthaste::dataplane {
 
@@ -22,6 +22,6 @@ namespace posthaste::dataplane {
 
 // Drops all live lanes, which must not be `kept`. Parses only those that answer() can answer with
 // the tokens in `errors`.
-void shed(Burst& burst, const PortView& port, routing::TokenBucket errors) noexcept;
+void shed(Burst& burst, const PortView& port, routing::FairRate& errors) noexcept;
 
 }  // namespace posthaste::dataplane

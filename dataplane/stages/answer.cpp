@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/stages/answer.h"
 
+#include "dataplane/stages/capability_tables.h"
 #include "dataplane/stages/detours.h"
 #include "dataplane/stages/error_flags.h"
 #include "dataplane/stages/error_text.h"
@@ -21,6 +22,30 @@ bool wants_answer(const Burst& burst, unsigned lane) noexcept {
     const routing::FrameView& view = burst.view[lane];
     return view.message != 0 && error_of(burst.reason[lane]) != ErrorCode::none &&
            wants_error(header_of(bytes_of(burst.frame[lane]), view));
+}
+
+// A frame that only claims an agent's id must not use that agent's share.
+routing::ShareUser share_user_of(const Burst& burst,
+                                 unsigned lane,
+                                 const ForwardingState& forwarding,
+                                 const CapabilityTables* tables) noexcept {
+    if (tables == nullptr) {
+        return routing::kShedFrames;
+    }
+    const routing::AgentId* const id = &header_in(burst, lane).source;
+    const routing::FibEntry* sender = nullptr;
+    tables->fib.lookup({&id, 1}, &sender);
+    if (forwarding.ports[burst.ingress].role == Role::fabric) {
+        return routing::ShareUser::agent(sender == nullptr ? 0 : sender->tenant, *id);
+    }
+    const routing::OuterSource from =
+        routing::outer_source(bytes_of(burst.frame[lane]), burst.view[lane]);
+    const bool passed_source_checks = burst.reason[lane] > routing::Drop::bad_tag;
+    const bool is_agent = sender != nullptr && sender->kind == routing::RouteKind::local &&
+                          (passed_source_checks || (sender->endpoint.ip == from.ip &&
+                                                    sender->endpoint.udp_port == from.udp_port));
+    return is_agent ? routing::ShareUser::agent(sender->tenant, *id)
+                    : routing::ShareUser::stranger(from.ip, from.udp_port);
 }
 
 // An error for another router is addressed to the UDP port of this one. If that router receives on
@@ -90,7 +115,7 @@ void turn_into_error(Burst& burst,
 void answer(Burst& burst,
             const ForwardingState& forwarding,
             const CapabilityTables* tables,
-            routing::TokenBucket& rate,
+            routing::FairRate& rate,
             TxBacklog& tx) noexcept {
     for (const unsigned lane : burst.dropped - burst.answered) {
         if (burst.reason[lane] == routing::Drop::rate_limited) {
@@ -100,7 +125,9 @@ void answer(Burst& burst,
         if (!wants_answer(burst, lane)) {
             continue;
         }
-        if (!forwarding.ports[burst.ingress].up || !rate.take(burst.now_ms) || !tx.reserve()) {
+        if (!forwarding.ports[burst.ingress].up ||
+            !rate.take(share_user_of(burst, lane, forwarding, tables), burst.now_ms) ||
+            !tx.reserve()) {
             burst.answer_refused.set(lane);
             continue;
         }

@@ -9,19 +9,19 @@
 #include "dataplane/burst/burst.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "dataplane/burst/tx_backlog.h"
-#include "routing/base/token_bucket.h"
+#include "routing/base/sender_shares.h"
 
 namespace posthaste::dataplane {
 
 struct CapabilityTables;
 
-// Sets `answered`. If the error rate of the ingress port is used up or its backlog `tx` is full,
-// sets `answer_refused` instead. Errors leave through the ingress port. `tables` may be null if no
-// destination of the burst was looked up.
+// Sets `answered`. If the sender's share of the port's error rate is used up or its backlog `tx` is
+// full, sets `answer_refused` instead. Errors leave through the ingress port. `tables` may be null
+// if no destination of the burst was looked up.
 void answer(Burst& burst,
             const ForwardingState& forwarding,
             const CapabilityTables* tables,
-            routing::TokenBucket& rate,
+            routing::FairRate& rate,
             TxBacklog& tx) noexcept;
 
 // For one dropped lane, whose place in the backlog is reserved. Sets `answered`.

@@ -35,6 +35,13 @@ class TokenBucket {
         return true;
     }
 
+    [[nodiscard]] std::uint32_t tokens(std::uint32_t now_ms) noexcept {
+        refill(now_ms);
+        return static_cast<std::uint32_t>(level_ / kEvent);
+    }
+
+    [[nodiscard]] std::uint32_t rate() const noexcept { return rate_; }
+
   private:
     static constexpr std::uint64_t kEvent = 1'000;  // rate_ events a second = rate_ units a ms
 

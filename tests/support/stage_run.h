@@ -40,7 +40,7 @@ class StageRun {
     dataplane::ForwardingState forwarding = small_world();
     bool overloaded = false;  // all that may be shed is surplus
     bool with_hops = true;    // false: all is asked of the Fib's entries
-    routing::TokenBucket errors{1000};
+    routing::FairRate errors{1000};
     std::vector<dataplane::TxBacklog> tx;
     dataplane::PuntRings punts = dataplane::make_punt_rings(64);
     dataplane::Burst burst{};

@@ -11,6 +11,7 @@ test(
       'base/timing_wheel_test.cpp',
       'base/growing_map_test.cpp',
       'base/retry_schedule_test.cpp',
+      'base/sender_shares_test.cpp',
       'base/token_bucket_test.cpp',
       'capability/capability_name_test.cpp',
       'capability/flow_cache_test.cpp',

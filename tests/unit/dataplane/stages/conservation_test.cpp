@@ -74,7 +74,7 @@ TEST(conservation, every_received_lane_is_sent_punted_or_dropped_once) {
         SCOPED_TRACE(seed);
         RandomFrames source(seed);
         StageRun run;
-        run.errors = routing::TokenBucket(source.below(64));
+        run.errors = routing::FairRate(source.below(64));
         run.overloaded = source.below(8) == 0;
         for (std::uint32_t taken = source.below(64); taken > 0; --taken) {
             run.tx[kEdge].push(nullptr);
