@@ -77,6 +77,26 @@ std::vector<std::uint8_t> error_payload(const RibError& refusal,
     return tlvs;
 }
 
+// A worker has checked the source of a message. Other frames may only claim an agent's id.
+routing::ShareUser share_user_of(routing::Rib& rib,
+                                 routing::ByteView frame,
+                                 const FrameView& view) {
+    const routing::WireHeader& header = routing::header_of(frame.data(), view);
+    const bool is_checked = header.type == static_cast<std::uint8_t>(Type::message);
+    const routing::OuterSource from = routing::outer_source(frame.data(), view);
+    if (const routing::AgentRecord* const agent = rib.find_agent(header.source)) {
+        const routing::Registration& held = agent->registration;
+        if (is_checked ||
+            (held.endpoint.ip == from.ip && held.endpoint.udp_port == from.udp_port)) {
+            return routing::ShareUser::agent(rib.tenant_slots().slot_of(held.credentials.tenant),
+                                             header.source);
+        }
+    }
+    return (header.flags & routing::flag::relayed) != 0
+               ? routing::ShareUser::agent(0, header.source)
+               : routing::ShareUser::stranger(from.ip, from.udp_port);
+}
+
 std::size_t acknowledge_registration(const ControlRequest& request,
                                      std::uint32_t lease_ms,
                                      bool adds) {
@@ -104,7 +124,7 @@ void Registrar::set_options(const RegistrarOptions& options) {
     requests_per_second_ = static_cast<std::uint32_t>(options.registrations.places);
     errors_.clear();
     for (const std::uint32_t rate : options.error_rate) {
-        errors_.emplace_back(rate);
+        errors_.emplace_back(rate, routing::KeyHash::random_key().words[0]);
     }
     regexes_ = options.regexes;
     ports_ = options.ports;
@@ -422,7 +442,7 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
     const bool can_wait = !is_query && (header.flags & routing::flag::extended) != 0;
     const auto wait_ms = is_query ? std::nullopt : come_backs_.wait_after(refusal, ingress, now_ms);
     if (!(can_wait && wait_ms && refusal.served_per_second != 0) &&
-        !may_send_error(ingress, now_ms)) {
+        !may_send_error(ingress, frame, view, now_ms)) {
         return outcome;
     }
     const std::uint16_t reasons =
@@ -451,7 +471,7 @@ std::size_t Registrar::answer_dropped(std::uint16_t ingress,
         routing::parse_frame(first, frame_bytes, port.rules, ChecksumHint::good, view);
     if (code == ErrorCode::none || parsed.drop != Drop::none || view.message == 0 ||
         !routing::wants_error(routing::header_of(first.data(), view)) ||
-        !may_send_error(ingress, now_ms)) {
+        !may_send_error(ingress, first, view, now_ms)) {
         return 0;
     }
     // A message to an agent that all routers have denied is dropped by its worker, not here.
@@ -465,8 +485,13 @@ std::uint16_t Registrar::unsettled_flag() const noexcept {
     return unsettled_ ? answer_flag::unsettled : 0;
 }
 
-bool Registrar::may_send_error(std::uint16_t ingress, std::uint64_t now_ms) {
-    if (ingress >= errors_.size() || !errors_[ingress].take(static_cast<std::uint32_t>(now_ms))) {
+bool Registrar::may_send_error(std::uint16_t ingress,
+                               routing::ByteView request,
+                               const FrameView& view,
+                               std::uint64_t now_ms) {
+    const routing::ShareUser user = share_user_of(rib_, request, view);
+    if (ingress >= errors_.size() ||
+        !errors_[ingress].take(user, static_cast<std::uint32_t>(now_ms))) {
         ++counters_.errors_suppressed;
         return false;
     }

@@ -27,8 +27,8 @@
 #include "controlplane/agents/tenant_query.h"
 #include "controlplane/identity/authenticator.h"
 #include "dataplane/burst/forwarding_state.h"
+#include "routing/base/sender_shares.h"
 #include "routing/base/shared_rate.h"
-#include "routing/base/token_bucket.h"
 #include "routing/frame/drop.h"
 #include "routing/frame/frame.h"
 #include "routing/frame/message.h"
@@ -102,8 +102,11 @@ class Registrar {
                                              routing::Drop why,
                                              std::uint64_t now_ms);
 
-    // Counts an error against the port's rate. False: it must not be sent.
-    [[nodiscard]] bool may_send_error(std::uint16_t ingress, std::uint64_t now_ms);
+    // Counts an error against its receiver's share of the port's rate. False: it must not be sent.
+    [[nodiscard]] bool may_send_error(std::uint16_t ingress,
+                                      routing::ByteView request,
+                                      const routing::FrameView& view,
+                                      std::uint64_t now_ms);
 
     // What a client is told that asks whether it should move here.
     void set_condition(routing::RouterCondition condition) noexcept { condition_ = condition; }
@@ -191,7 +194,7 @@ class Registrar {
     routing::SharedRate requests_;
     std::uint32_t requests_per_second_ = 0;
     ComeBacks come_backs_{rib_};
-    std::vector<routing::TokenBucket> errors_;
+    std::vector<routing::FairRate> errors_;
     std::vector<bool> regexes_;       // by port
     std::vector<std::string> ports_;  // their names
     std::vector<PortShareUsed> shares_used_;

@@ -105,7 +105,8 @@ void StrayModule::answer(StrayHeartbeat& heartbeat, StrayVerdict verdict, std::u
                                              parts_.publisher.state().ports[ingress].rules,
                                              routing::ChecksumHint::good,
                                              view);
-    if (parsed.drop != routing::Drop::none || !parts_.registrar.may_send_error(ingress, now_ms)) {
+    if (parsed.drop != routing::Drop::none ||
+        !parts_.registrar.may_send_error(ingress, frame, view, now_ms)) {
         return;
     }
     const auto [code, text] = error_for(verdict);

@@ -13,20 +13,17 @@ namespace {
 
 constexpr const char* kSooner = ", at once with its key file or after posthastectl agent release";
 
-// An answer is no longer than its request, and is cut at its end. So with little room the endpoints
-// give way to the name of the setting.
-std::string with_setting(const ControlRequest& request,
-                         const std::string& text,
-                         const std::string& holder) {
+// The first wording that fits the answer. One that is too long would be left out, and released
+// clients look for its first words.
+std::string first_that_fits(const ControlRequest& request,
+                            std::initializer_list<std::string> wordings) {
     const std::size_t room = std::min(answer_room(request.view), routing::kTlvBytesMax);
-    for (std::string longer : {text + kKeylessMovesHint,
-                               "id in use by " + holder + kKeylessMovesHint,
-                               "id in use by " + holder + "; see keyless_moves"}) {
-        if (routing::kTlvHeadBytes + 1 + longer.size() <= room) {
-            return longer;
+    for (const std::string& text : wordings) {
+        if (routing::kTlvHeadBytes + 1 + text.size() <= room) {
+            return text;
         }
     }
-    return "id in use; see keyless_moves";
+    return "id in use";
 }
 
 }  // namespace
@@ -198,9 +195,11 @@ tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& req
     if (!found.verdict) {
         contest = contest != nullptr ? contest : open_contest(agent, contender, now_ms);
         if (contest == nullptr) {
-            return tl::unexpected(routing::RibError{
-                ErrorCode::rate_limited,
-                conflict_text(found.holder, contender) + "; too many wait for holders to answer"});
+            return tl::unexpected(
+                routing::RibError{ErrorCode::rate_limited,
+                                  first_that_fits(request,
+                                                  {conflict_text(found.holder, contender) +
+                                                   "; too many wait for holders to answer"})});
         }
         contest->frame.assign(request.frame.begin(), request.frame.end());
         return false;
@@ -226,9 +225,16 @@ tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& req
                                               "its lease ends") +
                                               kSooner;
     }
-    if (found.keyless) {
-        refusal.detail = with_setting(request, refusal.detail, found.holder);
-    }
+    const std::string brief = "id in use by " + found.holder;
+    refusal.detail =
+        found.keyless
+            ? first_that_fits(request,
+                              {refusal.detail + kKeylessMovesHint,
+                               brief + kKeylessMovesHint,
+                               brief + "; see keyless_moves",
+                               "id in use; see keyless_moves"})
+            : first_that_fits(request,
+                              {refusal.detail, brief + refusal.detail.substr(text.size()), brief});
     return tl::unexpected(std::move(refusal));
 }
 

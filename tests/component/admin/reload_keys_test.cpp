@@ -204,8 +204,8 @@ Json agent_settings(LiveRouter& router) {
                   patterns.names().options_.unmatched_ttl_ms,
                   of(agents.patterns().waiting_ports_)}},
                 {"answers", of(router.module<StoreModule>().pending_acks_.ports_)}};
-    for (const routing::TokenBucket& errors : agents.registrar().errors_) {
-        all["errors"].push_back(errors.rate_);
+    for (const routing::FairRate& errors : agents.registrar().errors_) {
+        all["errors"].push_back(errors.rate());
     }
     for (const auto& port : router.module<IdentityModule>().authenticator().rules_.ports) {
         all["identity"].push_back({static_cast<int>(port.first), port.second});
