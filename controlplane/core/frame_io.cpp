@@ -124,6 +124,7 @@ void FrameIo::offer_to_hold(unsigned worker,
     }
     HeldFrame held = held_frame(punted.frame, punted.ingress, now_ms);
     held.adjacency = punted.adjacency;
+    held.source = header->source;
     held.lifetime_ms = header->lifetime_ms;
     // A relayed frame never waits for its destination's route, but may for its sender's.
     const bool relayed = (header->flags & routing::flag::relayed) != 0;

@@ -110,9 +110,9 @@ class FrameIo final : public Module {
     void resubmit(const HeldFrame& held, std::uint64_t now_ms);
 
     // Whether another frame may wait. Frames that wait for a neighbour and for a route share the
-    // limit, and so do the ports.
-    [[nodiscard]] bool has_room_to_hold(std::uint16_t ingress) const {
-        return held_.may_add(ingress, 1, held_count_);
+    // limit, and so do the ports. `owed`: places that its sender must leave free.
+    [[nodiscard]] bool has_room_to_hold(std::uint16_t ingress, std::uint32_t owed = 0) const {
+        return held_.may_add(ingress, 1 + owed, held_count_);
     }
 
     void note_held(std::uint16_t ingress);

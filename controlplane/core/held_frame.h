@@ -14,6 +14,7 @@ struct HeldFrame {
     std::uint16_t adjacency = routing::kNoAdjacency;
     std::uint32_t lifetime_ms = 0;  // rest of the lifetime at hold(); 0: the default
     std::uint64_t held_at_ms = 0;   // set by hold()
+    routing::AgentId source{};
 };
 
 }  // namespace posthaste::controlplane

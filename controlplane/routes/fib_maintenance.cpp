@@ -93,10 +93,12 @@ RouteWaits::Answer FibMaintenance::answer(const AgentId& agent, std::uint64_t no
 
 RouteWaits::Answer FibMaintenance::find(const AgentId& agent,
                                         std::uint16_t port,
-                                        std::uint64_t now_ms) {
+                                        std::uint64_t now_ms,
+                                        const routing::ShareUser* sender) {
     const RouteWaits::Answer now = answer(agent, now_ms);
     if (now != RouteWaits::Answer::awaited ||
-        discovery_.want(agent, now_ms, port + std::size_t{1}) || discovery_.waits_for(agent)) {
+        discovery_.want(agent, now_ms, port + std::size_t{1}, sender) ||
+        discovery_.waits_for(agent)) {
         return now;
     }
     return RouteWaits::Answer::unknown;  // too many questions are under way

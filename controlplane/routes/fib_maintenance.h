@@ -58,7 +58,8 @@ class FibMaintenance {
     // port that the message came from.
     [[nodiscard]] RouteWaits::Answer find(const routing::AgentId& agent,
                                           std::uint16_t port,
-                                          std::uint64_t now_ms);
+                                          std::uint64_t now_ms,
+                                          const routing::ShareUser* sender = nullptr);
     // The answer of the other routers to find().
     [[nodiscard]] RouteWaits::Answer answer(const routing::AgentId& agent,
                                             std::uint64_t now_ms) const;

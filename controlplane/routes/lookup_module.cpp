@@ -234,14 +234,21 @@ void LookupModule::stop() {
 Drop LookupModule::hold_for_route(const routing::AgentId& agent,
                                   const HeldFrame& frame,
                                   std::uint64_t now_ms) {
-    const RouteWaits::Answer answer = fib_maintenance_.find(agent, frame.ingress, now_ms);
+    const routing::FibEntry* const source = parts_.fib.find(frame.source);
+    const auto sender =
+        routing::ShareUser::agent(source == nullptr ? 0 : source->tenant, frame.source);
+    const RouteWaits::Answer answer = fib_maintenance_.find(agent, frame.ingress, now_ms, &sender);
     // Without one, the worker drops the frame and remembers that no router has the agent.
     if (answer == RouteWaits::Answer::known || fib_maintenance_.discovery().is_nowhere(agent)) {
         parts_.io.resubmit(frame, now_ms);
         return Drop::none;
     }
+    const std::uint32_t owed = holders_.owed_by(
+        sender, parts_.config.neighbours.held_max, static_cast<std::uint32_t>(now_ms));
     const bool held = answer == RouteWaits::Answer::awaited &&
-                      parts_.io.has_room_to_hold(frame.ingress) && route_waits_.hold(agent, frame);
+                      parts_.io.has_room_to_hold(frame.ingress, owed) &&
+                      route_waits_.hold(agent, frame);
+    holders_.note(sender, held);
     if (held) {
         parts_.io.note_held(frame.ingress);
     }

@@ -105,6 +105,7 @@ class LookupModule final : public Module {
     Parts parts_;
     DescribeRemote describe_remote_;
     FibMaintenance fib_maintenance_;
+    routing::RecentUse holders_{routing::KeyHash::random_key().words[0]};  // of route_waits_
     RouteWaits route_waits_{HoldLimits{}};
 };
 

@@ -21,7 +21,20 @@ void Discovery::share(const ShareLimits& sharing) {
                         .reserve_percent = sharing.reserve_percent});
 }
 
-bool Discovery::want(const AgentId& agent, std::uint64_t now_ms, std::size_t user) {
+bool Discovery::take_share(std::size_t user, const ShareUser& sender) {
+    if (user >= senders_.size()) {
+        senders_.resize(user + 1, FairRate(0, KeyHash::random_key().words[0]));
+    }
+    ShareLimits limits = options_.sharing;
+    limits.places = options_.requests_per_second;
+    senders_[user].set_rate(static_cast<std::uint32_t>(FairShares(limits).room_for(user, 0)));
+    return senders_[user].take(sender, static_cast<std::uint32_t>(now_ms_));
+}
+
+bool Discovery::want(const AgentId& agent,
+                     std::uint64_t now_ms,
+                     std::size_t user,
+                     const ShareUser* sender) {
     advance(now_ms);
     ++counts_.wanted;
     if (agent.is_nil() || agent == kRouterId || options_.in_flight_max == 0) {
@@ -32,7 +45,8 @@ bool Discovery::want(const AgentId& agent, std::uint64_t now_ms, std::size_t use
         ++counts_.suppressed;
         return false;
     }
-    if (!rate_.take(user, static_cast<std::uint32_t>(now_ms_))) {
+    if ((sender != nullptr && !take_share(user, *sender)) ||
+        !rate_.take(user, static_cast<std::uint32_t>(now_ms_))) {
         ++counts_.rate_limited;
         return false;
     }

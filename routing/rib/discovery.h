@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "routing/base/sender_shares.h"
 #include "routing/base/shared_rate.h"
 #include "routing/lookup/lookup_counters.h"
 #include "routing/rib/aging_ids.h"
@@ -56,8 +57,12 @@ class Discovery {
     void share(const ShareLimits& sharing);
 
     // True: a request will be sent; it is in the next take_requests(). `user`: number of the port
-    // that has a message for the agent.
-    bool want(const AgentId& agent, std::uint64_t now_ms, std::size_t user = 0);
+    // that has a message for the agent. `sender`: of that message; it has a share of its port's
+    // rate.
+    bool want(const AgentId& agent,
+              std::uint64_t now_ms,
+              std::size_t user = 0,
+              const ShareUser* sender = nullptr);
     // Records how many routers were asked; 0: no router has the agent. Ignored if it is not waited
     // for any more.
     void asked(const AgentId& agent, std::size_t routers);
@@ -98,12 +103,14 @@ class Discovery {
 
     struct Nothing {};
 
+    [[nodiscard]] bool take_share(std::size_t user, const ShareUser& sender);
     bool end(const AgentId& agent, bool is_found);
 
     DiscoveryOptions options_;
     SharedRate rate_;
-    AgingIds<Asked> waiting_;    // requests not taken yet come last
-    AgingIds<Nothing> nowhere_;  // denied by all routers
+    std::vector<FairRate> senders_;  // by user
+    AgingIds<Asked> waiting_;        // requests not taken yet come last
+    AgingIds<Nothing> nowhere_;      // denied by all routers
     std::uint64_t now_ms_ = 0;
     DiscoveryCounts counts_;
     LookupTimes answer_times_;

@@ -198,3 +198,18 @@ TEST(discovery, whatever_happens_no_agent_is_asked_for_twice_at_a_time) {
         }
     }
 }
+
+TEST(discovery, a_sender_to_many_unknown_ids_leaves_requests_for_another) {
+    using posthaste::routing::ShareUser;
+    Discovery discovery({.sharing = {.users = 3, .reserve_percent = 30}}, hash_key(1));
+    const ShareUser greedy = ShareUser::agent(1, wanted_id(1));
+    const ShareUser modest = ShareUser::agent(1, wanted_id(2));
+    for (unsigned i = 0; i < 30'000; ++i) {
+        discovery.want(wanted_id(i), i / 10, 1, &greedy);
+        if (i % 500 == 5) {
+            EXPECT_TRUE(discovery.want(wanted_id(30'000 + i), i / 10, 1, &modest)) << i;
+        }
+    }
+    EXPECT_GT(discovery.counts().requested, 3 * 800U);
+    expect_sums(discovery);
+}
