@@ -60,7 +60,7 @@ constexpr LimitKind kConversationsLimit{
 constexpr LimitKind kErrorAnswersLimit{
     .name = "error answers per second",
     .key = "[port] error_rate",
-    .note = "For each port.",
+    .note = "For each port. Tenants and their agents have shares.",
     .effect = "senders are not told why their frames were dropped"};
 constexpr LimitKind kNotHereReportsLimit{
     .name = "not-here reports per second",
