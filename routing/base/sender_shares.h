@@ -56,11 +56,11 @@ class RecentUse {
         return owed(groups_[user.group % kCounters]) + owed(std::min(*one, *other));
     }
 
-    // A refused user owes at least one place, also if the limit is low or very many compete.
+    // The first refusals count too, so that a flood owes a place also under a low limit.
     void note(const ShareUser& user, bool is_granted) noexcept {
         groups_[user.group % kCounters] += is_granted ? 1 : 0;
         for (std::uint32_t* const used : counters_of(user)) {
-            *used = is_granted ? *used + 1 : std::max(*used, kUsesForOne);
+            *used += is_granted || *used < 2 * kUsesForOne ? 1 : 0;
         }
     }
 
