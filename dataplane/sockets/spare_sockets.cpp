@@ -9,6 +9,8 @@
 #include <span>
 #include <utility>
 
+#include "routing/base/mix.h"
+
 namespace posthaste::dataplane {
 
 namespace {
@@ -55,7 +57,7 @@ std::uint32_t SpareSockets::Spare::measure() noexcept {
 
 SpareSockets::Host& SpareSockets::place_of(const routing::IpAddress& ip) noexcept {
     const std::size_t first =
-        routing::IpAddressHash{}(ip) % (hosts_.size() / kHostsInSet) * kHostsInSet;
+        routing::mix(routing::IpAddressHash{}(ip)) % (hosts_.size() / kHostsInSet) * kHostsInSet;
     const std::span set = std::span(hosts_).subspan(first, kHostsInSet);
     const auto found = std::ranges::find(set, ip, &Host::ip);
     return found != set.end() ? *found : *std::ranges::min_element(set, {}, [](const Host& host) {

@@ -65,7 +65,7 @@ class Peers:
 
 
 @pytest.mark.parametrize("prefix, hosts, listen", [
-    ("10.7.0.", 3, None), ("10.7.0.", 70, "0.0.0.0"), ("fd07::", 3, None), ("fd07::", 3, "::")])
+    ("10.7.0.", 3, None), ("10.7.0.", 70, "0.0.0.0"), ("fd07::", 3, None), ("fd07::", 20, "::")])
 def test_vanished_hosts_lose_only_their_own_frames(lab, prefix, hosts, listen):
     peers = Peers(lab, prefix, hosts, listen)
     agents = [peers.at(host, lease_ms=600_000) for host in peers.hosts]
