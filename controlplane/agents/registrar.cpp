@@ -447,7 +447,7 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
     }
     const std::uint16_t reasons =
         (is_query || routing::is_about_destination(refusal.code) ? unsettled_flag() : 0) |
-        (routing::says_taken(refusal.detail) ? answer_flag::taken : 0) |
+        (refusal.is_taken ? answer_flag::taken : 0) |
         (refusal.holder_is_down ? answer_flag::unreachable : 0);
     outcome.answer_bytes = routing::answer_in_place(
         frame,

@@ -110,13 +110,15 @@ void StrayModule::answer(StrayHeartbeat& heartbeat, StrayVerdict verdict, std::u
         return;
     }
     const auto [code, text] = error_for(verdict);
+    const bool is_taken =
+        verdict == StrayVerdict::taken_here || verdict == StrayVerdict::taken_elsewhere;
     const std::size_t bytes =
         routing::answer_in_place(frame,
                                  view,
                                  routing::Type::error,
                                  code,
                                  routing::error_tlv(code, text, answer_room(view)),
-                                 routing::says_taken(text) ? routing::answer_flag::taken : 0);
+                                 is_taken ? routing::answer_flag::taken : 0);
     parts_.io.originate(ingress, frame.first(bytes));
 }
 

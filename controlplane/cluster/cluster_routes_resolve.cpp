@@ -58,14 +58,11 @@ std::string_view key_of_limit(const routing::RibError& why) {
     if (why.code != routing::ErrorCode::overloaded) {
         return {};
     }
-    const auto names = [&why](routing::Shared table) {
-        return why.detail.find(name_of(table)) != std::string::npos;
-    };
-    if (names(routing::Shared::patterns)) {
+    if (why.table == routing::Shared::patterns) {
         return "[capabilities] patterns_max";
     }
-    return names(routing::Shared::names) ? "[capabilities] names_max"
-                                         : "[capabilities] providers_max";
+    return why.table == routing::Shared::names ? "[capabilities] names_max"
+                                               : "[capabilities] providers_max";
 }
 
 void log_left_out(const std::string& router, const routing::RibError& why) {

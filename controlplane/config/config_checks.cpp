@@ -263,9 +263,10 @@ class Checker {
 
 // Checks the memory last, when the configuration is valid otherwise.
 void check_memory(const Config& config, Findings& findings) {
-    const auto fits = check_plan(config, plan_memory(config));
+    const MemoryPlan plan = plan_memory(config);
+    const auto fits = check_plan(config, plan);
     if (!fits) {
-        const bool mbufs = fits.error().starts_with("[dataplane] mbufs");
+        const bool mbufs = plan.frame_mbufs < plan.mbufs_min();
         findings.add(mbufs ? findings.line_of(SectionKind::dataplane, "mbufs")
                            : findings.line_of(SectionKind::eal, "memory_mb"),
                      "",

@@ -376,8 +376,7 @@ std::string summarize(const Config& config, const MemoryPlan& plan) {
 }
 
 tl::expected<void, std::string> check_plan(const Config& config, const MemoryPlan& plan) {
-    // If all mbufs were in rings, none would be left to forward frames.
-    const std::uint64_t least = plan.mbufs_needed - plan.backlogs - plan.second_rings;
+    const std::uint64_t least = plan.mbufs_min();
     if (plan.frame_mbufs < least) {
         return tl::unexpected(
             "[dataplane] mbufs = " + std::to_string(plan.frame_mbufs) +

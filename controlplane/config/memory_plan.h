@@ -66,6 +66,11 @@ struct MemoryPlan {
         return frame_pool + control_pool + fib + rekey + route_caches + rings + reserve;
     }
 
+    // If all mbufs were in rings, none would be left to forward frames.
+    [[nodiscard]] std::uint64_t mbufs_min() const noexcept {
+        return mbufs_needed - backlogs - second_rings;
+    }
+
     [[nodiscard]] std::uint32_t total_mb() const noexcept;
     // DPDK's memory: the total, and its parts in brackets.
     [[nodiscard]] std::string to_text() const;

@@ -21,6 +21,7 @@ routing::Bytes32 random_secret() {
 
 routing::RibError as_id_in_use(routing::RibError error) {
     error.cause = RefusalCause::id_in_use;
+    error.is_taken = true;
     return error;
 }
 

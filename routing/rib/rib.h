@@ -73,6 +73,8 @@ struct RibError {
     RefusalCause cause = RefusalCause::other;  // other: the code tells it
     bool holder_is_down = false;  // the id is in use, but nobody can tell whether its holder lives
     std::uint32_t served_per_second = 0;  // not 0: the router is only behind, and serves so many
+    bool is_taken = false;                // another sender has registered the id
+    std::optional<Shared> table = {};     // the table of offers that has no room
 };
 
 class Rib {

@@ -74,7 +74,10 @@ RibError rib_error(ErrorCode code, std::string detail) {
 }
 
 RibError share_used_error(const ShareUsed& share) {
-    return {ErrorCode::overloaded, share.to_text("the port"), share};
+    return {.code = ErrorCode::overloaded,
+            .detail = share.to_text("the port"),
+            .share_used = share,
+            .table = share.what};
 }
 
 TableUser user_of(const Registration& registration) noexcept {

@@ -34,9 +34,10 @@ std::optional<RibError> Rib::check_room(Shared of,
         case SharedTable::Room::table_full:
             break;
     }
-    return rib_error(
-        ErrorCode::overloaded,
-        "the " + std::string(name_of(of)) + " is full (" + std::to_string(table.places()) + ")");
+    return RibError{.code = ErrorCode::overloaded,
+                    .detail = "the " + std::string(name_of(of)) + " is full (" +
+                              std::to_string(table.places()) + ")",
+                    .table = of};
 }
 
 tl::expected<OfferList, RibError> Rib::hold_offers(const TableUser& user,
