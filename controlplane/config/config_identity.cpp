@@ -54,11 +54,17 @@ void check_tenant(const Config& config, const TenantConfig& tenant, Findings& fi
     check("ports", tenant.ports, is_edge_port, "names of edge ports");
 }
 
-void check_id_overlaps(const Config& config, Findings& findings) {
+// Short beginnings leave out the key ids, so each call compares only one of these two kinds with
+// the other items. False: two overlap.
+bool check_id_overlaps(const Config& config, bool with_key_ids, Findings& findings) {
     std::multimap<std::string, const TenantConfig*> all;
     for (const TenantConfig& tenant : config.tenants) {
         for (const std::string& item : tenant.ids) {
-            all.emplace(id_beginning(item), &tenant);
+            const std::string beginning = id_beginning(item);
+            if (with_key_ids ? beginning.size() >= kKeyIdBeginning.size()
+                             : !covers_key_ids(beginning)) {
+                all.emplace(beginning, &tenant);
+            }
         }
     }
     const auto wider = std::ranges::adjacent_find(all, [](const auto& first, const auto& next) {
@@ -71,6 +77,7 @@ void check_id_overlaps(const Config& config, Findings& findings) {
             "tenant " + wider->second->name + " has all ids that begin with " + wider->first,
             "each id once");
     }
+    return wider == all.end();
 }
 
 void check_accepted_tenants(const Config& config, Findings& findings) {
@@ -184,7 +191,9 @@ std::string id_beginning(const std::string& item) {
 }
 
 void check_identity(const Config& config, Findings& findings) {
-    check_id_overlaps(config, findings);
+    if (check_id_overlaps(config, false, findings)) {
+        check_id_overlaps(config, true, findings);
+    }
     check_accepted_tenants(config, findings);
     check_exclusive_lists(config, findings);
     check_static_offers(config, findings);

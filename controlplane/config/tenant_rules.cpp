@@ -3,9 +3,17 @@
 
 #include <utility>
 
+#include "routing/identity/credentials.h"
+
 namespace posthaste::controlplane {
 
 static_assert(kTenantsMax <= routing::AccessRules::kRulesMax);
+
+bool covers_key_ids(const std::string& beginning) {
+    const auto first = routing::AgentId::from_text(
+        routing::key_id({}).to_text().replace(0, beginning.size(), beginning));
+    return beginning.size() >= kKeyIdBeginning.size() && first && routing::is_key_id(*first);
+}
 
 std::string place_of(const Config& config, FileLine line) {
     return config.path + ":" + std::to_string(line.number);

@@ -4,6 +4,7 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "controlplane/config/config.h"
@@ -11,6 +12,11 @@
 #include "routing/pattern/exclusive_names.h"
 
 namespace posthaste::controlplane {
+
+inline constexpr std::string_view kKeyIdBeginning = "5048";
+
+// For the result of id_beginning(). One that is shorter than kKeyIdBeginning covers no key id.
+[[nodiscard]] bool covers_key_ids(const std::string& beginning);
 
 // FILE:LINE
 [[nodiscard]] std::string place_of(const Config& config, FileLine line);

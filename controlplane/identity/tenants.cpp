@@ -30,8 +30,7 @@ bool rule_allows(std::string_view rule, const routing::Offer& offer) {
 
 // A tenant that lists key ids admits only those keys.
 bool lists_key_ids(const TenantConfig& tenant) {
-    return std::ranges::any_of(
-        tenant.ids, [](const std::string& beginning) { return beginning.starts_with("5048"); });
+    return std::ranges::any_of(tenant.ids, covers_key_ids);
 }
 
 // What helps an agent whose id the tenant does not list.
@@ -53,7 +52,7 @@ Tenants::Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before
         Tenant tenant{config, routing::tenant_number(config.name)};
         for (std::string& id : tenant.config.ids) {
             id = id_beginning(id);
-            reserved_.insert(id);
+            (covers_key_ids(id) ? reserved_keys_ : reserved_others_).insert(id);
         }
         for (const std::string& text : config.secrets) {
             routing::Hmac mac(routing::view_of_text(text));
@@ -72,26 +71,24 @@ Tenants::Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before
     removed_.resize(std::min(removed_.size(), kRemovedKept));
 }
 
-bool Tenants::is_reserved(const routing::AgentId& agent) const {
-    if (reserved_.empty()) {
-        return false;
+const std::string* Tenants::reservation_of(const routing::AgentId& agent) const {
+    if (reserved_keys_.empty() && reserved_others_.empty()) {
+        return nullptr;
     }
-    const std::string id = agent.to_text();
-    const auto above = reserved_.upper_bound(id);
-    return above != reserved_.begin() && id.starts_with(*std::prev(above));
+    const auto find_in = [id = agent.to_text()](const std::set<std::string>& items) {
+        auto at = items.upper_bound(id);
+        return at != items.begin() && id.starts_with(*--at) ? &*at : nullptr;
+    };
+    const std::string* const of_keys = find_in(reserved_keys_);
+    return of_keys != nullptr || routing::is_key_id(agent) ? of_keys : find_in(reserved_others_);
 }
 
 // Only the owner of its key can have a key id, so it takes nothing from others.
 bool Tenants::may_use_id(const TenantConfig& tenant, const routing::AgentId& agent) const {
-    if (tenant.ids.empty()) {
-        return !is_reserved(agent);
+    if (const std::string* const item = reservation_of(agent)) {
+        return std::ranges::find(tenant.ids, *item) != tenant.ids.end();
     }
-    const std::string id = agent.to_text();
-    const auto begins_id = [&id](const std::string& beginning) {
-        return id.starts_with(beginning);
-    };
-    return std::ranges::any_of(tenant.ids, begins_id) ||
-           (routing::is_key_id(agent) && !lists_key_ids(tenant) && !is_reserved(agent));
+    return tenant.ids.empty() || (routing::is_key_id(agent) && !lists_key_ids(tenant));
 }
 
 Tenants::Checked Tenants::check_rules(const Tenant& tenant,

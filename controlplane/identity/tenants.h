@@ -61,7 +61,9 @@ class Tenants {
     [[nodiscard]] bool is_rotating() const noexcept { return by_secret_.size() > tenants_.size(); }
 
     // Whether a tenant lists the id.
-    [[nodiscard]] bool is_reserved(const routing::AgentId& agent) const;
+    [[nodiscard]] bool is_reserved(const routing::AgentId& agent) const {
+        return reservation_of(agent) != nullptr;
+    }
 
     [[nodiscard]] const std::vector<Tenant>& all() const noexcept { return tenants_; }
 
@@ -72,6 +74,8 @@ class Tenants {
                                         routing::Registration& wanted,
                                         const PortConfig& port,
                                         const routing::Rib& rib) const;
+    // The item of a tenant's `ids` that covers the id; null: none does.
+    [[nodiscard]] const std::string* reservation_of(const routing::AgentId& agent) const;
     [[nodiscard]] bool may_use_id(const TenantConfig& tenant, const routing::AgentId& agent) const;
     [[nodiscard]] Checked check_rules(const Tenant& tenant,
                                       const routing::Registration& wanted,
@@ -81,7 +85,9 @@ class Tenants {
     std::vector<Tenant> tenants_;
     routing::ExclusiveNames exclusive_;
     std::unordered_map<std::uint64_t, std::size_t> by_secret_;  // index in tenants_
-    std::set<std::string> reserved_;     // beginnings of ids; none begins with another one
+    // Beginnings of ids, by covers_key_ids(). Within a set, none begins with another one.
+    std::set<std::string> reserved_keys_;
+    std::set<std::string> reserved_others_;
     std::deque<std::uint64_t> removed_;  // ids of the secrets that reloads have removed
 };
 
