@@ -128,6 +128,7 @@ controlplane_lib = static_library(
     'identity/ownership_contests.cpp',
     'identity/refusals.cpp',
     'identity/secret_files.cpp',
+    'identity/session_review.cpp',
     'identity/stray_heartbeats.cpp',
     'identity/tenants.cpp',
     'memory/hugepages.cpp',

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/config/tenant_rules.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "routing/identity/credentials.h"
@@ -13,6 +14,10 @@ bool covers_key_ids(const std::string& beginning) {
     const auto first = routing::AgentId::from_text(
         routing::key_id({}).to_text().replace(0, beginning.size(), beginning));
     return beginning.size() >= kKeyIdBeginning.size() && first && routing::is_key_id(*first);
+}
+
+bool may_use_port(const TenantConfig& tenant, const std::string& port) {
+    return tenant.ports.empty() || std::ranges::count(tenant.ports, port) != 0;
 }
 
 std::string place_of(const Config& config, FileLine line) {

@@ -18,6 +18,8 @@ inline constexpr std::string_view kKeyIdBeginning = "5048";
 // For the result of id_beginning(). One that is shorter than kKeyIdBeginning covers no key id.
 [[nodiscard]] bool covers_key_ids(const std::string& beginning);
 
+[[nodiscard]] bool may_use_port(const TenantConfig& tenant, const std::string& port);
+
 // FILE:LINE
 [[nodiscard]] std::string place_of(const Config& config, FileLine line);
 

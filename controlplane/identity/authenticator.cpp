@@ -31,12 +31,12 @@ tl::unexpected<routing::RibError> too_many_signatures(std::uint32_t per_second) 
                                             .served_per_second = per_second});
 }
 
-// Whether the request has all that its port and its id demand.
-tl::expected<void, routing::RibError> check_demands(const ControlRequest& request,
+// Whether the agent has all that its port and its id demand.
+tl::expected<void, routing::RibError> check_demands(const routing::AgentId& agent,
+                                                    bool has_token,
                                                     const PortConfig& port,
                                                     const routing::Fingerprint& key) {
-    const routing::AgentId& agent = request.header.source;
-    if (port.identity == IdentityMode::token && request.token.empty()) {
+    if (port.identity == IdentityMode::token && !has_token) {
         return unauthorised(
             RefusalCause::no_token,
             "port " + port.name + " needs a token: give the client a tenant's secret");
@@ -73,6 +73,7 @@ bool Authenticator::follow_config() {
     Rules next{config_.tenants, {}};
     for (const PortConfig& port : config_.ports) {
         next.ports.emplace_back(port.identity, port.wants_tags());
+        next.wants_keys.push_back(port.wants_keys());
     }
     const bool concerns = tenants_.is_rotating() || (next != rules_ && concerns_agents(next));
     rules_version_ += concerns ? 1 : 0;
@@ -111,24 +112,39 @@ bool Authenticator::concerns_agents(const Rules& next) const {
     const auto reserves = [&](const TenantConfig& added) {
         return (!added.ids.empty() || added.exclusive) && lacks(rules_, added);
     };
-    return next.ports != rules_.ports || std::ranges::any_of(rules_.tenants, is_changed) ||
+    return next.ports != rules_.ports || next.wants_keys != rules_.wants_keys ||
+           std::ranges::any_of(rules_.tenants, is_changed) ||
            std::ranges::any_of(next.tenants, reserves) ||
            rib_.tokens().of_secret(routing::Credentials::kUnknownSecret) > 0;
 }
 
-bool Authenticator::must_register_again(const routing::AgentRecord& agent) const {
+Standing Authenticator::standing_of(const routing::AgentRecord& agent) const {
     const routing::Registration& held = agent.registration;
-    const routing::SessionKey& key = held.credentials.session;
-    if (key.rules_version < routing::SessionKey::kFirstRules ||
-        key.rules_version == rules_version_) {
-        return false;
+    const routing::Credentials& shown = held.credentials;
+    const std::uint32_t version = shown.session.rules_version;
+    if (version == rules_version_) {
+        return Standing::admitted;
     }
-    const Tenants::Tenant* const tenant = tenants_.of_secret(held.credentials.secret);
+    const PortConfig& port = config_.ports[held.endpoint.port];
+    const Standing standing = tenants_.standing_of(agent, port, rib_);
+    if (held.origin != routing::Origin::registered) {  // the operator has admitted it
+        if (standing != Standing::admitted) {
+            return Standing::outdated;
+        }
+    } else if (!check_demands(held.agent, shown.tenant != 0, port, shown.owner)) {
+        return standing == Standing::renamed || standing == Standing::unruled ? Standing::unruled
+                                                                              : Standing::refused;
+    } else if (standing != Standing::admitted) {
+        return standing;
+    }
+    const Tenants::Tenant* const tenant = tenants_.of_number(shown.tenant);
     const auto secrets = tenant == nullptr ? secrets_changed_in_.end()
                                            : secrets_changed_in_.find(tenant->config.name);
-    return key.rules_version < ports_changed_in_[held.endpoint.port] ||
-           (secrets != secrets_changed_in_.end() && key.rules_version < secrets->second) ||
-           !tenants_.admits_as_before(agent, config_.ports[held.endpoint.port], rib_);
+    if (secrets != secrets_changed_in_.end() && version < secrets->second) {
+        return shown.secret == 0 ? Standing::refused : Standing::outdated;
+    }
+    return version < ports_changed_in_[held.endpoint.port] ? Standing::outdated
+                                                           : Standing::admitted;
 }
 
 std::optional<std::vector<std::uint8_t>> Authenticator::challenge(ControlRequest& request,
@@ -257,11 +273,12 @@ tl::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest&
     if (!request.public_key.empty()) {
         credentials.owner = routing::fingerprint_of(request.public_key);
     }
-    const Checked allowed = check_demands(request, port, credentials.owner).and_then([&] {
-        return tenants_.admit(request, wanted, port, rib_).and_then([&] {
-            return tenants_.check_exclusive(wanted);
+    const Checked allowed =
+        check_demands(wanted.agent, !request.token.empty(), port, credentials.owner).and_then([&] {
+            return tenants_.admit(request, wanted, port, rib_).and_then([&] {
+                return tenants_.check_exclusive(wanted);
+            });
         });
-    });
     if (!allowed) {
         return tl::unexpected(allowed.error());
     }

@@ -38,14 +38,17 @@ class Authenticator {
     // It must outlive the object. Default: no request waits for other threads.
     void pass_work_to(KeyWork& work) noexcept { key_work_ = &work; }
 
-    // Call it after the configuration has changed. True: must_register_again() may now hold for
-    // some agents.
+    // Call it after the configuration has changed. True: the standing of some agents may have
+    // changed.
     bool follow_config();
 
-    // Whether an agent with a key has registered before its port's demands or its tenant's secrets
-    // changed, or would be refused now. Each reload counts as a change for a tenant with several
-    // secrets: clients read their secret file only when they register.
-    [[nodiscard]] bool must_register_again(const routing::AgentRecord& agent) const;
+    // An agent is also outdated if it has registered before its port's demands or its tenant's
+    // secrets changed. Each reload counts as a change for a tenant with several secrets: clients
+    // read their secret file only when they register.
+    [[nodiscard]] Standing standing_of(const routing::AgentRecord& agent) const;
+
+    // See Tenants::note_removed().
+    void note_removed(std::uint64_t secret) { tenants_.note_removed(secret); }
 
     // The payload of the cookie frame with which the request must be answered. nullopt: it has a
     // valid cookie, or has no key.
@@ -82,6 +85,7 @@ class Authenticator {
     struct Rules {
         std::vector<TenantConfig> tenants;
         std::vector<std::pair<IdentityMode, bool>> ports;  // and whether messages need tags
+        std::vector<bool> wants_keys{};                    // by port
 
         friend bool operator==(const Rules&, const Rules&) = default;
     };

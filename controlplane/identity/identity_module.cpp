@@ -110,6 +110,8 @@ constexpr Metric kIdentityMetrics[] = {
      "Requests that wait for a signature check or a key exchange; at most 1024."},
     {"ended_session_keys", kCounter, kOfIdentity, "ended_session_keys",
      "Agents that had to register again because the rules changed."},
+    {"revoked_agents", kCounter, kOfIdentity, "revoked_agents",
+     "Agents removed because the rules no longer admit them."},
     {"tenant_agents", kGauge, kByTenant, "agents", "Agents of a tenant at this router."},
     {"secret_agents", kGauge, kByTenant, "secrets",
      "Agents that last registered with a secret, by the secret's id.", "secret"},
@@ -161,11 +163,21 @@ bool IdentityModule::poll(Phase phase, std::uint64_t now_ms) {
     }
     if (phase == Phase::timers) {
         key_work_.submit();
-        return review_.turn();
+        return loaded_.has_value() && review_.turn(now_ms);
+    }
+    // Restored agents have registered under the rules of an earlier run.
+    if (phase == Phase::upkeep && loaded_ != parts_.store.loaded()) {
+        loaded_ = parts_.store.loaded();
+        review_.begin();
+        return true;
+    }
+    if (phase == Phase::every_second) {
+        tell_removals();
     }
     if (phase == Phase::answer) {
         serve_contests(now_ms);
         tell_refusals();
+        send_reminders();
         for (const routing::AgentId& agent : authenticator_.take_changed_secrets()) {
             parts_.store.save_unawaited(agent);
         }
@@ -194,6 +206,7 @@ void IdentityModule::report(Json& snapshot) {
         {"signatures", authenticator_.counters().signatures},
         {"waiting_signatures", key_work_.waiting()},
         {"ended_session_keys", review_.ended()},
+        {"revoked_agents", review_.removed()},
         {"refusals",
          counts_by_name(routing::kRefusalCauseNames, authenticator_.refusals().counts())}};
     Json shown = *show_tenants();
@@ -222,7 +235,7 @@ void IdentityModule::tell_refusals() {
                "refused " + std::string(name_of(refused.cause)),
                "agent " + refused.agent.to_text() + " refused " + summary +
                    (level == LogLevel::warning ? ": " + refused.text : "; see show refusals") +
-                   (loses ? "; it loses its registration when its lease ends" : ""));
+                   (loses ? "; it loses its registration" : ""));
         parts_.events.note({.kind = NotedKind::agent_refused,
                             .at_ms = parts_.clock.wall_ms(),
                             .agent = refused.agent,
@@ -253,16 +266,48 @@ void IdentityModule::serve_contests(std::uint64_t now_ms) {
     }
 }
 
-// The frame has the source address of a message. A connected socket would refuse any other one.
+void IdentityModule::tell_removals() {
+    const std::uint64_t count =
+        review_.removed() - std::exchange(removals_told_, review_.removed());
+    if (count > 0) {
+        log_warning(std::to_string(count) +
+                    " agents removed: the rules of their tenant or port no longer admit them; see "
+                    "show refusals");
+    }
+}
+
+// The client libraries of all releases answer this error with a heartbeat. Each then sends two
+// registers, so a cycle reminds no more than it can serve.
+void IdentityModule::send_reminders() {
+    constexpr std::size_t kPerCycle = 32;
+    auto& reminders = review_.reminders();
+    for (std::size_t left = kPerCycle;
+         left > 0 && !reminders.empty() && parts_.io.room_to_originate() > 1;
+         --left) {
+        send_notice(reminders.front().agent,
+                    reminders.front().at,
+                    routing::ErrorCode::unauthorised,
+                    "the rules have changed: register again");
+        reminders.pop_front();
+    }
+}
+
 void IdentityModule::send_probe(const OwnershipOutput::Probe& probe) {
     const routing::Endpoint& holder = probe.holder;
-    const dataplane::PortView& port = parts_.publisher.state().ports[holder.port];
     parts_.neighbours.neighbours().ask_host(holder.port, holder.ip, holder.mac);
-    if (const auto hop = dataplane::hop_to_agent(port, holder);
-        hop && port.up && !probe.text.empty()) {
-        parts_.io.originate(
-            holder.port,
-            routing::write_notice(*hop, probe.agent, routing::ErrorCode::conflict, probe.text));
+    if (!probe.text.empty()) {
+        send_notice(probe.agent, holder, routing::ErrorCode::conflict, probe.text);
+    }
+}
+
+// The frame has the source address of a message. A connected socket would refuse any other one.
+void IdentityModule::send_notice(const routing::AgentId& agent,
+                                 const routing::Endpoint& at,
+                                 routing::ErrorCode code,
+                                 std::string_view text) {
+    const dataplane::PortView& port = parts_.publisher.state().ports[at.port];
+    if (const auto hop = dataplane::hop_to_agent(port, at); hop && port.up) {
+        parts_.io.originate(at.port, routing::write_notice(*hop, agent, code, text));
     }
 }
 
@@ -280,13 +325,12 @@ Outcome IdentityModule::show_owner(const routing::AgentId& agent) {
     Json rows = Json::array();
     if (holders.here != nullptr) {
         const routing::Registration& held = holders.here->registration;
-        const auto& tenants = authenticator_.tenants().all();
-        const auto tenant =
-            std::ranges::find(tenants, held.credentials.tenant, &Tenants::Tenant::number);
+        const Tenants::Tenant* const tenant =
+            authenticator_.tenants().of_number(held.credentials.tenant);
         rows.push_back({{"router", cluster_node(parts_.config)},
                         {"router_down", false},
                         {"key", fingerprint_json(held.credentials.owner)},
-                        {"tenant", tenant == tenants.end() ? Json() : Json(tenant->config.name)},
+                        {"tenant", tenant == nullptr ? Json() : Json(tenant->config.name)},
                         {"port", parts_.config.ports[held.endpoint.port].name},
                         {"endpoint", socket_text(held.endpoint)}});
     }

@@ -5,7 +5,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <tl/expected.hpp>
 #include <utility>
 
@@ -54,7 +56,7 @@ class IdentityModule final : public Module {
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
 
     [[nodiscard]] bool is_work_pending() const override {
-        return ownership_.contests() + key_work_.waiting() > 0;
+        return ownership_.contests() + key_work_.waiting() > 0 || review_.has_waiting();
     }
 
     void report(Json& snapshot) override;
@@ -83,6 +85,12 @@ class IdentityModule final : public Module {
     void serve_contests(std::uint64_t now_ms);
     [[nodiscard]] bool serve_checked(std::uint64_t now_ms);
     void tell_refusals();
+    void tell_removals();
+    void send_reminders();
+    void send_notice(const routing::AgentId& agent,
+                     const routing::Endpoint& at,
+                     routing::ErrorCode code,
+                     std::string_view text);
     void send_probe(const OwnershipOutput::Probe& probe);
 
     Parts parts_;
@@ -90,6 +98,9 @@ class IdentityModule final : public Module {
     KeyWork key_work_;
     Authenticator authenticator_;
     SessionReview review_;
+    std::optional<std::uint64_t>
+        loaded_;  // as the store last said; nullopt: the workers do not run yet
+    std::uint64_t removals_told_ = 0;
     Decided decided_ = [](KeyWork::Request&, std::uint64_t) {};
 };
 

@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SessionReview: after a change of the identity rules, walks over the agents in slices. It ends the
-// session keys of those that the change concerns, so that they register again. Control thread only.
+// SessionReview: holds the registered agents against the identity rules, in slices, after the rules
+// have changed or agents were restored. Control thread only; a state machine.
+//
+// It ends the session keys of the agents that a change concerns, so that they register again. An
+// agent that would be refused has kGraceMs to show a new secret, and is then removed. It has no
+// such time if it would spend it without its tenant's limits.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 
 #include "controlplane/identity/authenticator.h"
@@ -14,38 +19,61 @@ namespace posthaste::controlplane {
 
 class SessionReview {
   public:
+    static constexpr std::uint64_t kGraceMs = 2'000;  // two heartbeats
+
+    // An agent that must register before its next heartbeat would tell it so.
+    struct Reminder {
+        routing::AgentId agent;
+        routing::Endpoint at;
+    };
+
     // Both must outlive the object.
-    SessionReview(routing::Rib& rib, const Authenticator& authenticator)
+    SessionReview(routing::Rib& rib, Authenticator& authenticator)
         : rib_(rib), authenticator_(authenticator) {}
 
-    // Also while a review runs.
-    void begin() noexcept { bucket_ = 0; }
+    // A review that runs is finished first, so frequent reloads spare no agent.
+    void begin() noexcept { is_wanted_ = true; }
 
-    // True: there is more to do.
-    bool turn() {
-        constexpr std::size_t kBucketsPerTurn = 256;
-        const routing::Rib::Agents& agents = rib_.agents();
-        for (std::size_t left = kBucketsPerTurn; left > 0 && bucket_; --left) {
-            for (auto at = agents.begin(*bucket_); at != agents.end(*bucket_); ++at) {
-                if (authenticator_.must_register_again(at->second)) {
-                    rib_.end_session_key(at->first);
-                    ++ended_;
-                }
-            }
-            bucket_ =
-                *bucket_ + 1 < agents.bucket_count() ? std::optional(*bucket_ + 1) : std::nullopt;
-        }
-        return bucket_.has_value();
+    // True: there is more to do at once.
+    bool turn(std::uint64_t now_ms);
+
+    [[nodiscard]] bool has_waiting() const noexcept {
+        return !refused_.empty() || !reminders_.empty();
     }
 
-    // Since the start.
+    // To be sent after the changes of turn() are published. The caller removes them.
+    [[nodiscard]] std::deque<Reminder>& reminders() noexcept { return reminders_; }
+
+    // Session keys and agents, since the start.
     [[nodiscard]] std::uint64_t ended() const noexcept { return ended_; }
 
+    [[nodiscard]] std::uint64_t removed() const noexcept { return removed_; }
+
   private:
+    struct Refused {
+        routing::AgentId agent;
+        std::uint64_t secret = 0;
+        std::uint64_t due_ms = 0;
+    };
+
+    void review_slice(std::uint64_t now_ms);
+    void enforce(const routing::AgentRecord& agent, Standing standing, std::uint64_t now_ms);
+    // False: the new tenant has no room.
+    [[nodiscard]] bool change_tenant(const routing::AgentRecord& agent, std::uint64_t now_ms);
+    void remind(const routing::Registration& held);
+    void remove(const routing::Registration& held);
+    // True: more are due.
+    bool remove_due(std::uint64_t now_ms);
+
     routing::Rib& rib_;
-    const Authenticator& authenticator_;
+    Authenticator& authenticator_;
+    bool is_wanted_ = false;
     std::optional<std::size_t> bucket_;  // the next one; nullopt: no review runs
+    std::uint64_t begun_ms_ = 0;
+    std::deque<Refused> refused_;     // of the last kGraceMs, oldest first
+    std::deque<Reminder> reminders_;  // at most as many as the route table has places
     std::uint64_t ended_ = 0;
+    std::uint64_t removed_ = 0;
 };
 
 }  // namespace posthaste::controlplane

@@ -61,14 +61,20 @@ Tenants::Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before
             tenant.secrets.push_back({id, std::move(mac)});
             by_secret_.emplace(id, tenants_.size());
         }
+        by_number_.emplace(tenant.number, tenants_.size());
         tenants_.push_back(std::move(tenant));
     }
     for (const auto& [id, tenant] : before.by_secret_) {
-        if (!by_secret_.contains(id)) {
-            removed_.push_front(id);
-        }
+        note_removed(id);
     }
-    removed_.resize(std::min(removed_.size(), kRemovedKept));
+}
+
+void Tenants::note_removed(std::uint64_t secret) {
+    if (secret > routing::Credentials::kUnknownSecret && !by_secret_.contains(secret) &&
+        std::ranges::find(removed_, secret) == removed_.end()) {
+        removed_.push_front(secret);
+        removed_.resize(std::min(removed_.size(), kRemovedKept));
+    }
 }
 
 const std::string* Tenants::reservation_of(const routing::AgentId& agent) const {
@@ -99,7 +105,7 @@ Tenants::Checked Tenants::check_rules(const Tenant& tenant,
     const auto may_not_use = [&config](RefusalCause cause, const std::string& what) {
         return unauthorised(cause, "tenant " + config.name + " may not use " + what);
     };
-    if (!config.ports.empty() && std::ranges::count(config.ports, port) == 0) {
+    if (!may_use_port(config, port)) {
         return may_not_use(RefusalCause::tenant_port, "port " + port);
     }
     if (!may_use_id(config, wanted.agent)) {
@@ -134,44 +140,58 @@ const Tenants::Tenant* Tenants::of_secret(std::uint64_t id) const {
     return known == by_secret_.end() ? nullptr : &tenants_[known->second];
 }
 
-bool Tenants::admits_as_before(const routing::AgentRecord& agent,
-                               const PortConfig& port,
-                               const routing::Rib& rib) const {
+const Tenants::Tenant* Tenants::of_number(std::uint64_t number) const {
+    const auto known = by_number_.find(number);
+    return known == by_number_.end() ? nullptr : &tenants_[known->second];
+}
+
+Standing Tenants::standing_of(const routing::AgentRecord& agent,
+                              const PortConfig& port,
+                              const routing::Rib& rib) const {
     const routing::Credentials& shown = agent.registration.credentials;
     const auto is_foreign = [&](const routing::HeldOffer& offer) {
         const routing::OfferNames::Name& name = rib.names().at(offer.number);
         return exclusive_.against(name.kind, name.text, shown.tenant) != nullptr;
     };
-    if (!exclusive_.empty() && std::ranges::any_of(agent.offers, is_foreign)) {
-        return false;
+    // Such offers get no messages, so their agent may stay.
+    const bool offers_foreign =
+        !exclusive_.empty() && std::ranges::any_of(agent.offers, is_foreign);
+    if (shown.tenant == 0) {
+        if (is_reserved(agent.registration.agent)) {
+            return Standing::refused;
+        }
+        return offers_foreign || shown.secret != 0 ? Standing::outdated : Standing::admitted;
     }
-    if (shown.secret == 0) {
-        return !is_reserved(agent.registration.agent);
-    }
-    const Tenant* const tenant = of_secret(shown.secret);
-    if (tenant == nullptr || tenant->number != shown.tenant) {
-        return false;
-    }
-    routing::Registration again = agent.registration;
-    if (!tenant->config.capabilities.empty()) {
+    const Tenant* const before = of_number(shown.tenant);
+    // The store of release 0.1.0 has no ids of secrets.
+    const Tenant* const now = shown.secret == 0 ? before : of_secret(shown.secret);
+    routing::Registration again{.agent = agent.registration.agent, .endpoint = {}, .name = {}};
+    if (now != nullptr && !now->config.capabilities.empty()) {
         again.offers = rib.offers_of(agent.offers);
     }
-    return check_rules(*tenant, again, port.name, rib).has_value();
+    if (now == nullptr || !check_rules(*now, again, port.name, rib)) {
+        return before != nullptr && may_use_port(before->config, port.name) ? Standing::refused
+                                                                            : Standing::unruled;
+    }
+    if (now != before) {
+        return Standing::renamed;
+    }
+    return offers_foreign ? Standing::outdated : Standing::admitted;
 }
 
 Tenants::Checked Tenants::admit_unknown(std::uint64_t secret,
                                         routing::Registration& wanted,
                                         const PortConfig& port,
                                         const routing::Rib& rib) const {
-    if (port.identity == IdentityMode::open && !is_reserved(wanted.agent)) {
-        wanted.credentials.secret = routing::Credentials::kUnknownSecret;
-        return {};
-    }
     // After a restart, only the agent's record tells that the secret was valid.
     const routing::AgentRecord* const held = rib.find_agent(wanted.agent);
     const bool was_valid = std::ranges::count(removed_, secret) > 0 ||
                            (secret > routing::Credentials::kUnknownSecret && held != nullptr &&
                             held->registration.credentials.secret == secret);
+    if (!was_valid && port.identity == IdentityMode::open && !is_reserved(wanted.agent)) {
+        wanted.credentials.secret = routing::Credentials::kUnknownSecret;
+        return {};
+    }
     const std::string text = "no tenant of this router has that secret (id " + hex_text(secret);
     return was_valid ? unauthorised(RefusalCause::removed_secret,
                                     text + "): it was removed; give the client the new one")

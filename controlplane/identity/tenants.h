@@ -17,6 +17,15 @@
 
 namespace posthaste::controlplane {
 
+// What the present rules make of an agent that has registered under earlier ones.
+enum class Standing : std::uint8_t {
+    admitted,
+    outdated,  // it may stay, but a register would have another result
+    renamed,   // another tenant has its secret now
+    refused,
+    unruled,  // refused, and the limits under which it came no longer apply to it
+};
+
 class Tenants {
   public:
     struct Secret {
@@ -32,14 +41,15 @@ class Tenants {
         std::uint64_t refused = 0;  // registrations with a valid token
     };
 
-    static constexpr std::size_t kRemovedKept = 256;  // ids of secrets
+    static constexpr std::size_t kRemovedKept = 1'024;  // ids of secrets
 
     Tenants() = default;
     // `before`: the tenants that these replace.
     Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before);
 
     // Sets tenant and secret in the credentials of `wanted`. On an open port, a token of an unknown
-    // secret counts as none, since the agent could as well leave it out.
+    // secret counts as none, since the agent could as well leave it out. A removed secret is
+    // refused on every port.
     [[nodiscard]] tl::expected<void, routing::RibError> admit(const ControlRequest& request,
                                                               routing::Registration& wanted,
                                                               const PortConfig& port,
@@ -52,10 +62,15 @@ class Tenants {
     // Null: no tenant has it.
     [[nodiscard]] const Tenant* of_secret(std::uint64_t id) const;
 
-    // Whether admit() would accept the agent, for the same tenant.
-    [[nodiscard]] bool admits_as_before(const routing::AgentRecord& agent,
-                                        const PortConfig& port,
-                                        const routing::Rib& rib) const;
+    // Null: there is no such tenant.
+    [[nodiscard]] const Tenant* of_number(std::uint64_t number) const;
+
+    [[nodiscard]] Standing standing_of(const routing::AgentRecord& agent,
+                                       const PortConfig& port,
+                                       const routing::Rib& rib) const;
+
+    // Remembers a secret that was valid once, unless a tenant has it.
+    void note_removed(std::uint64_t secret);
 
     // Whether a tenant has more than one secret.
     [[nodiscard]] bool is_rotating() const noexcept { return by_secret_.size() > tenants_.size(); }
@@ -85,10 +100,12 @@ class Tenants {
     std::vector<Tenant> tenants_;
     routing::ExclusiveNames exclusive_;
     std::unordered_map<std::uint64_t, std::size_t> by_secret_;  // index in tenants_
+    std::unordered_map<std::uint64_t, std::size_t> by_number_;  // the same
     // Beginnings of ids, by covers_key_ids(). Within a set, none begins with another one.
     std::set<std::string> reserved_keys_;
     std::set<std::string> reserved_others_;
-    std::deque<std::uint64_t> removed_;  // ids of the secrets that reloads have removed
+    std::deque<std::uint64_t>
+        removed_;  // ids of the secrets that were valid once, the latest first
 };
 
 }  // namespace posthaste::controlplane

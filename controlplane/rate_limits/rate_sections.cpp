@@ -67,8 +67,7 @@ std::uint64_t ports_open_to(const TenantConfig& tenant, const Config& config) {
     std::uint64_t bits = 0;
     for (std::size_t i = 0; i < config.ports.size(); ++i) {
         const PortConfig& port = config.ports[i];
-        if (port.role == dataplane::Role::edge &&
-            (tenant.ports.empty() || std::ranges::count(tenant.ports, port.name) != 0)) {
+        if (port.role == dataplane::Role::edge && may_use_port(tenant, port.name)) {
             bits |= std::uint64_t{1} << i;
         }
     }

@@ -99,6 +99,11 @@ class StoreModule final : public Module {
         return store_ != nullptr ? store_->generation_counter() : 1;
     }
 
+    // Agents restored from the file. A file that could not be read at the start adds some later.
+    [[nodiscard]] std::uint64_t loaded() const {
+        return saved_ == nullptr ? 0 : saved_->counts().loaded;
+    }
+
     // Changes for which the store has no room yet.
     [[nodiscard]] std::uint64_t waiting_changes() const {
         return saved_ == nullptr ? 0 : saved_->counts().pending;
