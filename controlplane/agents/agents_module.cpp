@@ -42,7 +42,23 @@ RegistrarOptions registrar_options(const Config& config) {
     return options;
 }
 
-// What an operator can do about a port that has used its share.
+// Beside tenants, the agents without one count as a tenant, if a port admits them.
+std::vector<std::uint64_t> sharing_tenants(const Config& config) {
+    std::vector<std::uint64_t> tenants;
+    tenants.reserve(config.tenants.size() + 1);
+    for (const TenantConfig& tenant : config.tenants) {
+        tenants.push_back(routing::tenant_number(tenant.name));
+    }
+    const auto needs_no_token = [](const PortConfig& port) {
+        return port.role == dataplane::Role::edge && port.identity != IdentityMode::token;
+    };
+    if (!tenants.empty() && std::ranges::any_of(config.ports, needs_no_token)) {
+        tenants.push_back(0);
+    }
+    return tenants;
+}
+
+// What an operator can do about a port or tenant that has used its share.
 std::string advice_for(Shared what, const std::string& port) {
     switch (what) {
         case Shared::agents:
@@ -53,6 +69,8 @@ std::string advice_for(Shared what, const std::string& port) {
             return "raise [capabilities] names_max if its agents need them";
         case Shared::patterns:
             return "raise [capabilities] patterns_max if its agents need them";
+        case Shared::pattern_bytes:
+            return "raise [capabilities] database_mb if its agents need it";
         case Shared::providers:
             return "raise [capabilities] providers_max if its agents need them";
         case Shared::registrations:
@@ -105,7 +123,7 @@ AgentsModule::AgentsModule(const Parts& parts)
     registrar_.authenticate_by(parts.identity.authenticator());
     registrar_.ask_store(
         [this](const routing::AgentId& agent) { return parts_.store.is_unsaved(agent); });
-    registrar_.limit_waiting([this](std::uint16_t port) { return parts_.store.may_hold(port); });
+    registrar_.limit_waiting(std::bind_front(&StoreModule::may_hold, &parts.store));
     parts.neighbours.on_unreachable([this](const ClosedPort& closed, std::uint64_t now_ms) {
         set_unreachable(closed, now_ms);
     });
@@ -184,7 +202,20 @@ tl::expected<void, std::string> AgentsModule::configure(const Config& config,
     capabilities_.set_options(config.capabilities);
     patterns_.set_options(config.capabilities);
     patterns_.share_waiting(share_limits(config, 0));
+    patterns_.reserve((std::uint64_t{config.capabilities.database_mb} << 20) *
+                      config.agents.reserve_percent / 100);
+    if (has_started_) {
+        rib_.share_among(sharing_tenants(config));
+    }
     registrar_.set_options(registrar_options(config));
+    return {};
+}
+
+// The store has restored its agents by now. They were acknowledged, so no tenant's share refuses
+// them.
+tl::expected<void, std::string> AgentsModule::start(std::uint64_t /*now_ms*/) {
+    has_started_ = true;
+    rib_.share_among(sharing_tenants(parts_.config));
     return {};
 }
 
@@ -278,8 +309,8 @@ void AgentsModule::serve_registration(unsigned worker, const Punted& punted, std
     const auto answer =
         first_segment(punted.frame)
             .first(std::min(outcome.answer_bytes, first_segment(punted.frame).size()));
-    const bool held =
-        parts_.store.hold_answer(worker, punted.ingress, answer, outcome.agent, now_ms);
+    const bool held = parts_.store.hold_answer(
+        worker, punted.ingress, answer, outcome.agent, outcome.requester, now_ms);
     parts_.io.send_answer(worker, punted.frame, punted.ingress, held ? 0 : outcome.answer_bytes);
 }
 
@@ -297,7 +328,8 @@ void AgentsModule::answer_copy(std::uint16_t port,
                                std::uint64_t now_ms) {
     note_registered(outcome, now_ms);
     const auto answer = frame.first(outcome.answer_bytes);
-    if (!answer.empty() && !parts_.store.hold_answer(0, port, answer, outcome.agent, now_ms)) {
+    if (!answer.empty() &&
+        !parts_.store.hold_answer(0, port, answer, outcome.agent, outcome.requester, now_ms)) {
         parts_.io.originate(port, answer);
     }
 }
@@ -453,7 +485,7 @@ void AgentsModule::watch_shares(std::uint64_t now_ms) {
     const auto refused = registrar_.take_shares_used();
     for (const PortShareUsed& used : shares_.observe(refused, now_ms)) {
         const std::string& port = parts_.config.ports[used.port].name;
-        log_warning(used.share.to_text("port " + port) +
+        log_warning(used.share.to_text(registrar_.user_text(used)) +
                     "; what exceeds it is refused, so that others have room; " +
                     advice_for(used.share.what, port));
     }

@@ -61,6 +61,7 @@ class AgentsModule final : public Module {
 
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
                                                             std::uint64_t now_ms) override;
+    [[nodiscard]] tl::expected<void, std::string> start(std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
     [[nodiscard]] bool is_work_pending() const override;
     void contribute(dataplane::ForwardingState& state) const override;
@@ -111,6 +112,7 @@ class AgentsModule final : public Module {
     ShareReports shares_;
     std::vector<std::uint32_t> hosts_learnt_;      // by hash: the rest of it, plus the time
     std::vector<std::uint32_t> herds_back_at_ms_;  // as last read, by worker and port
+    bool has_started_ = false;
     bool draining_ = false;
 };
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // ComeBacks: the times at which agents should repeat the requests that the control thread has
-// refused. Each port has its own schedules. Control thread only.
+// refused. Each tenant on a port has its own schedules. Control thread only.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <vector>
+#include <utility>
 
 #include "routing/base/retry_schedule.h"
 #include "routing/rib/rib.h"
@@ -21,20 +22,19 @@ class ComeBacks {
     // the router is only behind, no lease of the port ends. A full table needs leases to end.
     [[nodiscard]] std::optional<std::uint32_t> wait_after(const routing::RibError& refusal,
                                                           std::uint16_t port,
+                                                          std::uint64_t tenant,
                                                           std::uint64_t now_ms) {
         constexpr std::uint32_t kFullWaitMs = 450;
         constexpr std::uint32_t kFullPerSecond = 300;  // below the default rate of errors
-        if (port >= ports_.size()) {
-            ports_.resize(port + 1U);
-        }
+        Schedules& own = schedules_[{port, tenant}];
         const auto now = static_cast<std::uint32_t>(now_ms);
         if (refusal.served_per_second != 0) {
-            const auto wait_ms = ports_[port].behind.take(now, refusal.served_per_second);
-            rib_.hold_leases(port, now_ms + ports_[port].behind.wait_ms());
+            const auto wait_ms = own.behind.take(now, refusal.served_per_second);
+            rib_.hold_leases(port, now_ms + own.behind.wait_ms());
             return wait_ms;
         }
         const auto wait_ms = refusal.code == routing::ErrorCode::overloaded
-                                 ? ports_[port].full.take(now, kFullPerSecond)
+                                 ? own.full.take(now, kFullPerSecond)
                                  : std::nullopt;
         return wait_ms ? std::optional(kFullWaitMs + *wait_ms) : std::nullopt;
     }
@@ -46,7 +46,7 @@ class ComeBacks {
     };
 
     routing::Rib& rib_;
-    std::vector<Schedules> ports_;
+    std::map<std::pair<std::uint16_t, std::uint64_t>, Schedules> schedules_;
 };
 
 }  // namespace posthaste::controlplane

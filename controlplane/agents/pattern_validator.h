@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "routing/base/agent_id.h"
+#include "routing/base/queue_shares.h"
 #include "routing/capability/offer.h"
 #include "routing/rib/rib.h"
 
@@ -23,6 +24,7 @@ struct KeptRequest {
     std::vector<std::string> untried;
     std::uint64_t number = 0;  // in the order of arrival; 0: keep() assigns it
     bool superseded = false;   // the agent sent a later request, which was served
+    routing::Requester requester{};
 };
 
 class PatternValidator {
@@ -34,13 +36,14 @@ class PatternValidator {
     struct Judgement {
         // Regular expressions that must be compiled on trial first. Empty: the offers are valid.
         std::vector<std::string> untried;
+        bool needs_reserve = false;  // of the memory for compiled patterns
     };
 
     // Checks the patterns among the offers and rewrites each in its canonical form.
     [[nodiscard]] virtual tl::expected<Judgement, routing::RibError> judge(
         std::span<routing::Offer> offers, bool regexes_allowed) = 0;
     // Keeps a request until its regular expressions have been tried. Patterns::take_tried()
-    // returns it. False: too many requests of this port or of all wait.
+    // returns it. False: its sender, tenant or port has used its share of the places.
     [[nodiscard]] virtual bool keep(KeptRequest request) = 0;
     // Marks waiting requests of the agent with a number below `before` as superseded: those from
     // the host `from`, or from any host if it is null. They still come back, to be answered.

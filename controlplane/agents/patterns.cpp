@@ -100,6 +100,7 @@ tl::expected<PatternValidator::Judgement, RibError> Patterns::judge(std::span<Of
         if (const auto no_room = directory_.refuse(expected)) {
             return tl::unexpected(refusal(ErrorCode::overloaded, offer, *no_room));
         }
+        judgement.needs_reserve = directory_.refuse(expected + reserved_bytes_).has_value();
         if (offer.kind != OfferKind::regex) {
             continue;
         }
@@ -114,10 +115,12 @@ tl::expected<PatternValidator::Judgement, RibError> Patterns::judge(std::span<Of
 }
 
 bool Patterns::keep(KeptRequest request) {
-    if (!waiting_ports_.may_add(request.ingress, 1, kept_.size())) {
+    if (!waiting_requesters_.may_add(request.requester,
+                                     waiting_ports_.room_for(request.ingress, kept_.size()))) {
         return false;
     }
     waiting_ports_.add(request.ingress);
+    waiting_requesters_.add(request.requester);
     request.number = request.number == 0 ? ++kept_count_ : request.number;
     kept_.push_back(std::move(request));
     return true;
@@ -147,6 +150,7 @@ std::vector<KeptRequest> Patterns::take_tried() {
             });
         if (tried) {
             waiting_ports_.remove(kept.ingress);
+            waiting_requesters_.remove(kept.requester);
             ready.push_back(std::move(kept));
         }
         return tried;

@@ -97,11 +97,15 @@ class Patterns final : public PatternValidator {
 
     void set_options(const CapabilitiesConfig& config);
 
-    // How the ports share the kWaitingMax places. `limits.places` is ignored.
+    // How ports, tenants and sockets share the kWaitingMax places. `limits.places` is ignored.
     void share_waiting(routing::ShareLimits limits) noexcept {
         limits.places = kWaitingMax;
         waiting_ports_.set_limits(limits);
+        waiting_requesters_.set_percent(limits.reserve_percent);
     }
+
+    // See Judgement::needs_reserve.
+    void reserve(std::uint64_t bytes) noexcept { reserved_bytes_ = bytes; }
 
   private:
     void build(std::uint64_t now_ms);
@@ -115,6 +119,8 @@ class Patterns final : public PatternValidator {
     routing::PatternVerdicts verdicts_{kVerdictsMax};
     std::deque<KeptRequest> kept_;
     routing::FairShares waiting_ports_{{.places = kWaitingMax}};
+    routing::QueueShares waiting_requesters_;
+    std::uint64_t reserved_bytes_ = 0;
     std::uint64_t kept_count_ = 0;                    // requests kept since the start
     std::optional<routing::PatternJob> refused_job_;  // the builder's queue was full
     bool trying_ = false;

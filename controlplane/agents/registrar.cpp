@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "controlplane/agents/sender_endpoint.h"
+#include "routing/access/access_rules.h"
 #include "routing/frame/answer_flags.h"
 #include "routing/frame/own_frame.h"
 
@@ -120,8 +121,11 @@ Registrar::Registrar(routing::Rib& rib,
 }
 
 void Registrar::set_options(const RegistrarOptions& options) {
-    requests_ = routing::SharedRate(options.registrations);
-    requests_per_second_ = static_cast<std::uint32_t>(options.registrations.places);
+    // A reload that keeps the rate grants no new burst.
+    if (std::exchange(request_limits_, options.registrations) != options.registrations) {
+        requests_ = routing::SharedRate(request_limits_);
+        request_loans_.clear();
+    }
     errors_.clear();
     for (const std::uint32_t rate : options.error_rate) {
         errors_.emplace_back(rate, routing::KeyHash::random_key().words[0]);
@@ -146,15 +150,16 @@ ControlOutcome Registrar::receive(std::uint16_t ingress,
     // parse_frame() has checked that the destination is the router and the source an agent.
     const auto from = sender_endpoint(ingress, port, frame, view);
     if (!from) {
-        return refuse(ingress, frame, view, {ErrorCode::malformed, from.error()}, now_ms);
+        return refuse(ingress, frame, view, {}, {ErrorCode::malformed, from.error()}, now_ms);
     }
     ControlRequest request{frame, view, routing::header_of(frame.data(), view), *from};
     request.results = results;
+    request.requester = requester_of(rib_, request.header.source, *from);
     const Served done = serve(request, now_ms);
     if (authenticator_ != nullptr && (!done || done->answer_bytes > 0)) {
         authenticator_->note_answered(request, done && !done->agent.is_nil());
     }
-    return done ? *done : refuse(ingress, frame, view, done.error(), now_ms);
+    return done ? *done : refuse(ingress, frame, view, request.requester, done.error(), now_ms);
 }
 
 Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms) {
@@ -179,6 +184,7 @@ Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms
             add_condition(*cookie, request, condition_);
             return ControlOutcome{.answer_bytes = answer_with(request, Type::cookie, *cookie)};
         }
+        authenticator_->identify(request);
     }
     if (type == Type::hello) {
         return tl::unexpected(Refusal{ErrorCode::malformed, "this router gives no cookies"});
@@ -209,8 +215,14 @@ bool Registrar::awaits_store(const ControlRequest& request) const {
            held.credentials.session.last_message == request.header.message;
 }
 
-bool Registrar::within_rate(std::uint16_t ingress, std::uint64_t now_ms) {
-    if (kept_ != nullptr || requests_.take(ingress, static_cast<std::uint32_t>(now_ms))) {
+bool Registrar::within_rate(const ControlRequest& request, std::uint64_t now_ms) {
+    const std::uint16_t ingress = request.from.port;
+    while (ingress >= request_loans_.size()) {
+        request_loans_.emplace_back().set_limits(request_limits_.places,
+                                                 request_limits_.reserve_percent);
+    }
+    const auto take = [&] { return requests_.take(ingress, static_cast<std::uint32_t>(now_ms)); };
+    if (kept_ != nullptr || request_loans_[ingress].take(request.requester, take)) {
         return true;
     }
     note_share_used(ingress, {.what = Shared::registrations});
@@ -218,9 +230,10 @@ bool Registrar::within_rate(std::uint16_t ingress, std::uint64_t now_ms) {
 }
 
 tl::unexpected<Registrar::Refusal> Registrar::too_many_registrations() const {
-    return tl::unexpected(Refusal{.code = ErrorCode::rate_limited,
-                                  .detail = "too many registrations",
-                                  .served_per_second = requests_per_second_});
+    return tl::unexpected(
+        Refusal{.code = ErrorCode::rate_limited,
+                .detail = "too many registrations",
+                .served_per_second = static_cast<std::uint32_t>(request_limits_.places)});
 }
 
 Registrar::Refusal Registrar::refusal_of(std::uint16_t ingress, RibError error) {
@@ -228,14 +241,15 @@ Registrar::Refusal Registrar::refusal_of(std::uint16_t ingress, RibError error) 
         return error;
     }
     note_share_used(ingress, *error.share_used);
-    return {error.code, error.share_used->to_text(port_text(ingress))};
+    return {error.code, error.share_used->to_text(user_text({ingress, *error.share_used}))};
 }
 
 // Refreshes need neither the store nor memory.
 std::optional<Registrar::Refusal> Registrar::refusal_of_change(
-    std::uint16_t ingress, const routing::Registration& wanted) {
+    const ControlRequest& request, const routing::Registration& wanted) {
+    const std::uint16_t ingress = request.from.port;
     const std::string_view why = no_changes_.empty() ? no_growth_ : no_changes_;
-    const bool may_wait = may_wait_(ingress);
+    const bool may_wait = may_wait_(ingress, request.requester);
     if ((why.empty() && may_wait) || (rib_.holds(wanted) && !is_unsaved_(wanted.agent))) {
         return std::nullopt;
     }
@@ -248,13 +262,19 @@ std::optional<Registrar::Refusal> Registrar::refusal_of_change(
     return refusal;
 }
 
-std::string Registrar::port_text(std::uint16_t port) const {
-    return port < ports_.size() ? "port " + ports_[port] : "the port";
+std::string Registrar::user_text(const PortShareUsed& used) const {
+    if (!used.share.tenant || authenticator_ == nullptr) {
+        return used.port < ports_.size() ? "port " + ports_[used.port] : "the port";
+    }
+    const Tenants::Tenant* const tenant = authenticator_->tenants().of_number(*used.share.tenant);
+    return tenant == nullptr ? std::string(routing::kNoTenantWord)
+                             : "tenant " + tenant->config.name;
 }
 
 void Registrar::note_share_used(std::uint16_t port, const ShareUsed& share) {
     const bool is_noted = std::ranges::any_of(shares_used_, [&](const PortShareUsed& noted) {
-        return noted.port == port && noted.share.what == share.what;
+        return noted.port == port && noted.share.what == share.what &&
+               noted.share.tenant == share.tenant;
     });
     if (!is_noted) {
         shares_used_.push_back({port, share});
@@ -276,6 +296,12 @@ tl::expected<bool, Registrar::Refusal> Registrar::judge(const ControlRequest& re
     if (!judgement) {
         return tl::unexpected(judgement.error());
     }
+    const std::uint64_t tenant = wanted.credentials.tenant;
+    if (judgement->needs_reserve && rib_.tenant_shares(Shared::patterns)
+                                        .has_used_its_part(rib_.tenant_slots().slot_of(tenant))) {
+        const ShareUsed share{.what = Shared::pattern_bytes, .tenant = tenant};
+        return tl::unexpected(refusal_of(from.port, {ErrorCode::overloaded, {}, share}));
+    }
     if (judgement->untried.empty()) {
         return true;
     }
@@ -284,7 +310,8 @@ tl::expected<bool, Registrar::Refusal> Registrar::judge(const ControlRequest& re
                          .from = from,
                          .frame = {request.frame.begin(), request.frame.end()},
                          .untried = std::move(judgement->untried),
-                         .number = kept_ == nullptr ? 0 : kept_->number})) {
+                         .number = kept_ == nullptr ? 0 : kept_->number,
+                         .requester = request.requester})) {
         note_share_used(from.port, {.what = Shared::trials});
         return tl::unexpected(Refusal{
             ErrorCode::overloaded, "too many registrations wait for their patterns to be tried"});
@@ -299,7 +326,7 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
     if (!asked) {
         return tl::unexpected(Refusal{ErrorCode::malformed, asked.error()});
     }
-    if (!within_rate(ingress, now_ms)) {
+    if (!within_rate(request, now_ms)) {
         return too_many_registrations();
     }
     if (kept_ != nullptr && kept_->superseded) {
@@ -327,7 +354,7 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
     if (const auto decided = judge(request, wanted, now_ms); !decided.value_or(false)) {
         return decided.map([](bool) { return ControlOutcome{}; });
     }
-    if (auto why = refusal_of_change(ingress, wanted)) {
+    if (auto why = refusal_of_change(request, wanted)) {
         return tl::unexpected(std::move(*why));
     }
     if (auto allowed = admission_->may_attach(wanted, now_ms); !allowed) {
@@ -346,12 +373,12 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
                           .registered = request.from,
                           .moved_from = moved_from,
                           .agent = agent,
-                          .load = asked->load};
+                          .load = asked->load,
+                          .requester = request.requester};
 }
 
 Registrar::Served Registrar::deregister_agent(const ControlRequest& request, std::uint64_t now_ms) {
-    const std::uint16_t ingress = request.from.port;
-    if (!within_rate(ingress, now_ms)) {
+    if (!within_rate(request, now_ms)) {
         return too_many_registrations();
     }
     if (!no_changes_.empty()) {
@@ -380,8 +407,10 @@ Registrar::Served Registrar::deregister_agent(const ControlRequest& request, std
         return tl::unexpected(gone.error());
     }
     ++counters_.deregistered;
-    return ControlOutcome{
-        .drop = Drop::none, .answer_bytes = answer_with(request, Type::ack), .agent = agent};
+    return ControlOutcome{.drop = Drop::none,
+                          .answer_bytes = answer_with(request, Type::ack),
+                          .agent = agent,
+                          .requester = request.requester};
 }
 
 // Only registered agents may ask, and only from their own endpoint.
@@ -392,7 +421,7 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
         asker->registration.endpoint.ip != request.from.ip) {
         return tl::unexpected(Refusal{ErrorCode::unauthorised, "register here first"});
     }
-    if (!within_rate(ingress, now_ms)) {
+    if (!within_rate(request, now_ms)) {
         return tl::unexpected(Refusal{ErrorCode::rate_limited, "too many requests"});
     }
     if (auto told =
@@ -425,6 +454,7 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
 ControlOutcome Registrar::refuse(std::uint16_t ingress,
                                  std::span<std::uint8_t> frame,
                                  const FrameView& view,
+                                 const routing::Requester& requester,
                                  const Refusal& refusal,
                                  std::uint64_t now_ms) {
     ++counters_.refused[static_cast<std::size_t>(refusal.code)];
@@ -440,7 +470,9 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
     const bool is_query = header.type == static_cast<std::uint8_t>(Type::query);
     // Only a client with this flag reads the time.
     const bool can_wait = !is_query && (header.flags & routing::flag::extended) != 0;
-    const auto wait_ms = is_query ? std::nullopt : come_backs_.wait_after(refusal, ingress, now_ms);
+    const auto wait_ms = is_query
+                             ? std::nullopt
+                             : come_backs_.wait_after(refusal, ingress, requester.tenant, now_ms);
     if (!(can_wait && wait_ms && refusal.served_per_second != 0) &&
         !may_send_error(ingress, frame, view, now_ms)) {
         return outcome;

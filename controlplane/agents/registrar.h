@@ -4,7 +4,7 @@
 // Control thread only. It is a state machine over the Rib, without sockets or clock. The answer
 // is built in place of the request and is never larger. A refused request changes nothing.
 // Agents can register on edge ports only. The ports share the rate of requests; each has a rate of
-// errors of its own.
+// errors of its own. Tenants and their sockets share the requests of a port.
 #pragma once
 
 #include <array>
@@ -66,10 +66,13 @@ struct ControlOutcome {
         std::nullopt;          // accepted: its earlier endpoint on another host
     routing::AgentId agent{};  // the agent that was registered or deregistered
     std::optional<routing::Load> load = std::nullopt;  // accepted: the load the agent reported
+    routing::Requester requester{};
 };
 
 class Registrar {
   public:
+    using MayWait = std::function<bool(std::uint16_t port, const routing::Requester&)>;
+
     // `directory` answers queries, `patterns` checks patterns. Both must outlive the registrar.
     Registrar(routing::Rib& rib,
               Directory& directory,
@@ -130,11 +133,8 @@ class Registrar {
         is_unsaved_ = std::move(is_unsaved);
     }
 
-    // `may_wait` tells whether one more answer to this port may wait for the store. Default: all
-    // may.
-    void limit_waiting(std::function<bool(std::uint16_t port)> may_wait) {
-        may_wait_ = std::move(may_wait);
-    }
+    // `may_wait` tells whether one more answer may wait for the store. Default: all may.
+    void limit_waiting(MayWait may_wait) { may_wait_ = std::move(may_wait); }
 
     // Default: a query for a tenant is malformed.
     void ask_tenants(TenantOf tenant_of) { tenant_of_ = std::move(tenant_of); }
@@ -150,10 +150,13 @@ class Registrar {
 
     [[nodiscard]] const RegistrarCounters& counters() const noexcept { return counters_; }
 
-    // Since the last call, at most once for each port and kind of share.
+    // Since the last call, at most once for each port, tenant and kind of share.
     [[nodiscard]] std::vector<PortShareUsed> take_shares_used() {
         return std::exchange(shares_used_, {});
     }
+
+    // "port NAME" or "tenant NAME": who has used the share.
+    [[nodiscard]] std::string user_text(const PortShareUsed& used) const;
 
   private:
     using Refusal = routing::RibError;
@@ -169,17 +172,17 @@ class Registrar {
                                                     routing::Registration& wanted,
                                                     std::uint64_t now_ms);
     [[nodiscard]] bool awaits_store(const ControlRequest& request) const;
-    [[nodiscard]] bool within_rate(std::uint16_t ingress, std::uint64_t now_ms);
+    [[nodiscard]] bool within_rate(const ControlRequest& request, std::uint64_t now_ms);
     [[nodiscard]] tl::unexpected<Refusal> too_many_registrations() const;
     // The Rib's error as the agent gets it.
     [[nodiscard]] Refusal refusal_of(std::uint16_t ingress, routing::RibError error);
-    [[nodiscard]] std::optional<Refusal> refusal_of_change(std::uint16_t ingress,
+    [[nodiscard]] std::optional<Refusal> refusal_of_change(const ControlRequest& request,
                                                            const routing::Registration& wanted);
-    [[nodiscard]] std::string port_text(std::uint16_t port) const;
     void note_share_used(std::uint16_t port, const routing::ShareUsed& share);
     [[nodiscard]] ControlOutcome refuse(std::uint16_t ingress,
                                         std::span<std::uint8_t> frame,
                                         const routing::FrameView& view,
+                                        const routing::Requester& requester,
                                         const Refusal& refusal,
                                         std::uint64_t now_ms);
     // The answer flag `unsettled`, or 0.
@@ -192,7 +195,8 @@ class Registrar {
     ClusterAdmission* admission_ = &alone_;
     Authenticator* authenticator_ = nullptr;
     routing::SharedRate requests_;
-    std::uint32_t requests_per_second_ = 0;
+    routing::ShareLimits request_limits_;
+    std::vector<routing::RateLoans> request_loans_;  // by port
     ComeBacks come_backs_{rib_};
     std::vector<routing::FairRate> errors_;
     std::vector<bool> regexes_;       // by port
@@ -201,7 +205,7 @@ class Registrar {
     std::string_view no_changes_;
     std::string_view no_growth_;
     std::function<bool(const routing::AgentId&)> is_unsaved_ = [](const auto&) { return false; };
-    std::function<bool(std::uint16_t)> may_wait_ = [](std::uint16_t) { return true; };
+    MayWait may_wait_ = [](std::uint16_t, const routing::Requester&) { return true; };
     TenantOf tenant_of_;
     bool draining_ = false;
     bool unsettled_ = false;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// ShareReports: reports once that a port has used its share, however many of its requests are
-// refused. Pure; control thread only.
+// ShareReports: reports once that a port or a tenant has used its share, however many of its
+// requests are refused. Pure; control thread only.
 //
 // It reports the same again only after a minute without a refusal.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -34,13 +35,14 @@ class ShareReports {
         for (const PortShareUsed& refusal : refused) {
             const auto known =
                 std::ranges::find_if(reported_, [&refusal](const Reported& reported) {
-                    return reported.port == refusal.port && reported.what == refusal.share.what;
+                    return reported.port == refusal.port && reported.what == refusal.share.what &&
+                           reported.tenant == refusal.share.tenant;
                 });
             if (known != reported_.end()) {
                 known->refused_ms = now_ms;
                 continue;
             }
-            reported_.push_back({refusal.port, refusal.share.what, now_ms});
+            reported_.push_back({refusal.port, refusal.share.what, refusal.share.tenant, now_ms});
             fresh.push_back(refusal);
         }
         return fresh;
@@ -50,10 +52,11 @@ class ShareReports {
     struct Reported {
         std::uint16_t port = 0;
         routing::Shared what = routing::Shared::agents;
+        std::optional<std::uint64_t> tenant{};
         std::uint64_t refused_ms = 0;
     };
 
-    std::vector<Reported> reported_;  // at most one for each port and kind of share
+    std::vector<Reported> reported_;  // at most one for each port, tenant and kind of share
 };
 
 }  // namespace posthaste::controlplane

@@ -163,8 +163,8 @@ routing::OfferList ClusterRoutes::offers_of(const AgentId& agent, std::size_t be
     routing::OfferList offers;
     if (claim.set != CapabilitySets::kNone) {
         const std::uint64_t key = parts_.plane.store().sets().hash(claim.set);
-        auto held =
-            parts_.rib.claimed_offers(key, texts_of(claim.set), before, *slot_of(claim.router));
+        auto held = parts_.rib.claimed_offers(
+            key, texts_of(claim.set), before, *slot_of(claim.router), claim.body.tenant);
         if (held) {
             offers = std::move(*held);
         } else {

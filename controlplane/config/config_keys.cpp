@@ -156,10 +156,9 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = 100,
          .unit = "%",
          .reloadable = true,
-         .help =
-             "Part of each shared table and rate that is divided evenly among the edge ports. A "
-             "port may use more, but not what is left for the others. With one edge port, only "
-             "the agents of other routers have a part."}),
+         .help = "Part of each shared table and rate that is divided evenly among the edge ports, "
+                 "and once more among the tenants. Each may use more, but not what is left for the "
+                 "others. The agents of other routers count as one port."}),
     field<&AgentsConfig::capabilities_max>({.name = "capabilities_max",
                                             .min = 0,
                                             .max = 64,

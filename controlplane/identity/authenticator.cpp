@@ -345,8 +345,7 @@ void Authenticator::note_refused(const routing::WireHeader& header,
                     .cause = cause_of(error),
                     .code = error.code,
                     .text = error.detail,
-                    .was_registered = at != nullptr && at->port == from.port && at->ip == from.ip &&
-                                      at->udp_port == from.udp_port,
+                    .was_registered = at != nullptr && is_same_socket(*at, from),
                     .at_ms = now_ms});
 }
 

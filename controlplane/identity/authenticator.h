@@ -54,6 +54,15 @@ class Authenticator {
     // valid cookie, or has no key.
     [[nodiscard]] std::optional<std::vector<std::uint8_t>> challenge(ControlRequest& request,
                                                                      std::uint64_t now_ms);
+
+    // Verifies the token, if the request has one. Call it after challenge() and before admit().
+    void identify(ControlRequest& request) {
+        if (!request.token.empty()) {
+            request.requester.tenant = tenants_.proven_by(request);
+            request.has_right_token = request.requester.tenant != 0;
+        }
+    }
+
     // Sets the credentials of `wanted`. False: the request waits in Ownership or KeyWork.
     [[nodiscard]] tl::expected<bool, routing::RibError> admit(const ControlRequest& request,
                                                               routing::Registration& wanted,

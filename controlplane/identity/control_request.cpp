@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "routing/base/mix.h"
+
 namespace posthaste::controlplane {
 
 namespace {
@@ -23,6 +25,16 @@ constexpr std::array<ProofField, 5> kProofFields = {{
 }};
 
 }  // namespace
+
+routing::Requester requester_of(const routing::Rib& rib,
+                                const routing::AgentId& agent,
+                                const routing::Endpoint& from) {
+    const routing::AgentRecord* const held = rib.find_agent(agent);
+    const bool is_agent = held != nullptr && is_same_socket(held->registration.endpoint, from);
+    const std::uint64_t host = routing::mix(routing::IpAddressHash{}(from.ip));
+    return {is_agent ? held->registration.credentials.tenant : 0,
+            static_cast<std::uint32_t>(host + from.udp_port)};
+}
 
 tl::expected<void, std::string> ControlRequest::read_proofs() {
     for (routing::TlvReader tlvs(payload()); tlvs.next();) {

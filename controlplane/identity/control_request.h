@@ -11,6 +11,7 @@
 
 #include <optional>
 #include <utility>
+#include "routing/base/queue_shares.h"
 #include "routing/frame/frame.h"
 #include "routing/identity/crypto.h"
 #include "routing/lookup/fib.h"
@@ -31,6 +32,17 @@ struct KeyResults {
     std::optional<std::optional<routing::Bytes32>> secret{};  // as KeyExchange returns it
 };
 
+[[nodiscard]] inline bool is_same_socket(const routing::Endpoint& one,
+                                         const routing::Endpoint& other) noexcept {
+    return one.port == other.port && one.ip == other.ip && one.udp_port == other.udp_port;
+}
+
+// The requester of a frame without a token. It has the tenant of the agent whose id and socket it
+// has.
+[[nodiscard]] routing::Requester requester_of(const routing::Rib& rib,
+                                              const routing::AgentId& agent,
+                                              const routing::Endpoint& from);
+
 struct ControlRequest {
     std::span<std::uint8_t> frame;
     routing::FrameView view;
@@ -46,6 +58,9 @@ struct ControlRequest {
     std::uint64_t cookie_serial = 0;  // 0: the cookie was not found valid
     // Null: the request comes from its port, and may wait for other threads.
     const KeyResults* results = nullptr;
+    // Whose share it uses.
+    routing::Requester requester{};
+    bool has_right_token = false;  // see Authenticator::identify()
 
     [[nodiscard]] routing::ByteView payload() const {
         return frame.subspan(std::size_t{view.message} + view.header_bytes, view.payload_bytes);

@@ -8,6 +8,7 @@
 
 #include "controlplane/command/parameters.h"
 #include "controlplane/config/endpoint_text.h"
+#include "controlplane/config/tenant_rules.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/process/log.h"
 #include "dataplane/stages/rewrite.h"
@@ -28,6 +29,13 @@ std::uint64_t own_losses(const IdentityModule::Parts& parts, std::uint16_t port)
                 (parts.ports[port].up ? counters.tx_discarded.read() : 0);
     }
     return lost;
+}
+
+Json places_of_tenant(routing::Rib& rib, const std::string& name) {
+    const routing::TenantSlot slot = rib.tenant_slots().slot_of(routing::tenant_number(name));
+    return {{"names", rib.tenant_shares(routing::Shared::names).taken_by(slot)},
+            {"patterns", rib.tenant_shares(routing::Shared::patterns).taken_by(slot)},
+            {"providers", rib.tenant_shares(routing::Shared::providers).taken_by(slot)}};
 }
 
 Json fingerprint_json(const routing::Fingerprint& key) {
@@ -113,6 +121,8 @@ constexpr Metric kIdentityMetrics[] = {
     {"revoked_agents", kCounter, kOfIdentity, "revoked_agents",
      "Agents removed because the rules no longer admit them."},
     {"tenant_agents", kGauge, kByTenant, "agents", "Agents of a tenant at this router."},
+    {"tenant_places", kGauge, kByTenant, "places",
+     "Names, patterns and providers that count against a tenant's share.", "table"},
     {"secret_agents", kGauge, kByTenant, "secrets",
      "Agents that last registered with a secret, by the secret's id.", "secret"},
     {"stale_secret_agents", kGauge, kByTenant, "stale_secret",
@@ -217,6 +227,8 @@ void IdentityModule::report(Json& snapshot) {
     }
     for (Json& tenant : shown["tenants"]) {
         tenant["secrets"] = std::move(secrets[tenant["tenant"].get<std::string>()]);
+        tenant["places"] =
+            places_of_tenant(parts_.tables.rib(), tenant["tenant"].get<std::string>());
     }
     snapshot["tenants"] = std::move(shown["tenants"]);
     snapshot["port_tokens"] = std::move(shown["ports"]);

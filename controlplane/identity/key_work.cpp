@@ -17,6 +17,7 @@ constexpr std::size_t kKeyTasksPerJob = 16;
 void KeyWork::share(routing::ShareLimits limits) noexcept {
     limits.places = kWaitingMax;
     ports_.set_limits(limits);
+    requesters_.set_percent(limits.reserve_percent);
 }
 
 bool KeyWork::add(const ControlRequest& request,
@@ -26,17 +27,19 @@ bool KeyWork::add(const ControlRequest& request,
     if (cookies_.contains(request.cookie_serial)) {
         return true;
     }
-    if (!ports_.may_add(port, 1, waiting_.size())) {
+    if (!requesters_.may_add(request.requester, ports_.room_for(port, waiting_.size()))) {
         return false;
     }
     auto task = std::make_shared<Task>();
     task->copy = {port, {request.frame.begin(), request.frame.end()}};
     task->request = {task->copy.frame, request.view, request.header, request.from};
     task->request.cookie_serial = request.cookie_serial;
+    task->request.requester = request.requester;
     CHECK(task->request.read_proofs().has_value());
     task->verifies = verifies;
     task->exchange = std::move(exchange);
     ports_.add(port);
+    requesters_.add(request.requester);
     cookies_.insert(request.cookie_serial);
     waiting_.push_back(std::move(task));
     return true;
@@ -82,6 +85,7 @@ std::optional<KeyWork::Request> KeyWork::take() {
     Request request = std::move(waiting_.front()->copy);
     cookies_.erase(waiting_.front()->request.cookie_serial);
     ports_.remove(request.port);
+    requesters_.remove(waiting_.front()->request.requester);
     waiting_.pop_front();
     --submitted_;
     return request;

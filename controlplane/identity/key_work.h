@@ -2,7 +2,7 @@
 // KeyWork: verifies signatures and exchanges keys on spare threads, while copies of the requests
 // wait. Control thread only.
 //
-// Requests come back in the order of their arrival. The ports share the places.
+// Requests come back in the order of their arrival. Ports, tenants and sockets share the places.
 #pragma once
 
 #include <cstddef>
@@ -69,6 +69,7 @@ class KeyWork {
 
     Builder& threads_;
     routing::FairShares ports_;
+    routing::QueueShares requesters_;
     std::deque<std::shared_ptr<Task>> waiting_;
     std::size_t submitted_ = 0;        // the first of them
     std::set<std::uint64_t> cookies_;  // their serials

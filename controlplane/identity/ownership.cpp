@@ -193,7 +193,8 @@ tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& req
     const Judgement found =
         contest != nullptr ? judge(holders, *contest, now_ms) : judge(holders, {contender}, now_ms);
     if (!found.verdict) {
-        contest = contest != nullptr ? contest : open_contest(agent, contender, now_ms);
+        contest = contest != nullptr ? contest
+                                     : open_contest(agent, contender, request.requester, now_ms);
         if (contest == nullptr) {
             return tl::unexpected(
                 routing::RibError{ErrorCode::rate_limited,
@@ -205,7 +206,10 @@ tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& req
         return false;
     }
     if (contest != nullptr) {  // its findings count once
-        *contest = {contender, std::min(contest->begins_ms, now_ms) + kRepeatMs, ++questions_};
+        *contest = {.contender = contender,
+                    .begins_ms = std::min(contest->begins_ms, now_ms) + kRepeatMs,
+                    .number = ++questions_,
+                    .requester = contest->requester};
     }
     if (found.verdict == HolderVerdict::yields) {
         return true;

@@ -166,6 +166,12 @@ class Ownership {
         std::vector<std::uint8_t> frame{};  // the latest request; empty: none waits
         std::optional<Probe> probe{};
         std::map<gossip::claims::RouterId, Question> questions{};
+        routing::Requester requester{};
+    };
+
+    struct OpenContests {
+        std::size_t count = 0;
+        routing::QueueShares requesters;
     };
 
     // The holder that an operator has released: its key, or without one its endpoint.
@@ -198,6 +204,7 @@ class Ownership {
     [[nodiscard]] Contest* find_contest(const routing::AgentId& agent, const Contender& contender);
     [[nodiscard]] Contest* open_contest(const routing::AgentId& agent,
                                         const Contender& contender,
+                                        const routing::Requester& requester,
                                         std::uint64_t now_ms);
     // False: the contest is over.
     [[nodiscard]] bool advance(const routing::AgentId& agent,
@@ -215,7 +222,7 @@ class Ownership {
     RemoteHolders* cluster_ = nullptr;
     bool draining_ = false;
     std::multimap<routing::AgentId, Contest> contests_;
-    std::map<std::pair<std::uint16_t, gossip::claims::RouterId>, std::size_t> contests_by_port_;
+    std::map<std::pair<std::uint16_t, gossip::claims::RouterId>, OpenContests> contests_by_port_;
     std::set<std::pair<std::uint16_t, routing::IpAddress>> hosts_;  // answered since the last turn
     routing::AgingIds<Released> released_;
     routing::AgingIds<IdConflict> last_conflicts_;

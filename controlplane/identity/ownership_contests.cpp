@@ -22,13 +22,21 @@ Ownership::Contest* Ownership::find_contest(const routing::AgentId& agent,
 
 Ownership::Contest* Ownership::open_contest(const routing::AgentId& agent,
                                             const Contender& contender,
+                                            const routing::Requester& requester,
                                             std::uint64_t now_ms) {
-    std::size_t& of_port = contests_by_port_[{contender.from.port, contender.router}];
-    if (of_port >= kContestsPerPort || contests_.count(agent) >= kContestsPerId) {
+    OpenContests& open = contests_by_port_[{contender.from.port, contender.router}];
+    // Another router has applied the shares before it asks.
+    open.requesters.set_percent(
+        contender.from.port == kAtOtherRouter ? 0 : config_.agents.reserve_percent);
+    if (!open.requesters.may_add(requester, kContestsPerPort - open.count) ||
+        contests_.count(agent) >= kContestsPerId) {
         return nullptr;
     }
-    ++of_port;
-    return &contests_.emplace(agent, Contest{contender, now_ms, ++questions_})->second;
+    ++open.count;
+    open.requesters.add(requester);
+    Contest& contest = contests_.emplace(agent, Contest{contender, now_ms, ++questions_})->second;
+    contest.requester = requester;
+    return &contest;
 }
 
 void Ownership::note_host(std::uint16_t port, const routing::IpAddress& ip) {
@@ -56,7 +64,7 @@ void Ownership::take(const gossip::claims::HolderMessage& message, std::uint64_t
                               question.multi,
                               question.on_link,
                               message.peer};
-    if (Contest* const contest = open_contest(question.agent, contender, now_ms)) {
+    if (Contest* const contest = open_contest(question.agent, contender, {}, now_ms)) {
         contest->number = question.number;
     } else {
         cluster_->send(
@@ -180,7 +188,11 @@ OwnershipOutput Ownership::turn(std::uint64_t now_ms) {
         const bool goes_on = port == kAtOtherRouter
                                  ? advance_for_router(at->first, at->second, now_ms)
                                  : advance(at->first, at->second, now_ms);
-        contests_by_port_[{port, at->second.contender.router}] -= goes_on ? 0 : 1;
+        if (!goes_on) {
+            OpenContests& open = contests_by_port_[{port, at->second.contender.router}];
+            --open.count;
+            open.requesters.remove(at->second.requester);
+        }
         at = goes_on ? std::next(at) : contests_.erase(at);
     }
     hosts_.clear();

@@ -198,6 +198,18 @@ Tenants::Checked Tenants::admit_unknown(std::uint64_t secret,
                      : unauthorised(RefusalCause::unknown_secret, text + ")");
 }
 
+std::uint64_t Tenants::proven_by(const ControlRequest& request) {
+    const auto known = by_secret_.find(leading_number(request.token));
+    if (known == by_secret_.end()) {
+        return 0;
+    }
+    Tenant& tenant = tenants_[known->second];
+    Secret& secret = *std::ranges::find(tenant.secrets, known->first, &Secret::id);
+    const bool is_right = routing::begins_with_tag(secret.mac.of({request.covered()}),
+                                                   request.token.subspan(sizeof secret.id));
+    return is_right ? tenant.number : 0;
+}
+
 Tenants::Checked Tenants::admit(const ControlRequest& request,
                                 routing::Registration& wanted,
                                 const PortConfig& port,
@@ -215,12 +227,10 @@ Tenants::Checked Tenants::admit(const ControlRequest& request,
         return admit_unknown(id, wanted, port, rib);
     }
     Tenant& tenant = tenants_[known->second];
-    Secret& secret = *std::ranges::find(tenant.secrets, id, &Secret::id);
-    if (!routing::begins_with_tag(secret.mac.of({request.covered()}),
-                                  request.token.subspan(sizeof secret.id))) {
+    if (!request.has_right_token) {
         return unauthorised(RefusalCause::wrong_token, "the token is wrong");
     }
-    ++secret.tokens;
+    ++std::ranges::find(tenant.secrets, id, &Secret::id)->tokens;
     if (auto allowed = check_rules(tenant, wanted, port.name, rib); !allowed) {
         ++tenant.refused;
         return allowed;

@@ -47,6 +47,9 @@ class Tenants {
     // `before`: the tenants that these replace.
     Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before);
 
+    // The number of the tenant whose secret has made the request's token; 0: none.
+    [[nodiscard]] std::uint64_t proven_by(const ControlRequest& request);
+
     // Sets tenant and secret in the credentials of `wanted`. On an open port, a token of an unknown
     // secret counts as none, since the agent could as well leave it out. A removed secret is
     // refused on every port.

@@ -2,8 +2,8 @@
 // PendingAcks: acknowledgements that wait until their change is on disk. Control thread only.
 //
 // It keeps copies of the frames, so no mbuf waits for the disk. It is a FIFO of at most kHeldMax,
-// which the ports share. After kWaitMaxMs an acknowledgement is discarded, because the agent has
-// repeated its request by then.
+// which ports, tenants and sockets share. After kWaitMaxMs an acknowledgement is discarded, because
+// the agent has repeated its request by then.
 #pragma once
 
 #include <cstddef>
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "routing/base/fair_shares.h"
+#include "routing/base/queue_shares.h"
 
 namespace posthaste::controlplane {
 
@@ -22,6 +23,7 @@ struct HeldAnswer {
     unsigned worker = 0;
     std::uint16_t port = 0;
     std::vector<std::uint8_t> frame{};
+    routing::Requester requester{};
 };
 
 class PendingAcks {
@@ -35,11 +37,17 @@ class PendingAcks {
     void share(routing::ShareLimits limits) noexcept {
         limits.places = kHeldMax;
         ports_.set_limits(limits);
+        requesters_.set_percent(limits.reserve_percent);
     }
 
     // Whether one more answer to this port may wait.
     [[nodiscard]] bool may_hold(std::uint16_t port) const noexcept {
         return ports_.may_add(port, 1, held_.size());
+    }
+
+    // The same within the share of the requester.
+    [[nodiscard]] bool may_hold(std::uint16_t port, const routing::Requester& who) const {
+        return requesters_.may_add(who, ports_.room_for(port, held_.size()));
     }
 
     // False: there is no room, and the answer is discarded.
@@ -49,6 +57,7 @@ class PendingAcks {
             return false;
         }
         ports_.add(answer.port);
+        requesters_.add(answer.requester);
         held_.push_back(std::move(answer));
         return true;
     }
@@ -60,6 +69,7 @@ class PendingAcks {
 
     void pop() {
         ports_.remove(held_.front().port);
+        requesters_.remove(held_.front().requester);
         held_.pop_front();
     }
 
@@ -86,6 +96,7 @@ class PendingAcks {
   private:
     std::deque<HeldAnswer> held_;
     routing::FairShares ports_;
+    routing::QueueShares requesters_;
     std::uint64_t given_up_ = 0;
 };
 

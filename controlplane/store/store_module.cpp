@@ -267,6 +267,7 @@ bool StoreModule::hold_answer(unsigned worker,
                               std::uint16_t port,
                               std::span<const std::uint8_t> answer,
                               const routing::AgentId& agent,
+                              const routing::Requester& requester,
                               std::uint64_t now_ms) {
     const std::uint64_t ticket = answer.empty() ? 0 : ticket_of(agent);
     if (ticket == 0) {
@@ -277,7 +278,8 @@ bool StoreModule::hold_answer(unsigned worker,
                                           .held_at_ms = now_ms,
                                           .worker = worker,
                                           .port = port,
-                                          .frame = {answer.begin(), answer.end()}}));
+                                          .frame = {answer.begin(), answer.end()},
+                                          .requester = requester}));
     return true;
 }
 

@@ -123,8 +123,8 @@ class StoreModule final : public Module {
         return saved_ != nullptr && saved_->awaited(agent) != 0;
     }
 
-    [[nodiscard]] bool may_hold(std::uint16_t port) const {
-        return saved_ == nullptr || pending_acks_.may_hold(port);
+    [[nodiscard]] bool may_hold(std::uint16_t port, const routing::Requester& who) const {
+        return saved_ == nullptr || pending_acks_.may_hold(port, who);
     }
 
     // See SavedAgents::save_unawaited().
@@ -148,6 +148,7 @@ class StoreModule final : public Module {
                                    std::uint16_t port,
                                    std::span<const std::uint8_t> answer,
                                    const routing::AgentId& agent,
+                                   const routing::Requester& requester,
                                    std::uint64_t now_ms);
     // The reason why the stored record of the agent cannot change now; nullopt: it can.
     [[nodiscard]] std::optional<OperationError> not_storable(const routing::AgentId& agent) const;

@@ -18,6 +18,8 @@ struct ShareLimits {
     std::uint64_t places = 0;
     unsigned users = 1;
     unsigned reserve_percent = 0;
+
+    friend bool operator==(const ShareLimits&, const ShareLimits&) = default;
 };
 
 class FairShares {

@@ -3,13 +3,15 @@
 // decides who may take more. Pure.
 //
 // The last quarter is for agents here. Within that, the edge ports share the table fairly with each
-// other and with the other routers together; and the other routers among themselves.
+// other and with the other routers together; and the other routers among themselves. The tenants
+// share the room of each port.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 
 #include "routing/base/fair_shares.h"
+#include "routing/base/tenant_shares.h"
 
 namespace posthaste::routing {
 
@@ -18,15 +20,18 @@ struct TableUser {
     enum class Kind : std::uint8_t { none, port, router };
 
     Kind kind = Kind::none;  // none: static routes
+    bool limited = true;     // false: shares do not limit it; the ini file or an operator set it
     std::uint16_t index = 0;
-    bool limited = true;  // false: shares do not limit it; the ini file or an operator set it
+    std::uint16_t tenant = 0;  // its slot
 
-    [[nodiscard]] static TableUser port(std::uint16_t index, bool limited = true) noexcept {
-        return {Kind::port, index, limited};
+    [[nodiscard]] static TableUser port(std::uint16_t index,
+                                        bool limited = true,
+                                        std::uint16_t tenant = 0) noexcept {
+        return {Kind::port, limited, index, tenant};
     }
 
-    [[nodiscard]] static TableUser router(std::uint16_t index) noexcept {
-        return {Kind::router, index};
+    [[nodiscard]] static TableUser router(std::uint16_t index, std::uint16_t tenant = 0) noexcept {
+        return {Kind::router, true, index, tenant};
     }
 };
 
@@ -55,30 +60,47 @@ struct Sharing {
 
 class SharedTable {
   public:
-    enum class Room : std::uint8_t { enough, table_full, share_used };
+    enum class Room : std::uint8_t { enough, table_full, share_used, tenant_share_used };
 
     void set_limits(std::uint64_t places, const Sharing& sharing) noexcept {
         here_.set_limits(sharing.here(places));
         elsewhere_.set_limits(sharing.elsewhere(places));
         other_routers_ = sharing.other_routers;
+        tenants_.set_limits(places, sharing.reserve_percent);
     }
 
-    [[nodiscard]] Room room_for(const TableUser& user, std::uint64_t count = 1) const noexcept {
-        if (user.kind == TableUser::Kind::router) {
-            return room_for_router(user.index, count);
-        }
+    // `of_agent`: the places that the agent wants to have in all.
+    [[nodiscard]] Room room_for(const TableUser& user,
+                                std::uint64_t count,
+                                std::uint64_t of_agent) const noexcept {
         if (taken_ + count > here_.places()) {
             return Room::table_full;
         }
-        const bool enough = user.kind == TableUser::Kind::none || !user.limited ||
-                            here_.may_add(place_of(user), count, taken_);
-        return enough ? Room::enough : Room::share_used;
+        if (user.kind == TableUser::Kind::router) {  // a tenant has its part at whichever router
+            return count <= tenants_.unused_part(user.tenant) ? Room::enough
+                                                              : room_for_router(user.index, count);
+        }
+        if (user.kind == TableUser::Kind::none || !user.limited) {
+            return Room::enough;
+        }
+        const std::uint64_t room = room_for_port(user.index);
+        if (count > room) {
+            return Room::share_used;
+        }
+        return count + tenants_.left_by_agent(of_agent) <= tenants_.room_for(user.tenant, room)
+                   ? Room::enough
+                   : Room::tenant_share_used;
     }
+
+    [[nodiscard]] TenantShares& tenants() noexcept { return tenants_; }
+
+    [[nodiscard]] const TenantShares& tenants() const noexcept { return tenants_; }
 
     void add(const TableUser& user, std::uint64_t count = 1) {
         taken_ += count;
         if (user.kind != TableUser::Kind::none) {
             here_.add(place_of(user), count);
+            tenants_.add(user.tenant, count);
         }
         if (user.kind == TableUser::Kind::router) {
             elsewhere_.add(user.index, count);
@@ -89,6 +111,7 @@ class SharedTable {
         taken_ -= count;
         if (user.kind != TableUser::Kind::none) {
             here_.remove(place_of(user), count);
+            tenants_.remove(user.tenant, count);
         }
         if (user.kind == TableUser::Kind::router) {
             elsewhere_.remove(user.index, count);
@@ -116,9 +139,7 @@ class SharedTable {
             return elsewhere_.may_add(router, count, taken_) ? Room::enough : Room::share_used;
         }
         const std::uint64_t part = here_.part() / std::max(other_routers_, 1U);
-        const bool enough =
-            taken_ + count <= here_.places() && elsewhere_.taken_by(router) + count <= part;
-        return enough ? Room::enough : Room::table_full;
+        return elsewhere_.taken_by(router) + count <= part ? Room::enough : Room::table_full;
     }
 
     // The other routers are one user beside the ports.
@@ -128,6 +149,7 @@ class SharedTable {
 
     FairShares here_;
     FairShares elsewhere_;
+    TenantShares tenants_;
     unsigned other_routers_ = 0;
     std::uint64_t taken_ = 0;
 };

@@ -280,7 +280,7 @@ void FibWriter::count(const FibEntry& entry, std::size_t offers, bool more) {
     const bool beside = entry.kind == RouteKind::local && entry.router != kNoRouter;
     if (beside || claimed_.contains(entry.agent_slot)) {
         change(claims_to_, entry.router, more);
-        rib_.count_claimed_offers(entry.router, offers, more);
+        rib_.count_claimed_offers(entry.router, offers, more, entry.tenant);
     }
 }
 

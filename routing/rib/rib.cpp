@@ -37,6 +37,7 @@ void Rib::set_other_routers(unsigned count) noexcept {
     Sharing& sharing = limits_.sharing;
     sharing.other_routers = count;
     ports_.set_limits(sharing.here(limits_.routes_max));
+    tenants_.set_limits(limits_.routes_max, sharing.reserve_percent);
     names_.table_of(OfferKind::name).set_limits(limits_.names_max, sharing);
     names_.table_of(OfferKind::glob).set_limits(limits_.patterns_max, sharing);
     providers_.set_limits(limits_.providers_max, sharing);
@@ -61,7 +62,11 @@ Rib::Outcome Rib::add(Registration&& registration, std::uint64_t now_ms) {
     if (auto full = check_port(registration)) {
         return tl::unexpected(std::move(*full));
     }
-    const TableUser user = user_of(registration);
+    const TableUser user = user_of(registration, tenant_slots_);
+    if (auto full = check_tenant(
+            *this, Shared::agents, user, 1, routes_.contains(registration.agent) ? 1 : 0)) {
+        return tl::unexpected(std::move(*full));
+    }
     auto offers = hold_offers(user, registration.offers, 0);
     if (!offers) {
         return tl::unexpected(std::move(offers.error()));
@@ -74,6 +79,7 @@ Rib::Outcome Rib::add(Registration&& registration, std::uint64_t now_ms) {
     record.registered_at_ms = now_ms;
     record.slot_ms = static_cast<std::uint32_t>(now_ms);  // as the FibWriter will set it
     ports_.add(share_of(record.registration.endpoint.port));
+    tenants_.add(user.tenant);
     count_token(record.registration, 1);
     endpoints_.add(record);
     leases_.start(record, granted_lease_ms(record.registration), now_ms);
@@ -103,8 +109,11 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     const Endpoint left = held.endpoint;
     const bool moved = held.endpoint != wanted.endpoint;
     const bool restated = record.state() != wanted.state;
-    const TableUser old_user = user_of(held);
-    const TableUser user = user_of(wanted);
+    const TableUser old_user = user_of(held, tenant_slots_);
+    const TableUser user = user_of(wanted, tenant_slots_);
+    if (auto full = check_new_tenant(*this, record, old_user, user)) {
+        return tl::unexpected(std::move(*full));
+    }
     auto offers = is_list_of(record.offers, wanted.offers)
                       ? record.offers
                       : hold_offers(user, wanted.offers, record.offers.size());
@@ -127,6 +136,8 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     const Origin old_origin = held.origin;
     const std::uint32_t old_lease_ms = held.lease_ms;
     replace_registration(record, std::move(wanted));
+    tenants_.remove(old_user.tenant);
+    tenants_.add(user.tenant);
     put_offers(record.offers, old_user, std::move(*offers), user);
     leases_.start(record, granted_lease_ms(record.registration), now_ms);
     if (moved) {
@@ -300,7 +311,8 @@ void Rib::withdraw(const AgentId& agent) {
     endpoints_.remove(record);
     unreachable_.erase(id);
     touch(id, record.registration.origin, record.registration.origin);
-    const TableUser user = user_of(record.registration);
+    const TableUser user = user_of(record.registration, tenant_slots_);
+    tenants_.remove(user.tenant);
     put_offers(record.offers, user, {}, user);
     agents_.erase(held);
     both_ -= routes_.contains(id) ? 1 : 0;
@@ -432,6 +444,22 @@ const SharedTable* Rib::offer_table(Shared table) const {
         default:
             return nullptr;
     }
+}
+
+void Rib::share_among(std::span<const std::uint64_t> tenants) {
+    std::vector<TenantSlot> slots;
+    for (const std::uint64_t tenant : tenants) {
+        slots.push_back(tenant_slots_.slot_of(tenant));
+    }
+    tenants_.set_members(slots);
+    names_.table_of(OfferKind::name).tenants().set_members(slots);
+    names_.table_of(OfferKind::glob).tenants().set_members(slots);
+    providers_.tenants().set_members(slots);
+}
+
+const TenantShares& Rib::tenant_shares(Shared table) const {
+    const SharedTable* const offers = offer_table(table);
+    return offers != nullptr ? offers->tenants() : tenants_;
 }
 
 std::uint64_t Rib::taken_by_port(Shared table, std::uint16_t port) const {

@@ -217,15 +217,19 @@ class Rib {
     [[nodiscard]] tl::expected<OfferList, RibError> claimed_offers(std::uint64_t key,
                                                                    std::span<const Offer> offers,
                                                                    std::size_t in_exchange,
-                                                                   std::uint16_t router = 0);
+                                                                   std::uint16_t router = 0,
+                                                                   std::uint64_t tenant = 0);
 
     // Counts the offers of claims in offers_held().
-    void count_claimed_offers(std::uint16_t router, std::size_t count, bool more) {
+    void count_claimed_offers(std::uint16_t router,
+                              std::size_t count,
+                              bool more,
+                              TenantSlot tenant = TenantSlots::kNone) {
         if (more) {
-            providers_.add(TableUser::router(router), count);
+            providers_.add(TableUser::router(router, tenant), count);
             offers_claimed_ += count;
         } else {
-            providers_.remove(TableUser::router(router), count);
+            providers_.remove(TableUser::router(router, tenant), count);
             offers_claimed_ -= count;
         }
     }
@@ -280,6 +284,11 @@ class Rib {
     // The number of other routers in the cluster, which share the tables.
     void set_other_routers(unsigned count) noexcept;
 
+    // The tenants that have a part of each table, as in Credentials. Default: none.
+    void share_among(std::span<const std::uint64_t> tenants);
+    // Of `agents`, `names`, `patterns` or `providers`.
+    [[nodiscard]] const TenantShares& tenant_shares(Shared table) const;
+
     // Of the tenants in Fib entries and providers.
     [[nodiscard]] TenantSlots& tenant_slots() noexcept { return tenant_slots_; }
 
@@ -331,15 +340,12 @@ class Rib {
                                                                 std::span<const Offer> offers,
                                                                 std::size_t in_exchange,
                                                                 std::uint64_t key = 0);
-    [[nodiscard]] std::optional<RibError> check_room(Shared of,
-                                                     const SharedTable& table,
-                                                     const TableUser& user,
-                                                     std::uint64_t count) const;
     [[nodiscard]] std::optional<RibError> check_providers(const TableUser& user,
                                                           std::size_t count,
                                                           std::size_t in_exchange) const;
     [[nodiscard]] tl::expected<std::uint32_t, RibError> hold_offer(const TableUser& user,
-                                                                   const Offer& offer);
+                                                                   const Offer& offer,
+                                                                   std::size_t of_its_kind);
     // Counts the old offers no longer for `before`, and the new ones for `now`.
     void put_offers(OfferList& held,
                     const TableUser& before,
@@ -357,7 +363,8 @@ class Rib {
     std::uint64_t offers_claimed_ = 0;  // of these
     Agents agents_;
     Routes routes_;
-    FairShares ports_;  // the places of agents; user 0 stands for the other routers
+    FairShares ports_;      // the places of agents; user 0 stands for the other routers
+    TenantShares tenants_;  // the places of agents here
     std::unordered_map<std::uint16_t, RouterRoutes> routes_per_router_;
     TenantSlots tenant_slots_;
     TokenCounts tokens_;

@@ -75,13 +75,43 @@ RibError rib_error(ErrorCode code, std::string detail) {
 
 RibError share_used_error(const ShareUsed& share) {
     return {.code = ErrorCode::overloaded,
-            .detail = share.to_text("the port"),
+            .detail = share.to_text(share.tenant ? "the tenant" : "the port"),
             .share_used = share,
             .table = share.what};
 }
 
-TableUser user_of(const Registration& registration) noexcept {
-    return TableUser::port(registration.endpoint.port, registration.origin == Origin::registered);
+TableUser user_of(const Registration& registration, TenantSlots& slots) {
+    return TableUser::port(registration.endpoint.port,
+                           registration.origin == Origin::registered,
+                           slots.slot_of(registration.credentials.tenant));
+}
+
+RibError tenant_share_error(const Rib& rib, Shared table, TenantSlot tenant) {
+    const TenantShares& shares = rib.tenant_shares(table);
+    return share_used_error(
+        {table, shares.taken_by(tenant), shares.places(), rib.tenant_slots().hash_of(tenant)});
+}
+
+std::optional<RibError> check_tenant(
+    const Rib& rib, Shared table, const TableUser& user, std::uint64_t count, std::uint64_t held) {
+    const std::uint64_t room = rib.room_for_port(table, user.index) + held;
+    if (!user.limited || count <= rib.tenant_shares(table).room_for(user.tenant, room)) {
+        return std::nullopt;
+    }
+    return tenant_share_error(rib, table, user.tenant);
+}
+
+std::optional<RibError> check_new_tenant(const Rib& rib,
+                                         const AgentRecord& agent,
+                                         const TableUser& before,
+                                         const TableUser& now) {
+    if (before.tenant == now.tenant) {
+        return std::nullopt;
+    }
+    if (auto full = check_tenant(rib, Shared::agents, now, 1, 1)) {
+        return full;
+    }
+    return check_tenant(rib, Shared::providers, now, agent.offers.size(), agent.offers.size());
 }
 
 bool may_be_agent(const AgentId& id) noexcept {

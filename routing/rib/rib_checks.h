@@ -34,7 +34,18 @@ namespace posthaste::routing {
 [[nodiscard]] RibError share_used_error(const ShareUsed& share);
 
 // For whom the agent takes places in the tables. Shares limit only agents that register.
-[[nodiscard]] TableUser user_of(const Registration& registration) noexcept;
+[[nodiscard]] TableUser user_of(const Registration& registration, TenantSlots& slots);
+
+// Whether the user's tenant may have `count` more places. `held`: the agent has so many of them
+// already, for another user.
+[[nodiscard]] std::optional<RibError> check_tenant(
+    const Rib& rib, Shared table, const TableUser& user, std::uint64_t count, std::uint64_t held);
+// The same for all places of an agent, if it changes its tenant.
+[[nodiscard]] std::optional<RibError> check_new_tenant(const Rib& rib,
+                                                       const AgentRecord& agent,
+                                                       const TableUser& before,
+                                                       const TableUser& now);
+[[nodiscard]] RibError tenant_share_error(const Rib& rib, Shared table, TenantSlot tenant);
 
 [[nodiscard]] RibError unknown_agent_error(const AgentId& agent);
 // `why` continues "agent ID ".

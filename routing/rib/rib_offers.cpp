@@ -14,23 +14,20 @@ constexpr auto kByNumber = [](const HeldOffer& a, const HeldOffer& b) {
     return a.number < b.number;
 };
 
-}  // namespace
-
-bool by_kind_and_text(const Offer& a, const Offer& b) noexcept {
-    return std::pair(a.kind, std::string_view(a.text)) <
-           std::pair(b.kind, std::string_view(b.text));
-}
-
-std::optional<RibError> Rib::check_room(Shared of,
-                                        const SharedTable& table,
-                                        const TableUser& user,
-                                        std::uint64_t count) const {
-    switch (table.room_for(user, count)) {
+std::optional<RibError> check_offer_room(const Rib& rib,
+                                         Shared of,
+                                         const SharedTable& table,
+                                         const TableUser& user,
+                                         std::uint64_t count,
+                                         std::uint64_t of_agent) {
+    switch (table.room_for(user, count, of_agent)) {
         case SharedTable::Room::enough:
             return std::nullopt;
         case SharedTable::Room::share_used:
             return share_used_error(
                 {.what = of, .taken = table.taken_by_port(user.index), .places = table.places()});
+        case SharedTable::Room::tenant_share_used:
+            return tenant_share_error(rib, of, user.tenant);
         case SharedTable::Room::table_full:
             break;
     }
@@ -38,6 +35,13 @@ std::optional<RibError> Rib::check_room(Shared of,
                     .detail = "the " + std::string(name_of(of)) + " is full (" +
                               std::to_string(table.places()) + ")",
                     .table = of};
+}
+
+}  // namespace
+
+bool by_kind_and_text(const Offer& a, const Offer& b) noexcept {
+    return std::pair(a.kind, std::string_view(a.text)) <
+           std::pair(b.kind, std::string_view(b.text));
 }
 
 tl::expected<OfferList, RibError> Rib::hold_offers(const TableUser& user,
@@ -49,8 +53,11 @@ tl::expected<OfferList, RibError> Rib::hold_offers(const TableUser& user,
     }
     std::vector<HeldOffer> held;
     held.reserve(offers.size());
+    const auto names =
+        static_cast<std::size_t>(std::ranges::count(offers, OfferKind::name, &Offer::kind));
     for (const Offer& offer : offers) {
-        auto number = hold_offer(user, offer);
+        auto number =
+            hold_offer(user, offer, offer.kind == OfferKind::name ? names : offers.size() - names);
         if (!number) {
             for (const HeldOffer& taken : held) {
                 names_.release(taken.number);
@@ -68,17 +75,19 @@ std::optional<RibError> Rib::check_providers(const TableUser& user,
                                              std::size_t in_exchange) const {
     return count <= in_exchange
                ? std::nullopt
-               : check_room(Shared::providers, providers_, user, count - in_exchange);
+               : check_offer_room(
+                     *this, Shared::providers, providers_, user, count - in_exchange, count);
 }
 
 tl::expected<OfferList, RibError> Rib::claimed_offers(std::uint64_t key,
                                                       std::span<const Offer> offers,
                                                       std::size_t in_exchange,
-                                                      std::uint16_t router) {
+                                                      std::uint16_t router,
+                                                      std::uint64_t tenant) {
     if (auto wrong = check_offers(offers, limits_.capabilities_max)) {
         return tl::unexpected(std::move(*wrong));
     }
-    const TableUser user = TableUser::router(router);
+    const TableUser user = TableUser::router(router, tenant_slots_.slot_of(tenant));
     OfferList known = lists_.find(key);
     if (known.empty()) {
         return hold_offers(user, offers, in_exchange, key);
@@ -98,11 +107,14 @@ void Rib::put_offers(OfferList& held,
     providers_.add(now, held.size());
 }
 
-tl::expected<std::uint32_t, RibError> Rib::hold_offer(const TableUser& user, const Offer& offer) {
+tl::expected<std::uint32_t, RibError> Rib::hold_offer(const TableUser& user,
+                                                      const Offer& offer,
+                                                      std::size_t of_its_kind) {
     const std::uint32_t known = names_.find(offer.kind, offer.text);
     if (known == 0 || names_.at(known).holders == 0) {
         const Shared of = offer.kind == OfferKind::name ? Shared::names : Shared::patterns;
-        if (auto full = check_room(of, names_.table_of(offer.kind), user, 1)) {
+        if (auto full =
+                check_offer_room(*this, of, names_.table_of(offer.kind), user, 1, of_its_kind)) {
             return tl::unexpected(std::move(*full));
         }
     }
