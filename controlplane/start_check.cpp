@@ -26,6 +26,7 @@
 #include "controlplane/config/port_devices.h"
 #include "controlplane/config/queue_owners.h"
 #include "controlplane/config/socket_defaults.h"
+#include "controlplane/config/tenant_rules.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/listen/listen_config.h"
 #include "controlplane/memory/machine_memory.h"
@@ -388,6 +389,9 @@ Answer check_file(const Options& options) {
     }
     if (!errors.empty()) {
         return {kExitMeaning, {}, errors};
+    }
+    for (const std::string& text : impersonation_warnings(*config)) {
+        warnings += config->path + ": warning: " + text + "\n";
     }
     MemoryPlan plan = plan_memory(*config);
     warnings += machine == Machine::other ? "" : place_here(*config, machine, plan);

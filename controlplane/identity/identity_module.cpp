@@ -231,6 +231,7 @@ void IdentityModule::report(Json& snapshot) {
             places_of_tenant(parts_.tables.rib(), tenant["tenant"].get<std::string>());
     }
     snapshot["tenants"] = std::move(shown["tenants"]);
+    snapshot["advice"] = advise_on_tenants(parts_.config, parts_.tables.rib());
     snapshot["port_tokens"] = std::move(shown["ports"]);
 }
 

@@ -54,6 +54,7 @@ Json check_answer(const HealthFindings& found, const Json& snapshot) {
             {"summary", summary},
             {"ready", readiness_of(found).has_value()},
             {"findings", std::move(findings)},
+            {"advice", snapshot.value("advice", Json::array())},
             {"values", values}};
 }
 

@@ -40,6 +40,7 @@ class MonitoringModule final : public Module {
 
     // {status: "ok"|"warning"|"critical", summary, ready: as /readyz says,
     // findings: [{status, code, text}], the worst first,
+    // advice: [{code, text}], weak settings, which change no status,
     // values: {agents, received_per_second, transmitted_per_second, dropped_per_second}}
     [[nodiscard]] Reply check_health();
 
