@@ -50,6 +50,11 @@ Result plugin_result(const Json& data, const Settings& settings) {
             check_text(finding, "text") + (code.empty() ? "" : " (" + code + ")");
         text += kCheckTitles[check_status(finding)] + (": " + plugin_text(line)) + '\n';
     }
+    for (const Json& advice : data.value("advice", Json::array())) {
+        text += "ADVICE: " +
+                plugin_text(check_text(advice, "text") + " (" + check_text(advice, "code") + ")") +
+                '\n';
+    }
     return {static_cast<int>(status), std::move(text), {}};
 }
 
