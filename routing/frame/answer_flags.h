@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
 
 #include "routing/frame/message.h"
 
@@ -27,13 +26,6 @@ inline constexpr std::uint16_t final = 32'768;     // a policy or an access rule
 [[nodiscard]] constexpr bool is_about_destination(ErrorCode code) noexcept {
     return code == ErrorCode::unknown_agent || code == ErrorCode::unknown_capability ||
            code == ErrorCode::no_available_provider;
-}
-
-// Whether an error with this text, before it is cut, gets the flag `taken`. Clients that send no
-// extended frames look for the same words.
-[[nodiscard]] constexpr bool says_taken(std::string_view text) noexcept {
-    return text.starts_with("id in use") || text.starts_with("another host has registered") ||
-           text.starts_with("registered at another router");
 }
 
 // The flags of an answer of this type. `reasons`: the answer flags that hold.
