@@ -29,8 +29,9 @@ def change(router, *sections):
 
 
 def await_asked_to_register(agent):
-    with pytest.raises(client.Refused, match="register again"):
+    with pytest.raises(client.Refused) as refused:
         wait_until(lambda: not agent.heartbeat())
+    assert refused.value.name == "unauthorised"
 
 
 def test_a_change_of_rules_touches_only_the_agents_that_it_concerns(lab):
@@ -78,7 +79,7 @@ def test_being_asked_to_register_again_does_not_count_against_the_error_rate(lab
     network = site(lab, error_rate=1)
     agent = new_agent(network, "a1", SECRET)
     agent.register()
-    write_secrets(lab.folder / "secrets", NEXT_SECRET)
+    write_secrets(lab.folder / "secrets", SECRET, NEXT_SECRET)
     network.west.command("reload")
     for _ in range(10):
         await_asked_to_register(agent)

@@ -7,7 +7,7 @@ import uuid
 import pytest
 from lab.cluster import exchange
 from lab.keyed import COOKIE, HELLO, Prover, keyed, write_secrets
-from lab.laboratory import TwoRouters, client
+from lab.laboratory import TwoRouters, client, program
 from lab.namespaces import run, wait_until
 from lab.router import AdminError
 from lab.users import NOBODY, as_plain_user
@@ -135,9 +135,10 @@ def test_secrets_rotate_without_a_lost_message_and_appear_nowhere(lab):
         with pytest.raises(client.Refused, match="register again"):
             wait_until(lambda: not agent.heartbeat())
         exchange(agent, receiver)
-        agent.prover.secret = secrets[0]
+        agent.prover.secret = NEXT_SECRET
         agent.register()
-        assert [row["tokens"] for row in west.command("tenant")["secrets"]] == [1, 0][:len(secrets)]
+        assert [row["tokens"] for row in west.command("tenant")["secrets"]] == [
+            int(secret == NEXT_SECRET) for secret in secrets]
     agent.prover.secret = SECRET
     assert "no tenant" in refusal(agent)
     shown = [west.command("show", "config"), west.command("tenant"), west.command("show", "log")]
@@ -193,3 +194,33 @@ def test_a_static_agent_gets_a_session_key_by_registering(lab):
     agent.register()
     assert agent.heartbeat() == "running"
     exchange(agent, network.registered("a2"))
+
+
+def test_a_short_prefix_reserves_no_key_ids(lab):
+    network = site(lab, {"ids": "5*"})
+    west, listed = network.west, Prover(NEXT_SECRET)
+    other = {"secret_file": write_secrets(lab.folder / "other", NEXT_SECRET), "ids": listed.key_id}
+    west.configure([*west.sections, ("tenant other", other)])
+    west.command("reload")
+    for prover in (Prover(), Prover(SECRET), listed):
+        keyed(network.agent("a1"), prover, key_id=True).register()
+    listed.secret = SECRET
+    refusal(keyed(network.agent("a1"), listed, key_id=True))
+    refusal(network.agent("a1", agent=uuid.UUID("5048" + uuid.uuid4().hex[4:])))
+    assert [row["cause"] for row in west.command("show", "refusals")["causes"]] == [
+        "reserved_id", "tenant_id"]
+
+
+def test_both_checks_warn_of_a_tenant_without_tags_and_still_pass(lab):
+    network = site(lab, {"ports": "edge1"})
+    west = network.west
+    [advice] = west.command("check")["advice"]
+    assert advice["code"] == "tenant_without_tags" and advice["code"] not in west.findings()
+    checked = west.run("--check")
+    assert checked.returncode == 0 and advice["text"] in checked.stderr
+    assert advice["text"] in run(program(lab.build, "posthastectl"), "--socket", west.socket,
+                                 "check", check=False).stdout
+    west.configure([*west.sections, ("port edge1", {"source_check": "tag"})])
+    west.command("reload")
+    keyed(network.agent("a2"), Prover(NEXT_SECRET)).register()
+    assert [each["code"] for each in west.command("check")["advice"]] == ["unknown_secrets"]

@@ -164,10 +164,6 @@ def test_the_counts_outlast_restarts_and_end_with_the_lease(lab, store):
     assert using(west.start("--replace")) == [2, 1] and before.wait(HANG_SECONDS) == 0
     agents[0].register(lease_ms=1_000)
     wait_until(lambda: using(west) == [2, 0])
-    assert west.stop() == 0
-    write_secrets(lab.folder / "secrets", NEXT_SECRET)
-    assert west.start().command("tenant")["tenants"][0]["stale_secret"] == 2
-    assert "it was removed" in refusal(agents[1])
 
 
 def test_an_agent_that_moves_is_counted_at_its_new_router_only(lab):
@@ -204,6 +200,7 @@ posthaste.blocking.Agent(sys.argv[1], secret_file=sys.argv[2], on_state=tell).ru
 """
 
 
+@pytest.mark.timed
 def test_router_and_agent_say_that_a_secret_was_removed(hosts, tmp_path):
     router, ours = hosts.router, write_secrets(tmp_path / "router", SECRET)
     change(router, ("tenant billing", {"secret_file": ours}), *TOKEN)

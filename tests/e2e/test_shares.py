@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Agents of one port, or of one router, cannot use up what all agents share."""
+"""Agents of one port, router or tenant cannot use up what all agents share."""
 import select
 import threading
 import uuid
@@ -7,6 +7,7 @@ import uuid
 import pytest
 
 from lab.cluster import exchange
+from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
 from lab.router import AdminError
@@ -140,3 +141,39 @@ def test_agents_of_a_router_leave_room_for_those_of_the_others(lab):
         assert len({row["agent"] for row in rows}) == len(rows) == total == 95
         assert {row["router"] for row in rows} == {"r1"}
     assert pages(cluster.routers[2], "show", "routes", rows="routes", port="edge1") == ([], 0)
+
+
+def two_tenants(lab):
+    return [("port edge1", {"identity": "token"}),
+            *((f"tenant {name}", {"secret_file": write_secrets(lab.folder / name, name * 10)})
+              for name in ("guest", "shop"))]
+
+
+def agent_of(cluster, tenant, number=1, **options):
+    agent = keyed(cluster.unregistered(number), Prover(tenant * 10))
+    agent.register(**LEASE, **options)
+    return agent
+
+
+def test_a_tenant_that_fills_the_names_at_all_routers_leaves_room_for_another(lab):
+    cluster = steady_cluster(lab, 2, extra=[
+        *two_tenants(lab), ("capabilities", {"names_max": PLACES})]).start()
+    for at in (1, 2):
+        _, refused = fill(lambda n, at=at: agent_of(cluster, "guest", at,
+                                                    capabilities=[f"guest/{at}/{n}"]))
+        assert refused.name == "overloaded"
+        cluster.await_equal()
+    agent_of(cluster, "shop", capabilities=["shop/order"])
+    wait_until(lambda: "shop/order" in str(
+        cluster.routers[2].command("show", "capabilities", limit=2 * PLACES)))
+    cluster.routers[1].await_logged("tenant guest has used its share of the table of capabilities")
+
+
+def test_an_agent_that_uses_up_the_rate_of_registrations_keeps_nobody_out(lab):
+    cluster = steady_cluster(lab, 1, extra=[
+        *two_tenants(lab), ("agents", {"registrations_per_second": 10})]).start()
+    greedy = agent_of(cluster, "guest")
+    for tenant in ("guest", "shop", "shop"):
+        for _ in range(20):
+            greedy.send_datagram(greedy.control(client.QUERY, bytes(64)).encode())
+        agent_of(cluster, tenant)

@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
+
+#include "routing/base/queue_shares.h"
 #include "routing/base/shared_rate.h"
 
 namespace posthaste::routing {
@@ -70,6 +73,36 @@ TEST(shared_rate, a_single_user_has_the_whole_rate) {
     EXPECT_TRUE(rate.take(7, 0));
     EXPECT_TRUE(rate.take(7, 0));
     EXPECT_FALSE(rate.take(7, 0));
+}
+
+TEST(queue_shares, a_socket_leaves_places_to_its_tenant_and_a_tenant_to_the_others) {
+    QueueShares shares(10);
+    std::uint64_t room = 1'000;
+    for (; shares.may_add({1, 0}, room); --room) {
+        shares.add({1, 0});
+    }
+    EXPECT_EQ(room, 166U);
+    for (std::uint32_t socket = 1; shares.may_add({1, socket}, room); ++socket, --room) {
+        shares.add({1, socket});
+    }
+    EXPECT_EQ(room, 90U);
+    EXPECT_TRUE(shares.may_add({2, 0}, room));
+}
+
+TEST(rate_loans, many_sockets_do_not_multiply_the_share_of_a_tenant) {
+    TokenBucket bucket(1'000);
+    RateLoans loans;
+    loans.set_limits(1'000, 10);
+    std::array<unsigned, 2> served{};
+    for (std::uint32_t now_ms = 0; now_ms < 10'000; ++now_ms) {
+        const auto take = [&] { return bucket.take(now_ms); };
+        for (std::uint32_t i = 0; i < 10; ++i) {
+            served[0] += loans.take({1, 1 + (10 * now_ms + i) % 1'000}, take) ? 1 : 0;
+        }
+        served[1] += now_ms % 5 == 0 && loans.take({2, 0}, take) ? 1 : 0;
+    }
+    EXPECT_EQ(served[1], 2'000U);
+    EXPECT_NEAR(served[0] + served[1], 11'050, 50);  // with the burst and the open loans
 }
 
 }  // namespace

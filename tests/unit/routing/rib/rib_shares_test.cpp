@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Goal: agents of one port, or of one other router, cannot use up a table for the others. Method:
+// Goal: agents of one port, tenant or other router cannot use up a table for the others. Method:
 // one of them takes all it gets, then another one asks.
 #include <gtest/gtest.h>
 
@@ -35,6 +35,7 @@ class rib_shares : public testing::Test {
         registration.agent = agent(++agents_);
         registration.endpoint = endpoint(port, 1, 5000);
         registration.origin = origin;
+        registration.credentials.tenant = tenant;
         registration.offers = std::move(offers);
         return rib.register_agent(std::move(registration), 0);
     }
@@ -55,6 +56,7 @@ class rib_shares : public testing::Test {
 
     Rib rib{limits({.ports = 2, .reserve_percent = 20}), support::hash_key(1)};
     RibError refusal;
+    std::uint64_t tenant = 0;  // of the next agents
 
   private:
     std::uint16_t agents_ = 0;
@@ -179,6 +181,38 @@ TEST_F(rib_shares, capabilities_here_leave_room_for_those_of_other_routers) {
     };
     EXPECT_EQ(claims(0), 5U);
     EXPECT_EQ(claims(1), 5U);
+}
+
+TEST_F(rib_shares, a_tenant_leaves_places_for_another_one_and_for_the_other_port) {
+    rib.share_among(std::vector<std::uint64_t>{7, 8});
+    tenant = 7;
+    EXPECT_EQ(flood(0), 80U);
+    EXPECT_EQ(refusal.share_used.value_or(ShareUsed{}).tenant, tenant);
+    EXPECT_EQ(flood(1), 10U);
+    tenant = 8;
+    EXPECT_EQ(flood(0), 10U);
+}
+
+TEST_F(rib_shares, an_agent_leaves_some_of_its_tenants_patterns_to_the_next_one) {
+    rib.share_among(std::vector<std::uint64_t>{7, 8});
+    tenant = 7;
+    EXPECT_EQ(flood(0, OfferKind::glob, 4), 20U);
+    EXPECT_EQ(refusal.table, Shared::patterns);
+    tenant = 8;
+    EXPECT_EQ(flood(0, OfferKind::glob, 10), 0U);
+    EXPECT_EQ(flood(0, OfferKind::glob, 9), 1U);
+    EXPECT_EQ(flood(0, OfferKind::glob, 1), 1U);
+}
+
+TEST_F(rib_shares, agents_that_change_their_tenant_do_not_use_up_the_part_of_a_third) {
+    rib.share_among(std::vector<std::uint64_t>{0, 7, 8, 9});
+    for (std::uint16_t number = 1; enrol(0); ++number) {
+        Registration again = rib.find_agent(agent(number))->registration;
+        again.credentials.tenant = 7;
+        static_cast<void>(rib.register_agent(again, 0));
+    }
+    tenant = 8;
+    EXPECT_EQ(flood(0), 5U);
 }
 
 }  // namespace
