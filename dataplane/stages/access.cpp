@@ -203,3 +203,251 @@ std::uint32_t set_number_for(const WireHeader& header, const CapabilityTables& t
                                                                              : 0;
 }
 
+const routing::ProviderSet* providers_for(const WireHeader& header,
+                                          const CapabilityTables& tables) noexcept {
+    return tables.sets.read(set_number_for(header, tables));
+}
+
+AcceptingAsk accepting_ask(const Burst& burst,
+                           unsigned lane,
+                           const routing::ProviderSet& set,
+                           const ForwardingState& forwarding) noexcept {
+    return {
+        set, header_in(burst, lane), burst.access[lane].from, comes_over_fabric(burst, forwarding)};
+}
+
+// Whether a message to all may have a recipient that the first search has not seen.
+bool may_have_other_listener(const Burst& burst,
+                             unsigned lane,
+                             const CapabilityTables& tables) noexcept {
+    const WireHeader& header = header_in(burst, lane);
+    if (header.addressing() != static_cast<std::uint8_t>(routing::Addressing::capability_all)) {
+        return false;
+    }
+    const routing::Listeners listeners = tables.sets.listeners(set_number_for(header, tables));
+    return std::ranges::any_of(listeners.sets(), [&](const routing::ProviderSet* set) {
+        return set != nullptr &&
+               (set->providers().size() > kAcceptingSearchMax ||
+                (set == listeners.by_pattern &&
+                 refusing_provider(accepting_ask(burst, lane, *set, tables.forwarding),
+                                   *tables.forwarding.access) == nullptr));
+    });
+}
+
+// True: it has dropped the lane. The error is final only if no provider can have been overlooked.
+bool refuse_if_unwanted(Burst& burst, unsigned lane, const CapabilityTables& tables) noexcept {
+    const ForwardingState& forwarding = tables.forwarding;
+    const routing::ProviderSet* const set = providers_for(header_in(burst, lane), tables);
+    const routing::Provider* const refuses =
+        set == nullptr
+            ? nullptr
+            : refusing_provider(accepting_ask(burst, lane, *set, forwarding), *forwarding.access);
+    if (refuses == nullptr || may_have_other_listener(burst, lane, tables)) {
+        return false;
+    }
+    const bool is_one_copy = comes_over_fabric(burst, forwarding) &&
+                             header_in(burst, lane).addressing() ==
+                                 static_cast<std::uint8_t>(routing::Addressing::capability_all);
+    const bool is_sure = set->providers().size() <= kAcceptingSearchMax && !is_one_copy &&
+                         (!forwarding.unsettled || !forwarding.asks_routers);
+    burst.access[lane].to = forwarding.access->index_of(refuses->tenant);
+    disallow(burst, lane, is_sure ? Drop::access : Drop::no_provider, forwarding);
+    return true;
+}
+
+void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tables) noexcept {
+    const AccessTable& access = *tables.forwarding.access;
+    AccessNote& note = burst.access[lane];
+    note.to = access.index_of(burst.dst_route[lane]->tenant);
+    if (access.rules().judge(note.from, note.to) == AccessVerdict::refused) {
+        const routing::ProviderSet* const set = providers_for(header_in(burst, lane), tables);
+        const FibEntry* const other =
+            set == nullptr
+                ? nullptr
+                : choose_accepting(
+                      accepting_ask(burst, lane, *set, tables.forwarding), tables, burst.now_ms);
+        if (other == nullptr && burst.revisit == Revisit::egress && set != nullptr &&
+            refusing_provider(accepting_ask(burst, lane, *set, tables.forwarding), access) !=
+                nullptr) {
+            // It has passed here before, so it was redirected. A policy's copy has no mark.
+            note.outcome = AccessOutcome::redirected;
+            return;
+        }
+        if (other == nullptr) {
+            if (!refuse_if_unwanted(burst, lane, tables)) {
+                tables.counters.no_provider.add(1);
+                burst.drop(lane, Drop::no_provider);
+            }
+            return;
+        }
+        burst.aim(lane, other);
+        note.to = access.index_of(other->tenant);
+    }
+    if (access.rules().accepts(note.from, note.to)) {
+        note.outcome = AccessOutcome::allowed;
+    } else {
+        disallow(burst, lane, Drop::access, tables.forwarding);
+    }
+}
+
+// The redirect's target may not accept the sender, whose reports must reach it all the same.
+void open_way_to_target(const Burst& burst,
+                        unsigned lane,
+                        const ForwardingState& forwarding) noexcept {
+    const FibEntry* const sender = burst.src_route[lane];
+    const AccessNote& note = burst.access[lane];
+    WaysBack& ways = forwarding.access->ways();
+    const routing::AgentId& target = burst.dst_route[lane]->agent;
+    if (!forwarding.access->rules().accepts(note.from, note.to)) {
+        const bool is_far = sender != nullptr && sender->kind == routing::RouteKind::remote;
+        const routing::AgentId& source = header_in(burst, lane).source;
+        const WaysBack::Namer& namer = ways.namer();
+        for (const WaysBack::Way way :
+             {is_far ? namer.from_router(sender->router, target) : namer.from_agent(source, target),
+              namer.redirect(source, target)}) {
+            ways.open(way, WaysBack::opener(burst.ingress, note.from, false), burst.now_ms, source);
+        }
+    }
+}
+
+// A policy makes a message anycast, but leaves it out of Burst::anycast.
+void mark_redirected(Burst& burst) noexcept {
+    constexpr auto kAny = static_cast<std::uint8_t>(routing::Addressing::capability_any);
+    const LaneMask waiting = burst.live | burst.punted;
+    for (const unsigned lane : (burst.judged & burst.to_capability & waiting) - burst.anycast) {
+        if (header_in(burst, lane).addressing() == kAny) {
+            burst.access[lane].outcome = AccessOutcome::redirected;
+            burst.frame[lane]->ol_flags |= kRedirectedMark;
+        }
+    }
+}
+
+}  // namespace
+
+void check_access(Burst& burst,
+                  const CapabilityTables& tables,
+                  routing::NegativeCache& negatives) noexcept {
+    const ForwardingState& forwarding = tables.forwarding;
+    if (forwarding.name_owners != nullptr) {
+        refuse_foreign_providers(burst, *forwarding.name_owners);
+    }
+    if (forwarding.access == nullptr) [[likely]] {
+        return;
+    }
+    const AccessTable& access = *forwarding.access;
+    LaneMask messages = burst.routed;
+    for (const unsigned lane : burst.live) {
+        if (header_in(burst, lane).type == static_cast<std::uint8_t>(routing::Type::message)) {
+            messages.set(lane);
+        }
+    }
+    find_senders(burst, messages, tables);
+    for (const unsigned lane : messages) {
+        AccessNote& note = burst.access[lane];
+        if (burst.origin == Origin::resubmitted &&
+            (burst.frame[lane]->ol_flags & kRedirectedMark) != 0) {
+            note.outcome = AccessOutcome::redirected;
+        } else if (burst.to_capability.has(lane)) {
+            if (may_ask_for_sender(burst, lane, forwarding, negatives)) {
+                burst.awaits_sender.set(lane);
+            } else if (forwarding.prepared[burst.ingress].has_ingress_policy &&
+                       burst.is_first_pass()) {
+                static_cast<void>(refuse_if_unwanted(burst, lane, tables));
+            }
+        } else if (const FibEntry* const target = agent_or_null(burst.dst_route[lane])) {
+            note.to = access.index_of(target->tenant);
+            if (!access.rules().accepts(note.from, note.to) &&
+                may_ask_for_sender(burst, lane, forwarding, negatives)) {
+                burst.awaits_sender.set(lane);
+            } else {
+                judge_for_agent(burst, lane, forwarding);
+            }
+        }
+    }
+}
+
+void guide_access(Burst& burst, const CapabilityTables& tables) noexcept {
+    const ForwardingState& forwarding = tables.forwarding;
+    if (!burst.judged.any()) [[likely]] {
+        return;
+    }
+    mark_redirected(burst);
+    for (const unsigned lane : burst.live& burst.judged) {
+        AccessNote& note = burst.access[lane];
+        if (note.outcome == AccessOutcome::redirected) {
+            note.to = forwarding.access->index_of(burst.dst_route[lane]->tenant);
+            open_way_to_target(burst, lane, forwarding);
+        } else if (burst.awaits_sender.has(lane)) {
+            burst.aim(lane, nullptr);
+            burst.adjacency[lane] = routing::kNoAdjacency;
+            burst.punt(lane, PuntClass::hold);
+        } else if (burst.multicast.has(lane)) {
+            static_cast<void>(refuse_if_unwanted(burst, lane, tables));
+        } else if (burst.to_capability.has(lane)) {
+            judge_for_provider(burst, lane, tables);
+        }
+        if (burst.live.has(lane) && note.outcome != AccessOutcome::none &&
+            (note.outcome != AccessOutcome::way_back ||
+             routing::way_back::serves_request(header_in(burst, lane)))) {
+            open_way_back(burst, lane, *burst.dst_route[lane], forwarding);
+        }
+    }
+}
+
+bool may_get_copy(const Burst& burst,
+                  unsigned lane,
+                  const FibEntry& recipient,
+                  const ForwardingState& forwarding) noexcept {
+    const AccessTable& access = *forwarding.access;
+    const TenantIndex from = burst.access[lane].from;
+    const TenantIndex to = access.index_of(recipient.tenant);
+    const AccessVerdict verdict = access.rules().judge(from, to);
+    if (verdict != AccessVerdict::allowed) {
+        access.counts().add(from, to, verdict);
+    }
+    return verdict != AccessVerdict::refused;
+}
+
+void open_way_back(const Burst& burst,
+                   unsigned lane,
+                   const FibEntry& recipient,
+                   const ForwardingState& forwarding) noexcept {
+    const AccessTable& access = *forwarding.access;
+    const FibEntry* const sender = burst.src_route[lane];
+    const TenantIndex from = burst.access[lane].from;
+    const bool is_far = comes_over_fabric(burst, forwarding);
+    // The next router chooses among its providers, whose tenants may be any.
+    const bool may_be_any = burst.to_capability.has(lane) && is_at_router(recipient);
+    const bool is_needed = may_be_any
+                               ? access.rules().is_guarded(from)
+                               : !access.rules().accepts(access.index_of(recipient.tenant), from);
+    if (!is_needed && !(is_far && sender == nullptr)) {
+        return;
+    }
+    WaysBack& ways = access.ways();
+    const WireHeader& header = header_in(burst, lane);
+    const unsigned place = is_far && sender != nullptr ? 64U + sender->router : burst.ingress;
+    const auto open = [&](WaysBack::Way way) {
+        if (routing::way_back::opens_for_answers(header)) {
+            ways.open(
+                routing::way_back::serves_request(header) ? ways.namer().for_reports(way) : way,
+                WaysBack::opener(place, from, false),
+                burst.now_ms,
+                header.source);
+        }
+        if (routing::way_back::opens_conversation(header, recipient.tenant != 0)) {
+            ways.open(ways.namer().within(way, header.conversation),
+                      WaysBack::opener(place, from, true),
+                      burst.now_ms,
+                      header.source);
+        }
+    };
+    if (recipient.kind == routing::RouteKind::local) {
+        open(ways.namer().from_agent(recipient.agent, header.source));
+    }
+    if (is_at_router(recipient)) {
+        open(ways.namer().from_router(recipient.router, header.source));
+    }
+}
+
+}  // namespace posthaste::dataplane
