@@ -172,6 +172,8 @@ class CCore:
         context = Context(call.conversation or 0, None,
                           header_list(call.headers) if call.headers else None,
                           REPEATS.index(call.repeat))
+        if call.repeats_max is not None:
+            context.repeat = self.c.ph_repeat_up_to(context.repeat, call.repeats_max)
         return self.core, byref(to), call.data, len(call.data), byref(context)
 
     def request(self, call, now):

@@ -38,6 +38,7 @@ class Call:
     conversation: int | None = None
     strategy: str = "sticky"
     repeat: str = "if-gone"
+    repeats_max: int | None = None
     headers: dict = dataclasses.field(default_factory=dict)
     work: float = 0.0  # seconds of the handler
     answer_size: int = 8

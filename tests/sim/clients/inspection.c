@@ -28,11 +28,12 @@ bool has_ended(const ph_core* core) {
 /* 0: the core holds nothing for any message. */
 size_t leftovers_of(const ph_core* core) {
     const struct deliveries* const all = &core->deliveries;
-    size_t sum = ph_core_unreported(core) + all->by_ids.count + all->answer_bytes +
-                 core->arrivals.transfers.count + core->arrivals.open_bytes +
-                 core->arrivals.early_bytes + (core->queries != NULL ? 1 : 0) +
-                 core->receipts.table.count + core->receipts.unawaited +
-                 core->gatherings.all.count + core->gatherings.calls.count;
+    size_t sum = ph_core_unreported(core) + all->by_ids.count +
+                 core->shares.sums.held[ANSWER_BYTES] + core->arrivals.transfers.count +
+                 core->arrivals.open_bytes + core->shares.sums.held[EARLY_BYTES] +
+                 (core->queries != NULL ? 1 : 0) + core->receipts.table.count +
+                 core->receipts.unawaited + core->gatherings.all.count +
+                 core->gatherings.calls.count;
     for (const struct link* at = all->paths_by_age.next; at != &all->paths_by_age; at = at->next) {
         const struct path* const path = OWNER(at, struct path, by_age);
         sum += path->in_flight + path->in_hand + path->delivery_count;

@@ -56,6 +56,7 @@ class Cluster:
         self.version = 0  # of the providers
         self.unsettled_until = 0.0
         self.processes = []
+        self.tenants = {}  # names by id
 
     def crash(self, router):
         self.up[router] = False
@@ -96,6 +97,10 @@ class Cluster:
             self._refuse(process, router, header, UNAUTHORISED)
         elif kind == MESSAGE:
             self._forward(session, header, datagram)
+        elif kind == QUERY and (about := dict(read_tlvs(payload)).get(15)):
+            name = self.tenants.get(about, b"")
+            self._answer(process, router, header, QUERY_REPLY, 0, EXTENDED,
+                         bytes((16, len(name))) + name)
         elif kind == QUERY:
             self._list(session, header, dict(read_tlvs(payload)))
         else:

@@ -114,13 +114,20 @@ typedef struct ph_header {
 
 /* The header of a failure that has its code, such as "closed". See ph_fail_with(). */
 #define PH_CODE_HEADER "code"
+/* A failure has this header if the agent has closed before its program got the request. */
+#define PH_UNBEGUN_HEADER "unbegun"
 
 /* When a request that a provider may have begun goes to another one. */
 typedef enum ph_repeat {
     PH_IF_GONE, /* the default */
     PH_NEVER,
-    PH_IF_SILENT /* for 2 s */
+    PH_IF_SILENT,            /* for 2 s */
+    PH_REPEAT_RANGE = 0xffff /* no choice; it makes room for the results of ph_repeat_up_to() */
 } ph_repeat;
+
+/* A request goes to at most two further providers, and then ends with PH_GONE. This sets another
+ * bound, of up to 254. */
+ph_repeat ph_repeat_up_to(ph_repeat when, unsigned providers);
 
 /* Options of one request or message. */
 typedef struct ph_context {
@@ -236,12 +243,12 @@ ph_agent* ph_open_as_interruptible(const char* routers,
 typedef void ph_undelivered(
     void* context, const ph_address* to, const void* data, size_t bytes, ph_error error);
 /* Takes no more messages, delivers those on their way, and deregisters. Requests that the program
- * has not received get an error; other messages stay for ph_receive(). Calls in other threads
- * return: ph_receive() NULL, the others PH_CLOSED. -1: waits until each message has arrived or
- * failed.
- * Returns PH_OK if all acknowledged messages and answers since the last ph_flush() have arrived,
- * else the first error. `undelivered` may be NULL; the calling thread calls it for each message
- * that fails during this call. A signal ends the wait like the timeout. ph_close() must follow. */
+ * has not received go to another provider, or fail if they name no capability. Other messages stay
+ * for ph_receive(). Calls in other threads return: ph_receive() NULL, the others PH_CLOSED. -1:
+ * waits until each message has arrived or failed. Returns PH_OK if all acknowledged messages and
+ * answers since the last ph_flush() have arrived, else the first error. `undelivered` may be NULL;
+ * the calling thread calls it for each message that fails during this call. A signal ends the wait
+ * like the timeout. ph_close() must follow. */
 ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered, void* context);
 /* The same without a result. Waits as long as messages make progress, and gives up after 3 s
  * without any. If messages are lost, it tells ph_identity.notify, or else standard error. */
@@ -253,8 +260,8 @@ void ph_close(ph_agent* agent);
 typedef void ph_serve(void* context, ph_agent* agent, const ph_message* message);
 /* Leaves without failing requests: drains, refuses further messages, calls `serve` for each one
  * that has come, waits until the answers have arrived, and deletes the agent like ph_close().
- * PH_NO_ANSWER: the timeout has passed; requests that were left get an error. Other errors are
- * those of ph_finish(). The agent is deleted in any case. */
+ * PH_NO_ANSWER: the timeout has passed; requests that were left are treated as by ph_finish().
+ * Other errors are those of ph_finish(). The agent is deleted in any case. */
 ph_error ph_leave(ph_agent* agent, int timeout_ms, ph_serve* serve, void* context);
 ph_id ph_agent_id(const ph_agent* agent);
 /* The conversation that a name stands for within this agent. No peer can guess it. */
@@ -338,8 +345,8 @@ void ph_free_gathered(ph_gathered* results, size_t count); /* with the answers *
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
 /* The next message, which is the caller's to free. -1: waits forever. NULL: errno is ETIMEDOUT if
  * none came in time, EINTR after a signal, or ESHUTDOWN if the agent is closed or another host has
- * its id. Up to 64 MiB of messages wait; after that, senders try again later. Requests whose
- * callers wait no longer are left out. */
+ * its id. Up to 64 MiB of messages wait; after that, those who hold most try again later. Senders
+ * take turns. Requests whose callers wait no longer are left out. */
 ph_message* ph_receive(ph_agent* agent, int timeout_ms);
 /* How many messages to all the agent has missed, also those that no message has followed yet. */
 uint64_t ph_agent_missed(ph_agent* agent);
@@ -351,8 +358,9 @@ ph_error ph_reply_with(ph_agent* agent,
                        size_t bytes,
                        const ph_header* headers);
 /* Sends a part of the answer; ph_reply() or ph_fail() ends it. Waits while the caller is behind.
- * PH_CANCELLED: it waits no longer. A caller that has not asked for parts gets them joined with the
- * answer, and without their headers. `request` must be from the library, and not freed. */
+ * PH_CANCELLED: it waits no longer, or has not read while others needed this thread or the room. A
+ * caller that has not asked for parts gets them joined with the answer, and without their headers.
+ * `request` must be from the library, and not freed. */
 ph_error ph_reply_part(ph_agent* agent,
                        const ph_message* request,
                        const void* data,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import collections
 import contextlib
 import functools
 import math
@@ -92,7 +91,8 @@ class Agent(Base):
     id without the key; by default a warning is logged. The agent stays registered.
     on_missed: called with a Missed when messages to all providers will not reach this agent, also
     if no message follows them. It must return soon. `missed` counts all of them.
-    handlers_max: async handlers that run at a time; further messages wait.
+    handlers_max: async handlers that run at a time; further messages wait, and their senders
+    take turns.
     threads: handlers that are plain generators run in up to so many threads, and not in the loop.
 
     A timeout of None is no limit."""
@@ -115,11 +115,10 @@ class Agent(Base):
         self._loop = asyncio.get_running_loop()
         self._thread = threading.get_ident()
         self._planned = False  # the loop will call _serve()
-        news: collections.deque[Message] = collections.deque()
-        connection = self._open(news.append)
-        self._inbox = inbox = Inbox(self._loop)
-        self._handlers = Handlers(self._loop, news, self._handlers_max, self._threads, self._losses,
-                                  inbox.add, self._failed, self.reply_part)
+        connection = self._open(self._handlers_max)
+        self._inbox = inbox = Inbox(self._loop, connection)
+        self._handlers = Handlers(self._loop, connection, self._threads, self._losses, inbox.add,
+                                  self._failed, self.reply_part)
         try:
             self._loop.add_reader(connection.descriptor, self._serve)
             self._when(ENDED, lambda _: call_soon(self._loop, inbox.end))
@@ -161,8 +160,7 @@ class Agent(Base):
     def _disown(self) -> None:
         """The loop is left alone: parent and child share its list of sockets in the kernel."""
         super()._disown()
-        self._inbox = Inbox(self._loop)
-        self._handlers.take_unbegun()
+        self._inbox.take_all()
 
     def _hang_up(self, verb: int) -> None:
         if self._connection is not None:
@@ -172,7 +170,7 @@ class Agent(Base):
 
     async def close(self, timeout: float | None = DELIVER_SECONDS) -> None:
         """Ends the handlers, deregisters after messages on their way have arrived, and closes the
-        socket. Requests that have no answer fail at the other side.
+        socket. Begun requests without an answer fail; the others go to another provider.
 
         Waits `timeout` seconds for messages, and at most two more for the handlers and the router.
         Raises Undelivered, after it has closed, for messages that no other call waits for."""
@@ -188,7 +186,6 @@ class Agent(Base):
         losses, finished = self._losses, False
         try:
             losses.closing = True
-            self._stop_taking()
             self._turn_away([*self._inbox.take_all(), *self._handlers.take_unbegun()])
             unfinished = [*self._handlers.tasks.values()]
             if running := self._handlers.others():
@@ -268,7 +265,8 @@ class Agent(Base):
                       timeout: float | None = 30.0, conversation: Conversation = None,
                       strategy: str = "sticky", traceparent: str | None = None,
                       headers: Headers | None = None, repeat: str = "if-gone",
-                      wait_for_provider: bool = False) -> Message:
+                      wait_for_provider: bool = False,
+                      repeats_max: int = 2) -> Message:
         """Asks an agent, or one that has a capability, and returns the answer.
 
         Each request is a conversation of its own, unless `conversation` is given: those of one
@@ -279,7 +277,7 @@ class Agent(Base):
         failed; NoAnswer after `timeout` seconds; Gone; Closed. The provider learns of the timeout,
         and of a cancellation of this call.
         repeat: when a request that a provider may have begun goes to another one: "never",
-        "if-gone", or "if-silent" for 2 s.
+        "if-gone", or "if-silent" for 2 s. repeats_max: to how many further ones at most.
         wait_for_provider: NoProvider and UnknownAgent are raised only at the timeout, so the other
         agent may start later.
         headers: text for the provider's `message.headers`.
@@ -288,7 +286,7 @@ class Agent(Base):
         future, done = self._future()
         connection, ticket = self._request(
             native.REQUEST, destination(to, strategy), data, timeout, done, conversation, repeat,
-            wait_for_provider, traceparent, headers)
+            wait_for_provider, traceparent, headers, repeats_max)
         try:
             result = await future
         except BaseException:
@@ -300,7 +298,8 @@ class Agent(Base):
                      conversation: Conversation = None, strategy: str = "sticky",
                      traceparent: str | None = None, headers: Headers | None = None,
                      repeat: str = "if-gone", wait_for_provider: bool = False,
-                     part_timeout: float | None = None) -> AsyncGenerator[Message, None]:
+                     part_timeout: float | None = None,
+                     repeats_max: int = 2) -> AsyncGenerator[Message, None]:
         """As request(), but yields the parts of the answer as they come. The provider waits while
         they are not taken. `timeout` is for all of them, and `part_timeout` for the wait for each,
         also the first. Closing the generator cancels the request. After its first part a request
@@ -309,7 +308,7 @@ class Agent(Base):
         until, begun = deadline(part_timeout), False
         connection, ticket = self._request(
             native.STREAM, destination(to, strategy), data, timeout, lambda _: news[1](None),
-            conversation, repeat, wait_for_provider, traceparent, headers)
+            conversation, repeat, wait_for_provider, traceparent, headers, repeats_max)
         try:
             while True:
                 news = self._future() if news[0].done() else news
@@ -347,7 +346,7 @@ class Agent(Base):
         """Sends a part of the answer; `request.reply()` ends it. Waits while the caller is behind.
         False: the caller waits no longer."""
         request.add_part(data)
-        await self._wait(functools.partial(self._when_parts_room, request))
+        await self._wait(functools.partial(self._when_parts_room, request, request._held != 0))
         return not request.cancelled
 
     async def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
@@ -428,9 +427,10 @@ class Agent(Base):
         self._planned = False
         if self._connection is not None:
             handlers = self._handlers
-            had_none = not handlers.news
-            self._connection.take_events()
-            handlers.take_news(had_none)
+            is_free = not (handlers.news or handlers.yielded or self._losses.closing)
+            self._connection.take_events(True, native.TAKE_MESSAGES if is_free else 0)
+            handlers.take_news(is_free)
+            self._inbox.look()
 
     def _attend(self) -> None:
         if (connection := self._connection) is not None and self._loop.is_closed():

@@ -24,7 +24,7 @@ from .errors import (
     Closed, NoAnswer, PosthasteError, RateLimited, Refused, failure_code, with_delivery)
 from .headers import Headers
 from .identity import FilePath, identify
-from .message import WAS_CLOSED, Handler, Message, Missed
+from .message import Handler, Message, Missed
 from .native import ENDED, REPEATS, WAITS_FOR_PROVIDER
 from .offers import Cancellable, Offer, Offers
 
@@ -164,8 +164,9 @@ class Base:
         if self._connection is not None:
             raise RuntimeError("the agent is open already")
 
-    def _open(self, arrived: Callable[[Message], None]) -> Connection:
-        """Begins to register. arrived() and _attend() may be called from now on."""
+    def _open(self, handlers_max: int) -> Connection:
+        """Begins to register. _attend() may be called from now on. `handlers_max` is as in
+        struct binding_settings."""
         name = (self.name or "").encode()
         if len(name) > 255 or b"\0" in name:
             raise ValueError("a name has at most 255 bytes, and no NUL character")
@@ -179,8 +180,8 @@ class Base:
             secret_file=self._identity.secret_file, id=self.id.bytes, key=self._identity.key,
             offers=(ctypes.c_char_p * (len(texts) + 1))(*texts), token=self._token,
             messages_max=offers.HELD_MAX, bytes_max=offers.HELD_BYTES_MAX, lease_ms=lease_ms,
-            port=self._port, mtu=self._mtu, wakes_for_messages=self._wakes_for_messages),
-            Events(self, arrived))
+            handlers_max=int(min(handlers_max, 2**31)), port=self._port, mtu=self._mtu,
+            wakes_for_messages=self._wakes_for_messages), Events(self))
         self.state, self._losses = "new", Losses()
         self._awaited.clear()
         self._changes = Changes(connection, self._offers)
@@ -219,17 +220,17 @@ class Base:
         return NoAnswer(f"no answer from {routers}" if refusal is None else
                         f"not registered at {routers} in time: {refusal}")
 
-    def _stop_taking(self) -> None:
-        """Takes no more messages, and passes on those that have come."""
+    def _turn_away(self, messages: list[Message]) -> None:
+        """Takes no more messages. These, and those that wait, will not be begun."""
         connection = self._open_connection()
         with connection.lock:
             connection.call(native.BEGIN_CLOSING)
             connection.take_events(False)
-
-    def _turn_away(self, messages: list[Message]) -> None:
-        """Of messages that the program has not begun."""
-        for message in messages:
-            message.give_up(*WAS_CLOSED)
+            for account in native.HANDLED, native.RECEIVED:
+                messages += iter(functools.partial(connection.next_message, account), None)
+            for message in messages:
+                if message.wants_reply:
+                    connection.call(native.RETURN, message._key, message.capability.encode())
         if dropped := sum(not message.wants_reply for message in messages):
             log.warning("closed with %d messages that the program has not handled", dropped)
 
@@ -279,14 +280,17 @@ class Base:
 
     def _request(self, verb: int, to: bytes, data: bytes, timeout: float | None, done: Done,
                  conversation: Conversation, repeat: str, waits: bool, traceparent: str | None,
-                 headers: Headers | None) -> tuple[Connection, int]:
+                 headers: Headers | None, repeats_max: int = 2) -> tuple[Connection, int]:
         """Begins a request, a stream or a gathering. Returns its ticket."""
         if repeat not in REPEATS:
             raise ValueError(f"repeat is one of {', '.join(REPEATS)}")
+        if type(repeats_max) is not int or not 0 <= repeats_max <= native.REPEATS_MAX:
+            raise ValueError(f"repeats_max is 0 to {native.REPEATS_MAX}")
         connection = self._connection or self._open_connection()
         return connection, connection.call(
             verb, to, data, seconds(timeout), done,
-            None if conversation is None else self._number_of(conversation), REPEATS[repeat],
+            None if conversation is None else self._number_of(conversation),
+            REPEATS[repeat] + (repeats_max + 1) * native.REPEAT_KINDS,
             WAITS_FOR_PROVIDER if waits else 0, traceparent, headers)
 
     def _send(self, verb: int, to: uuid.UUID | str, data: bytes, timeout: float | None,
@@ -320,9 +324,11 @@ class Base:
                 connection.when_room(room)
         return sent
 
-    def _when_parts_room(self, request: Message, done: Done) -> None:
-        """Calls done() when the next part of an answer may follow, or nobody waits for it."""
-        if not request._connection.when_job_changes(native.PARTS_ROOM, request, lambda: done(None)):
+    def _when_parts_room(self, request: Message, holds_up: bool, done: Done) -> None:
+        """Calls done() when the next part of an answer may follow, or nobody waits for it.
+        holds_up: the handler that waits has a place that other messages may need."""
+        if not request._connection.when_job_changes(native.PARTS_ROOM, request, lambda: done(None),
+                                                    native.HOLDS_UP if holds_up else 0):
             done(None)
 
     def _failed(self, message: Message, error: BaseException) -> None:
@@ -348,10 +354,9 @@ class Base:
 class Events:
     """The Listener of an agent's connection."""
 
-    def __init__(self, agent: Base, arrived: Callable[[Message], None]) -> None:
+    def __init__(self, agent: Base) -> None:
         self._agent = agent
         self.handler_of = agent._offers.handler
-        self.message_arrived = arrived
         self.output_held = agent._output_held
 
     def state_changed(self, state: str, error: PosthasteError | None) -> None:

@@ -2,7 +2,6 @@
 """An agent for programs without asyncio. Its methods may be called by any thread."""
 from __future__ import annotations
 
-import collections
 import contextlib
 import functools
 import threading
@@ -19,7 +18,7 @@ from .connection import Done, Result, as_bytes
 from .errors import Closed, NoAnswer, PosthasteError
 from .headers import Headers
 from .message import NO_HANDLER, WAS_CLOSED, Message
-from .native import ENDED
+from .native import ENDED, HANDLED
 from .queries import Provider, providers_in
 from .signals import SIGNALS
 from .workers import Workers
@@ -71,8 +70,6 @@ class Agent(Base):
     threads: run() has up to so many threads for the handlers, instead of its own. The messages of
     one conversation are still handled one after the other."""
 
-    _inbox: collections.deque[Message]
-
     def __enter__(self) -> Agent:
         self.open()
         return self
@@ -84,7 +81,6 @@ class Agent(Base):
         """Registers. Raises IdInUse or another Refused, NoAnswer if no router answers, or OSError
         if none has an address."""
         self._check_unopened()
-        self._inbox = collections.deque()
         self._begun: set[Message] = set()  # whose handlers run
         self._workers: Workers | None = None
         self._leader = threading.RLock()  # of the thread that takes the events for all
@@ -92,7 +88,7 @@ class Agent(Base):
         self._told_to_end = False
         self._closers: dict[str, list[int]] = {}  # the thread that was the first in close()
         try:
-            self._open(self._inbox.append)
+            self._open(0)
             self._await(self._when_registered, timeout)
         except NoAnswer:
             raise self._give_up_opening() from None
@@ -102,13 +98,12 @@ class Agent(Base):
 
     def _disown(self) -> None:
         super()._disown()
-        self._inbox.clear()
         self._leader = threading.RLock()
         self._followers = {}
 
     def close(self, timeout: float | None = DELIVER_SECONDS) -> None:
         """Deregisters, after messages on their way have arrived. Requests that nobody has taken
-        fail at the other side.
+        go to another provider.
 
         Waits `timeout` seconds for messages, and at most one more for the router. Raises
         Undelivered, after it has closed, for messages that no other call waits for."""
@@ -125,9 +120,7 @@ class Agent(Base):
             return
         try:
             losses.closing = True
-            self._stop_taking()
-            queued = [] if self._workers is None else self._workers.take_unbegun()
-            self._turn_away([*queued, *iter(self._next_message, None)])
+            self._turn_away([] if self._workers is None else self._workers.take_unbegun())
             for message in [*self._begun]:
                 message.give_up(*WAS_CLOSED)
             self._try(functools.partial(self._finish, timeout), longest)
@@ -138,10 +131,12 @@ class Agent(Base):
             losses.tell(raising and finished)
 
     def _next_message(self) -> Message | None:
-        try:
-            return self._inbox.popleft()
-        except IndexError:  # also if another thread was faster
-            return None
+        connection = self._connection
+        return None if connection is None else connection.next_message(HANDLED)
+
+    def _has_messages(self) -> bool:
+        connection = self._connection
+        return connection is not None and connection.has_messages(HANDLED)
 
     def withdraw(self, capability: str | uuid.UUID, timeout: float | None = OPEN_SECONDS) -> None:
         """As Agent.withdraw() for asyncio."""
@@ -263,47 +258,44 @@ class Agent(Base):
             self._told_to_end = True
         with contextlib.ExitStack() as stack, self:  # signals are handled during close(), too
             stack.enter_context(SIGNALS.calling(end))
-            workers = Workers(self._threads, self._handle)
+            workers = Workers(self._threads, self._open_connection(), self._handle)
             stack.callback(workers.stop)
             self._workers = workers
-            begin = workers.add if self._threads else self._handle
             while not self._told_to_end:
-                if not self._inbox:
-                    self._await_work(workers, lambda: self._told_to_end, None)
-                if (message := self._next_message()) is not None:
-                    begin(message)
-                elif self.state == "closed":
+                if workers.begin():
+                    continue
+                if self.state == "closed":
                     return  # by a handler or another thread
-                elif self.state in ENDED:
+                if self.state in ENDED:
                     raise self._ended()
-            self._serve_rest(workers, begin, deadline(drain_timeout))
+                self._await_work(workers, lambda: self._told_to_end, None)
+            self._serve_rest(workers, deadline(drain_timeout))
 
     def _await_work(self, workers: Workers, done: Callable[[], object],
                     timeout: float | None) -> None:
         """Raises the exception with which a handler in another thread has ended the program."""
         with contextlib.suppress(Closed):
-            self.wait(lambda: self._inbox or self.state in ENDED or workers.error or done(),
+            self.wait(lambda: workers.can_begin() or self.state in ENDED or workers.error or done(),
                       timeout)
         if workers.error is not None:
             raise workers.error
 
-    def _serve_rest(self, workers: Workers, begin: Callable[[Message], None], until: float) -> None:
+    def _serve_rest(self, workers: Workers, until: float) -> None:
         with contextlib.suppress(NoAnswer):
             self._await(self._drain, CLOSE_SECONDS)
         while time.monotonic() < until:
-            if not self._inbox:
+            if not workers.can_begin():
                 self._await_work(workers, lambda: not workers.running, until - time.monotonic())
                 self._attend()  # for the messages that have come during the last handler
-            if (message := self._next_message()) is not None:
-                begin(message)
-            elif not workers.running or self.state in ENDED:
+            if not workers.begin() and (workers.is_idle() or self.state in ENDED):
                 break
-        self._turn_away(workers.take_unbegun())
         with contextlib.suppress(Closed):
+            self._turn_away(workers.take_unbegun())
             self.wait(lambda: not workers.running)
 
     def _handle(self, message: Message) -> None:
         self._begun.add(message)
+        message._taker = threading.get_ident()
         try:
             if message.handler is None:
                 message.give_up(*NO_HANDLER)
@@ -320,12 +312,12 @@ class Agent(Base):
                 raise
         finally:
             self._begun.discard(message)
-            message._release()
 
     def reply_part(self, request: Message, data: bytes) -> bool:
         """As Agent.reply_part() for asyncio."""
         request.add_part(data)
-        self._await(functools.partial(self._when_parts_room, request))
+        self._await(functools.partial(self._when_parts_room, request,
+                                      request._taker == threading.get_ident()))
         return not request.cancelled
 
     # Calls.
@@ -333,12 +325,13 @@ class Agent(Base):
     def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float | None = 30.0,
                 conversation: Conversation = None, strategy: str = "sticky",
                 traceparent: str | None = None, headers: Headers | None = None,
-                repeat: str = "if-gone", wait_for_provider: bool = False) -> Message:
+                repeat: str = "if-gone", wait_for_provider: bool = False,
+                repeats_max: int = 2) -> Message:
         """As Agent.request() for asyncio."""
         end: list[Result] = []
         connection, ticket = self._request(
             native.REQUEST, destination(to, strategy), data, timeout, end.append, conversation,
-            repeat, wait_for_provider, traceparent, headers)
+            repeat, wait_for_provider, traceparent, headers, repeats_max)
         try:
             result = self._await_end(end, timeout)
         except BaseException:
@@ -350,13 +343,14 @@ class Agent(Base):
                conversation: Conversation = None, strategy: str = "sticky",
                traceparent: str | None = None, headers: Headers | None = None,
                repeat: str = "if-gone", wait_for_provider: bool = False,
-               part_timeout: float | None = None) -> Generator[Message, None, None]:
+               part_timeout: float | None = None,
+               repeats_max: int = 2) -> Generator[Message, None, None]:
         """As Agent.stream() for asyncio."""
         news: list[Result] = []
         until, begun = deadline(part_timeout), False
         connection, ticket = self._request(
             native.STREAM, destination(to, strategy), data, timeout, news.append, conversation,
-            repeat, wait_for_provider, traceparent, headers)
+            repeat, wait_for_provider, traceparent, headers, repeats_max)
         try:
             while True:
                 news.clear()
@@ -432,13 +426,18 @@ class Agent(Base):
         Closed."""
         until = deadline(timeout)
         while True:
-            if self._inbox or self.wait(lambda: self._inbox or self.state in ENDED, timeout):
-                if (message := self._next_message()) is not None:
-                    message._release()
-                    if not message.cancelled:
-                        return message
-                elif self.state in ENDED:
+            message = self._next_message()
+            if message is None and \
+                    self.wait(lambda: self._has_messages() or self.state in ENDED, timeout):
+                if (message := self._next_message()) is None and self.state in ENDED:
                     raise self._ended()
+            if message is not None:
+                message._connection.settle(HANDLED)
+                if not message.wants_reply:
+                    return message
+                if not message.cancelled:
+                    message._taker = threading.get_ident()
+                    return message
             if timeout is not None and (timeout := until - time.monotonic()) <= 0:
                 return None
 

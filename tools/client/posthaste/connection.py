@@ -2,7 +2,9 @@
 """One opening of an agent: it passes calls to the core, and the core's events to who waits."""
 from __future__ import annotations
 
+import collections
 import ctypes
+import functools
 import itertools
 import math
 import os
@@ -16,10 +18,11 @@ from . import native, tracing
 from .errors import (
     ROUTER_IS_SILENT, Closed, Failed, IdentityError, PosthasteError, TooLarge, exception_of,
     refusal, with_delivery)
-from .headers import Headers, decode_headers, encode_headers
-from .message import CODE_HEADER, Handler, Message
+from .headers import Headers, encode_headers
+from .message import CODE_HEADER, UNBEGUN_HEADER, Handler, Message
 from .native import (
-    ANSWER, BATCH, CALL, DONE, EXTRA, FOR_ID, HELD, LONG, MESSAGE, RECORD, WANTS_REPLY)
+    ANSWER, BATCH, CALL, DONE, EXTRA, FOR_ID, HANDLED, HELD, LENT, LONG, MESSAGE, READ_SOCKET,
+    RECEIVED, RECORD, TAKE_EVENTS, TAKE_MESSAGES, WAITING, WANTS_REPLY)
 
 Result = Message | PosthasteError | None
 Done = Callable[[Any], None]  # takes a Result
@@ -33,8 +36,6 @@ class Listener(Protocol):
     """Gets the events that belong to no call. Its methods must return at once."""
 
     def handler_of(self, capability: str) -> Handler | None: ...
-
-    def message_arrived(self, message: Message, /) -> None: ...
 
     def state_changed(self, state: str, error: PosthasteError | None) -> None: ...
 
@@ -72,6 +73,9 @@ class Connection:
         shared = (ctypes.c_uint64 * native.COUNTERS).from_address(self._handle.value)
         self.counters = memoryview(shared).cast("B").cast("Q")
         self.descriptor: int = functions.descriptor(self._handle)
+        self.hold = functools.partial(functions.hold, self._handle)
+        # Of each account, the rest of the last batch. Further messages wait in the core.
+        self.messages: list[collections.deque[Message]] = [collections.deque(), collections.deque()]
         self.lock = threading.RLock()
         self.why_closed = "the agent was closed"
         self._waiting: dict[int, Done] = {}  # by ticket
@@ -135,11 +139,6 @@ class Connection:
             return TooLarge(error, "the parts are too long for one answer; use stream()")
         return TooLarge(error, f"messages have at most {native.MESSAGE_BYTES_MAX} bytes")
 
-    def release(self, account: int, messages: int, size: int) -> None:
-        """The program has done with these messages, so they count against no limit."""
-        self.counters[account] += messages  # no call lies between the read and the write
-        self.counters[account + 1] += size
-
     def forget(self, ticket: int) -> None:
         """Waits no longer for a call, and tells its providers so."""
         with self.lock:
@@ -150,11 +149,12 @@ class Connection:
         """Calls done() when a call that has said "not now" may succeed. Hold the lock over both."""
         self._for_room.append(done)
 
-    def when_job_changes(self, verb: int, request: Message, tell: Callable[[], None]) -> bool:
+    def when_job_changes(self, verb: int, request: Message, tell: Callable[[], None],
+                         flags: int = 0) -> bool:
         """Asks by PARTS_ROOM or WATCH. False: there is nothing to wait for. Else tell() is called
         once, when the request has room for parts again or is cancelled."""
         with self.lock:
-            if self.call(verb, request._key) == 0:
+            if self.call(verb, request._key, flags=flags) == 0:
                 return False
             self._jobs.setdefault(request._key, []).append(tell)
         return True
@@ -190,27 +190,64 @@ class Connection:
 
     def disown(self) -> None:
         """In the child of a fork, where another thread may have held the lock."""
-        self.lock = threading.RLock()
+        self.lock, self._batch = threading.RLock(), None
+        for account, messages in enumerate(self.messages):
+            messages.clear()
+            self.counters[WAITING + account] = 0
         self.why_closed = (f"the agent belongs to process {os.getppid()}, which opened it before "
                            "fork(); create a new Agent in this process")
 
+    # Messages.
+
+    def has_messages(self, account: int) -> bool:
+        return bool(self.messages[account] or self.counters[WAITING + account])
+
+    def fetch(self, account: int) -> bool:
+        """Takes the next batch in the place of the last one. False: no message may begin now."""
+        messages, counters = self.messages[account], self.counters
+        while not messages and (counters[WAITING + account] or self._batch):
+            with self.lock:
+                self._take(0 if messages else TAKE_MESSAGES << account)
+            if counters[HELD] == 1:
+                counters[HELD] = 2
+                self._listener.output_held()
+        self.settle(account)
+        return bool(messages)
+
+    def settle(self, account: int) -> None:
+        """The program has done with the messages that it has taken, or holds them."""
+        if not self.messages[account]:
+            self.counters[LENT + account] = 0
+
+    def next_message(self, account: int) -> Message | None:
+        messages = self.messages[account]
+        while messages or self.fetch(account):
+            try:
+                return messages.popleft()
+            except IndexError:
+                pass  # another thread was faster
+        return None
+
     # Events.
 
-    def take_events(self, read: bool = True) -> None:
+    def take_events(self, read: bool = True, more: int = 0) -> None:
         """Sends what is held, reads the socket unless wait() has, and passes all events on."""
+        self._take(TAKE_EVENTS | more | (READ_SOCKET if read else 0))
+
+    def _take(self, what: int) -> None:
         with self.lock:
             if self._batch is not None:  # an exception or a signal handler has interrupted it
                 self._pass_on(*self._batch)
             more = True
-            while more and (blob := self._events(self._handle, read)):
+            while more and (blob := self._events(self._handle, what)):
                 start, more = BATCH.unpack_from(blob)
                 self._batch = blob, RECORD.iter_unpack(blob[start:])
                 self._pass_on(*self._batch)
-                read = False
+                what &= TAKE_EVENTS
 
     def _pass_on(self, blob: bytes, records: Iterator[Record]) -> None:
         listener, named_at, capability = self._listener, -1, ""
-        arrived, now, new = listener.message_arrived, time.monotonic(), object.__new__
+        arrived, now, new = self.messages[HANDLED].append, time.monotonic(), object.__new__
         handler: Handler | None = None
         for record in records:
             ticket, remaining, name_at, start, end, extra, error, kind, flags, key = record
@@ -224,7 +261,7 @@ class Connection:
                     message = new(Message)
                     message._connection = self
                     message._key = key
-                    message.data = message._counted = blob[start:end]
+                    message.data = blob[start:end]
                 message.capability = capability
                 message.handler = handler
                 if flags:
@@ -232,7 +269,8 @@ class Connection:
                         message.wants_reply = True
                         message._deadline = now + remaining
                     if flags & FOR_ID:
-                        message._account = native.RECEIVED
+                        self.messages[RECEIVED].append(message)
+                        continue
                 arrived(message)
             elif kind == ANSWER or kind == DONE:
                 result = self._result(blob, record) if error or extra or flags & LONG else \
@@ -312,15 +350,16 @@ class Connection:
         if extra:
             message.missed, size, _, _, traceparent = EXTRA.unpack_from(blob, extra)
             message.traceparent = traceparent.rstrip(b"\0").decode() or None
-            message._headers = decode_headers(blob[extra + EXTRA.size:extra + EXTRA.size + size])
+            message._header_block = blob[extra + EXTRA.size:extra + EXTRA.size + size]
         return message
 
     def _result(self, blob: bytes, record: Record) -> Result:
         _, _, _, start, end, extra, error, kind, flags, _ = record
         if error == native.FAILED:
             answer = self._message(blob, record)
-            return Failed(answer.data.decode(errors="replace"),
-                          code=answer.headers.get(CODE_HEADER, ""))
+            return with_delivery(Failed(answer.data.decode(errors="replace"),
+                                        code=answer.headers.get(CODE_HEADER, "")),
+                                 UNBEGUN_HEADER not in answer.headers)
         if not error:
             return self._message(blob, record) if kind == ANSWER else None
         code, cause = EXTRA.unpack_from(blob, extra)[2:4] if extra else (0, 0)

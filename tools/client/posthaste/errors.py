@@ -52,8 +52,9 @@ class Failed(PosthasteError):
     """The other agent received the request, and its handler failed. The text is its reason.
 
     `code` is for programs. A handler chooses it by raising Failed, or by `message.fail()`. Else it
-    is "exception", "no-handler", "closed", "cancelled" or "undelivered"; or "no-answer" or the name
-    of a refusal if the handler's own call has failed. It is empty if the other side gives none."""
+    is "exception", "no-handler", "closed", "cancelled", "undelivered", "unread" or "overloaded"; or
+    "no-answer" or the name of a refusal if the handler's own call has failed. It is empty if the
+    other side gives none."""
 
     delivered = True
     code = ""
@@ -167,6 +168,8 @@ def exception_of(error: int, text: str, code: int, cause: int,
     if error in (native.RATE_LIMITED, native.LIMITED_NO_ANSWER):
         made = RateLimited(RateLimited.REASON)
     elif error == ERROR_NAMES.index("forbidden"):  # a new rule also ends requests in hand
+        made = refusal(error, text)
+    elif error == native.FORBIDDEN:  # a new rule also ends requests that were begun
         made = refusal(error, text)
     elif error < native.NO_ANSWER:
         return refusal(error, text)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import collections
 import concurrent.futures
 import contextlib
 import contextvars
@@ -15,11 +14,13 @@ from typing import Any
 
 from . import native
 from .closing import CLOSE_SECONDS, Losses
+from .connection import Connection
 from .message import WAS_CANCELLED, WAS_CLOSED, Message
 from .native import HANDLED
 from .offers import Cancellable
 
 TURN_SECONDS = 0.01  # for plain handlers in a row; then the loop has its turn
+TURN_TASKS = 64  # that begin in a row; their answers must count before more begin
 FRESH_SECONDS = 0.001  # the core learns of a cancellation no sooner while handlers run
 
 Yielded = Generator[bytes, None, None] | AsyncGenerator[bytes, None]
@@ -28,15 +29,16 @@ Yielded = Generator[bytes, None, None] | AsyncGenerator[bytes, None]
 class Handlers:
     """`keep` takes the messages that have no handler. `failed` is told of a handler's exception."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, news: collections.deque[Message], most: int,
+    def __init__(self, loop: asyncio.AbstractEventLoop, connection: Connection,
                  threads: int, losses: Losses, keep: Callable[[Message], None],
                  failed: Callable[[Message, BaseException], None],
                  reply_part: Callable[[Message, bytes], Awaitable[bool]]) -> None:
-        self.news = news  # the messages that have arrived
+        self.news = connection.messages[HANDLED]
         self.tasks: dict[asyncio.Task[None], Message] = {}
         self.yielded = False  # take_news() goes on after the loop's turn
-        self._queued: collections.deque[Message] = collections.deque()  # until a handler ends
-        self._loop, self._most, self._losses = loop, most, losses
+        self._unbegun: set[Message] = set()  # whose tasks have not had their first step
+        self._producing: set[Message] = set()  # whose generators work on a part, or wait for one
+        self._loop, self._connection, self._losses = loop, connection, losses
         self._pool = concurrent.futures.ThreadPoolExecutor(threads, "posthaste generator") \
             if threads else None
         self._keep, self._failed, self._reply_part = keep, failed, reply_part
@@ -46,37 +48,32 @@ class Handlers:
         return [task for task in self.tasks if task is not asyncio.current_task()]
 
     def take_unbegun(self) -> list[Message]:
-        return [waiting.popleft() for waiting in (self._queued, self.news)
-                for _ in range(len(waiting))]
+        """The messages of the tasks that have run no code of the program. Cancel these tasks."""
+        messages = [each for each in self.tasks.values() if each in self._unbegun and
+                    (inspect.iscoroutinefunction(each.handler) or
+                     inspect.isasyncgenfunction(each.handler))]
+        for message in messages:
+            message.answered = True
+        return messages
 
     def take_news(self, just_taken: bool = False) -> None:
         """Begins the handlers of the messages that have arrived. just_taken: the core has just
         found that the callers of the news still wait."""
-        news, queued, tasks, most = self.news, self._queued, self.tasks, self._most
-        if not (news or queued) or self._losses.closing or self.yielded:
+        if self._losses.closing or self.yielded:
             return
+        news, tasks = self.news, 0
         now = start = time.monotonic()
         fresh_until = start + FRESH_SECONDS if just_taken else 0.0
-        count = size = 0  # of the messages that are done with
-        try:
-            while now - start <= TURN_SECONDS:
-                if queued and len(tasks) < most:
-                    message, fresh_until = queued.popleft(), 0.0
-                elif not news:
+        while now - start <= TURN_SECONDS and tasks < TURN_TASKS:
+            if not news:
+                if not self._connection.fetch(HANDLED):
                     return
-                elif (message := news.popleft()).handler is None or len(tasks) >= most:
-                    (self._keep if message.handler is None else queued.append)(message)
-                    continue
-                is_done = self._handle(message, now < fresh_until)
-                if is_done and message._account == HANDLED:
-                    count += 1
-                    size += len(message._counted)
-                elif is_done:
-                    message._release()
-                now = time.monotonic()
-        finally:
-            if count:
-                message._connection.release(HANDLED, count, size)
+                fresh_until = now + FRESH_SECONDS
+            if (message := news.popleft()).handler is None:
+                self._keep(message)
+            elif not self._handle(message, now < fresh_until):
+                tasks += 1
+            now = time.monotonic()
         self.yielded = True
         self._loop.call_soon(self._take_more_news)
 
@@ -94,47 +91,60 @@ class Handlers:
             self._pool.shutdown(wait=False)
 
     def _handle(self, message: Message, is_fresh: bool) -> bool:
-        """False: a task goes on with it, and releases it."""
+        """False: a task goes on with it."""
         handler: Any = message.handler
         try:
             answer = handler(message) if is_fresh or not message.cancelled else None
             if answer is not None and type(answer) is not bytes:
                 if inspect.isgenerator(answer) or inspect.isasyncgen(answer):
-                    answer = self._send_parts(message, answer)
+                    self._begin_task(message, self._send_parts(message, answer), True)
+                    return False
                 if inspect.isawaitable(answer):
-                    self._begin_task(message, answer)
+                    self._begin_task(message, answer, False)
                     return False
             if message.wants_reply and not message.answered:
                 message.reply(b"" if answer is None else answer)
         except BaseException as error:
             self._failed(message, error)
             if isinstance(error, (KeyboardInterrupt, SystemExit)):
-                message._release()
                 self._pause()
                 raise
         return True
 
-    def _begin_task(self, message: Message, answer: Awaitable[Any]) -> None:
+    def _begin_task(self, message: Message, answer: Awaitable[Any], in_parts: bool) -> None:
+        message._hold(HANDLED)
+        self._unbegun.add(message)
         task = self._loop.create_task(self._finish(message, answer))
         self.tasks[task] = message
         task.add_done_callback(functools.partial(self._ended, answer))
-        if isinstance(message.handler, Cancellable) and message.wants_reply:
-            self._watch(message, task)
+        if (in_parts or isinstance(message.handler, Cancellable)) and message.wants_reply:
+            def stop() -> None:
+                """Between two parts a generator is closed instead, which must not be cut short."""
+                if not in_parts or message in self._producing:
+                    self._producing.discard(message)
+                    task.cancel()
+            self._watch(message, task, stop)
             if (remaining := message.remaining) is not None:
-                timer = self._loop.call_later(remaining, task.cancel)
+                timer = self._loop.call_later(remaining, stop)
                 task.add_done_callback(lambda _: timer.cancel())
 
-    def _watch(self, message: Message, task: asyncio.Task[None]) -> None:
-        """Cancels the task when the caller gives up."""
+    def _watch(self, message: Message, task: asyncio.Task[None], stop: Callable[[], None]) -> None:
+        """Calls stop() when the caller gives up."""
         if not task.done() and not message.answered and not message._connection.when_job_changes(
-                native.WATCH, message, lambda: self._watch(message, task)):
-            self._loop.call_soon(task.cancel)
+                native.WATCH, message, lambda: self._watch(message, task, stop)):
+            self._loop.call_soon(stop)
 
     async def _send_parts(self, message: Message, parts: Yielded) -> None:
         async with contextlib.aclosing(self._as_async(parts)) as each:
-            async for part in each:
-                if not await self._reply_part(message, part):
+            while not message.cancelled:
+                self._producing.add(message)
+                try:
+                    part = await anext(each)
+                except StopAsyncIteration:
                     return
+                finally:
+                    self._producing.discard(message)
+                await self._reply_part(message, part)
                 await next_turn()  # a generator that never waits must not stop the loop
 
     def _as_async(self, parts: Yielded) -> AsyncGenerator[bytes, None]:
@@ -143,6 +153,7 @@ class Handlers:
         return in_loop(parts) if self._pool is None else in_threads(parts, self._pool)
 
     async def _finish(self, message: Message, answer: Awaitable[Any]) -> None:
+        self._unbegun.discard(message)
         try:
             message.settle(await answer)
         except asyncio.CancelledError:
@@ -161,7 +172,8 @@ class Handlers:
             if inspect.iscoroutine(answer):
                 answer.close()
             message.give_up(*(WAS_CLOSED if self._losses.closing else WAS_CANCELLED))
-        message._release()
+        self._unbegun.discard(message)
+        message._release(HANDLED)
         self.take_news()
 
 

@@ -7,7 +7,9 @@ import collections
 import contextlib
 from collections.abc import Iterator
 
+from .connection import Connection
 from .message import NO_HANDLER, Message
+from .native import RECEIVED
 
 RECEIVE_SECONDS = 1.0  # for the first receive() beside run(), or for the start of its task
 KEEP_SECONDS = 30.0  # at most, for a later one
@@ -15,9 +17,12 @@ KEEP_SHARE = 0.8  # of the caller's time. The failure must still reach it
 
 
 class Inbox:
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+    """They wait in the core, where senders take turns. Only those that may have to fail are
+    kept here."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, connection: Connection) -> None:
         self.ended = False  # no more messages will come
-        self._loop = loop
+        self._loop, self._connection = loop, connection
         self._messages: collections.OrderedDict[Message, asyncio.TimerHandle | None] = \
             collections.OrderedDict()  # with the timer that fails a request
         self._waiting: collections.deque[asyncio.Future[None]] = collections.deque()
@@ -25,9 +30,20 @@ class Inbox:
         self._fails = False  # requests that nobody reads
 
     def add(self, message: Message) -> None:
+        message._hold(RECEIVED)
         self._messages[message] = None
         if self._fails:
             self._plan_failure(message)
+        self._wake_one()
+
+    def look(self) -> None:
+        """The core may have new messages."""
+        while self._fails and (message := self._connection.next_message(RECEIVED)) is not None:
+            self.add(message)
+        if self._waiting and self._connection.has_messages(RECEIVED):
+            self._wake_one()
+
+    def _wake_one(self) -> None:
         while self._waiting:
             if not (future := self._waiting.popleft()).done():
                 future.set_result(None)
@@ -38,11 +54,16 @@ class Inbox:
         self._is_read, self._fails = True, False
         while self._messages:
             message, timer = self._messages.popitem(last=False)
-            message._release()
+            message._release(RECEIVED)
             if timer is not None:
                 timer.cancel()
             if not message.cancelled:
                 return message
+        while (waiting := self._connection.next_message(RECEIVED)) is not None:
+            self._connection.settle(RECEIVED)
+            if not waiting.cancelled:
+                self.look()  # for the other tasks that wait
+                return waiting
         return None
 
     def take_all(self) -> list[Message]:
@@ -60,8 +81,8 @@ class Inbox:
         try:
             await future
         except BaseException:
-            if self._messages:  # the message that has woken this task needs another one
-                self._wake_all()
+            if self._messages or self._connection.has_messages(RECEIVED):
+                self._wake_all()  # the message that has woken this task needs another one
             raise
         finally:
             if timer is not None:
@@ -92,6 +113,7 @@ class Inbox:
         self._fails = not self._is_read
         for message in [*self._messages] if self._fails else ():
             self._plan_failure(message)
+        self.look()
 
     def _plan_failure(self, message: Message) -> None:
         """If run() is the only task, none will call receive(). Else the request is kept for as long
@@ -110,7 +132,7 @@ class Inbox:
         if self._is_read:
             return
         del self._messages[message]
-        message._release()
+        message._release(RECEIVED)
         message.give_up(*NO_HANDLER)
 
 

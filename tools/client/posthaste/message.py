@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import native
 from .errors import Closed
-from .headers import Headers
+from .headers import Headers, decode_headers
 
 if TYPE_CHECKING:
     from .connection import Connection
@@ -18,6 +18,9 @@ if TYPE_CHECKING:
 REASON_MAX = 65_536  # characters of an exception's text that the other side gets
 CODE_MAX = 100
 CODE_HEADER = "code"  # of a failure
+UNBEGUN_HEADER = "unbegun"
+# Bytes of the objects of a message, and of each name and value of its headers.
+MESSAGE_OVERHEAD, TEXT_OVERHEAD = 1_000, 80
 
 # Reasons and codes of the failures that the package sends by itself.
 NO_HANDLER = "the agent has no handler for this request", "no-handler"
@@ -41,16 +44,20 @@ class Message:
     reply_headers: Headers | None = None  # set by a handler; they go with the next part or answer
     _headers: Headers | None = None
     _deadline = math.inf
-    _account = native.HANDLED
+    _header_block = b""
+    _held = 0  # bytes that count against its sender's share
+    _taker = 0  # the thread in which a blocking agent has passed it to the program
 
     def __init__(self, connection: Connection, key: bytes, data: bytes) -> None:
         self._connection = connection
         self._key = key  # the sender, the conversation and the message id
-        self.data = self._counted = data
+        self.data = data
 
     @property
     def headers(self) -> Headers:
-        return self._headers or {}
+        if self._headers is None:
+            self._headers = decode_headers(self._header_block)
+        return self._headers
 
     @property
     def source(self) -> uuid.UUID:
@@ -117,9 +124,17 @@ class Message:
             except Closed:
                 pass  # nobody can answer any more
 
-    def _release(self) -> None:
-        """Its handler has ended, or receive() has returned it. So it counts against no limit."""
-        self._connection.release(self._account, 1, len(self._counted))
+    def _hold(self, account: int) -> None:
+        """It outlasts its batch, and counts against the limits until _release()."""
+        self._held = MESSAGE_OVERHEAD + (len(self.data) if type(self.data) is bytes else 0)
+        if block := self._header_block:
+            self._held += 2 * len(block) + TEXT_OVERHEAD * block.count(0)
+        self._connection.hold(self._key, account, self._held)
+
+    def _release(self, account: int) -> None:
+        if held := self._held:
+            self._held = 0
+            self._connection.hold(self._key, account, -held)
 
     def __repr__(self) -> str:
         return f"<Message of {len(self.data)} bytes from {self.source}>"

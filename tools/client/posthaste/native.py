@@ -16,21 +16,23 @@ HEADERS_BYTES_MAX = 16_384
 ADDRESS_BYTES, KEY_BYTES, TEXT_BYTES = 118, 64, 1_024
 
 # ph_error
-UNKNOWN_AGENT, RATE_LIMITED, TOO_LARGE, CONFLICT = 1, 8, 11, 14
+UNKNOWN_AGENT, RATE_LIMITED, TOO_LARGE, CONFLICT, FORBIDDEN = 1, 8, 11, 14, 16
 (NO_ANSWER, FAILED, CLOSED, SYSTEM, NO_MEMORY, INVALID, ID_IN_USE, IDENTITY, INTERRUPTED, FORKED,
  GONE, NOT_DELIVERED, UNSUPPORTED, CANCELLED, PENDING, LIMITED_NO_ANSWER) = range(100, 116)
 # ph_state and ph_repeat
 STATES = "new", "registered", "lost", "refused", "taken", "closed"
 ENDED = STATES[3:]
 REPEATS = {"if-gone": 0, "never": 1, "if-silent": 2}
+REPEAT_KINDS, REPEATS_MAX = 256, 254  # see ph_repeat_up_to()
 
 # enum binding_verb
-(REQUEST, STREAM, GATHER, SEND, POST, SEND_AWAITED, REPLY, FAIL, REPLY_PART, PARTS_ROOM, WATCH,
- PROVIDERS, ALL_PROVIDERS, TENANT, OFFER, WITHDRAW, DRAIN, ALL_SENT, SERVE_ID, LEAVE_ID,
- BEGIN_CLOSING, FINISH, FORGET, OPENING_REFUSAL, REGISTERS, FLUSH, CLOSE, ABANDON) = range(28)
-HAS_CONVERSATION, WAITS_FOR_PROVIDER = 1, 2
+(REQUEST, STREAM, GATHER, SEND, POST, SEND_AWAITED, REPLY, FAIL, RETURN, REPLY_PART, PARTS_ROOM,
+ WATCH, PROVIDERS, ALL_PROVIDERS, TENANT, OFFER, WITHDRAW, DRAIN, ALL_SENT, SERVE_ID, LEAVE_ID,
+ BEGIN_CLOSING, FINISH, FORGET, OPENING_REFUSAL, REGISTERS, FLUSH, CLOSE, ABANDON) = range(29)
+HAS_CONVERSATION, WAITS_FOR_PROVIDER, HOLDS_UP = 1, 2, 4
+TAKE_EVENTS, READ_SOCKET, TAKE_MESSAGES = 1, 2, 4
 # struct binding_call. An empty traceparent and an empty list of headers follow it.
-CALL = struct.Struct("=dQQBBB5xxx")
+CALL = struct.Struct("=dQQBBH4xxx")
 
 # enum binding_kind, and the flags of a record
 MESSAGE, ANSWER, DONE, PARTS, STATE, CHANGED, NOTICE, MISSED, JOB, ROOM, UNSENT = range(11)
@@ -40,8 +42,9 @@ RECORD = struct.Struct("=QdIIIIHBB4x32s")
 EXTRA = struct.Struct("=QIBB56s2x")
 PROVIDER = struct.Struct("=16sHHH233sB")  # ph_provider
 
-# The counters at the start of struct binding. An account has two: messages, then bytes.
-HANDLED, RECEIVED, HELD, COUNTERS = 0, 2, 4, 5
+# The counters at the start of struct binding. Each account has one of the first two kinds.
+WAITING, LENT, HELD, COUNTERS = 0, 2, 4, 5
+HANDLED, RECEIVED = 0, 1  # the accounts
 
 
 class Settings(ctypes.Structure):
@@ -49,7 +52,8 @@ class Settings(ctypes.Structure):
     _fields_ = [("routers", c_char_p), ("name", c_char_p), ("secret_file", c_char_p),
                 ("id", c_char_p), ("key", c_char_p), ("offers", ctypes.POINTER(c_char_p)),
                 ("make_bytes", c_void_p), ("token", c_uint64), ("messages_max", c_uint64),
-                ("bytes_max", c_uint64), ("lease_ms", ctypes.c_uint32), ("port", ctypes.c_uint16),
+                ("bytes_max", c_uint64), ("handlers_max", c_uint64),
+                ("lease_ms", ctypes.c_uint32), ("port", ctypes.c_uint16),
                 ("mtu", ctypes.c_uint16), ("wakes_for_messages", ctypes.c_bool)]
 
 
@@ -62,6 +66,7 @@ class Functions:
         self.call = declare(quick, "call", c_int64)
         self.send = declare(quick, "send", c_int)
         self.events = declare(quick, "events", py_object)
+        self.hold = declare(quick, "hold", None)
         self.is_cancelled = declare(quick, "is_cancelled", c_int)
         self.next_result = declare(quick, "next_result", py_object, c_void_p, c_uint64)
         self.long_data = declare(quick, "long_data", py_object, c_void_p, c_uint64)

@@ -16,14 +16,14 @@ struct losses {
     struct link kept; /* those that failed while the agent ended */
 };
 
-static void refuse_requests_in(ph_core* core, struct stored_list* list, uint64_t now) {
+static void return_requests_in(ph_core* core, struct stored_list* list, uint64_t now) {
     struct stored_list kept = {NULL, NULL};
     while (list->first != NULL) {
         struct stored* const stored = list->first;
         list->first = stored->next;
         stored->next = NULL;
         if (ph_wants_reply(&stored->message)) {
-            ph_core_fail(core, &stored->message, "the agent was closed", "closed", now);
+            request_return(core, &stored->message, stored->block->capability[0] != 0, now);
             ph_free(&stored->message);
         } else {
             stored_append(&kept, &(struct stored_list){stored, stored});
@@ -32,17 +32,15 @@ static void refuse_requests_in(ph_core* core, struct stored_list* list, uint64_t
     *list = kept;
 }
 
-/* Answers the requests that the program has not received with an error. */
-static void refuse_requests(ph_agent* agent) {
+/* Gives back the requests that the program has not received. */
+static void return_requests(ph_agent* agent) {
     pthread_mutex_lock(&agent->taking);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
-    refuse_requests_in(agent->core, &agent->taken, now);
-    refuse_requests_in(agent->core, &agent->inbox, now);
+    struct stored_list rest = inbox_take_all(agent->core);
+    stored_append(&agent->taken, &rest);
+    return_requests_in(agent->core, &agent->taken, now);
     atomic_store(&agent->has_taken, agent->taken.first != NULL);
-    if (agent->taken.first == NULL && agent->inbox.first == NULL) {
-        wakeup_clear(&agent->ready);
-    }
     agent_work(agent, now);
     pthread_mutex_unlock(&agent->lock);
     pthread_mutex_unlock(&agent->taking);
@@ -58,7 +56,7 @@ static void begin_to_end(ph_agent* agent) {
     pthread_mutex_unlock(&agent->lock);
     queue_flush_locked(agent);
     pthread_mutex_unlock(&agent->queue_lock);
-    refuse_requests(agent);
+    return_requests(agent);
 }
 
 /* Waits until the core has given up what is still on its way, and has begun to deregister. With the
@@ -170,22 +168,17 @@ void ph_close(ph_agent* agent) {
 static void refuse_new_messages(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     agent->core->leaving = true;
+    agent_note_messages(agent);
     pthread_mutex_unlock(&agent->lock);
 }
 
 /* PH_NO_ANSWER: messages were left at the deadline. */
 static ph_error serve_all(ph_agent* agent, uint64_t deadline, ph_serve* serve, void* context) {
-    for (ph_message* message; (message = ph_receive(agent, 0)) != NULL; ph_free(message)) {
-        if (now_us() >= deadline) {
-            if (ph_wants_reply(message)) {
-                ph_fail_with(agent, message, "the agent was closed", "closed");
-            }
-            ph_free(message);
-            return PH_NO_ANSWER;
-        }
+    for (ph_message* message; now_us() < deadline && (message = ph_receive(agent, 0)) != NULL;
+         ph_free(message)) {
         serve(context, agent, message);
     }
-    return PH_OK;
+    return agent->is_ready ? PH_NO_ANSWER : PH_OK;
 }
 
 ph_error ph_leave(ph_agent* agent, int timeout_ms, ph_serve* serve, void* context) {

@@ -106,7 +106,7 @@ uint64_t ph_agent_missed(ph_agent* agent) {
 static void open_ready(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     if (agent->ready.fd < 0 && wakeup_open(&agent->ready)) {
-        if (agent->inbox.first != NULL || atomic_load(&agent->has_taken)) {
+        if (agent->is_ready) {
             wakeup_set(&agent->ready);
         }
         atomic_store(&agent->polled, true);

@@ -4,7 +4,7 @@
 
 #include "host/agent/agent.h"
 
-enum { TAKEN_MAX = 2048, TAKEN_BYTES_MAX = 256 << 10 }; /* then the core learns of the room */
+enum { TAKEN_MAX = 2048 }; /* messages of a batch */
 
 /* Waits while very much is on its way. Without any lock, so that all else goes on. Returns why no
  * message can be sent. */
@@ -80,30 +80,27 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
     return error != PH_OK ? error : waited;
 }
 
+/* It needs the core's lock only for the first and the last message of a batch. */
 static ph_message* take_any(ph_agent* agent) {
     pthread_mutex_lock(&agent->taking);
+    ph_message* message = stored_take(&agent->taken);
     if (agent->taken.first == NULL) {
         pthread_mutex_lock(&agent->lock);
-        stored_append(&agent->taken, &agent->inbox);
-        atomic_store(&agent->has_taken, agent->taken.first != NULL);
-        pthread_mutex_unlock(&agent->lock);
-    }
-    ph_message* const message = stored_take(&agent->taken);
-    struct account* const taken_out = &agent->taken_out;
-    taken_out->messages += message != NULL ? 1 : 0;
-    taken_out->bytes += message != NULL ? message->bytes : 0;
-    if (message != NULL && (agent->taken.first == NULL || taken_out->bytes >= TAKEN_BYTES_MAX ||
-                            taken_out->messages >= TAKEN_MAX)) {
-        atomic_store(&agent->has_taken, agent->taken.first != NULL);
-        pthread_mutex_lock(&agent->lock);
-        inbox_release(&agent->core->inbox, FOR_HANDLERS, *taken_out);
-        *taken_out = (struct account){0};
-        if (agent->taken.first == NULL && agent->inbox.first == NULL) {
-            wakeup_clear(&agent->ready);
+        if (message == NULL && agent->is_ready) {
+            agent->taken = inbox_take(agent->core, FOR_HANDLERS, TAKEN_MAX, now_us());
+            message = stored_take(&agent->taken);
         }
+        if (agent->taken.first == NULL) {
+            inbox_settle(agent->core, FOR_HANDLERS);
+        }
+        atomic_store(&agent->has_taken, agent->taken.first != NULL);
+        agent_note_messages(agent);
         pthread_mutex_unlock(&agent->lock);
     }
     pthread_mutex_unlock(&agent->taking);
+    if (message != NULL && block_of(message)->job != NULL) {
+        block_of(message)->job->taker = (uintptr_t)pthread_self();
+    }
     return message;
 }
 
@@ -114,7 +111,7 @@ static ph_message* take(ph_agent* agent, int timeout_ms) {
         timeout_ms != 0 && atomic_load_explicit(&agent->polled, memory_order_relaxed);
     ph_message* message;
     while ((message = take_any(agent)) != NULL && ph_remaining_ms(message) == 0 &&
-           (!polls || atomic_load(&agent->has_taken))) {
+           (!polls || agent->is_ready)) {
         ph_free(message);
     }
     return message;
@@ -153,7 +150,7 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
     ph_error waited = timeout_ms != 0 ? PH_OK : PH_NO_ANSWER;
     while (message == NULL && waited == PH_OK) {
         pthread_mutex_lock(&agent->lock);
-        while (agent->inbox.first == NULL && !atomic_load(&agent->has_taken) && waited == PH_OK) {
+        while (!agent->is_ready && waited == PH_OK) {
             waited = agent->state < PH_REFUSED ? await(agent, FOR_MESSAGE, deadline) : PH_CLOSED;
         }
         pthread_mutex_unlock(&agent->lock);
@@ -171,7 +168,7 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
 static void send_or_linger(ph_agent* agent, uint64_t now) {
     const bool follows = now - agent->answered_at < LINGER_US / 2;
     agent->answered_at = now;
-    if (follows && atomic_load(&agent->has_taken) && now + LINGER_US / 2 < agent->polling.due_at) {
+    if (follows && agent->is_ready && now + LINGER_US / 2 < agent->polling.due_at) {
         atomic_store_explicit(&agent->holds_back, true, memory_order_relaxed);
         wake_at(agent, now + LINGER_US);
     } else {
@@ -233,6 +230,11 @@ ph_error ph_reply_part(ph_agent* agent,
     pthread_mutex_lock(&agent->lock);
     ph_error error = PH_OK;
     while (error == PH_OK && is_open(agent) && !ph_core_has_room(agent->core, request)) {
+        struct job* const job = block_of(request)->job;
+        job_block(agent->core, job, job->taker == (uintptr_t)pthread_self());
+        if (agent->is_ready) { /* the core decides whether those messages wait for this one */
+            wake_at(agent, now_us() + MS);
+        }
         error = await(agent, FOR_ROOM, NEVER);
     }
     /* ph_end() waits as long as messages make progress, so further parts could keep it forever. */

@@ -19,6 +19,7 @@ struct binding_settings {
     binding_make_bytes* make_bytes;
     uint64_t token;                   /* for ph_binding_next_unattended() */
     uint64_t messages_max, bytes_max; /* of each account of the inbox */
+    uint64_t handlers_max; /* 0: the program takes messages only when it can begin them */
     uint32_t lease_ms;
     uint16_t port, mtu;
     bool wakes_for_messages;
@@ -31,6 +32,8 @@ struct binding {
     binding_make_bytes* make_bytes;
     char* failure;                /* while it opens: gets the cause of PH_IDENTITY */
     struct stored_list long_data; /* until ph_binding_long_data() takes them */
+    struct stored_list taken;     /* from the inbox, until a batch has room for them */
+    unsigned taken_account;
     uint32_t long_count;
     uint64_t changes; /* events PH_CHANGED that were passed on */
 };
@@ -46,6 +49,7 @@ enum binding_verb {
     /* For the key of a request. */
     VERB_REPLY,
     VERB_FAIL,
+    VERB_RETURN, /* see request_return(); the data are the capability */
     VERB_REPLY_PART,
     VERB_PARTS_ROOM, /* PH_PENDING: there is none; RECORD_JOB follows */
     VERB_WATCH,      /* PH_PENDING: it is not cancelled; RECORD_JOB follows if it is */
@@ -70,13 +74,22 @@ enum binding_verb {
     VERB_ABANDON, /* the same without a deregister and without a new state */
 };
 
-enum { CALL_HAS_CONVERSATION = 1, CALL_WAITS_FOR_PROVIDER = 2 };
+enum {
+    CALL_HAS_CONVERSATION = 1,
+    CALL_WAITS_FOR_PROVIDER = 2,
+    CALL_HOLDS_UP = 4 /* see job_block() */
+};
+
+/* What ph_binding_events() does. The bit of the second account follows TAKE_MESSAGES. */
+enum { TAKE_EVENTS = 1, READ_SOCKET = 2, TAKE_MESSAGES = 4 };
 
 struct binding_call {
     double timeout;  /* seconds */
     uint64_t number; /* the conversation */
     uint64_t bytes;  /* of the data */
-    uint8_t verb, flags, repeat, unused[5];
+    uint8_t verb, flags;
+    uint16_t repeat;
+    uint8_t unused[4];
     /* The traceparent, then the names and values of the headers, then an empty name. Each ends with
      * a NUL. */
     char texts[];
@@ -182,12 +195,15 @@ int64_t ph_binding_call(struct binding* binding,
 /* VERB_SEND without options, for the messages that need no ticket. Returns 1 if it has taken the
  * message, and 2 if `held` has become 1, too. 0: the caller must use ph_binding_call(). */
 int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes);
+/* A message counts beyond its batch; with negative bytes, no longer. In the first account it also
+ * counts as a handler that runs. */
+void ph_binding_hold(struct binding* binding, const ph_id* sender, int account, int bytes);
 int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key);
 
 /* --- binding_events.c: these return objects of `make_bytes` --- */
 
 /* The next batch; without bytes if there is no event. */
-void* ph_binding_events(struct binding* binding, int reads);
+void* ph_binding_events(struct binding* binding, int what);
 /* A batch of one record, for a stream or a gathering: RECORD_ANSWER; RECORD_PARTS if nothing has
  * come; RECORD_DONE at the end. */
 void* ph_binding_next_result(struct binding* binding, uint64_t ticket);

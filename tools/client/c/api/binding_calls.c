@@ -7,6 +7,7 @@
 /* A call whose texts have been read. */
 struct arguments {
     enum binding_verb verb;
+    unsigned flags;
     const void* target;
     const void* data;
     size_t bytes;
@@ -67,6 +68,10 @@ static ph_error answer(ph_core* core, const struct arguments* given) {
     const ph_message request = {
         .from = key.from, .conversation = key.conversation, .number = key.number};
     const ph_header* const headers = given->call.context.headers;
+    if (given->verb == VERB_RETURN) {
+        request_return(core, &request, given->bytes != 0, given->now);
+        return PH_OK;
+    }
     if (given->verb != VERB_REPLY_PART) {
         const uint8_t performative = given->verb == VERB_FAIL ? FAILURE : INFORM;
         return reply_start(
@@ -76,15 +81,21 @@ static ph_error answer(ph_core* core, const struct arguments* given) {
     if (job == NULL) {
         return core->ended ? PH_CLOSED : PH_OK;
     }
-    return part_start(core, job, given->data, given->bytes, headers, given->now);
+    const ph_error error = part_start(core, job, given->data, given->bytes, headers, given->now);
+    return error != PH_CANCELLED ? error : PH_OK;
 }
 
-static ph_error watch_job(ph_core* core, const struct arguments* given) {
+static ph_error watch_job(struct connection* connection, const struct arguments* given) {
+    ph_core* const core = connection->core;
     struct job* const job = wanted_job(core, given->target, given->now);
-    if (job == NULL || (given->verb == VERB_PARTS_ROOM && !has_many_parts(job))) {
+    if (job == NULL || (given->verb == VERB_PARTS_ROOM && job_has_room(core, job))) {
         return PH_OK;
     }
     job->watched = true;
+    if (given->verb == VERB_PARTS_ROOM) {
+        job_block(core, job, (given->flags & CALL_HOLDS_UP) != 0);
+        connection_called(connection, true, given->now);
+    }
     return PH_PENDING;
 }
 
@@ -119,7 +130,9 @@ static int64_t control(struct connection* connection, const struct arguments* gi
     if (given->verb == VERB_ALL_SENT) {
         feeds_hurry(core, given->now);
     } else if (given->verb == VERB_SERVE_ID || given->verb == VERB_LEAVE_ID) {
-        core->inbox.sorting = given->verb == VERB_SERVE_ID ? ONE_ACCOUNT : ID_APART;
+        core->inbox.sorting = given->verb == VERB_SERVE_ID || core->inbox.handlers_max == SIZE_MAX
+                                  ? ONE_ACCOUNT
+                                  : ID_APART;
     } else if (given->verb == VERB_BEGIN_CLOSING) {
         closing_begin(core);
     } else if (given->verb == VERB_FINISH && connection->transport.routers.state == ROUTERS_READY) {
@@ -141,18 +154,19 @@ static int64_t control(struct connection* connection, const struct arguments* gi
     return given->verb == VERB_ALL_SENT && !all_sent(core) ? not_now(connection, given->now) : 0;
 }
 
-static int64_t obey(struct connection* connection, struct arguments* given, bool waits) {
+static int64_t obey(struct connection* connection, struct arguments* given) {
     ph_core* const core = connection->core;
     int64_t result = 0;
     if (given->verb <= VERB_SEND_AWAITED) {
         const ph_address* const named = given->target;
-        const ph_address to = waits ? ph_wait_for(*named) : *named;
+        const ph_address to =
+            (given->flags & CALL_WAITS_FOR_PROVIDER) != 0 ? ph_wait_for(*named) : *named;
         result = given->verb <= VERB_GATHER ? ask(core, &to, given)
                                             : send_message(connection, &to, given);
     } else if (given->verb <= VERB_REPLY_PART) {
         result = result_of(answer(core, given));
     } else if (given->verb <= VERB_WATCH) {
-        return result_of(watch_job(core, given));
+        return result_of(watch_job(connection, given));
     } else if (given->verb <= VERB_TENANT) {
         result = query(core, given);
     } else if (given->verb <= VERB_DRAIN) {
@@ -195,6 +209,7 @@ int64_t ph_binding_call(struct binding* binding,
     }
     struct arguments given = {
         .verb = call->verb,
+        .flags = call->flags,
         .target = target,
         .data = data,
         .bytes = call->bytes,
@@ -204,7 +219,7 @@ int64_t ph_binding_call(struct binding* binding,
                  .timeout = microseconds(call->timeout)}};
     pthread_mutex_lock(&connection->lock);
     given.now = now_us();
-    const int64_t result = obey(connection, &given, (call->flags & CALL_WAITS_FOR_PROVIDER) != 0);
+    const int64_t result = obey(connection, &given);
     pthread_mutex_unlock(&connection->lock);
     free(headers);
     if (call->verb == VERB_CLOSE || call->verb == VERB_ABANDON) {
@@ -228,6 +243,26 @@ int ph_binding_send(struct binding* binding, const ph_address* to, const void* d
     }
     pthread_mutex_unlock(&connection->lock);
     return is_taken ? 1 + (connection->counters.held == 1) : 0;
+}
+
+void ph_binding_hold(struct binding* binding, const ph_id* sender, int account, int bytes) {
+    struct connection* const connection = &binding->connection;
+    if (connection->transport.forked) {
+        return;
+    }
+    ph_core* const core = connection->core;
+    pthread_mutex_lock(&connection->lock);
+    struct path* const path = path_get(core, sender);
+    const size_t amount = (size_t)abs(bytes);
+    if (path != NULL && (bytes > 0 || path->sender.held[INBOX_BYTES + account] >= amount)) {
+        void (*const count)(ph_core*, struct sender*, unsigned, size_t) =
+            bytes > 0 ? share_take : share_return;
+        count(core, &path->sender, INBOX_MESSAGES + account, 1);
+        count(core, &path->sender, INBOX_BYTES + account, amount);
+        count(core, &path->sender, HANDLERS, account == FOR_HANDLERS ? 1 : 0);
+        connection_note_messages(connection);
+    }
+    pthread_mutex_unlock(&connection->lock);
 }
 
 int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key) {

@@ -156,21 +156,20 @@ static void add_event(struct batch* batch, const struct queued* queued) {
     }
 }
 
-/* Takes over the message, which counts in its account until the program releases it. */
+/* Takes over the message. */
 static void add_arrival(struct batch* batch, ph_message* message) {
     ph_core* const core = batch->binding->connection.core;
     const struct block* const block = block_of(message);
     const struct job* job = block->job;
     if (ph_wants_reply(message) && job == NULL) { /* of a basic caller */
-        job = job_add(core, message, NEVER, batch->now);
+        job = job_add(core, path_get(core, &message->from), message, NEVER);
     }
     if (ph_wants_reply(message) && (job == NULL || !is_wanted(job, batch->now))) {
-        inbox_release(&core->inbox, block->account, (struct account){1, message->bytes});
         ph_free(message);
         return;
     }
     struct binding_record* const record = add_record(batch, RECORD_MESSAGE);
-    record->flags = block->account == FOR_RECEIVE ? RECORD_FOR_ID : 0;
+    record->flags = batch->binding->taken_account == FOR_RECEIVE ? RECORD_FOR_ID : 0;
     if (job != NULL) {
         record->flags |= RECORD_WANTS_REPLY;
         record->remaining =
@@ -210,32 +209,44 @@ static void* end_batch(struct batch* batch, bool has_more) {
     return made;
 }
 
-/* The messages that have come before the end of the agent are passed on before it. */
-static bool is_message_next(const ph_core* core) {
-    const struct queued* const first = core->events.first;
-    return core->messages.first != NULL &&
-           (first == NULL || (first->event.kind == PH_STATE && first->event.state >= PH_REFUSED));
+static void take_messages(struct batch* batch, unsigned account) {
+    struct binding* const binding = batch->binding;
+    struct connection* const connection = &binding->connection;
+    binding->taken = inbox_take(connection->core, account, RECORDS_MAX - 1, batch->now);
+    binding->taken_account = account;
+    connection->counters.lent[account] = binding->taken.first != NULL;
+    connection_note_messages(connection);
 }
 
-void* ph_binding_events(struct binding* binding, int reads) {
+void* ph_binding_events(struct binding* binding, int what) {
     struct connection* const connection = &binding->connection;
     struct batch* const batch = begin_batch(binding);
     if (batch == NULL) {
         return binding->make_bytes("", 0);
     }
-    ph_core* const core = connection->core;
-    connection_attend(connection, reads != 0);
-    batch->now = now_us();
-    for (struct queued event; has_room(batch);) {
-        if (is_message_next(core)) {
-            add_arrival(batch, stored_take(&core->messages));
-        } else if (core_take_event(core, &event)) {
-            add_event(batch, &event);
-        } else {
-            break;
-        }
+    const bool takes_events = (what & TAKE_EVENTS) != 0;
+    if (takes_events) {
+        connection_attend(connection, (what & READ_SOCKET) != 0);
+    } else {
+        connection_catch_up(connection, now_us());
     }
-    connection_attended(connection);
+    batch->now = now_us();
+    for (struct queued event;
+         takes_events && has_room(batch) && core_take_event(connection->core, &event);) {
+        add_event(batch, &event);
+    }
+    if (what >= TAKE_MESSAGES && binding->taken.first == NULL) {
+        take_messages(batch, (what & TAKE_MESSAGES) != 0 ? FOR_HANDLERS : FOR_RECEIVE);
+    }
+    while (has_room(batch) && binding->taken.first != NULL) {
+        add_arrival(batch, stored_take(&binding->taken));
+    }
+    if (takes_events) {
+        connection_attended(connection);
+    } else if (connection->counters.held == 0 &&
+               (connection->core->events.first != NULL || connection->has_news)) {
+        connection->counters.held = 1;
+    }
     return end_batch(batch, !has_room(batch));
 }
 

@@ -68,8 +68,10 @@ void ph_binding_open(const struct binding_settings* settings,
         return;
     }
     core->for_binding = true;
-    core->inbox =
-        (struct inbox){.sorting = ID_APART, .limit = {settings->messages_max, settings->bytes_max}};
+    core->inbox.sorting = settings->handlers_max != 0 ? ID_APART : ONE_ACCOUNT;
+    core->inbox.messages_max = settings->messages_max;
+    core->inbox.bytes_max = settings->bytes_max;
+    core->inbox.handlers_max = settings->handlers_max != 0 ? settings->handlers_max : SIZE_MAX;
     core->room = (struct room){.destination_bytes = SIZE_MAX, .receipts = POSTS_MAX};
     binding->make_bytes = settings->make_bytes;
     binding->connection.token = settings->token;
@@ -91,6 +93,7 @@ struct binding* ph_binding_delete(struct binding* binding) {
     deleted.make_bytes = binding->make_bytes;
     process_buffers_hold();
     connection_delete(&binding->connection);
+    stored_append(&binding->long_data, &binding->taken);
     for (ph_message* message; (message = stored_take(&binding->long_data)) != NULL;) {
         ph_free(message);
     }

@@ -48,7 +48,7 @@ enum { UNREACHABLE = 512, UNSETTLED = 1024, ID_TAKEN = 2048, FINAL = 32768 };
 #define REDIRECT ((ph_error)15)
 
 /* What a report says of a message. */
-enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY };
+enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY, RETURNED };
 
 enum { REPORT_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 /* microseconds */ };
 

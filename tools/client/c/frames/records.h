@@ -28,6 +28,15 @@ static inline size_t record_length(const uint8_t* head) {
     return (read16(head) & (OWN_IDS - 1U)) + ((read16(head) & OWN_IDS) != 0 ? RECORD_HEAD : 2U);
 }
 
+/* Those of a pack, up to the first one that is malformed. */
+static inline unsigned count_records(const struct frame* frame) {
+    unsigned count = 0;
+    for (size_t at = 0; at + 2 <= frame->bytes; count += at <= frame->bytes ? 1 : 0) {
+        at += record_length(frame->data + at);
+    }
+    return count;
+}
+
 /* False: there are no more. */
 static inline bool next_record(struct records* records, struct record* record) {
     if (records->count == 0) {

@@ -45,7 +45,7 @@ static int poll_ms(uint64_t until, uint64_t now) {
 
 static bool has_events(const struct connection* connection, bool messages_count) {
     const ph_core* const core = connection->core;
-    return core->events.first != NULL || (messages_count && core->messages.first != NULL);
+    return core->events.first != NULL || (messages_count && connection->has_news);
 }
 
 /* Notes when the thread is to come. */
@@ -75,14 +75,17 @@ static void plan_visit(struct connection* connection, uint64_t now) {
 
 static void count_released(struct connection* connection) {
     for (unsigned account = 0; account < ACCOUNTS; ++account) {
-        uint64_t* const counted = connection->counted[account];
-        const uint64_t messages = connection->counters.released[account][0];
-        const uint64_t bytes = connection->counters.released[account][1];
-        inbox_release(&connection->core->inbox,
-                      account,
-                      (struct account){messages - counted[0], bytes - counted[1]});
-        counted[0] = messages;
-        counted[1] = bytes;
+        if (connection->counters.lent[account] == 0) {
+            inbox_settle(connection->core, account);
+        }
+    }
+}
+
+void connection_note_messages(struct connection* connection) {
+    for (unsigned account = 0; account < ACCOUNTS; ++account) {
+        const bool waits = inbox_has_next(connection->core, account);
+        connection->has_news |= waits && connection->counters.waiting[account] == 0;
+        atomic_store_explicit(&connection->counters.waiting[account], waits, memory_order_relaxed);
     }
 }
 
@@ -105,6 +108,7 @@ static void work(struct connection* connection, bool has_read, uint64_t now) {
     count_released(connection);
     connection->due_at = transport_work(&connection->transport, now);
     connection->worked_at = now;
+    connection_note_messages(connection);
     connection->holds_back = packs_are_waiting(core);
     if (connection->wants_room && may_free_room && !core->out.blocked) {
         connection->wants_room = !core_event(core, &(ph_event){.kind = EVENT_ROOM});
@@ -173,7 +177,19 @@ void connection_attend(struct connection* connection, bool reads) {
     }
 }
 
+void connection_catch_up(struct connection* connection, uint64_t now) {
+    if (connection->closed || connection->sleepers != 0 ||
+        now < connection->read_at + kHeldBackMax) {
+        return;
+    }
+    connection->read_at = now;
+    const bool has_read = read_datagrams(connection, &now);
+    work(connection, has_read, now);
+    plan_visit(connection, now);
+}
+
 void connection_attended(struct connection* connection) {
+    connection->has_news = false;
     plan_visit(connection, connection->told_at);
 }
 

@@ -7,7 +7,8 @@
 
 /* The program changes these without a call, and without the lock. */
 struct program_counters {
-    _Atomic uint64_t released[ACCOUNTS][2]; /* messages and bytes that it has done with, in all */
+    _Atomic uint64_t waiting[ACCOUNTS]; /* 1 while the inbox has a message for it; only read */
+    _Atomic uint64_t lent[ACCOUNTS];    /* it writes 0 when it has done with a batch of messages */
     /* Becomes 1 when datagrams are held back or events wait; 0 again when the events are taken. */
     _Atomic uint64_t held;
 };
@@ -23,8 +24,8 @@ struct connection {
     bool closed;
     bool wants_room; /* EVENT_ROOM follows when messages may have left */
     bool holds_back;
-    bool neglected;                /* the thread has found datagrams since the program last read */
-    uint64_t counted[ACCOUNTS][2]; /* of `released` */
+    bool neglected; /* the thread has found datagrams since the program last read */
+    bool has_news;  /* messages have begun to wait since the program last took the events */
     uint64_t due_at, worked_at, called_at, read_at, traffic_at, held_at;
     uint64_t told_at; /* when the program last took the events, or was told of them */
     bool was_told;
@@ -48,7 +49,11 @@ void connection_close(struct connection* connection);
 /* No thread may use it any more. */
 void connection_delete(struct connection* connection);
 
-/* These four need the lock. */
+/* These six need the lock. */
+/* Tells the program whether messages wait. */
+void connection_note_messages(struct connection* connection);
+/* Reads the socket now and then during a backlog, so that new senders get their turns. */
+void connection_catch_up(struct connection* connection, uint64_t now);
 /* After a call of the program to the core. Calls that follow each other closely leave together. */
 void connection_called(struct connection* connection, bool is_awaited, uint64_t now);
 /* Sends what is held back. */

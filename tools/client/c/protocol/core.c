@@ -51,8 +51,9 @@ ph_core* ph_core_new_with(const ph_options* options,
     list_clear(&core->searches);
     list_clear(&core->stream_list);
     list_clear(&core->gatherings.list);
-    core->inbox =
-        (struct inbox){.limit = {SIZE_MAX, PH_INBOX_MAX}, .overhead = sizeof(struct stored)};
+    shares_open(&core->shares);
+    inbox_open(&core->inbox);
+    callers_open(&core->callers);
     core->room = (struct room){.destination_bytes = ON_THE_WAY_MAX, .receipts = SIZE_MAX};
     paths_open(&core->deliveries);
     arrivals_open(&core->arrivals);
@@ -72,10 +73,15 @@ ph_core* ph_core_new_with(const ph_options* options,
 void ph_core_delete(ph_core* core) {
     core_ended(core);
     gatherings_close(core);
+    core->closing = true;
+    struct stored_list unread = inbox_take_all(core);
+    for (ph_message* message; (message = stored_take(&unread)) != NULL;) {
+        ph_free(message);
+    }
+    arrivals_close(core);
     deliveries_close(core);
     assert(core->receipts.table.count == 0);
     free(core->receipts.table.buckets);
-    arrivals_close(core);
     streams_close(core);
     ph_event event;
     while (ph_core_event(core, &event)) {
@@ -132,12 +138,14 @@ bool ph_core_event(ph_core* core, ph_event* event) {
         return true;
     }
     *event = (ph_event){.kind = PH_MESSAGE};
-    while ((event->message = stored_take(&core->messages)) != NULL) {
-        inbox_release(&core->inbox, FOR_HANDLERS, (struct account){1, event->message->bytes});
-        if (ph_core_deadline(event->message) > core->served_at) {
+    for (struct stored* next;
+         (next = inbox_take(core, FOR_HANDLERS, 1, core->now).first) != NULL;) {
+        inbox_settle(core, FOR_HANDLERS);
+        if (ph_core_deadline(&next->message) > core->served_at) {
+            event->message = &next->message;
             return true;
         }
-        ph_free(event->message);
+        ph_free(&next->message);
     }
     return false;
 }
@@ -164,6 +172,7 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
     peer->basic = (frame->flags & EXTENDED) == 0;
     peer->incarnation = peer->basic ? 0 : peer->incarnation;
     peer->gone = false;
+    peer->sender.frame_at = core->now;
     peer->unpacks |= !peer->basic || ((frame->flags & (PACKED | ACKNOWLEDGE | REPORT)) != 0 &&
                                       same_id(&frame->to, &core->id));
     size_t bytes = 0;
@@ -173,7 +182,7 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
     if ((frame->flags & REPORT) != 0) {
         reports_frame(core, frame, peer);
     } else if (!datagrams_frame(core, frame)) {
-        arrivals_frame(core, frame, came_at);
+        arrivals_frame(core, frame, &peer->sender, came_at);
     }
 }
 
@@ -238,6 +247,10 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     next = earlier(next, registration_due(core, now));
     follow_registration(core, before);
     next = earlier(next, arrivals_due(core));
+    next = earlier(next, callers_due(core));
+    if (core->shares.contended) {
+        tenants_due(core);
+    }
     if (core->queries != NULL) { /* those that end may start probes and requests */
         queries_due(core, now);
     }

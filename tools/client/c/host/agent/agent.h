@@ -83,8 +83,10 @@ struct ph_agent {
     ph_core* core; /* of the transport */
     struct transport transport;
     bool interruptible;
-    struct wakeup ready; /* readable while messages wait; closed until ph_fd() */
+    struct wakeup ready;  /* readable while messages wait; closed until ph_fd() */
+    atomic_bool is_ready; /* as `ready` says, or would */
     pthread_t thread;
+
     pthread_mutex_t queue_lock; /* taken before `lock` */
     struct send_queue queue;
     pthread_mutex_t lock; /* of everything below, and of the core */
@@ -94,10 +96,8 @@ struct ph_agent {
     atomic_bool ending;       /* only answers are sent; set with `queue_lock`, too */
     atomic_bool holds_back;   /* messages may wait for others, in the send queue or in packs */
     atomic_bool has_taken;    /* there are messages in `taken` */
-    struct stored_list inbox; /* messages for the program */
     pthread_mutex_t taking;   /* of `taken`, so that receiving threads seldom take the other lock */
-    struct stored_list taken; /* from the inbox, all at once */
-    struct account taken_out; /* messages from there that the core still counts */
+    struct stored_list taken; /* the rest of the core's last batch */
     struct waiter* waiters;
     struct observer observer;
     uint64_t alarm_at; /* no waiter has an earlier deadline */
@@ -167,6 +167,8 @@ uint64_t waiters_due(ph_agent* agent, uint64_t now);
 /* --- work.c: with the lock --- */
 /* Queues the agent's state for the function of ph_on_state(). */
 void observer_queue_state(ph_agent* agent);
+/* Tells the threads that wait, and ph_fd(), whether there are messages. */
+void agent_note_messages(ph_agent* agent);
 /* Does what is due, sends, wakes the waiters, and notes when to do it again. */
 void agent_work_without_alarm(ph_agent* agent, uint64_t now);
 /* The same, and sets the alarm. It follows each use of the core by a thread of the program. */

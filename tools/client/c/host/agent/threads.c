@@ -103,7 +103,6 @@ ph_error observer_start(ph_agent* agent, ph_state_changed* changed, void* contex
 
 static void agent_delete(ph_agent* agent) {
     assert(agent->waiters == NULL && agent->polling.reader == NULL && agent->polling.sleepers == 0);
-    stored_append(&agent->taken, &agent->inbox);
     for (ph_message* message; (message = stored_take(&agent->taken)) != NULL;) {
         ph_free(message);
     }

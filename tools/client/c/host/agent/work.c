@@ -12,17 +12,22 @@ void observer_queue_state(ph_agent* agent) {
     }
 }
 
-static void take_events(ph_agent* agent) {
-    struct stored_list* const arrived = &agent->core->messages;
-    if (arrived->first != NULL) {
-        if (agent->inbox.first == NULL) {
-            wakeup_set(&agent->ready);
-            waiters_wake(agent, FOR_MESSAGE);
-        }
-        stored_append(&agent->inbox, arrived);
+void agent_note_messages(ph_agent* agent) {
+    const bool is_ready =
+        atomic_load(&agent->has_taken) || inbox_has_next(agent->core, FOR_HANDLERS);
+    if (is_ready && !agent->is_ready) {
+        wakeup_set(&agent->ready);
+        waiters_wake(agent, FOR_MESSAGE);
+    } else if (!is_ready && agent->is_ready) {
+        wakeup_clear(&agent->ready);
     }
-    ph_event event;
-    while (ph_core_event(agent->core, &event)) {
+    atomic_store_explicit(&agent->is_ready, is_ready, memory_order_relaxed);
+}
+
+static void take_events(ph_agent* agent) {
+    agent_note_messages(agent);
+    for (struct queued queued; core_take_event(agent->core, &queued);) {
+        const ph_event event = queued.event;
         if (event.kind == PH_STATE) {
             agent->state = event.state;
             agent->cause = event.error;

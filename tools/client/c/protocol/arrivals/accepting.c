@@ -7,8 +7,17 @@
 
 static const uint64_t kReportWait = 5 * MS; /* an answer within this time makes a report needless */
 
+static bool is_among_last(ph_core* core, const struct frame* frame, uint64_t hash) {
+    const struct path* const peer = path_find(core, &frame->from);
+    bool found = false;
+    for (unsigned i = 0; peer != NULL && i < LAST_SEEN; ++i) {
+        found |= peer->sender.last_seen[i] == hash;
+    }
+    return found;
+}
+
 bool arrival_is_known(ph_core* core, const struct frame* frame, uint64_t hash) {
-    return seen_before(core, hash) ||
+    return seen_before(core, hash) || (attempt_of(frame) > 1 && is_among_last(core, frame, hash)) ||
            (frame->performative == REQUEST &&
             job_find(core, &frame->from, frame->conversation, frame->number) != NULL);
 }
@@ -49,7 +58,7 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
         return false;
     }
     ph_error code = inbox_refusal(core, arrival);
-    if (code == PH_OK && is_early(arrival) && !orders_have_room(core)) {
+    if (code == PH_OK && is_early(arrival) && !orders_have_room(core, arrival)) {
         code = OVERLOADED;
     }
     if (code != PH_OK) {
@@ -64,6 +73,7 @@ static bool take_turn(ph_core* core, struct arrival* arrival) {
         ph_free(arrival->message); /* it has come in an earlier run */
     } else if (inbox_accept(core, arrival)) {
         seen_add(core, arrival->hash);
+        arrival->sender->last_seen[arrival->sender->seen_count++ % LAST_SEEN] = arrival->hash;
     } else {
         return false;
     }

@@ -17,12 +17,18 @@ static inline uint64_t fence_of(uint64_t hash) {
     return hash_add(hash, 1) | 1;
 }
 
+/* Of the whole message, as far as this frame tells. */
+static inline size_t arrival_bytes(const struct arrival* arrival) {
+    const bool is_partial = arrival->message == NULL && arrival->count != 0;
+    return arrival->frame.bytes * (is_partial ? arrival->count : 1);
+}
+
 /* --- ordering.c --- */
 /* The sender waits for no message below `floor`, so the receiver does not either. NULL: no
  * memory. */
 struct order* order_get(ph_core* core, const struct frame* frame, uint32_t run, uint32_t floor);
 bool order_holds(ph_core* core, const struct order* order, uint32_t turn);
-bool orders_have_room(ph_core* core);
+bool orders_have_room(ph_core* core, const struct arrival* arrival);
 /* Takes over the arrival's message. False: no memory. */
 bool order_hold(ph_core* core, const struct arrival* arrival);
 /* Takes out the message whose turn it is. False: it has not come. */
@@ -63,6 +69,9 @@ uint64_t transfers_due(ph_core* core);
 
 /* --- receiving.c --- */
 void arrivals_open(struct arrivals* all);
-void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at);
+void arrivals_frame(ph_core* core,
+                    const struct frame* frame,
+                    struct sender* sender,
+                    uint64_t came_at);
 uint64_t arrivals_due(ph_core* core);
 void arrivals_close(ph_core* core);

@@ -6,8 +6,6 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-enum { ANSWER_BYTES_MAX = 256 << 20 }; /* on their way; then no requests are taken */
-
 static bool is_from(const struct delivery* request, const ph_id* agent) {
     return request->path != NULL && is_direct(request) && same_id(&request->path->id, agent);
 }
@@ -56,7 +54,7 @@ bool is_for_withdrawn_offer(ph_core* core, const struct frame* frame) {
 
 ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
     struct frame* const frame = &arrival->frame;
-    if (is_answer(frame->performative)) {
+    if (is_answer(frame->performative) && (frame->flags & PACKED) == 0) {
         if ((frame->flags & PART) == 0) {
             return PH_OK; /* a request waits for it */
         }
@@ -77,9 +75,11 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
     if (core->for_binding && arrival->name[0] == 0 && !same_id(&frame->to, &core->id)) {
         return PH_UNKNOWN_CAPABILITY; /* it has no handler for that */
     }
-    const bool owes_much =
-        frame->performative == REQUEST && core->deliveries.answer_bytes >= ANSWER_BYTES_MAX;
-    return inbox_is_full(&core->inbox, arrival->name) || owes_much ? OVERLOADED : PH_OK;
+    const bool owes_much = frame->performative == REQUEST &&
+                           !may_answer(core, arrival->sender, (frame->flags & PART) != 0);
+    return owes_much || !inbox_admits(core, arrival->sender, arrival->name, arrival_bytes(arrival))
+               ? OVERLOADED
+               : PH_OK;
 }
 
 bool arrival_keep(struct arrival* arrival) {
@@ -96,25 +96,26 @@ bool arrival_keep(struct arrival* arrival) {
     return true;
 }
 
-static void accept_message(ph_core* core, ph_message* message) {
+/* Returns 1 if the message is for the program. It is then added to the list. */
+static unsigned sort_message(ph_core* core, ph_message* message, struct stored_list* list) {
     struct delivery* const request =
         request_for(core, &message->from, message->conversation, message->number);
     struct path* const peer = request != NULL ? path_get(core, &message->from) : NULL;
     if (peer != NULL) {
         reports_answered(core, request, peer, message);
-        return;
+        return 0;
     }
     if (is_answer(message->performative)) {
         ph_free(message); /* the request waits no longer */
-        return;
+        return 0;
     }
     struct stored* const stored = OWNER(message, struct stored, message);
     if (ph_wants_reply(message) && stored->block->requests == NULL) {
         stored->block->requests = core->offers.requests;
         atomic_fetch_add_explicit(&core->offers.requests->holders, 1, memory_order_relaxed);
     }
-    inbox_count(&core->inbox, message);
-    stored_append(&core->messages, &(struct stored_list){stored, stored});
+    stored_append(list, &(struct stored_list){stored, stored});
+    return 1;
 }
 
 static void accept_part(ph_core* core, const struct arrival* part) {
@@ -129,15 +130,6 @@ static void accept_part(ph_core* core, const struct arrival* part) {
     stream_add(core, request->stream, part->message);
 }
 
-/* Those of a pack, up to the first one that is malformed. */
-static unsigned count_records(const struct frame* frame) {
-    unsigned count = 0;
-    for (size_t at = 0; at + 2 <= frame->bytes; count += at <= frame->bytes ? 1 : 0) {
-        at += record_length(frame->data + at);
-    }
-    return count;
-}
-
 /* The sender may cut a pack for a capability, and send its messages again in other frames. */
 static bool is_new_record(ph_core* core, const ph_message* message) {
     const uint64_t hash = hash_key(core, &message->from, message->conversation, message->number);
@@ -148,7 +140,9 @@ static bool is_new_record(ph_core* core, const ph_message* message) {
     return true;
 }
 
-static bool accept_packed(ph_core* core, const struct frame* frame, const char* name) {
+static bool accept_packed(ph_core* core, const struct arrival* pack) {
+    const struct frame* const frame = &pack->frame;
+    const char* const name = pack->name;
     const unsigned count = count_records(frame);
     struct block* const block = count != 0 ? block_new(count, frame->bytes) : NULL;
     if (block == NULL) {
@@ -173,25 +167,29 @@ static bool accept_packed(ph_core* core, const struct frame* frame, const char* 
         }
         message_in(block, index++, &one, record.data, record.bytes);
     }
+    struct stored_list kept = {NULL, NULL};
+    size_t kept_count = 0;
     for (index = 0; index < count; ++index) {
         ph_message* const message = &block->stored[index].message;
         if (frame->addressing != TO_PROVIDER || is_new_record(core, message)) {
-            accept_message(core, message);
+            kept_count += sort_message(core, message, &kept);
         } else {
             ph_free(message);
         }
     }
+    inbox_add(core, pack->sender, &kept, kept_count);
     return true;
 }
 
 static bool add_job(ph_core* core, const struct arrival* request) {
     const uint32_t lifetime_ms = request->frame.lifetime_ms;
     struct job* const job = job_add(core,
+                                    path_of(request->sender),
                                     request->message,
-                                    lifetime_ms != 0 ? request->came_at + lifetime_ms * MS : NEVER,
-                                    core->now);
+                                    lifetime_ms != 0 ? request->came_at + lifetime_ms * MS : NEVER);
     if (job != NULL) {
         job->extended = true;
+        list_append(&request->sender->unanswered, &job->unanswered);
         job->takes_parts = (request->frame.flags & PART) != 0;
         block_of(request->message)->job = job_hold(job);
     }
@@ -201,7 +199,7 @@ static bool add_job(ph_core* core, const struct arrival* request) {
 bool inbox_accept(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     if ((frame->flags & PACKED) != 0) {
-        const bool accepted = accept_packed(core, frame, arrival->name);
+        const bool accepted = accept_packed(core, arrival);
         ph_free(arrival->message);
         return accepted;
     }
@@ -221,7 +219,8 @@ bool inbox_accept(ph_core* core, struct arrival* arrival) {
     if ((frame->flags & PART) != 0 && is_answer(frame->performative)) {
         accept_part(core, arrival);
     } else {
-        accept_message(core, arrival->message);
+        struct stored_list kept = {NULL, NULL};
+        inbox_add(core, arrival->sender, &kept, sort_message(core, arrival->message, &kept));
     }
     return true;
 }

@@ -3,17 +3,18 @@
 #include <stdlib.h>
 
 #include "protocol/arrivals/arrivals.h"
+#include "protocol/common/common.h"
 
 enum {
     ORDERS_MAX = 65536, /* then the one that has been idle for the longest time is forgotten */
     EARLY_BYTES_MAX = 32 << 20,
-    EARLY_OVERHEAD = 512, /* bytes that a message counts besides its data */
 };
 
 struct early {
     struct entry entry;
     struct link link;
     struct arrival arrival;
+    size_t weight; /* with the messages that a pack will become */
 };
 
 static uint64_t hash_turn(const struct order* order, uint32_t turn) {
@@ -31,22 +32,21 @@ static struct early* find_early(ph_core* core, const struct order* order, uint32
     return NULL;
 }
 
-static struct arrival take(struct arrivals* all, struct early* early) {
+static struct arrival take(ph_core* core, struct early* early) {
     const struct arrival arrival = early->arrival;
-    table_remove(&all->early, &early->entry);
+    table_remove(&core->arrivals.early, &early->entry);
     list_remove(&early->link);
     if (list_is_empty(&arrival.order->early)) {
         list_remove(&arrival.order->holding);
     }
-    assert(all->early_bytes >= arrival.frame.bytes + EARLY_OVERHEAD);
-    all->early_bytes -= arrival.frame.bytes + EARLY_OVERHEAD;
+    share_return(core, arrival.sender, EARLY_BYTES, early->weight);
     free(early);
     return arrival;
 }
 
 void order_drop(ph_core* core, struct order* order) {
     for (struct link* at; (at = list_take(&order->early)) != NULL;) {
-        ph_free(take(&core->arrivals, OWNER(at, struct early, link)).message);
+        ph_free(take(core, OWNER(at, struct early, link)).message);
     }
 }
 
@@ -94,7 +94,7 @@ struct order* order_get(ph_core* core, const struct frame* frame, uint32_t run, 
             struct early* const early = OWNER(at, struct early, link);
             next = at->next;
             if (precedes(early->arrival.turn, floor)) {
-                ph_free(take(all, early).message);
+                ph_free(take(core, early).message);
             }
         }
     }
@@ -116,11 +116,18 @@ void orders_drop_silent(ph_core* core, uint64_t silence) {
     }
 }
 
-bool orders_have_room(ph_core* core) {
-    if (core->arrivals.early_bytes >= EARLY_BYTES_MAX) {
+static bool has_share(ph_core* core, const struct arrival* arrival) {
+    return share_admits(
+        core, arrival->sender, EARLY_BYTES, arrival_bytes(arrival), EARLY_BYTES_MAX);
+}
+
+bool orders_have_room(ph_core* core, const struct arrival* arrival) {
+    struct arrivals* const all = &core->arrivals;
+    if (!has_share(core, arrival) && core->now >= all->early_tidy_at) {
+        all->early_tidy_at = core->now + STALLED_MS * MS / 8;
         orders_drop_silent(core, STALLED_MS * MS);
     }
-    return core->arrivals.early_bytes < EARLY_BYTES_MAX;
+    return has_share(core, arrival);
 }
 
 bool order_hold(ph_core* core, const struct arrival* arrival) {
@@ -130,11 +137,15 @@ bool order_hold(ph_core* core, const struct arrival* arrival) {
         ph_free(arrival->message);
         return false;
     }
-    *early = (struct early){.arrival = *arrival};
+    const size_t records =
+        (arrival->frame.flags & PACKED) != 0 ? count_records(&arrival->frame) : 0;
+    *early = (struct early){.arrival = *arrival,
+                            .weight = sizeof *early + block_of(arrival->message)->weight +
+                                      records * sizeof(struct stored)};
     table_add(&all->early, &early->entry, hash_turn(arrival->order, arrival->turn));
     list_append(&arrival->order->early, &early->link);
     list_append(&all->holding, &arrival->order->holding);
-    all->early_bytes += arrival->frame.bytes + EARLY_OVERHEAD;
+    share_take(core, arrival->sender, EARLY_BYTES, early->weight);
     return true;
 }
 
@@ -142,7 +153,7 @@ bool order_take(ph_core* core, struct order* order, struct arrival* arrival) {
     struct early* const early =
         list_is_empty(&order->early) ? NULL : find_early(core, order, order->next);
     if (early != NULL) {
-        *arrival = take(&core->arrivals, early);
+        *arrival = take(core, early);
     }
     return early != NULL;
 }

@@ -20,6 +20,14 @@ void arrivals_open(struct arrivals* all) {
     all->check_at = all->report_at = NEVER;
 }
 
+static bool was_returned(ph_core* core, const struct frame* request) {
+    const struct job* const job =
+        core->callers.has_returned
+            ? job_find(core, &request->from, request->conversation, request->number)
+            : NULL;
+    return job != NULL && job->returned;
+}
+
 /* --- probes --- */
 
 static void probe(ph_core* core, struct arrival* arrival) {
@@ -38,7 +46,8 @@ static void probe(ph_core* core, struct arrival* arrival) {
                                     .flags = EXTENDED,
                                     .performative = REQUEST};
         const uint64_t hash = hash_key(core, &about.from, about.conversation, about.number);
-        if (frame->data[0] == ASK && arrival_is_known(core, &about, hash)) {
+        if (frame->data[0] == ASK && arrival_is_known(core, &about, hash) &&
+            !was_returned(core, &about)) {
             report(core, &about, TAKEN, NULL, 0, 0);
             return;
         }
@@ -107,8 +116,11 @@ static void take_unacknowledged(ph_core* core, struct arrival* arrival) {
     }
 }
 
-void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at) {
-    struct arrival arrival = {.frame = *frame, .came_at = came_at, .name = ""};
+void arrivals_frame(ph_core* core,
+                    const struct frame* frame,
+                    struct sender* sender,
+                    uint64_t came_at) {
+    struct arrival arrival = {.frame = *frame, .sender = sender, .came_at = came_at, .name = ""};
     if ((frame->flags & EXTENDED) == 0) {
         arrival.frame.flags %= EXTENDED; /* the higher flags need that one */
     }
@@ -126,6 +138,11 @@ void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at) 
     arrival.hash = hash_key(core, &frame->from, frame->conversation, frame->number);
     if ((arrival.frame.flags & PROBE) != 0) {
         probe(core, &arrival);
+        return;
+    }
+    if (was_returned(core, frame)) { /* the first report is for a caller that has missed it */
+        report(core, frame, RETURNED, NULL, 0, 0);
+        arrival_refuse(core, frame, DRAINING);
         return;
     }
     if ((frame->flags & FRAGMENT) != 0 && !read_position(&arrival)) {
@@ -170,7 +187,8 @@ void arrivals_close(ph_core* core) {
         job_forget(core, OWNER(all->jobs_by_age.next, struct job, by_age));
     }
     orders_close(core);
-    assert(all->open_bytes == 0 && all->early_bytes == 0 && all->jobs.count == 0);
+    assert(all->open_bytes == 0 && core->shares.sums.held[EARLY_BYTES] == 0 &&
+           all->jobs.count == 0);
     free(all->transfers.buckets);
     free(all->jobs.buckets);
     free(all->seen[0].hash);

@@ -13,6 +13,7 @@ enum {
     OPEN_BYTES_MAX = 64 << 20, /* of messages that are not complete */
     SHORT_BYTES = 4 << 20,     /* beyond that, for messages that need no report to be finished */
     TRANSFERS_MAX = 1024,
+    PACK_MAX = 64 << 10,    /* no datagram was longer, before its path became narrow */
     FRAGMENTS_REPORTED = 8, /* a report follows after so many, or after kFragmentsWait */
     /* For basic senders. */
     GRANTED = 64,  /* fragments on their way at a time, of all messages */
@@ -21,6 +22,14 @@ enum {
 };
 
 static const uint64_t kFragmentsWait = 1 * MS, kAskAgain = 10 * MS, kAskMax = 1000 * MS;
+
+/* A message trickles if its fragments still come after kTrickleAge, and the rest needs kTrickle. */
+static const uint64_t kTrickleAge = 250 * MS, kTrickle = 10000 * MS;
+
+/* A short message counts for its place in the table. */
+static size_t weight_of(size_t room) {
+    return latest(room, OPEN_BYTES_MAX / TRANSFERS_MAX);
+}
 
 static bool has(const struct transfer* transfer, unsigned index) {
     return (transfer->bits[index / 8] >> index % 8 & 1) != 0;
@@ -45,12 +54,51 @@ void transfer_end(ph_core* core, struct transfer* transfer) {
         list_remove(&transfer->by_age);
         assert(core->arrivals.open_bytes >= transfer->room);
         core->arrivals.open_bytes -= transfer->room;
+        share_return(core, transfer->first.sender, TRANSFER_BYTES, weight_of(transfer->room));
         ph_free(transfer->first.message);
         free(transfer);
     }
 }
 
 /* --- room --- */
+
+static bool trickles(const struct transfer* transfer, uint64_t now) {
+    const uint64_t age = now - earlier(now, transfer->begun_at);
+    return transfer->progress_at >= transfer->begun_at + kTrickleAge &&
+           age * (transfer->count - transfer->held) > kTrickle * transfer->held;
+}
+
+/* The message that gives way to a new one, or NULL: a silent one; else the least complete one whose
+ * sender would still hold more afterwards, or that trickles. Slow senders do not displace each
+ * other, or none would finish. */
+static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, size_t wanted) {
+    const struct link* const all = &core->arrivals.transfers_by_age;
+    const struct sender* const sender = arrival->sender;
+    if (!list_is_empty(all) &&
+        core->now >= OWNER(all->next, struct transfer, by_age)->progress_at + STALLED_MS * MS) {
+        return OWNER(all->next, struct transfer, by_age);
+    }
+    if (arrival->index != 0 || is_early(arrival) ||
+        sender->held[TRANSFER_BYTES] == core->shares.sums.held[TRANSFER_BYTES]) {
+        return NULL;
+    }
+    core->shares.contended = true;
+    const bool may_be_fast = sender->held[TRANSFER_BYTES] == 0 && core->now >= sender->slow_until;
+    struct transfer* loser = NULL;
+    for (struct link* at = all->next; at != all; at = at->next) {
+        struct transfer* const each = OWNER(at, struct transfer, by_age);
+        const struct sender* const holder = each->first.sender;
+        const bool is_lighter_tenant =
+            holder->tenant != sender->tenant && share_exceeds(sender, holder, TRANSFER_BYTES, 0);
+        if ((loser == NULL || each->held < loser->held) &&
+            (share_exceeds(
+                 holder, sender, TRANSFER_BYTES, weight_of(each->room) + weight_of(wanted)) ||
+             (may_be_fast && !is_lighter_tenant && trickles(each, core->now)))) {
+            loser = each;
+        }
+    }
+    return loser;
+}
 
 /* Messages that are early leave half of it to those that they wait for. */
 static bool find_room(ph_core* core, const struct arrival* arrival, size_t wanted) {
@@ -64,8 +112,8 @@ static bool find_room(ph_core* core, const struct arrival* arrival, size_t wante
                                     : OPEN_BYTES_MAX - all->next_bytes;
     while (all->open_bytes + wanted > limit ||
            all->transfers.count >= TRANSFERS_MAX / (early ? 2 : 1)) {
-        struct transfer* const oldest = OWNER(all->transfers_by_age.next, struct transfer, by_age);
-        if (all->transfers.count == 0 || core->now < oldest->progress_at + STALLED_MS * MS) {
+        struct transfer* const loser = loser_to(core, arrival, wanted);
+        if (loser == NULL) {
             if (all->next_hash == 0 && !is_short && !early) {
                 all->next_hash = arrival->hash;
                 all->next_bytes = wanted;
@@ -73,7 +121,8 @@ static bool find_room(ph_core* core, const struct arrival* arrival, size_t wante
             }
             return false;
         }
-        transfer_end(core, oldest); /* a sender that comes back sends everything again */
+        loser->first.sender->slow_until = core->now + GIVE_UP_MS * MS;
+        transfer_end(core, loser); /* a sender that comes back sends everything again */
     }
     return true;
 }
@@ -103,11 +152,12 @@ static struct transfer* begin(ph_core* core, struct arrival* arrival) {
     transfer->granted = (unsigned)earlier(FIRST_FRAGMENTS, count);
     transfer->fragment_bytes = fragment_bytes;
     transfer->room = bytes;
-    transfer->asked_at = transfer->progress_at = core->now;
+    transfer->asked_at = transfer->begun_at = transfer->progress_at = core->now;
     transfer->wait = kAskAgain;
     table_add(&core->arrivals.transfers, &transfer->entry, arrival->hash);
     list_append(&core->arrivals.transfers_by_age, &transfer->by_age);
     core->arrivals.open_bytes += bytes;
+    share_take(core, arrival->sender, TRANSFER_BYTES, weight_of(bytes));
     core->arrivals.check_at = earlier(core->arrivals.check_at, core->now + GIVE_UP_MS * MS);
     return transfer;
 }
@@ -216,7 +266,7 @@ static void grant(ph_core* core, struct transfer* transfer) {
 /* --- fragments --- */
 
 /* It is delivered even if the program has no room now. Here it would keep out the answers that the
- * program may need before it can take more. */
+ * program may need before it can take more. A pack is not, since it grows when it is unpacked. */
 static void join(ph_core* core, struct transfer* transfer, const struct arrival* last) {
     struct arrival whole = transfer->first;
     whole.frame = with_attempt(transfer, whole.frame);
@@ -229,10 +279,13 @@ static void join(ph_core* core, struct transfer* transfer, const struct arrival*
     transfer->first.message = NULL;
     transfer_end(core, transfer);
     const ph_error code = inbox_refusal(core, &whole);
-    if (code == PH_OK || code == OVERLOADED) {
+    const bool has_room =
+        code == PH_OK &&
+        (!is_early(&whole) || (whole.frame.flags & PACKED) == 0 || orders_have_room(core, &whole));
+    if (has_room || (code == OVERLOADED && (whole.frame.flags & PACKED) == 0)) {
         arrival_complete(core, &whole);
     } else {
-        arrival_refuse(core, &whole.frame, code);
+        arrival_refuse(core, &whole.frame, code != PH_OK ? code : OVERLOADED);
         ph_free(whole.message);
     }
 }
@@ -265,7 +318,7 @@ static struct transfer* transfer_for(ph_core* core, struct arrival* arrival) {
         transfer_end(core, transfer); /* the sender has divided it anew, or restarted */
         transfer = NULL;
     }
-    if (frame->bytes * (count - 1) > PAYLOAD_MAX) {
+    if (frame->bytes * (count - 1) > ((frame->flags & PACKED) != 0 ? PACK_MAX : PAYLOAD_MAX)) {
         arrival_refuse(core, frame, PH_TOO_LARGE);
         return NULL;
     }

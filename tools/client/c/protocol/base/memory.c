@@ -118,6 +118,10 @@ void* memory_take(size_t bytes) {
     return piece_new(bytes);
 }
 
+size_t memory_size(const void* piece) {
+    return piece_size(piece) + 3 * sizeof(struct head);
+}
+
 /* The oldest one gives way. */
 void memory_return(void* piece) {
     const size_t size = piece_size(piece);

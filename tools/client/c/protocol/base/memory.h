@@ -6,6 +6,8 @@
 
 void* memory_take(size_t bytes);
 void memory_return(void* piece);
+/* What a piece really takes, with the heads before it. */
+size_t memory_size(const void* piece);
 /* Zeros that are read at random. Huge pages spare the processor a search for each. For free(). */
 void* memory_for_table(size_t bytes);
 /* Frees the pieces that are kept. */

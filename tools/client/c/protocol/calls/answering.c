@@ -7,10 +7,13 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-static ph_error collect(struct job* job, const void* data, size_t bytes) {
+static ph_error collect(ph_core* core, struct job* job, const void* data, size_t bytes) {
     const size_t wanted = job->collected_bytes + bytes;
     if (wanted > MESSAGE_MAX) {
         return PH_TOO_LARGE;
+    }
+    if (bytes == 0) {
+        return PH_OK;
     }
     if (wanted > job->collected_size) {
         uint8_t* const grown = realloc(job->collected, 2 * wanted);
@@ -22,6 +25,7 @@ static ph_error collect(struct job* job, const void* data, size_t bytes) {
     }
     write_bytes(job->collected + job->collected_bytes, data, bytes);
     job->collected_bytes = wanted;
+    answer_take(core, job->caller, job, bytes);
     return PH_OK;
 }
 
@@ -48,13 +52,14 @@ ph_error reply_start(ph_core* core,
     if (error != PH_OK) {
         return error;
     }
+    answers_make_room(core, bytes); /* it is sent in any case, since its work is done */
     struct job* const job = job_find(core, &request->from, request->conversation, request->number);
     if (!is_wanted(job, now)) {
         job_forget(core, job);
         return PH_OK;
     }
     if (job != NULL && job->collected_bytes != 0 && performative == INFORM) {
-        if ((error = collect(job, data, bytes)) != PH_OK) {
+        if ((error = collect(core, job, data, bytes)) != PH_OK) {
             return error;
         }
         data = job->collected;
@@ -65,6 +70,10 @@ ph_error reply_start(ph_core* core,
         delivery_new(AN_ANSWER, &to, data, bytes, job != NULL && job->extended ? headers : NULL);
     if (answer != NULL) {
         answer->performative = performative;
+    }
+    if (job != NULL) {
+        job_drop_collected(core, job);
+        list_remove(&job->unanswered);
     }
     const struct key key = {request->from, request->conversation, request->number};
     return answer_start(core, &key, job, answer);
@@ -94,6 +103,40 @@ ph_error ph_core_fail(
     return reply_start(core, request, reason, strlen(reason), headers, FAILURE, now);
 }
 
+/* If the report is lost, or the caller does not know it, the request moves when this agent has
+ * deregistered. */
+void request_return(ph_core* core,
+                    const ph_message* request,
+                    bool is_for_capability,
+                    uint64_t now) {
+    static const char kClosed[] = "the agent was closed";
+    static const ph_header kCode[] = {{PH_CODE_HEADER, "closed"}, {PH_UNBEGUN_HEADER, ""}, {0}};
+    core->now = now;
+    struct job* const job = job_find(core, &request->from, request->conversation, request->number);
+    if (job == NULL || !job->extended || !is_for_capability || !is_wanted(job, now) ||
+        core->ended) {
+        reply_start(core, request, kClosed, sizeof kClosed - 1, kCode, FAILURE, now);
+        return;
+    }
+    const struct frame about = {.from = request->from,
+                                .conversation = request->conversation,
+                                .number = request->number,
+                                .flags = EXTENDED};
+    job->returned = core->callers.has_returned = true;
+    list_remove(&job->unanswered);
+    report(core, &about, RETURNED, NULL, 0, 0);
+}
+
+/* False: the job has ended instead. */
+static bool has_room_for_part(ph_core* core, struct job* job, size_t bytes) {
+    static const ph_header kCode[] = {{PH_CODE_HEADER, "overloaded"}, {0}};
+    if (!answers_make_room(core, bytes) && !job->abandoned &&
+        !share_admits(core, job->caller, ANSWER_BYTES, bytes, ANSWER_BYTES_MAX)) {
+        job_fail(core, job, "the provider has no room for more parts to this caller", kCode, 0);
+    }
+    return !job->abandoned;
+}
+
 ph_error part_start(ph_core* core,
                     struct job* job,
                     const void* data,
@@ -102,8 +145,11 @@ ph_error part_start(ph_core* core,
                     uint64_t now) {
     core->now = now;
     const ph_error error = answer_error(core, bytes, headers);
-    if (error != PH_OK || !job->takes_parts) {
-        return error != PH_OK ? error : collect(job, data, bytes);
+    if (error != PH_OK || !has_room_for_part(core, job, bytes)) {
+        return error != PH_OK ? error : PH_CANCELLED;
+    }
+    if (!job->takes_parts) {
+        return collect(core, job, data, bytes);
     }
     const ph_address to = ph_to_agent(job->key.from);
     if (job->sequence == NULL) {
@@ -131,7 +177,8 @@ ph_error ph_core_reply_part(ph_core* core,
         return error != PH_OK ? error : PH_CANCELLED;
     }
     struct job* job = job_find(core, &request->from, request->conversation, request->number);
-    if (job == NULL && (job = job_add(core, request, NEVER, now)) == NULL) {
+    if (job == NULL &&
+        (job = job_add(core, path_get(core, &request->from), request, NEVER)) == NULL) {
         return PH_NO_MEMORY;
     }
     return part_start(core, job, data, bytes, headers, now);
@@ -139,5 +186,6 @@ ph_error ph_core_reply_part(ph_core* core,
 
 bool ph_core_has_room(const ph_core* core, const ph_message* request) {
     const struct job* const job = block_of(request)->job;
-    return core->ended || job == NULL || atomic_load(&job->cancelled) || !has_many_parts(job);
+    return core->ended || job == NULL || atomic_load(&job->cancelled) ||
+           job_has_room((ph_core*)core, job);
 }

@@ -10,6 +10,8 @@ bool query_answer(ph_core* core, const struct frame* frame);
 /* Returns a ticket, or 0 without memory. `flags` are those of the query. */
 uint64_t providers_start(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t timeout, uint64_t now);
+/* Asks for the tenants of the senders that compete for a limit. */
+void tenants_due(ph_core* core);
 void query_forget(ph_core* core, uint64_t ticket);
 /* With the time NEVER it ends all, since the agent is closed. */
 uint64_t queries_due(ph_core* core, uint64_t now);
@@ -72,6 +74,10 @@ ph_error part_start(ph_core* core,
                     size_t bytes,
                     const ph_header* headers,
                     uint64_t now);
+
+/* The agent closes, and its program will begin neither this request nor a later one. Only the ids
+ * are read. `is_for_capability`: another provider may take it. */
+void request_return(ph_core* core, const ph_message* request, bool is_for_capability, uint64_t now);
 
 /* --- gather.c --- */
 /* ph_core_gather() for a request that is known to be valid. */

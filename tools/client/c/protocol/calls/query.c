@@ -7,6 +7,7 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feeds/feeds.h"
 #include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
 
 /* For a router that knows no provider to ask the other routers. */
 static const uint64_t kDiscover = 100 * MS;
@@ -46,6 +47,32 @@ uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t n
                        query_new(core, FOR_TENANT, &(ph_address){.id = of}, later(now, timeout)));
 }
 
+/* These queries count against the router's rate of registrations, so few leave at a time. */
+void tenants_due(ph_core* core) {
+    enum { OPEN_MAX = 16, PAUSE_MS = 50, WAIT_MS = 3000 };
+
+    struct shares* const all = &core->shares;
+    if (core->now < all->ask_at || core->closing || core->ended) {
+        return;
+    }
+    all->contended = false;
+    all->ask_at = core->now + PAUSE_MS * MS;
+    unsigned open = 0;
+    for (const struct query* query = core->queries; query != NULL; query = query->next) {
+        ++open;
+    }
+    while (open < OPEN_MAX && !list_is_empty(&all->unasked)) {
+        const struct sender* const sender = OWNER(list_take(&all->unasked), struct sender, unasked);
+        if (!sender_is_idle(sender)) {
+            query_new(core,
+                      FOR_TENANT,
+                      &(ph_address){.id = path_of(sender)->id},
+                      core->now + WAIT_MS * MS);
+            ++open;
+        }
+    }
+}
+
 static void delete_query(struct query** at) {
     struct query* const query = *at;
     *at = query->next;
@@ -72,8 +99,26 @@ static void end_with(
     core_event_with(core, &event, &(struct event_detail){.cause = ROUTER_SILENT});
 }
 
+/* For the shares, a sender about which the router tells nothing has no tenant. */
+static void end_tenant(
+    ph_core* core, struct query** at, ph_error error, const void* name, size_t bytes) {
+    if ((*at)->ticket != 0) {
+        end_with(core, at, error, name, bytes);
+        return;
+    }
+    struct path* const path = path_find(core, &(*at)->to.id);
+    if (path != NULL && error < PH_NO_ANSWER) {
+        inbox_set_tenant(core, &path->sender, name, bytes);
+    }
+    delete_query(at);
+}
+
 static void end(ph_core* core, struct query** at, ph_error error) {
     struct query* const query = *at;
+    if (query->purpose == FOR_TENANT) {
+        end_tenant(core, at, error, NULL, 0);
+        return;
+    }
     if (query->ticket != 0) {
         end_with(core, at, error, query->providers, query->count * sizeof *query->providers);
         return;
@@ -160,7 +205,7 @@ bool query_answer(ph_core* core, const struct frame* frame) {
     } else if (frame->type == TYPE_QUERY_REPLY && query->purpose == FOR_TENANT) {
         size_t bytes = 0;
         const uint8_t* const name = tlv_find(frame->data, frame->bytes, TLV_TENANT, &bytes);
-        end_with(core, at, PH_OK, name, name != NULL ? bytes : 0);
+        end_tenant(core, at, PH_OK, name, name != NULL ? bytes : 0);
     } else if (frame->type == TYPE_QUERY_REPLY) {
         const ph_error error = take_page(core, query, frame);
         const uint8_t* const cursor = payload_tlv(frame, TLV_CURSOR, 4);

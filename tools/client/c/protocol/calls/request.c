@@ -7,6 +7,13 @@
 
 static const uint64_t kCancel = 5000 * MS; /* for how long a cancellation is repeated */
 
+/* Above its lowest byte, a ph_repeat has the bound plus one; 0: the default. */
+enum { REPEAT_KINDS = 256, REPEATS_DEFAULT = 2, REPEATS_MAX = 254 };
+
+ph_repeat ph_repeat_up_to(ph_repeat when, unsigned providers) {
+    return (ph_repeat)(when % REPEAT_KINDS + (earlier(providers, REPEATS_MAX) + 1) * REPEAT_KINDS);
+}
+
 bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t now) {
     core->now = now;
     struct stream* const stream = stream_find(core, ticket);
@@ -14,7 +21,7 @@ bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t 
     *taken = (struct queued){.event = {.kind = PH_ANSWER, .ticket = ticket, .message = part}};
     if (part != NULL) {
         --stream->count;
-        stream->bytes -= part->bytes;
+        stream->bytes -= payload_bytes(part);
         if (stream->refused.flags != 0 && stream->count <= PARTS_MAX / 2 &&
             stream->bytes <= PART_BYTES_MAX / 2) {
             report(core, &stream->refused, READY, NULL, 0, 0);
@@ -26,8 +33,7 @@ bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t 
         return stream == NULL;
     }
     const ph_message* const answer = stream->end.event.message;
-    if (stream->end.event.error != PH_OK ||
-        (answer != NULL && answer->bytes + block_of(answer)->header_bytes != 0)) {
+    if (stream->end.event.error != PH_OK || (answer != NULL && payload_bytes(answer) != 0)) {
         *taken = stream->end;
         stream->end.event.message = NULL;
     }
@@ -48,7 +54,7 @@ ph_error request_error(const ph_address* to, size_t bytes, const ph_context* con
     if (plain.addressing == TO_ALL ||
         (context != NULL &&
          (!trace_from_text(&trace, context->traceparent) || !headers_are_valid(context->headers) ||
-          (unsigned)context->repeat > PH_IF_SILENT))) {
+          (unsigned)context->repeat % REPEAT_KINDS > PH_IF_SILENT))) {
         return PH_INVALID;
     }
     return message_error(&plain, bytes);
@@ -72,9 +78,11 @@ static struct delivery* request_new(ph_core* core,
         request->conversation = call->has_conversation ? context->conversation : random_id(core);
         request->performative = REQUEST;
         request->sequence = sequence;
-        request->repeat = context->repeat;
+        const unsigned bound = (unsigned)context->repeat / REPEAT_KINDS;
+        request->repeats_left = bound != 0 ? bound - 1 : REPEATS_DEFAULT;
+        request->repeat = request->repeats_left != 0 ? context->repeat % REPEAT_KINDS : PH_NEVER;
         request->timeout_error = call->tells_undelivered ? PH_NOT_DELIVERED : PH_NO_ANSWER;
-        if (request->header_bytes != 0 || context->repeat == PH_NEVER || is_for_offer(&to)) {
+        if (request->header_bytes != 0 || request->repeat == PH_NEVER || is_for_offer(&to)) {
             request->route.start = WHEN_RECEIVER_IS_KNOWN;
         }
         request->route.absence = (given->addressing & WAITS) != 0 ? WAIT_IF_ABSENT : FAIL_IF_ABSENT;

@@ -334,12 +334,16 @@ ph_error ph_core_send_in(ph_core* core,
     return send_start(core, &message, &call, now);
 }
 
+/* If silent destinations have taken all room, each other one may still have a little. */
 bool has_room_for(ph_core* core, const ph_address* to) {
+    enum { LITTLE = 64 << 10 };
+
     const struct path* const path = path_find(core, &to->id);
+    const size_t held = path != NULL ? path->bytes : 0, all = core->deliveries.own_bytes;
     return !core->out.blocked && feeds_have_room(core, to) &&
-           core->deliveries.bytes <= ALL_ON_THE_WAY_MAX &&
-           core->receipts.unawaited < core->room.receipts &&
-           (path == NULL || path->bytes <= core->room.destination_bytes);
+           held <= core->room.destination_bytes &&
+           ((all <= ALL_ON_THE_WAY_MAX && core->receipts.unawaited < core->room.receipts) ||
+            (held < LITTLE && all <= ALL_ON_THE_WAY_MAX + ALL_ON_THE_WAY_MAX / 4));
 }
 
 uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {

@@ -30,14 +30,77 @@ void output_put_back(ph_core* core, const uint8_t* datagram);
 /* Whether a datagram goes to the router that the agent is leaving. */
 bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram);
 
+/* --- shares.c: `kind` is an enum resource --- */
+
+void shares_open(struct shares* all);
+void sender_open(struct shares* all, struct sender* sender);
+bool sender_is_idle(const struct sender* sender);
+void sender_close(struct sender* sender);
+/* Moves what it holds to its tenant. See inbox_set_tenant(). */
+void sender_join(ph_core* core, struct sender* sender, const char* name, size_t bytes);
+void share_take(ph_core* core, struct sender* sender, unsigned kind, size_t amount);
+void share_return(ph_core* core, struct sender* sender, unsigned kind, size_t amount);
+/* share_admits() for a resource of which much is in use. */
+bool share_has_room(
+    ph_core* core, const struct sender* sender, unsigned kind, size_t amount, size_t limit);
+/* Whether one holds so much more than the other. Across tenants, their sums are compared. */
+bool share_exceeds(const struct sender* one, const struct sender* other, unsigned kind, size_t by);
+
+static inline bool share_admits(
+    ph_core* core, const struct sender* sender, unsigned kind, size_t amount, size_t limit) {
+    return core->shares.sums.held[kind] + amount <= limit / 4 ||
+           share_has_room(core, sender, kind, amount, limit);
+}
+
+/* Whether a request of this caller may begin. */
+static inline bool may_answer(ph_core* core, const struct sender* caller, bool in_parts) {
+    return !(in_parts && core->now < caller->no_streams_until) &&
+           share_admits(
+               core, caller, ANSWER_BYTES, 1, in_parts ? STREAM_BYTES_MAX : ANSWER_BYTES_MAX);
+}
+
+static inline bool all_handlers_run(const ph_core* core) {
+    return core->shares.sums.held[HANDLERS] >= core->inbox.handlers_max;
+}
+
+/* --- turns.c --- */
+
+void inbox_open(struct inbox* inbox);
+bool inbox_admits(ph_core* core, const struct sender* sender, const char* capability, size_t bytes);
+/* Takes over messages of one block. */
+void inbox_add(ph_core* core, struct sender* sender, struct stored_list* messages, size_t count);
+/* The router has told the sender's tenant. */
+void inbox_set_tenant(ph_core* core, struct sender* sender, const char* name, size_t bytes);
+bool inbox_has_next(ph_core* core, unsigned account);
+/* Whether a message of another sender waits only for a handler. */
+bool inbox_has_others(ph_core* core, const struct sender* but);
+/* The next batch. It counts against the limits until the next one, or until inbox_settle(). */
+struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint64_t now);
+void inbox_settle(ph_core* core, unsigned account);
+/* Of an agent that closes. */
+struct stored_list inbox_take_all(ph_core* core);
+
 /* --- jobs.c --- */
+
+enum { CALLERS_LOOK_MS = 250 };
 /* NULL: no memory. */
-struct job* job_add(ph_core* core, const ph_message* request, uint64_t deadline, uint64_t now);
+struct job* job_add(ph_core* core,
+                    struct path* caller,
+                    const ph_message* request,
+                    uint64_t deadline);
 struct job* job_find(ph_core* core, const ph_id* from, uint64_t conversation, uint64_t number);
 void job_cancel(ph_core* core, struct job* job);
-/* Gives the program EVENT_JOB, if it watches the job. */
-void job_tell(ph_core* core, struct job* job);
 void job_forget(ph_core* core, struct job* job);
+/* Count the memory of an answer. The job may be NULL. */
+void answer_take(ph_core* core, struct sender* caller, struct job* job, size_t weight);
+void answer_return(ph_core* core, struct sender* caller, struct job* job, size_t weight);
+void job_drop_collected(ph_core* core, struct job* job);
+/* Whether its next part may follow. */
+bool job_has_room(ph_core* core, const struct job* job);
+/* Its handler waits for that. `holds_up` as in the job. */
+void job_block(ph_core* core, struct job* job, bool holds_up);
+/* Lets its handler go on. */
+void job_wake(ph_core* core, struct job* job);
 
 /* --- messages.c --- */
 /* So many messages, and room for their data. */

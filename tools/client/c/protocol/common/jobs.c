@@ -5,19 +5,76 @@
 #include "protocol/common/common.h"
 
 enum {
+    AHEAD_BYTES_MAX = 8 << 20, /* of a job that runs ahead of its caller */
     TIDY_FIRST = 1024,
     JOBS_MAX = 800000, /* then the oldest are forgotten: the program does not answer them */
 };
 
+void answer_take(ph_core* core, struct sender* caller, struct job* job, size_t weight) {
+    share_take(core, caller, ANSWER_BYTES, weight);
+    if (job == NULL) {
+        return;
+    }
+    if (job->weight == 0 && job->caller != NULL) {
+        list_append(&caller->owed, &job->owed);
+        job->progress_at = core->now;
+        job->refused = false;
+    }
+    job->weight += weight;
+}
+
+void answer_return(ph_core* core, struct sender* caller, struct job* job, size_t weight) {
+    share_return(core, caller, ANSWER_BYTES, weight);
+    if (job != NULL && (job->weight -= weight) == 0) {
+        list_remove(&job->owed);
+    }
+}
+
+void job_drop_collected(ph_core* core, struct job* job) {
+    if (job != NULL && job->collected != NULL) {
+        answer_return(core, job->caller, job, job->collected_bytes);
+        free(job->collected);
+        job->collected = NULL;
+        job->collected_bytes = job->collected_size = 0;
+    }
+}
+
+/* Beyond its caller's share, a stream goes on part by part. Joined parts leave only at the end, so
+ * the oldest of these answers must go on. */
+bool job_has_room(ph_core* core, const struct job* job) {
+    if (job->runs_ahead ? job->weight >= AHEAD_BYTES_MAX
+                        : job->parts >= PARTS_MAX || job->part_bytes >= PART_BYTES_MAX) {
+        return false;
+    }
+    return job->weight == 0 || job->caller == NULL ||
+           share_admits(core, job->caller, ANSWER_BYTES, 1, STREAM_BYTES_MAX) ||
+           (!job->takes_parts && job->caller->owed.next == &job->owed);
+}
+
+void job_block(ph_core* core, struct job* job, bool holds_up) {
+    job->holds_up = holds_up;
+    if (job->caller != NULL && !is_listed(&job->blocked)) {
+        list_append(&core->callers.blocked, &job->blocked);
+    }
+}
+
 void job_forget(ph_core* core, struct job* job) {
     if (is_listed(&job->by_age)) {
+        job_drop_collected(core, job);
+        --job->caller->jobs;
+        job->caller = NULL;
+        list_remove(&job->unanswered);
+        list_remove(&job->owed);
+        list_remove(&job->blocked);
         list_remove(&job->by_age);
         table_remove(&core->arrivals.jobs, &job->entry);
         job_release(job);
     }
 }
 
-void job_tell(ph_core* core, struct job* job) {
+void job_wake(ph_core* core, struct job* job) {
+    list_remove(&job->blocked);
+    core->deliveries.has_room = true; /* for ph_reply_part() */
     if (job->watched) {
         const struct event_detail detail = {.key = job->key};
         job->watched = !core_event_with(core, &(ph_event){.kind = EVENT_JOB}, &detail);
@@ -27,8 +84,9 @@ void job_tell(ph_core* core, struct job* job) {
 void job_cancel(ph_core* core, struct job* job) {
     if (job != NULL) {
         atomic_store(&job->cancelled, true);
-        core->deliveries.has_room = true; /* ph_reply_part() waits no longer */
-        job_tell(core, job);
+        list_remove(&job->unanswered);
+        job_drop_collected(core, job);
+        job_wake(core, job);
     }
 }
 
@@ -46,21 +104,31 @@ static void tidy(ph_core* core, uint64_t now) {
     all->jobs_tidy_at = 2 * all->jobs.count;
 }
 
-struct job* job_add(ph_core* core, const ph_message* request, uint64_t deadline, uint64_t now) {
+struct job* job_add(ph_core* core,
+                    struct path* caller,
+                    const ph_message* request,
+                    uint64_t deadline) {
     struct arrivals* const all = &core->arrivals;
     if (all->jobs.count >= latest(TIDY_FIRST, all->jobs_tidy_at)) {
-        tidy(core, now);
+        tidy(core, core->now);
     }
-    struct job* const job = malloc(sizeof *job);
+    struct job* const job = caller != NULL ? malloc(sizeof *job) : NULL;
     if (job != NULL) {
         *job = (struct job){.holders = 1,
                             .key = {request->from, request->conversation, request->number},
                             .deadline = deadline,
+                            .caller = &caller->sender,
+                            .came_at = core->now,
                             .trace = block_of(request)->trace};
         table_add(&all->jobs,
                   &job->entry,
                   hash_key(core, &request->from, request->conversation, request->number));
         list_append(&all->jobs_by_age, &job->by_age);
+        ++job->caller->jobs;
+        if (!is_listed(&job->caller->calling)) {
+            list_append(&core->callers.all, &job->caller->calling);
+        }
+        core->callers.look_at = earlier(core->callers.look_at, core->now + CALLERS_LOOK_MS * MS);
     }
     return job;
 }

@@ -6,9 +6,10 @@
 #include "protocol/common/common.h"
 
 struct block* block_new(unsigned messages, size_t bytes) {
-    struct block* const block =
-        memory_take(sizeof *block + messages * sizeof *block->stored + bytes);
+    const size_t size = sizeof(struct block) + messages * sizeof(struct stored) + bytes;
+    struct block* const block = memory_take(size);
     if (block != NULL) {
+        block->weight = memory_size(block);
         atomic_init(&block->messages, messages);
         block->requests = NULL;
         block->job = NULL;

@@ -58,7 +58,7 @@ void stream_add(ph_core* core, struct stream* stream, ph_message* part) {
     tell_news(core, stream);
     stored_append(&stream->parts, &(struct stored_list){stored, stored});
     ++stream->count;
-    stream->bytes += part->bytes;
+    stream->bytes += payload_bytes(part);
     stream->begun = true;
 }
 

@@ -12,7 +12,7 @@ ph_error answer_start(ph_core* core,
         return PH_NO_MEMORY;
     }
     const bool last = answer->role == AN_ANSWER;
-    const size_t bytes = answer->bytes;
+    const size_t bytes = answer->bytes + answer->header_bytes;
     answer->conversation = request->conversation;
     answer->number = last ? request->number : next_ticket(core);
     answer->flags |= last ? 0 : PART;
@@ -27,7 +27,7 @@ ph_error answer_start(ph_core* core,
     if (!delivery_start(core, answer)) {
         return PH_NO_MEMORY;
     }
-    core->deliveries.answer_bytes += bytes;
+    answer_take(core, &answer->origin->sender, job, answer_weight(bytes));
     if (!last) {
         ++job->parts;
         job->part_bytes += bytes;

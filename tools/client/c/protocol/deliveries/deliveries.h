@@ -31,6 +31,8 @@ void provider_watch(ph_core* core, struct path* peer);
 void provider_watch_due(ph_core* core, struct path* peer);
 /* A router's error tells if the agent is gone, and its report if it has restarted. */
 void provider_ping(ph_core* core, struct path* peer);
+/* The same for an agent whose requests this one has. Access rules treat it as a reply. */
+void caller_ping(ph_core* core, struct path* peer);
 /* Has a receiver drop the fragments of a message that it will not get. NULL: the provider of its
  * conversation. */
 void release_fragments(ph_core* core, const struct delivery* delivery, const ph_id* agent);
@@ -110,8 +112,21 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
 void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code);
 /* Cancels the job, which may be NULL, and ends what is on its way for it. */
 void job_abandon(ph_core* core, struct job* job);
+/* The same, and its caller gets a failure. `attempt`: the last one of its answer, or 0. */
+void job_fail(
+    ph_core* core, struct job* job, const char* text, const ph_header* headers, unsigned attempt);
+/* Fails a caller's unanswered jobs that have come before a time, since no answer would arrive. */
+void fail_jobs(ph_core* core, struct sender* caller, uint64_t before, ph_error cause);
 /* Ends all, since the agent is closed. */
 void deliveries_end(ph_core* core);
+
+/* --- callers.c --- */
+
+void callers_open(struct callers* all);
+void caller_restarted(ph_core* core, struct sender* caller);
+/* Ends unread answers until this weight fits. False: it does not. */
+bool answers_make_room(ph_core* core, size_t weight);
+uint64_t callers_due(ph_core* core);
 
 /* --- moving.c --- */
 /* Whether it may go to another provider if this one is gone. */

@@ -31,7 +31,9 @@ static void finder_ended(ph_core* core, struct delivery* probe, struct path* pee
         keep_provider(delivery, peer);
         if (peer->incarnation == 0) {
             delivery->route.start = AT_ONCE;
+            count_unreported(core, delivery, false);
             delivery->header_bytes = 0;
+            count_unreported(core, delivery, true);
             delivery->flags &= (uint16_t)~HEADERS;
         }
         delivery_dispatch(
@@ -68,25 +70,59 @@ static void batch_ended(ph_core* core,
     }
 }
 
-/* A router does not let the answer pass, so the caller gets a failure instead. */
-static void tell_blocked(ph_core* core, const struct delivery* answer) {
-    struct job* const job = answer->job;
+void job_fail(
+    ph_core* core, struct job* job, const char* text, const ph_header* headers, unsigned attempt) {
     const ph_address to = ph_to_agent(job->key.from);
-    char text[64];
-    snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(answer->code));
     job_abandon(core, job);
-    const ph_header code[] = {{PH_CODE_HEADER, "undelivered"},
-                              {answer->code == PH_FORBIDDEN ? kForbiddenHeader : NULL, ""},
-                              {0}};
     struct delivery* const failure =
-        delivery_new(AN_ANSWER, &to, text, strlen(text), job->extended ? code : NULL);
+        delivery_new(AN_ANSWER, &to, text, strlen(text), job->extended ? headers : NULL);
     if (failure != NULL) {
         failure->performative = FAILURE;
         failure->deadline = job->deadline;
         /* So that late errors for the answer match no open attempt. */
-        failure->copies.attempt = answer->role == AN_ANSWER ? answer->copies.attempt : 0;
+        failure->copies.attempt = attempt;
     }
     answer_start(core, &job->key, NULL, failure);
+}
+
+/* The answer cannot arrive, so the caller gets a failure instead. */
+static void tell_blocked(ph_core* core, struct job* job, ph_error cause, unsigned attempt) {
+    char text[128];
+    snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(cause));
+    const ph_header code[] = {{PH_CODE_HEADER, "undelivered"},
+                              {cause == PH_FORBIDDEN ? kForbiddenHeader : NULL, ""},
+                              {0}};
+    job_fail(core, job, text, code, attempt);
+}
+
+/* The caller may live after all, and must not wait for its timeout then. */
+void fail_jobs(ph_core* core, struct sender* caller, uint64_t before, ph_error cause) {
+    while (!list_is_empty(&caller->unanswered) &&
+           OWNER(caller->unanswered.next, struct job, unanswered)->came_at < before) {
+        tell_blocked(core, OWNER(list_take(&caller->unanswered), struct job, unanswered), cause, 0);
+    }
+}
+
+static void ping_ended(ph_core* core, const struct delivery* ping, ph_error error) {
+    struct path* const peer = ping->origin;
+    peer->ping = NULL;
+    if (error == PH_OK) {
+        peer->sender.confirmed_at = peer->pinged_at;
+    } else if (ping->code == PH_FORBIDDEN && (ping->flags & PART) != 0) {
+        fail_jobs(core, &peer->sender, NEVER, PH_FORBIDDEN);
+    }
+}
+
+/* A caller that takes a part now and then makes no progress. */
+static void count_progress(const ph_core* core, struct job* job, size_t bytes) {
+    enum { PROGRESS_BYTES = 256 << 10, PROGRESS_PARTS = 16 };
+
+    job->progress += latest(bytes, PROGRESS_BYTES / PROGRESS_PARTS);
+    if (job->progress >= PROGRESS_BYTES) {
+        job->progress = 0;
+        job->progress_at = core->now;
+        job->refused = false;
+    }
 }
 
 static bool is_half_full(const struct job* job) {
@@ -95,23 +131,24 @@ static bool is_half_full(const struct job* job) {
 
 static void answer_ended(ph_core* core, const struct delivery* answer, ph_error error) {
     struct job* const job = answer->job;
-    assert(core->deliveries.answer_bytes >= answer->bytes);
-    core->deliveries.answer_bytes -= answer->bytes;
+    const size_t bytes = answer->bytes + answer->header_bytes;
+    answer_return(core, &answer->origin->sender, job, answer_weight(bytes));
     if (job != NULL && !job->abandoned && answer->performative == INFORM &&
         (answer->code == PH_UNAUTHORISED || answer->code == PH_FORBIDDEN ||
          answer->code == PH_TOO_LARGE)) {
-        tell_blocked(core, answer);
+        tell_blocked(
+            core, job, answer->code, answer->role == AN_ANSWER ? answer->copies.attempt : 0);
     }
     if (job != NULL && answer->role == AN_ANSWER) {
         job_forget(core, job);
     } else if (job != NULL) {
-        core->deliveries.has_room |= has_many_parts(job);
-        assert(job->parts != 0 && job->part_bytes >= answer->bytes);
-        const bool was_half_full = is_half_full(job);
+        assert(job->parts != 0 && job->part_bytes >= bytes);
         --job->parts;
-        job->part_bytes -= answer->bytes;
-        if (was_half_full && !is_half_full(job)) {
-            job_tell(core, job);
+        job->part_bytes -= bytes;
+        count_progress(core, job, bytes);
+        if ((is_listed(&job->blocked) || job->caller == NULL) && !is_half_full(job) &&
+            job_has_room(core, job)) {
+            job_wake(core, job);
         }
         if (error != PH_OK && !core->ended) { /* the rest must not arrive without it */
             job_abandon(core, job);
@@ -184,7 +221,9 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
     } else if (delivery->role == QUESTION) {
         search_answered(core, delivery, error);
     } else if (delivery->role == NOTICE) {
-        delivery->origin->ping = delivery->origin->ping != delivery ? delivery->origin->ping : NULL;
+        if (delivery->origin->ping == delivery) {
+            ping_ended(core, delivery, error);
+        }
     } else {
         const bool answers = delivery->role == AN_ANSWER || delivery->role == A_PART;
         if (error != PH_OK && (answers ? !has_left(delivery, error) : !is_best_effort(delivery))) {

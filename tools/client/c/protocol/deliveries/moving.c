@@ -4,8 +4,8 @@
 #include "protocol/deliveries/deliveries.h"
 
 bool is_repeatable(const struct delivery* delivery) {
-    return !may_have_arrived(delivery) ||
-           (delivery->repeat != PH_NEVER && (delivery->stream == NULL || !delivery->stream->begun));
+    return !may_have_arrived(delivery) || (delivery->repeat != PH_NEVER && has_repeats(delivery) &&
+                                           (delivery->stream == NULL || !delivery->stream->begun));
 }
 
 /* A new run, since the next provider knows nothing of this one. */

@@ -45,7 +45,10 @@ void delivery_reset(ph_core* core, struct delivery* delivery) {
     delivery_set_state(delivery, WAITING);
     delivery->retry.at = NEVER;
     delivery->retry.wait = 0;
-    delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
+    if (may_have_arrived(delivery)) {
+        delivery->copies.maybe_elsewhere = true;
+        count_repeat(delivery);
+    }
     delivery->copies.extent = PARTLY_SENT;
     delivery->fragments.first = FIRST_NOT_DUE;
     delivery->search.state = NOT_SEARCHED;
@@ -61,7 +64,7 @@ void provider_watch(ph_core* core, struct path* peer) {
     }
 }
 
-void provider_ping(ph_core* core, struct path* peer) {
+static void ping(ph_core* core, struct path* peer, uint16_t flags) {
     const uint64_t now = core->now;
     if (peer->ping != NULL || (peer->pinged_at != 0 && now < peer->pinged_at + kWatch / 2)) {
         return;
@@ -69,10 +72,19 @@ void provider_ping(ph_core* core, struct path* peer) {
     const struct delivery nothing = {.deadline = now};
     struct delivery* const probe = probe_new(core, NOTICE, &nothing, &peer->id, 0);
     if (probe != NULL) {
+        probe->flags |= flags;
         probe->deadline = now + kPing;
         peer->pinged_at = now;
         peer->ping = probe_start(core, probe) ? probe : NULL;
     }
+}
+
+void provider_ping(ph_core* core, struct path* peer) {
+    ping(core, peer, 0);
+}
+
+void caller_ping(ph_core* core, struct path* peer) {
+    ping(core, peer, PART);
 }
 
 void provider_watch_due(ph_core* core, struct path* peer) {

@@ -118,7 +118,12 @@ static bool has_vanished(const struct delivery* delivery, const struct listing* 
 }
 
 void search_replacement(ph_core* core, struct delivery* request) {
-    if (request->search.running == NULL && (request->stream == NULL || !request->stream->begun)) {
+    if (request->search.running != NULL && !list_is_empty(&request->search.running->probes) &&
+        has_repeats(request)) {
+        search_end(core, request->search.running); /* the silent one will not say what it has */
+    }
+    if (request->search.running == NULL && has_repeats(request) &&
+        (request->stream == NULL || !request->stream->begun)) {
         add(core, request, is_direct(request) ? &request->path->id : NULL, 0);
     }
 }
@@ -126,7 +131,17 @@ void search_replacement(ph_core* core, struct delivery* request) {
 static void conclude(ph_core* core, struct search* search) {
     struct delivery* const delivery = search->delivery;
     struct path* const peer = search->has_candidate ? path_get(core, &search->candidate) : NULL;
+    const bool found_gone = search->found_gone;
     search_end(core, search);
+    if (found_gone && !has_repeats(delivery)) { /* its timer ends it */
+        delivery->code = PH_NO_PROVIDER;
+        delivery->deadline = core->now;
+        delivery_set_timer(core, delivery);
+        return;
+    }
+    if (found_gone) {
+        count_repeat(delivery);
+    }
     delivery->search.state = NOT_SEARCHED;
     delivery->copies.open = 0;
     delivery->copies.maybe_elsewhere = true; /* a provider that has left may have had it */
@@ -147,6 +162,7 @@ void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
         return;
     }
     const ph_error code = error == PH_GONE ? probe->code : error;
+    search->found_gone |= code != PH_OK;
     if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && has_been_silent(search->delivery))) {
         search_end(core, search);
     } else if (list_is_empty(&search->probes)) {

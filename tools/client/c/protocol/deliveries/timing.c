@@ -36,6 +36,10 @@ static void expire(ph_core* core, struct delivery* delivery) {
             return;
         }
     }
+    if (delivery->code != PH_OK) { /* a search has found its last provider gone */
+        delivery_fail(core, delivery, delivery->code);
+        return;
+    }
     note_cause(delivery, path);
     ph_error error = PH_NO_ANSWER;
     if (is_undelivered(delivery) && path->code != PH_OK) {
@@ -63,7 +67,7 @@ static void delete_all(struct link* list) {
 void deliveries_close(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
     assert(list_is_empty(&all->open) && all->by_ids.count == 0 && all->by_ticket.count == 0);
-    assert(all->bytes == 0 && all->packed_bytes == 0 && all->answer_bytes == 0);
+    assert(all->bytes == 0 && all->packed_bytes == 0 && core->shares.sums.held[ANSWER_BYTES] == 0);
     delete_all(&all->ended);
     delete_all(&all->failed);
     paths_close(core);

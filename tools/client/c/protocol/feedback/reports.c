@@ -40,6 +40,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     if (peer->previous_incarnation == 0) {
         return true;
     }
+    caller_restarted(core, &peer->sender);
     struct link in_hand, open;
     list_clear(&in_hand);
     list_clear(&open);
@@ -254,6 +255,9 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
         is_for_any(delivery) && !is_redirected(delivery); /* another one may take it */
     const bool is_next = !is_numbered(delivery) || first_open(delivery->sequence) == delivery;
     delivery->retry.refusal = (uint8_t)code;
+    if (delivery->job != NULL) {
+        delivery->job->refused = true;
+    }
     if (code == PH_UNKNOWN_CAPABILITY && !is_direct(delivery) && !delivery->copies.named) {
         delivery->path->named = true;
         delivery_resend(core, delivery, true);
@@ -276,6 +280,39 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
             list_append(&delivery->sequence->parked, &delivery->place.parked);
         }
     }
+}
+
+/* A provider that closes gives back a request that it has taken. It has not begun the later ones of
+ * that conversation either. */
+static void returned(ph_core* core, struct delivery* request, struct path* peer) {
+    const struct sequence* const sequence = request->sequence;
+    if (!is_for_any(request)) {
+        request->copies.open = 0;
+        delivery_fail(core, request, DRAINING);
+        return;
+    }
+    struct link picked;
+    list_clear(&picked);
+    size_t left = sequence != NULL ? sequence->users : 1;
+    for (struct link* at = &request->route.in_path; at != &peer->deliveries && left != 0;
+         at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        left -= each->sequence == sequence ? 1 : 0;
+        if (each->sequence == sequence && each->state == IN_HAND) {
+            list_append(&picked, &each->picked);
+        }
+    }
+    if (sequence != NULL && sequence->direct && same_id(&sequence->receiver, &peer->id)) {
+        pick_open(&picked, sequence);
+    }
+    for (struct link* at = picked.next; at != &picked; at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, picked);
+        if (each->role == A_REQUEST) {
+            each->copies.open = 0;
+            each->returned_by = peer->incarnation;
+        }
+    }
+    deliveries_move(core, &picked, peer, DRAINING, false);
 }
 
 static void other(ph_core* core, struct delivery* delivery, const struct report* r) {
@@ -369,9 +406,17 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
         size_reported(core, report, peer);
         return;
     }
+    const bool has_it = r.state == TAKEN || r.state == RETURNED;
+    if (has_it && delivery->returned_by == peer->incarnation) {
+        return; /* a late copy */
+    }
     heard(core, delivery, r.state != NOT_SEEN);
-    if (r.state == TAKEN) {
+    if (has_it) {
         taken(core, delivery, &r);
+        if (r.state == RETURNED && delivery->state == IN_HAND &&
+            (delivery->stream == NULL || !delivery->stream->begun)) {
+            returned(core, delivery, peer);
+        }
     } else if (delivery->state != IN_HAND) {
         other(core, delivery, &r);
     }

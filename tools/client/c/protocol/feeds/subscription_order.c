@@ -4,6 +4,7 @@
 
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
+#include "protocol/transport/transport.h"
 
 enum {
     HELD_MAX = FEED_WINDOW_MAX, /* frames of one feed */
@@ -15,7 +16,7 @@ enum {
 
 static const uint64_t kTrickle = 1000 * MS; /* then a long message gives way to one that waits */
 
-static unsigned count_records(const struct frame* frame) {
+static unsigned count_feed_records(const struct frame* frame) {
     unsigned count = 0;
     size_t at = 0;
     for (; at + 2 <= frame->bytes; at += 2 + (size_t)read16(frame->data + at)) {
@@ -66,7 +67,7 @@ bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now) {
         piece->start += read32(value);
         piece->end = end < piece->total ? start + end : piece->end;
     } else if ((frame->flags & PACKED) != 0) {
-        piece->end = start + position_of(count_records(frame));
+        piece->end = start + position_of(count_feed_records(frame));
     }
     return piece->end > piece->start;
 }
@@ -85,9 +86,11 @@ static void hand_over(ph_core* core, struct subscription* subscription, struct b
         block->stored[i].message.to = subscription->to.id;
         block->stored[i].message.number = first + i;
         block->stored[i].next = i + 1 < count ? &block->stored[i + 1] : NULL;
-        inbox_count(&core->inbox, &block->stored[i].message);
     }
-    stored_append(&core->messages, &(struct stored_list){block->stored, block->stored + count - 1});
+    inbox_add(core,
+              &path_find(core, &subscription->publisher->id)->sender,
+              &(struct stored_list){block->stored, block->stored + count - 1},
+              count);
 }
 
 static void end_partial(ph_core* core, struct subscription* subscription) {
@@ -221,7 +224,10 @@ static bool take_piece(ph_core* core,
         subscription->next = next_message_at(piece->end);
         return true;
     }
-    if (subscription->partial == NULL && inbox_is_full(&core->inbox, subscription->to.capability)) {
+    const struct path* const peer = path_get(core, &subscription->publisher->id);
+    if (peer == NULL ||
+        (subscription->partial == NULL &&
+         !inbox_admits(core, &peer->sender, subscription->to.capability, piece->total))) {
         return false;
     }
     return (piece->total != 0 ? take_fragment : take_messages)(core, subscription, piece);

@@ -115,7 +115,7 @@ enum { TLV_ABOUT = 15, TLV_TENANT, TLV_SINCE = 48 };
 
 enum { QUERY_WAIT_FIRST = 250000, QUERY_WAIT_MAX = 1000000 }; /* microseconds, for a reply */
 
-/* Only the program's queries, the first two, have tickets. */
+/* Only the program's queries have tickets. They are of the first two kinds. */
 enum purpose {
     FOR_PROVIDERS,
     FOR_TENANT /* of the agent `to` */,

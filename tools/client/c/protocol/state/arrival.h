@@ -7,6 +7,7 @@
 /* A frame that is being handled, or a whole message. */
 struct arrival {
     struct frame frame;
+    struct sender* sender;
     uint64_t hash; /* of its key */
     uint64_t came_at;
     unsigned index, count; /* of a fragment */
@@ -42,7 +43,7 @@ struct transfer {
     unsigned attempt; /* of the first fragment */
     unsigned unreported;
     size_t fragment_bytes, room; /* 0: only the last fragment has come, which tells neither */
-    uint64_t progress_at;
+    uint64_t begun_at, progress_at;
     /* For a basic sender. */
     unsigned granted;
     unsigned gap; /* the first missing fragment that was not asked for yet */
@@ -60,11 +61,12 @@ struct arrivals {
     struct seen seen[2]; /* now, and before */
     struct table transfers, orders, early, jobs;
     struct link transfers_by_age, orders_by_age, holding, jobs_by_age;
-    size_t open_bytes, early_bytes;
+    size_t open_bytes;
     /* Room is kept for the first message that found none, or shorter ones would starve it. */
     uint64_t next_hash, next_until;
     size_t next_bytes;
     size_t jobs_tidy_at;
+    uint64_t early_tidy_at;
     uint64_t check_at;             /* nothing is due before, but for reports */
     struct link reporting, urgent; /* paths */
     uint64_t report_at;            /* then all reports leave */

@@ -57,7 +57,8 @@ struct ph_core {
     struct table streams;
     struct link stream_list;
     struct event_list events; /* answers and states */
-    struct stored_list messages;
+    struct shares shares;
+    struct callers callers;
     struct inbox inbox;
     struct receipts receipts;
     struct gatherings gatherings;
@@ -85,7 +86,7 @@ struct ph_core {
 
 /* Requests that the program has not freed; or messages that the handlers of a binding have. */
 static inline size_t unfinished_work(const ph_core* core) {
-    return core->for_binding ? core->inbox.held[FOR_HANDLERS].messages
+    return core->for_binding ? core->shares.sums.held[INBOX_MESSAGES + FOR_HANDLERS]
                              : atomic_load(&core->offers.requests->holders) - 1;
 }
 

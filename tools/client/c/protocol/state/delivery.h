@@ -152,6 +152,8 @@ struct delivery {
     struct trace trace;
     uint64_t conversation, number;
     ph_repeat repeat;
+    unsigned repeats_left;  /* further providers that may get a request */
+    uint32_t returned_by;   /* the incarnation that has given it back; 0: none */
     ph_error timeout_error; /* if it has certainly not arrived by its deadline */
     uint64_t deadline;
     uint64_t patience; /* each report moves the deadline so far ahead */
@@ -202,6 +204,20 @@ static inline void delivery_set_state(struct delivery* delivery, enum delivery_s
 
 static inline bool is_probe(const struct delivery* delivery) {
     return delivery->role >= FINDER;
+}
+
+/* Whether it may go to a further provider, after one may have begun it. */
+static inline bool has_repeats(const struct delivery* delivery) {
+    return delivery->role != A_REQUEST || delivery->repeats_left != 0;
+}
+
+static inline void count_repeat(struct delivery* delivery) {
+    delivery->repeats_left -= delivery->repeats_left != 0 ? 1 : 0;
+}
+
+/* The memory of an answer or a part, with its fragments and its job. */
+static inline size_t answer_weight(size_t payload_bytes) {
+    return payload_bytes + payload_bytes / 16 + sizeof(struct delivery) + sizeof(struct job);
 }
 
 /* Whether a router chooses its receiver. */
@@ -323,6 +339,7 @@ struct search {
     struct link link; /* waits for a query to begin, or to end */
     struct delivery* delivery;
     bool has_candidate;
+    bool found_gone; /* a provider that may have begun the message */
     ph_id candidate;
     uint8_t flags; /* of the query; 0: any other provider may begin the message */
     struct link probes;
@@ -349,7 +366,7 @@ struct deliveries {
     size_t recent_count;
     size_t bytes;        /* of messages that have not arrived, without probes */
     size_t packed_bytes; /* of acknowledged messages that wait for others */
-    size_t answer_bytes;
+    size_t own_bytes;    /* the part of `bytes` that is no answers */
     bool has_room;       /* somewhere, for the first time since it was full */
     uint64_t progress;   /* grows when messages or fragments are reported */
     size_t lost;         /* messages since ph_core_failure() */

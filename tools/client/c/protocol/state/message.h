@@ -27,6 +27,19 @@ struct job {
     bool abandoned;             /* nothing more is sent for it */
     uint8_t* collected;         /* the parts for a caller that takes one answer */
     size_t collected_bytes, collected_size;
+    bool returned; /* to its caller, unbegun */
+
+    struct sender* caller; /* NULL: the core has forgotten the job */
+    struct link unanswered, owed, blocked;
+    uint64_t came_at;
+    size_t weight; /* that it holds of ANSWER_BYTES */
+    /* Of its parts. */
+    uintptr_t taker; /* for the host: the thread that has received the request */
+    bool holds_up;   /* the program takes no message in place of its blocked handler */
+    bool runs_ahead; /* of its caller, so that the handler can end */
+    bool refused;    /* by the caller, since `progress_at` */
+    size_t progress; /* since then */
+    uint64_t progress_at;
 };
 
 static inline bool is_wanted(const struct job* job, uint64_t now) {
@@ -34,10 +47,6 @@ static inline bool is_wanted(const struct job* job, uint64_t now) {
 }
 
 enum { PARTS_MAX = 256, PART_BYTES_MAX = 1 << 20 }; /* on their way; as many wait for the caller */
-
-static inline bool has_many_parts(const struct job* job) {
-    return job->parts >= PARTS_MAX || job->part_bytes >= PART_BYTES_MAX;
-}
 
 /* A message and its place in a list. ph_free() takes the message. */
 struct stored {
@@ -54,13 +63,18 @@ struct block {
     size_t header_bytes;            /* behind the data of its only message */
     uint64_t missed;                /* before its first message */
     struct trace trace;
-    uint8_t account; /* of the inbox */
+    size_t weight; /* its memory; in the inbox, the part of it that each message counts */
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
 };
 
 static inline struct block* block_of(const ph_message* message) {
     return OWNER(message, struct stored, message)->block;
+}
+
+/* Of the data and the headers. */
+static inline size_t payload_bytes(const ph_message* message) {
+    return message->bytes + block_of(message)->header_bytes;
 }
 
 struct stored_list {
@@ -107,41 +121,3 @@ struct stream {
 #endif
 
 enum { FOR_HANDLERS, FOR_RECEIVE, ACCOUNTS };
-
-struct account {
-    size_t messages, bytes;
-};
-
-/* Counts the messages that the program has not done with. */
-struct inbox {
-    /* With ID_APART, unread messages to the agent's id do not stop those for its handlers. */
-    enum { ONE_ACCOUNT, ID_APART } sorting;
-
-    struct account limit; /* of each account */
-    size_t overhead;      /* bytes that each message counts beyond its data */
-    struct account held[ACCOUNTS];
-};
-
-/* `capability` is empty for a message to the agent's id. */
-static inline uint8_t account_of(const struct inbox* inbox, const char* capability) {
-    return inbox->sorting == ID_APART && capability[0] == 0 ? FOR_RECEIVE : FOR_HANDLERS;
-}
-
-static inline bool inbox_is_full(const struct inbox* inbox, const char* capability) {
-    const struct account* const held = &inbox->held[account_of(inbox, capability)];
-    return held->messages >= inbox->limit.messages ||
-           held->bytes + held->messages * inbox->overhead >= inbox->limit.bytes;
-}
-
-static inline void inbox_count(struct inbox* inbox, const ph_message* message) {
-    struct block* const block = block_of(message);
-    block->account = account_of(inbox, block->capability);
-    ++inbox->held[block->account].messages;
-    inbox->held[block->account].bytes += message->bytes;
-}
-
-static inline void inbox_release(struct inbox* inbox, unsigned account, struct account done) {
-    struct account* const held = &inbox->held[account];
-    held->messages -= earlier(held->messages, done.messages);
-    held->bytes -= earlier(held->bytes, done.bytes);
-}

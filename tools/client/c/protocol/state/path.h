@@ -3,7 +3,7 @@
 #pragma once
 
 #include "protocol/base/congestion.h"
-#include "protocol/base/containers.h"
+#include "protocol/state/share.h"
 
 /* Small messages that will leave in one frame. */
 struct pack {
@@ -106,7 +106,13 @@ struct path {
     uint64_t listed_at;
     size_t in_hand; /* requests */
     struct delivery* ping;
+
+    struct sender sender;
 };
+
+static inline struct path* path_of(const struct sender* sender) {
+    return OWNER(sender, struct path, sender);
+}
 
 /* Whether the messages to a capability may be packed now. */
 static inline bool may_pack(const struct path* capability, uint64_t now) {

@@ -103,12 +103,16 @@ static bool falls_below(size_t* sum, size_t less, size_t mark) {
 
 void count_unreported(ph_core* core, const struct delivery* delivery, bool unreported) {
     struct deliveries* const all = &core->deliveries;
-    const size_t bytes = is_probe(delivery) ? 0 : delivery->bytes + HEADER;
+    const size_t bytes = is_probe(delivery) ? 0 : delivery->bytes + delivery->header_bytes + HEADER;
+    const size_t own = delivery->role < AN_ANSWER ? bytes : 0;
     if (unreported) {
         all->bytes += bytes;
+        all->own_bytes += own;
         delivery->origin->bytes += bytes;
     } else {
-        all->has_room |= falls_below(&all->bytes, bytes, ALL_ON_THE_WAY_MAX / 2);
+        all->bytes -= bytes;
+        all->has_room |= falls_below(&all->own_bytes, own, ALL_ON_THE_WAY_MAX / 2) ||
+                         all->own_bytes > ALL_ON_THE_WAY_MAX;
         all->has_room |= falls_below(&delivery->origin->bytes, bytes, ON_THE_WAY_MAX / 2);
     }
 }

@@ -96,8 +96,7 @@ static uint16_t count_attempt(struct delivery* delivery, uint64_t now) {
         delivery->copies.first_at = now;
         delivery->copies.first_number = path->next_number;
     } else if (is_wholly_sent(delivery) && !is_probe(delivery) && !is_redirected(delivery) &&
-               (delivery->repeat == PH_NEVER ||
-                (delivery->repeat == PH_IF_GONE && !is_direct(delivery)))) {
+               (delivery->repeat == PH_NEVER || !is_direct(delivery))) {
         flags |= REPEATED;
     }
     delivery->copies.named |= path->named;

@@ -57,6 +57,7 @@ struct path* path_get(ph_core* core, const ph_id* id) {
         path->reordering = REORDERING;
         path->watch_at = path->denied_at = NEVER;
         path->sizing = (struct sizing){.datagram_bytes = UINT16_MAX, .raise_at = NEVER};
+        sender_open(&core->shares, &path->sender);
         list_clear(&path->flight);
         list_clear(&path->ready);
         list_clear(&path->deliveries);
@@ -72,6 +73,7 @@ static void path_delete(struct deliveries* all, struct path* path) {
     assert(path->retried == NULL && path->ping == NULL && list_is_empty(&path->ready));
     table_remove(&all->paths, &path->entry);
     list_remove(&path->scheduled);
+    sender_close(&path->sender);
     timer_close(&all->timers, &path->timer);
     free(path->pack[0].bytes);
     free(path->pack[1].bytes);
@@ -142,7 +144,8 @@ void paths_tidy(ph_core* core) {
     while (all->paths.count > PATHS_MAX) {
         struct path* const path = OWNER(list_take(&all->paths_by_age), struct path, by_age);
         if (path->users != 0 || path->delivery_count != 0 || path->in_flight != 0 ||
-            is_listed(&path->packing) || is_listed(&path->reporting)) {
+            is_listed(&path->packing) || is_listed(&path->reporting) ||
+            !sender_is_idle(&path->sender)) {
             list_append(&all->paths_by_age, &path->by_age);
             break;
         }

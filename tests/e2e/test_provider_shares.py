@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A Python provider ends the work that nobody waits for, and passes on what it has not begun."""
+import pytest
+
+from lab.hosts import TwoHosts
+from python_programs import BOTH_AGENTS, Program, Provider, with_agent
+
+
+@pytest.fixture(name="hosts")
+def two_hosts(lab, build):
+    return TwoHosts(lab, build)
+
+
+@pytest.mark.parametrize("end", ["parts.close()", "os._exit(0)"])
+def test_a_generator_that_waits_is_closed(hosts, end):
+    provider = Provider(hosts, """
+        async def handle(message):
+            try:
+                yield b"first"
+                await asyncio.Event().wait()
+            finally:
+                await asyncio.to_thread(say, "closed")
+        """)
+    with_agent(hosts, True, f"""
+        next(parts := agent.stream("job", timeout=None))
+        {end}
+        """)
+    assert provider.line() == "closed"
+
+
+@BOTH_AGENTS
+@pytest.mark.parametrize("count, end", [(1_000, "1000"), (10**9, "unread")])
+def test_an_unread_stream_gives_way_to_another_caller(hosts, blocking, count, end):
+    Provider(hosts, """
+        def handle(message):
+            yield from (bytes(4_000) for _ in range(int(message.data)))
+        """, blocking, options="handlers_max=1")
+    assert with_agent(hosts, True, f"""
+        next(parts := agent.stream("job", b"{count}", timeout=None))
+        with posthaste.blocking.Agent(ROUTER) as other:
+            say(len(other.request("job", b"1", timeout=PATIENCE).data))
+        try:
+            say(1 + sum(1 for _ in parts))
+        except posthaste.Failed as failed:
+            say(failed.code)
+        """) == ["4000", end]
+
+
+@pytest.mark.parametrize("options", ["conversation=1", "conversation=1, repeat='never'", ""])
+def test_a_closing_provider_passes_on_its_unbegun_requests(hosts, options):
+    assert Program(hosts, "a", f"""
+        async def main():
+            leaving, begun = posthaste.blocking.Agent(ROUTER), []
+            leaving.serve("job", print)
+            leaving.open()
+            async with posthaste.Agent(ROUTER) as agent, posthaste.Agent(ROUTER) as staying:
+                while not await agent.providers("job"):
+                    pass
+                calls = asyncio.gather(*(agent.request("job", bytes([number]), timeout=PATIENCE,
+                                                       {options}) for number in range(80)))
+                while (await agent.providers("job"))[0].load_per_mille < 80:
+                    await agent.receive(0.05)
+                staying.serve("job", lambda message: begun.append(message.data[0]))
+                while len(await agent.providers("job")) < 2:
+                    pass
+                await asyncio.to_thread(leaving.close)
+                await calls
+                say({"begun" if options else "sorted(begun)"} == [*range(80)])
+        asyncio.run(main())
+        """).lines() == ["True"]

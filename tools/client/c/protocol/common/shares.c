@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Divides each limit among the tenants that use it, and a tenant's share among its senders. Anybody
+ * may take all but the last sixteenth. That is kept for those below their share, so whoever holds
+ * most waits first. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+
+enum {
+    RESERVE = 16,
+    /* This part of its share is open to a sender even beyond the limit. Others may have filled that
+     * with messages that are acknowledged, and so cannot be dropped. */
+    FLOOR = 64,
+};
+
+static void tenant_open(struct tenant* tenant) {
+    for (unsigned account = 0; account < ACCOUNTS; ++account) {
+        list_clear(&tenant->turns[account].members);
+    }
+}
+
+void shares_open(struct shares* all) {
+    tenant_open(&all->unknown);
+    list_clear(&all->tenants);
+    list_clear(&all->unasked);
+}
+
+void sender_open(struct shares* all, struct sender* sender) {
+    sender->tenant = &all->unknown;
+    list_clear(&sender->unanswered);
+    list_clear(&sender->owed);
+}
+
+bool sender_is_idle(const struct sender* sender) {
+    size_t held = sender->jobs;
+    for (unsigned kind = 0; kind < RESOURCES; ++kind) {
+        held |= sender->held[kind];
+    }
+    return held == 0;
+}
+
+void sender_close(struct sender* sender) {
+    struct tenant* const tenant = sender->tenant;
+    list_remove(&sender->unasked);
+    list_remove(&sender->calling);
+    if (is_listed(&tenant->link) && --tenant->senders == 0) {
+        list_remove(&tenant->link);
+        free(tenant);
+    }
+}
+
+void share_take(ph_core* core, struct sender* sender, unsigned kind, size_t amount) {
+    struct shares* const all = &core->shares;
+    struct sums* const tenant = &sender->tenant->sums;
+    if (sender->held[kind] == 0 && amount != 0) {
+        all->sums.holders[kind] += tenant->holders[kind]++ == 0 ? 1 : 0;
+    }
+    if (sender->tenant == &all->unknown && !is_listed(&sender->unasked)) {
+        list_append(&all->unasked, &sender->unasked);
+    }
+    sender->held[kind] += amount;
+    tenant->held[kind] += amount;
+    all->sums.held[kind] += amount;
+}
+
+void share_return(ph_core* core, struct sender* sender, unsigned kind, size_t amount) {
+    struct sums* const all = &core->shares.sums;
+    struct sums* const tenant = &sender->tenant->sums;
+    assert(sender->held[kind] >= amount);
+    sender->held[kind] -= amount;
+    tenant->held[kind] -= amount;
+    all->held[kind] -= amount;
+    if (sender->held[kind] == 0 && amount != 0) {
+        all->holders[kind] -= --tenant->holders[kind] == 0 ? 1 : 0;
+    }
+}
+
+bool share_has_room(
+    ph_core* core, const struct sender* sender, unsigned kind, size_t amount, size_t limit) {
+    const struct sums* const all = &core->shares.sums;
+    const struct sums* const tenant = &sender->tenant->sums;
+    const size_t held = sender->held[kind], total = all->held[kind], mark = limit - limit / RESERVE;
+    core->shares.contended |= held != total;
+    if (total + amount <= mark) {
+        return true;
+    }
+    const size_t tenants = all->holders[kind] + (tenant->held[kind] == 0 ? 1 : 0);
+    const size_t share = mark / tenants / (tenant->holders[kind] + (held == 0 ? 1 : 0));
+    const size_t tenant_share = (limit - limit / RESERVE / 2) / tenants;
+    return (total < limit && held < share && tenant->held[kind] < tenant_share) ||
+           held + amount <= latest(share / FLOOR, 1);
+}
+
+bool share_exceeds(const struct sender* one, const struct sender* other, unsigned kind, size_t by) {
+    return one->tenant != other->tenant
+               ? one->tenant->sums.held[kind] >= other->tenant->sums.held[kind] + by
+               : one->held[kind] >= other->held[kind] + by;
+}
+
+/* NULL: no memory. */
+static struct tenant* tenant_get(struct shares* all, const char* name, size_t bytes) {
+    for (struct link* at = all->tenants.next; at != &all->tenants; at = at->next) {
+        struct tenant* const tenant = OWNER(at, struct tenant, link);
+        if (tenant->name[bytes] == 0 && (bytes == 0 || memcmp(tenant->name, name, bytes) == 0)) {
+            return tenant;
+        }
+    }
+    struct tenant* const tenant = calloc(1, sizeof *tenant);
+    if (tenant != NULL) {
+        tenant_open(tenant);
+        write_bytes(tenant->name, name, bytes);
+        list_append(&all->tenants, &tenant->link);
+    }
+    return tenant;
+}
+
+void sender_join(ph_core* core, struct sender* sender, const char* name, size_t bytes) {
+    assert(bytes < PH_TENANT_BYTES && sender->tenant == &core->shares.unknown);
+    struct tenant* const tenant = tenant_get(&core->shares, name, bytes);
+    if (tenant == NULL) {
+        return;
+    }
+    size_t held[RESOURCES];
+    for (unsigned kind = 0; kind < RESOURCES; ++kind) {
+        held[kind] = sender->held[kind];
+        share_return(core, sender, kind, held[kind]);
+    }
+    list_remove(&sender->unasked);
+    sender->tenant = tenant;
+    ++tenant->senders;
+    for (unsigned kind = 0; kind < RESOURCES; ++kind) {
+        share_take(core, sender, kind, held[kind]);
+    }
+}

@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The messages that wait for the program. Tenants take turns, and so do the senders of a tenant.
+ * The program takes them in batches that last it under a millisecond, so a backlog stays here. */
+#include "protocol/common/common.h"
+
+enum {
+    BATCH_BYTES_MAX = 512 << 10,
+    BATCH_REQUESTS_MAX = 32,
+    MANY_SENDERS = 8, /* if so many wait, they may be the ids of one tenant */
+    BATCH_US = 500,   /* that the program should need for a batch */
+    PAUSE_US = 10000, /* without a backlog, a shorter time may have been idle */
+};
+
+void inbox_open(struct inbox* inbox) {
+    inbox->messages_max = inbox->handlers_max = SIZE_MAX;
+    inbox->bytes_max = PH_INBOX_MAX;
+    for (unsigned account = 0; account < ACCOUNTS; ++account) {
+        list_clear(&inbox->account[account].turns.members);
+        inbox->account[account].batch = 1;
+    }
+}
+
+/* `capability` is empty for a message to the agent's id. */
+static unsigned account_of(const struct inbox* inbox, const char* capability) {
+    return inbox->sorting == ID_APART && capability[0] == 0 ? FOR_RECEIVE : FOR_HANDLERS;
+}
+
+bool inbox_admits(ph_core* core,
+                  const struct sender* sender,
+                  const char* capability,
+                  size_t bytes) {
+    const struct inbox* const inbox = &core->inbox;
+    const unsigned account = account_of(inbox, capability);
+    return share_admits(core, sender, INBOX_MESSAGES + account, 1, inbox->messages_max) &&
+           share_admits(
+               core, sender, INBOX_BYTES + account, bytes + sizeof(struct block), inbox->bytes_max);
+}
+
+/* --- turns --- */
+
+static void line_up(ph_core* core, struct sender* sender, unsigned account) {
+    struct account* const all = &core->inbox.account[account];
+    struct tenant* const tenant = sender->tenant;
+    if (sender->waiting[account].first == NULL || is_listed(&sender->turn[account])) {
+        return;
+    }
+    list_append(&tenant->turns[account].members, &sender->turn[account]);
+    if (!is_listed(&tenant->turn[account])) {
+        list_append(&all->turns.members, &tenant->turn[account]);
+    }
+    core->shares.contended |= ++all->senders >= MANY_SENDERS;
+}
+
+static void step_out(ph_core* core, struct sender* sender, unsigned account) {
+    struct account* const all = &core->inbox.account[account];
+    struct turns* const turns = &sender->tenant->turns[account];
+    if (!is_listed(&sender->turn[account])) {
+        return;
+    }
+    --all->senders;
+    list_remove(&sender->turn[account]);
+    turns->served = NULL;
+    if (list_is_empty(&turns->members)) {
+        list_remove(&sender->tenant->turn[account]);
+        all->turns.served = NULL;
+    }
+}
+
+void inbox_set_tenant(ph_core* core, struct sender* sender, const char* name, size_t bytes) {
+    if (sender->tenant == &core->shares.unknown) {
+        step_out(core, sender, FOR_HANDLERS);
+        step_out(core, sender, FOR_RECEIVE);
+        sender_join(core, sender, name, bytes);
+        line_up(core, sender, FOR_HANDLERS);
+        line_up(core, sender, FOR_RECEIVE);
+    }
+}
+
+void inbox_add(ph_core* core, struct sender* sender, struct stored_list* messages, size_t count) {
+    if (count == 0) {
+        return;
+    }
+    struct block* const block = messages->first->block;
+    const unsigned account = account_of(&core->inbox, block->capability);
+    block->weight += block->job != NULL ? sizeof *block->job : 0;
+    block->weight = count > 1 ? block->weight / count + 1 : block->weight;
+    share_take(core, sender, INBOX_MESSAGES + account, count);
+    share_take(core, sender, INBOX_BYTES + account, count * block->weight);
+    stored_append(&sender->waiting[account], messages);
+    line_up(core, sender, account);
+}
+
+static bool asks_for_parts(const struct stored* stored) {
+    return stored->block->job != NULL && stored->block->job->takes_parts;
+}
+
+/* A sender misses its turn while it has its share of the handlers, or of the answers. */
+static bool may_begin(ph_core* core, const struct sender* sender, unsigned account) {
+    const struct stored* const next = sender->waiting[account].first;
+    if (core->closing || core->leaving) {
+        return true;
+    }
+    if (account == FOR_HANDLERS &&
+        !share_admits(core, sender, HANDLERS, 1, core->inbox.handlers_max)) {
+        return false;
+    }
+    return next->message.performative != REQUEST ||
+           may_answer(core, sender, asks_for_parts(next)) ||
+           !is_wanted(next->block->job, core->now);
+}
+
+static const struct link* in_order(struct turns* turns) {
+    if (turns->served != NULL) {
+        list_append(&turns->members, turns->served);
+    }
+    return &turns->members;
+}
+
+/* NULL: no other sender has a message that may begin. */
+static struct sender* next_sender(ph_core* core, unsigned account, const struct sender* but) {
+    const struct link* const tenants = in_order(&core->inbox.account[account].turns);
+    for (struct link* tenant = tenants->next; tenant != tenants; tenant = tenant->next) {
+        const struct link* const senders =
+            in_order(&OWNER(tenant - account, struct tenant, turn)->turns[account]);
+        for (struct link* at = senders->next; at != senders; at = at->next) {
+            struct sender* const sender = OWNER(at - account, struct sender, turn);
+            if (sender != but && may_begin(core, sender, account)) {
+                return sender;
+            }
+        }
+    }
+    return NULL;
+}
+
+static bool is_stopped(const ph_core* core, unsigned account) {
+    return core->inbox.account[account].senders == 0 ||
+           (account == FOR_HANDLERS && !core->closing && all_handlers_run(core));
+}
+
+bool inbox_has_next(ph_core* core, unsigned account) {
+    return !is_stopped(core, account) && next_sender(core, account, NULL) != NULL;
+}
+
+bool inbox_has_others(ph_core* core, const struct sender* but) {
+    return next_sender(core, FOR_HANDLERS, but) != NULL;
+}
+
+/* --- batches --- */
+
+void inbox_settle(ph_core* core, unsigned account) {
+    struct account* const all = &core->inbox.account[account];
+    while (all->loans != 0) {
+        const struct loan* const loan = &all->loan[--all->loans];
+        share_return(core, loan->sender, INBOX_MESSAGES + account, loan->messages);
+        share_return(core, loan->sender, INBOX_BYTES + account, loan->bytes);
+    }
+}
+
+/* Near a limit, each message must count before the next one begins. */
+static size_t batch_size(ph_core* core, unsigned account, uint64_t now) {
+    struct account* const all = &core->inbox.account[account];
+    const size_t* const held = core->shares.sums.held;
+    const uint64_t time = now - earlier(now, all->taken_at);
+    if (time > (all->had_more ? BATCH_US : PAUSE_US)) {
+        all->batch = latest(1, all->last_batch * BATCH_US / time);
+    } else if (time < BATCH_US / 2 && all->last_batch >= all->batch) {
+        all->batch *= 2;
+    }
+    const bool is_near = held[ANSWER_BYTES] > ANSWER_BYTES_MAX / 4 ||
+                         held[HANDLERS] + all->batch > core->inbox.handlers_max / 2;
+    return is_near ? 1 : all->batch;
+}
+
+struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint64_t now) {
+    struct account* const all = &core->inbox.account[account];
+    struct stored_list batch = {NULL, NULL};
+    inbox_settle(core, account);
+    if (is_stopped(core, account)) {
+        return batch;
+    }
+    most = earlier(most, batch_size(core, account, now));
+    size_t count = 0, bytes = 0, requests = 0;
+    bool is_full = false;
+    for (struct sender* sender; !is_full && all->loans < LOANS_MAX &&
+                                (sender = next_sender(core, account, NULL)) != NULL;) {
+        const size_t turn = all->senders == 1 ? most : most / LOANS_MAX + 1;
+        struct stored_list* const waiting = &sender->waiting[account];
+        struct stored_list taken = {waiting->first, NULL};
+        struct loan loan = {.sender = sender};
+        do {
+            taken.last = waiting->first;
+            waiting->first = taken.last->next;
+            loan.bytes += taken.last->block->weight;
+            /* The handler of a stream may block, so nothing waits behind it. */
+            is_full = ++count == most || bytes + loan.bytes >= BATCH_BYTES_MAX ||
+                      (taken.last->message.performative == REQUEST &&
+                       (++requests == BATCH_REQUESTS_MAX || asks_for_parts(taken.last)));
+        } while (++loan.messages < turn && !is_full && waiting->first != NULL);
+        taken.last->next = NULL;
+        stored_append(&batch, &taken);
+        bytes += loan.bytes;
+        all->loan[all->loans++] = loan;
+        all->turns.served = &sender->tenant->turn[account];
+        sender->tenant->turns[account].served = &sender->turn[account];
+        if (waiting->first == NULL) {
+            step_out(core, sender, account);
+        }
+    }
+    if (count != 0) {
+        all->last_batch = count;
+        all->had_more = all->senders != 0;
+        all->taken_at = now;
+    }
+    return batch;
+}
+
+struct stored_list inbox_take_all(ph_core* core) {
+    assert(core->closing);
+    struct stored_list all = {NULL, NULL};
+    for (unsigned account = 0; account < ACCOUNTS; ++account) {
+        for (struct stored_list more;
+             (more = inbox_take(core, account, SIZE_MAX, core->now)).first != NULL;) {
+            stored_append(&all, &more);
+        }
+    }
+    return all;
+}

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Ends the work for callers that have died, and the streams that keep others waiting. */
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+
+enum { LOOKS_MAX = 16 }; /* at jobs, for one that may lose its place */
+
+static const uint64_t kSilent = 1000 * MS;  /* a caller that waits pings twice in this time */
+static const uint64_t kLapsed = 10000 * MS; /* of silence, for a caller that routers do not know */
+static const uint64_t kHeldUp = 1 * MS;     /* without a batch, while messages wait */
+/* Without progress, for a stream that holds up others; and after its tenant has had such a one. */
+static const uint64_t kUnread = 1000 * MS, kUnreadAgain = 10 * MS, kHurried = 30000 * MS;
+static const uint64_t kNoStreams = 10000 * MS; /* for the caller of that stream */
+static const uint64_t kOutage = 3000 * MS;     /* a change of routers is shorter */
+
+void callers_open(struct callers* all) {
+    list_clear(&all->all);
+    list_clear(&all->blocked);
+    all->look_at = NEVER;
+}
+
+/* --- callers that have died --- */
+
+void caller_restarted(ph_core* core, struct sender* caller) {
+    fail_jobs(core, caller, caller->confirmed_at, PH_GONE);
+}
+
+/* A ping makes routers find out that the caller's process has ended. It also tells the caller's
+ * incarnation, so that a restart is noticed later. */
+static void watch(ph_core* core, struct sender* caller) {
+    struct path* const path = path_of(caller);
+    while (!list_is_empty(&caller->unanswered)) {
+        struct job* const job = OWNER(caller->unanswered.next, struct job, unanswered);
+        if (!is_wanted(job, core->now)) {
+            job_cancel(core, job);
+            continue;
+        }
+        const uint64_t silence = core->now - earlier(core->now, caller->frame_at);
+        if (silence >= kSilent && path->code != PH_OK && !path->unreachable &&
+            ((path->code == PH_NO_PROVIDER && path->gone) ||
+             (silence >= kLapsed && path->denied_at != NEVER))) {
+            fail_jobs(core, caller, NEVER, PH_GONE);
+        } else if (core->now >= latest(job->came_at, path->pinged_at) + kSilent &&
+                   (silence >= kSilent || job->came_at >= caller->confirmed_at)) {
+            caller_ping(core, path);
+        }
+        return;
+    }
+}
+
+/* --- answers that are not read --- */
+
+static bool is_stalled(const ph_core* core, const struct job* job, uint64_t patience) {
+    const uint64_t heard_at =
+        job->sequence != NULL ? job->sequence->heard_at : path_of(job->caller)->heard_at;
+    return job->collected == NULL &&
+           core->now >= (job->refused ? job->progress_at + patience
+                                      : latest(job->progress_at, heard_at) + kOutage);
+}
+
+static void end_unread(ph_core* core, struct job* job) {
+    static const ph_header kCode[] = {{PH_CODE_HEADER, "unread"}, {0}};
+    job_fail(core, job, "the answer was not read, and other calls needed its place", kCode, 0);
+}
+
+/* NULL: the caller that holds most has no stalled answer among its oldest. */
+static struct job* stalled_of_heaviest(const ph_core* core) {
+    const struct link* const callers = &core->callers.all;
+    const struct sender* heaviest = NULL;
+    for (const struct link* at = callers->next; at != callers; at = at->next) {
+        const struct sender* const each = OWNER(at, struct sender, calling);
+        heaviest =
+            heaviest == NULL || share_exceeds(each, heaviest, ANSWER_BYTES, 1) ? each : heaviest;
+    }
+    const struct link* at = heaviest != NULL ? heaviest->owed.next : NULL;
+    for (unsigned i = 0; at != NULL && at != &heaviest->owed && i < LOOKS_MAX; ++i, at = at->next) {
+        struct job* const job = OWNER(at, struct job, owed);
+        if (!job->abandoned && is_stalled(core, job, 0)) {
+            return job;
+        }
+    }
+    return NULL;
+}
+
+bool answers_make_room(ph_core* core, size_t weight) {
+    while (core->shares.sums.held[ANSWER_BYTES] + weight > ANSWER_BYTES_MAX) {
+        struct job* const job = stalled_of_heaviest(core);
+        if (job == NULL) {
+            return false;
+        }
+        end_unread(core, job);
+    }
+    return true;
+}
+
+/* A handler that holds up others first runs ahead of its caller, so most streams end whole.
+ * False: it stays blocked. */
+static bool unblock(ph_core* core, struct job* job, uint64_t held_up_for) {
+    struct sender* const caller = job->caller;
+    const bool is_hurried = core->now < caller->tenant->hurried_until;
+    const uint64_t patience = is_hurried ? kUnreadAgain : kUnread;
+    core->shares.contended = job->runs_ahead = true;
+    if (job_has_room(core, job)) {
+        job_wake(core, job);
+        return true;
+    }
+    if (held_up_for < patience || !is_stalled(core, job, patience)) {
+        return false;
+    }
+    caller->tenant->hurried_until = core->now + kHurried;
+    caller->no_streams_until = core->now + kNoStreams;
+    end_unread(core, job);
+    return true;
+}
+
+static uint64_t blocked_due(ph_core* core) {
+    struct callers* const all = &core->callers;
+    const struct account* const inbox = &core->inbox.account[FOR_HANDLERS];
+    if (list_is_empty(&all->blocked) || inbox->senders == 0 ||
+        (core->inbox.handlers_max != SIZE_MAX && !all_handlers_run(core))) {
+        return NEVER;
+    }
+    const uint64_t look_at = latest(all->blocked_look_at, inbox->taken_at + kHeldUp);
+    if (core->now < look_at) {
+        return look_at;
+    }
+    uint64_t next = NEVER;
+    all->blocked_look_at = core->now + kHeldUp;
+    struct link* at = all->blocked.next;
+    for (unsigned i = 0; at != &all->blocked && i < LOOKS_MAX; at = at->next) {
+        struct job* const job = OWNER(at, struct job, blocked);
+        i += job->holds_up ? 1 : 0;
+        if (job->holds_up && inbox_has_others(core, job->caller)) {
+            next = core->now + kUnreadAgain;
+            if (unblock(core, job, core->now - inbox->taken_at)) {
+                break;
+            }
+        }
+    }
+    return next;
+}
+
+static void look_at_all(ph_core* core) {
+    struct callers* const all = &core->callers;
+    bool has_work = false;
+    for (struct link *at = all->all.next, *next; at != &all->all; at = next) {
+        struct sender* const caller = OWNER(at, struct sender, calling);
+        next = at->next;
+        watch(core, caller);
+        has_work |= !list_is_empty(&caller->unanswered) || !list_is_empty(&caller->owed);
+        if (caller->jobs == 0) {
+            list_remove(at);
+        }
+    }
+    answers_make_room(core, 0);
+    for (struct link *at = all->blocked.next, *next; at != &all->blocked; at = next) {
+        struct job* const job = OWNER(at, struct job, blocked);
+        next = at->next;
+        if (job_has_room(core, job)) { /* others have made it */
+            job_wake(core, job);
+        }
+    }
+    all->look_at = has_work ? core->now + CALLERS_LOOK_MS * MS : NEVER;
+}
+
+uint64_t callers_due(ph_core* core) {
+    if (core->ended) {
+        return NEVER;
+    }
+    if (core->now >= core->callers.look_at) {
+        look_at_all(core);
+    }
+    return earlier(core->callers.look_at, blocked_due(core));
+}

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What each sender, and each tenant, holds of the agent's limits. */
+#pragma once
+
+#include "protocol/state/message.h"
+
+/* The first two stand for one resource in each account of the inbox. */
+enum resource {
+    INBOX_MESSAGES,
+    INBOX_BYTES = INBOX_MESSAGES + ACCOUNTS,
+    HANDLERS = INBOX_BYTES + ACCOUNTS, /* of a binding, while they run */
+    TRANSFER_BYTES,
+    EARLY_BYTES,
+    ANSWER_BYTES,
+    RESOURCES
+};
+
+enum { ANSWER_BYTES_MAX = 256 << 20, STREAM_BYTES_MAX = ANSWER_BYTES_MAX / 4 * 3 };
+
+/* The sums of a tenant's senders, or of all tenants. */
+struct sums {
+    size_t held[RESOURCES];
+    unsigned holders[RESOURCES]; /* the members that hold some */
+};
+
+/* The members whose messages wait, in the order of their turns. */
+struct turns {
+    struct link members;
+    /* It goes to the end only before the next turn, behind those that have come meanwhile. */
+    struct link* served;
+};
+
+struct tenant {
+    struct link link;
+    size_t senders;
+    struct sums sums;
+    struct turns turns[ACCOUNTS];
+    struct link turn[ACCOUNTS];
+    uint64_t hurried_until;     /* one of its streams has held up the program */
+    char name[PH_TENANT_BYTES]; /* empty: the agents without a tenant */
+};
+
+enum { LAST_SEEN = 32 };
+
+/* A part of each path. */
+struct sender {
+    struct tenant* tenant;
+    struct link unasked; /* for its tenant */
+    size_t held[RESOURCES];
+    struct stored_list waiting[ACCOUNTS];
+    struct link turn[ACCOUNTS];
+    uint64_t frame_at;   /* of its last frame */
+    uint64_t slow_until; /* a long message of it has lost its room */
+    /* Its last messages, which no flood of others pushes out. */
+    uint64_t last_seen[LAST_SEEN];
+    unsigned seen_count;
+
+    /* As a caller. */
+    size_t jobs;
+    struct link calling;
+    struct link unanswered, owed; /* jobs; the second list has those that hold answer bytes */
+    uint64_t confirmed_at;        /* its incarnation has reported a ping of this time */
+    uint64_t no_streams_until;
+};
+
+struct shares {
+    struct sums sums;
+    struct tenant unknown; /* of the senders about which the router was not asked */
+    struct link tenants, unasked;
+    bool contended; /* so the tenants of the senders matter */
+    uint64_t ask_at;
+};
+
+/* Messages of one sender in the batch that the program has taken. */
+struct loan {
+    struct sender* sender;
+    size_t messages, bytes;
+};
+
+enum { LOANS_MAX = 32 };
+
+struct account {
+    struct turns turns; /* of tenants */
+    size_t senders;     /* whose messages wait */
+    size_t batch;       /* messages that the program may take at once */
+    size_t last_batch;
+    bool had_more; /* than that */
+    uint64_t taken_at;
+    struct loan loan[LOANS_MAX];
+    unsigned loans;
+};
+
+/* The messages that the program has not done with. */
+struct inbox {
+    /* With ID_APART, unread messages to the agent's id do not stop those for its handlers. */
+    enum { ONE_ACCOUNT, ID_APART } sorting;
+
+    size_t messages_max, bytes_max; /* of each account */
+    size_t handlers_max;            /* SIZE_MAX: they are not counted */
+    struct account account[ACCOUNTS];
+};
+
+/* The agents whose requests this one has taken. */
+struct callers {
+    struct link all;
+    struct link blocked; /* jobs whose handlers wait for room */
+    uint64_t look_at, blocked_look_at;
+    bool has_returned; /* a request */
+};
