@@ -49,7 +49,7 @@ def request_has_flags_and_ids_of_its_own(stage: Stage) -> None:
         stage.printed("answer done")
     first, second = requests
     assert abs(second.conversation - first.conversation) > 2**16, "the ids can be guessed"
-    assert 0 < (second.message - first.message) % 2**64 < 100, "message ids count up"
+    assert abs(second.message - first.message) > 2**16, "the message ids can be guessed"
 
 
 @extended

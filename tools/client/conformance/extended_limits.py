@@ -19,8 +19,10 @@ JUMBO = 8_192  # bytes in a frame, so that few frames reach a limit
 
 
 def fill_room(stage: Stage) -> list[Frame]:
-    """Begins six messages of 10 MB. They leave no room for a seventh."""
-    return [send_fragment(stage, stage.compose(b""), 0, 10_000) for _ in range(6)]
+    """Begins six messages of 10 MB. They leave no room for a seventh, and each has another
+    sender, so none is above its share."""
+    return [send_fragment(stage, stage.compose(b"", source=bytes((number,)) + ANN[1:]), 0, 10_000)
+            for number in range(1, 7)]
 
 
 @extended
