@@ -42,11 +42,11 @@ class StageRun {
     bool with_hops = true;    // false: all is asked of the Fib's entries
     routing::FairRate errors{1000};
     std::vector<dataplane::TxBacklog> tx;
-    dataplane::PuntRings punts = dataplane::make_punt_rings(64);
+    dataplane::PuntRings punts;
     dataplane::Burst burst{};
     std::map<routing::AgentId, routing::FibEntry> routes;
 
-    StageRun() {
+    explicit StageRun(unsigned punt_ring = 64) : punts(dataplane::make_punt_rings(punt_ring)) {
         for (const routing::FibEntry& entry : small_world_routes()) {
             routes[entry.agent] = entry;
         }

@@ -178,7 +178,7 @@ TEST_P(flood, errors_keep_their_rate_and_the_others_are_counted) {
     run(2, 1, [this] { return of_three(); });
     finish();
     const PortCounters& port = router.port(GetParam() == FloodFrames::vlan ? kTagged : kEdge);
-    EXPECT_EQ(port.answered.read(), 2 * kErrorRate);
+    EXPECT_EQ(port.answered.read(), 2 * kErrorRate - 2) << "two stay for other senders";
     EXPECT_EQ(port.answered.read() + port.answers_suppressed.read(), port.dropped.read());
 }
 

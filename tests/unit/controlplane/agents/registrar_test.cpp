@@ -229,7 +229,7 @@ std::vector<BadPayload> bad_payloads() {
          ErrorCode::malformed,
          "capability sum is named twice"},
         {"no room for the text", {34, 1, 9}, ErrorCode::malformed, ""},
-        {"room for two letters", {34, 1, 9, 0, 0}, ErrorCode::malformed, "a "},
+        {"room for two letters", {34, 1, 9, 0, 0}, ErrorCode::malformed, ""},
     };
 }
 

@@ -105,8 +105,7 @@ TEST(punt, a_full_ring_takes_nothing_from_another_class) {
 
 TEST(punt, an_agent_with_many_frames_in_the_ring_leaves_room_for_another) {
     using namespace posthaste::test;
-    StageRun run;
-    run.punts = make_punt_rings(511);
+    StageRun run(511);
     FrameSpec query = control_spec(posthaste::routing::Type::query);
     for (unsigned i = 0; i < 600; ++i) {
         EXPECT_TRUE(run.run(FakeFrame(build(query)), kEdge));
