@@ -20,6 +20,7 @@ from .native import HANDLED
 from .offers import Cancellable
 
 TURN_SECONDS = 0.01  # for plain handlers in a row; then the loop has its turn
+SLICE_SECONDS = 0.0005  # the same for a generator, and for plain handlers beside tasks
 TURN_TASKS = 64  # that begin in a row; their answers must count before more begin
 FRESH_SECONDS = 0.001  # the core learns of a cancellation no sooner while handlers run
 
@@ -38,6 +39,7 @@ class Handlers:
         self.yielded = False  # take_news() goes on after the loop's turn
         self._unbegun: set[Message] = set()  # whose tasks have not had their first step
         self._producing: set[Message] = set()  # whose generators work on a part, or wait for one
+        self._behind = asyncio.Lock()  # generators whose callers are behind share one slice a turn
         self._loop, self._connection, self._losses = loop, connection, losses
         self._pool = concurrent.futures.ThreadPoolExecutor(threads, "posthaste generator") \
             if threads else None
@@ -64,7 +66,8 @@ class Handlers:
         news, tasks = self.news, 0
         now = start = time.monotonic()
         fresh_until = start + FRESH_SECONDS if just_taken else 0.0
-        while now - start <= TURN_SECONDS and tasks < TURN_TASKS:
+        seconds = SLICE_SECONDS if self.tasks else TURN_SECONDS
+        while now - start <= seconds and tasks < TURN_TASKS:
             if not news:
                 if not self._connection.fetch(HANDLED):
                     return
@@ -136,6 +139,7 @@ class Handlers:
 
     async def _send_parts(self, message: Message, parts: Yielded) -> None:
         async with contextlib.aclosing(self._as_async(parts)) as each:
+            until = 0.0
             while not message.cancelled:
                 self._producing.add(message)
                 try:
@@ -145,7 +149,10 @@ class Handlers:
                 finally:
                     self._producing.discard(message)
                 await self._reply_part(message, part)
-                await next_turn()  # a generator that never waits must not stop the loop
+                if time.monotonic() >= until:  # one that never waits must not stop the loop
+                    async with self._behind if message._is_behind else contextlib.nullcontext():
+                        await next_turn()
+                    until = time.monotonic() + SLICE_SECONDS
 
     def _as_async(self, parts: Yielded) -> AsyncGenerator[bytes, None]:
         if not isinstance(parts, Generator):

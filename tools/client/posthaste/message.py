@@ -46,6 +46,7 @@ class Message:
     _deadline = math.inf
     _header_block = b""
     _held = 0  # bytes that count against its sender's share
+    _is_behind = False  # its caller's tenant has not taken many parts
     _taker = 0  # the thread in which a blocking agent has passed it to the program
 
     def __init__(self, connection: Connection, key: bytes, data: bytes) -> None:
@@ -99,16 +100,16 @@ class Message:
     def add_part(self, data: bytes) -> None:
         """The agents' reply_part(), without the wait for room."""
         if self.wants_reply:
-            self._answer(native.REPLY_PART, data, None)
+            self._is_behind = self._answer(native.REPLY_PART, data, None) > 0
 
-    def _answer(self, verb: int, data: bytes, headers: Headers | None) -> None:
+    def _answer(self, verb: int, data: bytes, headers: Headers | None) -> int:
         if self.answered:
             raise ValueError("the request has its answer already")
-        if headers or self.reply_headers:
-            self._connection.call(verb, self._key, data, headers=headers or self.reply_headers)
-            self.reply_headers = None
-        else:
-            self._connection.call(verb, self._key, data)
+        if not (headers or self.reply_headers):
+            return self._connection.call(verb, self._key, data)
+        result = self._connection.call(verb, self._key, data, headers=headers or self.reply_headers)
+        self.reply_headers = None
+        return result
 
     def settle(self, answer: bytes | None) -> None:
         """Answers with what a handler has returned, unless it has answered itself."""

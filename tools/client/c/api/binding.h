@@ -49,8 +49,8 @@ enum binding_verb {
     /* For the key of a request. */
     VERB_REPLY,
     VERB_FAIL,
-    VERB_RETURN, /* see request_return(); the data are the capability */
-    VERB_REPLY_PART,
+    VERB_RETURN,     /* see request_return(); the data are the capability */
+    VERB_REPLY_PART, /* the result is 1 if the caller's tenant is far behind */
     VERB_PARTS_ROOM, /* PH_PENDING: there is none; RECORD_JOB follows */
     VERB_WATCH,      /* PH_PENDING: it is not cancelled; RECORD_JOB follows if it is */
     /* Queries, to a ph_address or for a ph_id. */

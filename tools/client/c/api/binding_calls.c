@@ -85,6 +85,14 @@ static ph_error answer(ph_core* core, const struct arguments* given) {
     return error != PH_CANCELLED ? error : PH_OK;
 }
 
+static bool is_behind(ph_core* core, const struct arguments* given) {
+    const struct job* const job = wanted_job(core, given->target, given->now);
+    const bool behind =
+        job != NULL && job->caller->tenant->sums.held[ANSWER_BYTES] > 2 * (size_t)PART_BYTES_MAX;
+    core->shares.contended |= behind && job->caller->tenant->sums.holders[ANSWER_BYTES] > 1;
+    return behind;
+}
+
 static ph_error watch_job(struct connection* connection, const struct arguments* given) {
     ph_core* const core = connection->core;
     struct job* const job = wanted_job(core, given->target, given->now);
@@ -165,6 +173,7 @@ static int64_t obey(struct connection* connection, struct arguments* given) {
                                             : send_message(connection, &to, given);
     } else if (given->verb <= VERB_REPLY_PART) {
         result = result_of(answer(core, given));
+        result = result == 0 && given->verb == VERB_REPLY_PART ? is_behind(core, given) : result;
     } else if (given->verb <= VERB_WATCH) {
         return result_of(watch_job(connection, given));
     } else if (given->verb <= VERB_TENANT) {

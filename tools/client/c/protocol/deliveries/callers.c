@@ -93,6 +93,12 @@ bool answers_make_room(ph_core* core, size_t weight) {
     return true;
 }
 
+static bool holds_up_other_tenants(const struct shares* all, const struct tenant* tenant) {
+    return tenant->name[0] != 0 &&
+           all->sums.held[INBOX_MESSAGES] >
+               tenant->sums.held[INBOX_MESSAGES] + all->unknown.sums.held[INBOX_MESSAGES];
+}
+
 /* A handler that holds up others first runs ahead of its caller, so most streams end whole.
  * False: it stays blocked. */
 static bool unblock(ph_core* core, struct job* job, uint64_t held_up_for) {
@@ -109,6 +115,9 @@ static bool unblock(ph_core* core, struct job* job, uint64_t held_up_for) {
     }
     caller->tenant->hurried_until = core->now + kHurried;
     caller->no_streams_until = core->now + kNoStreams;
+    if (holds_up_other_tenants(&core->shares, caller->tenant)) { /* or its next id would, too */
+        caller->tenant->no_streams_until = caller->no_streams_until;
+    }
     end_unread(core, job);
     return true;
 }

@@ -36,7 +36,8 @@ struct tenant {
     struct sums sums;
     struct turns turns[ACCOUNTS];
     struct link turn[ACCOUNTS];
-    uint64_t hurried_until;     /* one of its streams has held up the program */
+    uint64_t hurried_until; /* one of its streams has held up the program */
+    uint64_t no_streams_until;
     char name[PH_TENANT_BYTES]; /* empty: the agents without a tenant */
 };
 
