@@ -240,7 +240,7 @@ def test_a_narrowed_rule_ends_an_open_stream(teams, calling, tenant, there):
         provider = teams.provider("c", "billing", there, name := next(NAMES))
         caller = teams.caller(calling, tenant, 1)
         caller.begin("stream", name, "count 1000000 5", timeout=10 * HANG_SECONDS)
-        assert (provider.got().word, caller.next_part().name) == ("count", "ok")
+        assert (caller.next_part().name, provider.got().word) == ("ok", "count")
         with teams.changed("tenant billing", accept_from="billing"):
             provider.expect("stopped")
             assert caller.rest()[1].name == "Forbidden"

@@ -108,7 +108,7 @@ def router_on_loopback(build):
         patch.setenv(*next(iter(SMALL_BUFFERS.items())))
         space = lab.namespace("r")
         router = lab.router("r", [socket_port("local", "edge", ["127.0.0.1"], source_check="tag"),
-                                  *POLICIES], space).start()
+                                  ("agents", {"agents_max": 2_000}), *POLICIES], space).start()
         patch.undo()
         await_policies(router)
         yield lab, space, router, "127.0.0.1"
