@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "dataplane/stages/segments.h"
+#include "routing/frame/answer_flags.h"
 #include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
