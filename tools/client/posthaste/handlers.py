@@ -150,7 +150,10 @@ class Handlers:
                     self._producing.discard(message)
                 await self._reply_part(message, part)
                 if time.monotonic() >= until:  # one that never waits must not stop the loop
-                    async with self._behind if message._is_behind else contextlib.nullcontext():
+                    if message._is_behind:
+                        async with self._behind:
+                            await next_turn()
+                    else:
                         await next_turn()
                     until = time.monotonic() + SLICE_SECONDS
 
