@@ -82,6 +82,8 @@ void inbox_add(ph_core* core, struct sender* sender, struct stored_list* message
     }
     struct block* const block = messages->first->block;
     const unsigned account = account_of(&core->inbox, block->capability);
+    const bool has_no_gap = messages->last == &block->stored[count - 1];
+    block->in_a_row = has_no_gap && block->requests == NULL ? count : 0;
     block->weight += block->job != NULL ? sizeof *block->job : 0;
     block->weight = count > 1 ? block->weight / count + 1 : block->weight;
     share_take(core, sender, INBOX_MESSAGES + account, count);
@@ -171,6 +173,12 @@ static size_t batch_size(ph_core* core, unsigned account, uint64_t now) {
     return is_near ? 1 : all->batch;
 }
 
+/* How many messages from this one on can be taken without reading them. */
+static size_t row_from(const struct stored* first) {
+    const size_t place = (size_t)(first - first->block->stored);
+    return place < first->block->in_a_row ? first->block->in_a_row - place : 1;
+}
+
 struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint64_t now) {
     struct account* const all = &core->inbox.account[account];
     struct stored_list batch = {NULL, NULL};
@@ -188,14 +196,18 @@ struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint
         struct stored_list taken = {waiting->first, NULL};
         struct loan loan = {.sender = sender};
         do {
-            taken.last = waiting->first;
+            const size_t row =
+                earlier(row_from(waiting->first), earlier(turn - loan.messages, most - count));
+            taken.last = waiting->first + row - 1;
             waiting->first = taken.last->next;
-            loan.bytes += taken.last->block->weight;
+            loan.bytes += row * taken.last->block->weight;
+            loan.messages += row;
+            count += row;
             /* The handler of a stream may block, so nothing waits behind it. */
-            is_full = ++count == most || bytes + loan.bytes >= BATCH_BYTES_MAX ||
+            is_full = count == most || bytes + loan.bytes >= BATCH_BYTES_MAX ||
                       (taken.last->message.performative == REQUEST &&
                        (++requests == BATCH_REQUESTS_MAX || asks_for_parts(taken.last)));
-        } while (++loan.messages < turn && !is_full && waiting->first != NULL);
+        } while (loan.messages < turn && !is_full && waiting->first != NULL);
         taken.last->next = NULL;
         stored_append(&batch, &taken);
         bytes += loan.bytes;

@@ -63,7 +63,8 @@ struct block {
     size_t header_bytes;            /* behind the data of its only message */
     uint64_t missed;                /* before its first message */
     struct trace trace;
-    size_t weight; /* its memory; in the inbox, the part of it that each message counts */
+    size_t in_a_row; /* its first so many messages wait in the inbox, and none is a request */
+    size_t weight;   /* its memory; in the inbox, the part of it that each message counts */
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
 };
