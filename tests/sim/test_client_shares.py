@@ -66,6 +66,15 @@ def test_headers_count_and_one_sender_may_use_nearly_all(scene):
     assert 0.8 < sum(call.outcome == "ok" for call in scene.calls) * 10_000 / INBOX_BYTES <= 1
 
 
+@pytest.mark.parametrize("ids, tenant", [(1, b""), (5, b"greedy")])
+def test_a_long_message_finds_room_that_another_has_overfilled(scene, ids, tenant):
+    scene.providers[0].reads_at = scene.clock.now + 100
+    for agent in greedy(scene, ids, tenant):
+        agent.call(Call("job", 300_000 // ids, is_request=False))
+    scene.clock.run(1)
+    assert seconds_until_answer(scene, 30_000, is_request=False) < 1
+
+
 @pytest.mark.parametrize("ids, each, size", [(1, 8, 8 * MIB - 9_999), (64, 1, MIB - 2_000)])
 def test_long_messages_at_a_trickle_give_way(scene, ids, each, size):
     for agent in greedy(scene, ids, bits_per_second=4e6 / ids):

@@ -87,7 +87,12 @@ bool share_has_room(
     const size_t tenants = all->holders[kind] + (tenant->held[kind] == 0 ? 1 : 0);
     const size_t share = mark / tenants / (tenant->holders[kind] + (held == 0 ? 1 : 0));
     const size_t tenant_share = (limit - limit / RESERVE / 2) / tenants;
-    return (total < limit && held < share && tenant->held[kind] < tenant_share) ||
+    /* Long messages that were admitted together may have overfilled it. That must not shut out
+     * another tenant, or the only other sender. */
+    const bool is_bystander = tenants > 1 ? tenant->held[kind] < limit / RESERVE / tenants
+                                          : held == 0 && tenant->holders[kind] == 1;
+    return ((is_bystander ? total / 2 : total) < limit && held < share &&
+            tenant->held[kind] < tenant_share) ||
            held + amount <= latest(share / FLOOR, 1);
 }
 
