@@ -16,7 +16,7 @@ constexpr std::size_t kReportHeadBytes = 22;
 
 // `report` has at least its head.
 bool is_extended_report(RuleScanner::Bytes report) noexcept {
-    enum State : std::uint8_t { taken = 1, held, partial, refused, not_seen, ready };
+    enum State : std::uint8_t { taken = 1, held, partial, refused, not_seen, ready, returned };
 
     constexpr std::uint8_t kAttemptMax = 7;
     const RuleScanner::Bytes details = report.subspan(kReportHeadBytes);
@@ -28,6 +28,7 @@ bool is_extended_report(RuleScanner::Bytes report) noexcept {
             return details.empty() || details.size() == 8;
         case held:
         case ready:
+        case returned:
             return details.empty();
         case partial:  // at most a bit for each fragment
             return details.size() >= 4 && read_u16(details, 2) <= read_u16(details, 0) &&

@@ -199,6 +199,9 @@ TEST_F(policy_messages, only_rules_for_text_see_reports_and_probes) {
         ASSERT_TRUE(
             router.use({policy_for(rule, Action::drop), policy_for("password", Action::drop)}));
         EXPECT_TRUE(passes(ids + taken, kReport));
+        for (const char state : {2, 6, 7}) {  // held, ready, returned
+            EXPECT_TRUE(passes(ids + state + taken.substr(1), kReport)) << int{state};
+        }
         EXPECT_TRUE(passes(ids + taken, kReport | routing::flag::packed));
         EXPECT_TRUE(passes(ids + "\0\1\0\1\0\0"s, routing::flag::report));
         EXPECT_TRUE(passes("\2" + ids.substr(0, 8), kProbe, routing::kInform));
