@@ -91,14 +91,13 @@ bool lacks_right_to_call(const Burst& burst, unsigned lane, const AccessTable& a
 }
 
 // Whether the frame goes on with a call that the rules no longer allow. A failure passes, since it
-// tells the caller. Only the provider's router knows all redirects, so other routers stop only
-// streams.
+// tells the caller. Only the provider's router knows all redirects, so only it decides.
 bool is_revoked(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
     const WireHeader& header = header_in(burst, lane);
     const bool is_part =
         (header.flags & (routing::flag::part | routing::flag::probe)) == routing::flag::part;
-    return (is_part ||
-            (header.performative != routing::kFailure && !comes_over_fabric(burst, forwarding))) &&
+    return (is_part || header.performative != routing::kFailure) &&
+           !comes_over_fabric(burst, forwarding) &&
            lacks_right_to_call(burst, lane, *forwarding.access);
 }
 

@@ -433,6 +433,10 @@ def test_the_target_of_a_redirect_answers_whatever_the_rules_say(teams):
         answer = caller.request(first, "count 1 5", 60_000)
         assert (answer.name, answer.data) == ("ok", b"0....") and answer.source != receiver
         assert caller.request(str(closed.id), "count 1 5").name == "Forbidden"
+        far = teams.caller("c", "shop", 2)
+        far.begin("stream", first, "count 3 5", timeout=HANG_SECONDS)
+        parts, end = far.rest()
+        assert ([part.source for part in parts], end.name) == ([answer.source] * 3, "ok")
     finally:
         router.configure(before)
         router.command("reload")
