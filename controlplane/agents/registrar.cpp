@@ -126,9 +126,11 @@ void Registrar::set_options(const RegistrarOptions& options) {
         requests_ = routing::SharedRate(request_limits_);
         request_loans_.clear();
     }
-    errors_.clear();
-    for (const std::uint32_t rate : options.error_rate) {
-        errors_.emplace_back(rate, routing::KeyHash::random_key().words[0]);
+    for (std::size_t port = 0; port < options.error_rate.size(); ++port) {
+        if (port == errors_.size()) {
+            errors_.emplace_back(options.error_rate[port], routing::KeyHash::random_key().words[0]);
+        }
+        errors_[port].set_rate(options.error_rate[port]);
     }
     regexes_ = options.regexes;
     ports_ = options.ports;

@@ -74,6 +74,7 @@ bool Authenticator::follow_config() {
     for (const PortConfig& port : config_.ports) {
         next.ports.emplace_back(port.identity, port.wants_tags());
         next.wants_keys.push_back(port.wants_keys());
+        next.regexes.push_back(port.regex_patterns);
     }
     const bool concerns = tenants_.is_rotating() || (next != rules_ && concerns_agents(next));
     rules_version_ += concerns ? 1 : 0;
@@ -113,7 +114,7 @@ bool Authenticator::concerns_agents(const Rules& next) const {
         return (!added.ids.empty() || added.exclusive) && lacks(rules_, added);
     };
     return next.ports != rules_.ports || next.wants_keys != rules_.wants_keys ||
-           std::ranges::any_of(rules_.tenants, is_changed) ||
+           next.regexes != rules_.regexes || std::ranges::any_of(rules_.tenants, is_changed) ||
            std::ranges::any_of(next.tenants, reserves) ||
            rib_.tokens().of_secret(routing::Credentials::kUnknownSecret) > 0;
 }
@@ -127,11 +128,15 @@ Standing Authenticator::standing_of(const routing::AgentRecord& agent) const {
     }
     const PortConfig& port = config_.ports[held.endpoint.port];
     const Standing standing = tenants_.standing_of(agent, port, rib_);
+    const auto is_regex = [this](const routing::HeldOffer& offer) {
+        return rib_.names().at(offer.number).kind == routing::OfferKind::regex;
+    };
     if (held.origin != routing::Origin::registered) {  // the operator has admitted it
         if (standing != Standing::admitted) {
             return Standing::outdated;
         }
-    } else if (!check_demands(held.agent, shown.tenant != 0, port, shown.owner)) {
+    } else if (!check_demands(held.agent, shown.tenant != 0, port, shown.owner) ||
+               (!port.regex_patterns && std::ranges::any_of(agent.offers, is_regex))) {
         return standing == Standing::renamed || standing == Standing::unruled ? Standing::unruled
                                                                               : Standing::refused;
     } else if (standing != Standing::admitted) {

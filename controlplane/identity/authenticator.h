@@ -95,6 +95,7 @@ class Authenticator {
         std::vector<TenantConfig> tenants;
         std::vector<std::pair<IdentityMode, bool>> ports;  // and whether messages need tags
         std::vector<bool> wants_keys{};                    // by port
+        std::vector<bool> regexes{};                       // by port
 
         friend bool operator==(const Rules&, const Rules&) = default;
     };

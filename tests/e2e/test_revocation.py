@@ -47,6 +47,15 @@ def test_narrower_rules_remove_the_agents_that_they_would_refuse(lab):
     assert metric(west, "revoked_agents_total") == 5
 
 
+def test_a_port_that_forbids_regular_expressions_removes_the_agents_that_offer_one(lab):
+    network = site(lab, regex_patterns=True)
+    with_regex, with_glob = (new_agent(network, "a1", SECRET) for _ in range(2))
+    with_regex.register(patterns=[("regex", "mail/[a-z]+")], **HOUR)
+    with_glob.register(patterns=[("glob", "mail/*")], **HOUR)
+    change(network.west, ("port edge1", {"regex_patterns": False}))
+    await_only(network.west, with_glob)
+
+
 def test_a_renamed_tenant_keeps_its_agents_and_a_deleted_one_leaves_none_on_an_open_port(lab):
     network = site(lab)
     west, agent = network.west, new_agent(network, "a1", SECRET)
