@@ -233,6 +233,7 @@ void FanOut::serve(Burst& burst,
         return;
     }
     onward.counters.capability.fan_outs.add(1);
+    charge_copies(burst, lane, to.size(), tables.forwarding, tables.fib);
     for (unsigned i = 0; burst.judged.has(lane) && i < to.size(); ++i) {
         open_way_back(burst, lane, *to[i], tables.forwarding);
     }

@@ -61,6 +61,22 @@ void limit_rates(Burst& burst,
     }
 }
 
+void charge_copies(const Burst& burst,
+                   unsigned lane,
+                   std::size_t recipients,
+                   const ForwardingState& forwarding,
+                   const routing::Fib& fib) noexcept {
+    constexpr std::size_t kRecipientsPerCharge = 64;
+    if (recipients > kRecipientsPerCharge && burst.metered.has(lane)) {
+        const routing::RateLimits& limits = *forwarding.rate_limits;
+        limits.charge_again(header_in(burst, lane),
+                            static_cast<std::uint32_t>((recipients - 1) / kRecipientsPerCharge),
+                            burst.ingress,
+                            rate_sender_of(burst, lane, forwarding.ports[burst.ingress], fib),
+                            limits.ticks_at(burst.now_ms));
+    }
+}
+
 void answer_over_limit(Burst& burst,
                        unsigned lane,
                        const ForwardingState& forwarding,

@@ -15,6 +15,13 @@ namespace posthaste::dataplane {
 // over a limit.
 void limit_rates(Burst& burst, const ForwardingState& forwarding, const routing::Fib& fib) noexcept;
 
+// A frame to all counts once for each 64 recipients, so that a limit also bounds its copies.
+void charge_copies(const Burst& burst,
+                   unsigned lane,
+                   std::size_t recipients,
+                   const ForwardingState& forwarding,
+                   const routing::Fib& fib) noexcept;
+
 // For a lane that is dropped as rate_limited. These errors have a budget for each agent, so that a
 // flood does not use up the errors of the port.
 void answer_over_limit(Burst& burst,

@@ -22,6 +22,24 @@ bool is_free_report(const MeteredFrame& frame, AgentMeter& meter) noexcept {
     return saved >= cost;
 }
 
+// The limits of one sender.
+struct RatePayer {
+    RatePayer(const RateLimits& limits, std::uint16_t port, RateSender sender) noexcept
+        : of_port(limits.ports[port].section),
+          of_tenant(sender.tenant < limits.tenants.size() ? limits.tenants[sender.tenant]
+                                                          : nullptr) {
+        if (sender.agent_slot == RateSender::kStranger) {
+            meter = of_port == nullptr ? nullptr : &of_port->state->common;
+        } else if (of_port != nullptr || of_tenant != nullptr) {
+            meter = &limits.ledger->meters->at(sender.agent_slot);
+        }
+    }
+
+    const RateSection* of_port;
+    const RateSection* of_tenant;
+    AgentMeter* meter = nullptr;  // null: it has no limit
+};
+
 // The buckets that one frame draws on.
 class RateBill {
   public:
@@ -37,8 +55,19 @@ class RateBill {
         }
     };
 
-    RateBill(std::uint32_t messages, std::uint32_t bytes, RateTicks now) noexcept
-        : amounts_{messages, bytes}, now_(now) {}
+    [[gnu::always_inline]] RateBill(const RatePayer& payer,
+                                    std::uint32_t messages,
+                                    std::uint32_t bytes,
+                                    RateTicks now) noexcept
+        : amounts_{messages, bytes}, now_(now) {
+        if (payer.of_port != nullptr) {
+            add(*payer.of_port, RateScope::agent_of_port, payer.meter->of_port);
+        }
+        if (payer.of_tenant != nullptr) {
+            add(*payer.of_tenant, RateScope::agent_of_tenant, payer.meter->of_tenant);
+            add(*payer.of_tenant, RateScope::tenant, payer.of_tenant->state->common.of_tenant);
+        }
+    }
 
     void add(const RateSection& section, RateScope scope, RateBuckets& buckets) noexcept {
         for (const RateMeasure measure : {RateMeasure::messages, RateMeasure::bytes}) {
@@ -123,27 +152,16 @@ RateVerdict RateLimits::judge(const MeteredFrame& frame,
                               std::uint16_t port,
                               RateSender sender,
                               RateTicks now) const noexcept {
-    const RateSection* const of_port = ports[port].section;
-    const RateSection* const of_tenant =
-        sender.tenant < tenants.size() ? tenants[sender.tenant] : nullptr;
-    const bool is_stranger = sender.agent_slot == RateSender::kStranger;
-    if (of_port == nullptr && (of_tenant == nullptr || is_stranger)) {
+    const RatePayer payer(*this, port, sender);
+    if (payer.meter == nullptr) {
         return {};
     }
-    AgentMeter& meter =
-        is_stranger ? of_port->state->common : ledger->meters->at(sender.agent_slot);
+    AgentMeter& meter = *payer.meter;
     if (frame.is_report() && is_free_report(frame, meter)) {
         return {};
     }
     FrameCost cost(frame, ledger->fragments);
-    RateBill bill(cost.messages(), frame.bytes(), now);
-    if (of_port != nullptr) {
-        bill.add(*of_port, RateScope::agent_of_port, meter.of_port);
-    }
-    if (of_tenant != nullptr) {
-        bill.add(*of_tenant, RateScope::agent_of_tenant, meter.of_tenant);
-        bill.add(*of_tenant, RateScope::tenant, of_tenant->state->common.of_tenant);
-    }
+    RateBill bill(payer, cost.messages(), frame.bytes(), now);
     if (bill.refusing() == nullptr) [[likely]] {
         bill.pay();
         cost.settle();
@@ -159,6 +177,16 @@ RateVerdict RateLimits::judge(const MeteredFrame& frame,
         verdict.wait_ms = told_wait_ms(*bill.refusing());
     }
     return verdict;
+}
+
+void RateLimits::charge_again(const WireHeader& header,
+                              std::uint32_t times,
+                              std::uint16_t port,
+                              RateSender sender,
+                              RateTicks now) const noexcept {
+    if (const RatePayer payer(*this, port, sender); payer.meter != nullptr) {
+        RateBill(payer, times, times * MeteredFrame{header, {}}.bytes(), now).pay();
+    }
 }
 
 void RateLimits::allow_report(const WireHeader& header, std::uint32_t agent_slot) const noexcept {

@@ -82,6 +82,13 @@ struct RateLimits {
                                     RateSender sender,
                                     RateTicks now) const noexcept;
 
+    // Charges a frame that has passed `times` more, also into debt.
+    void charge_again(const WireHeader& header,
+                      std::uint32_t times,
+                      std::uint16_t port,
+                      RateSender sender,
+                      RateTicks now) const noexcept;
+
     // A frame goes to this agent. If it asks for a report, the agent may send that for free.
     void allow_report(const WireHeader& header, std::uint32_t agent_slot) const noexcept;
 

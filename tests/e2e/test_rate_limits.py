@@ -110,6 +110,21 @@ def test_a_pack_counts_as_its_messages_and_fragments_as_one(hosts):
     wait_until(lambda: sender.send(receiver.id) and receiver.receive(0.01))
 
 
+def test_a_message_to_all_counts_once_for_each_64_listeners(hosts):
+    change(hosts.router, ("port edge0", {BYTES: 1}))
+    listeners = [plain(hosts, "b") for _ in range(129)]
+    for count, charges in ((64, 1), (129, 3)):
+        for each in listeners[:count]:
+            each.register(capabilities=["news"], lease_ms=600_000)
+        wait_until(lambda: hosts.router.command("show", "capability", "news")["total"] == count)
+        sender = plain(hosts, "a")
+        sent = len(sender.call("news", bytes(500), to_all=True).encode())
+        assert listeners[count - 1].receive(HANG_SECONDS).source == sender.id
+        sender.send(listeners[0].id, bytes(6), want_error=True)
+        wait_ms = dict(client.decode_tlvs(sender.receive(HANG_SECONDS).payload))[51]
+        assert round(int.from_bytes(wait_ms, "big") / 1_000 / sent) == charges
+
+
 def test_a_tenant_is_limited_as_a_whole_and_shown_by_its_line(hosts, tmp_path, record):
     router = hosts.router
     change(router, ("tenant shop", {"secret_file": write_secrets(tmp_path / "shop", SECRET),
