@@ -3,8 +3,25 @@
 
 #include "dataplane/stages/recipient_mark.h"
 #include "dataplane/stages/segments.h"
+#include "routing/base/mix.h"
 
 namespace posthaste::dataplane {
+
+namespace {
+
+// The source id of a request to the router is not checked yet, so its socket counts.
+std::uint8_t sender_hash_of(const Burst& burst, unsigned lane) noexcept {
+    if (burst.punt_class[lane] != PuntClass::registration) {
+        return static_cast<std::uint8_t>(routing::AgentIdHash{}(header_in(burst, lane).source) >>
+                                         56);
+    }
+    const routing::OuterSource from =
+        routing::outer_source(bytes_of(burst.frame[lane]), burst.view[lane]);
+    return static_cast<std::uint8_t>(
+        routing::mix(routing::IpAddressHash{}(from.ip) + from.udp_port));
+}
+
+}  // namespace
 
 void punt(Burst& burst, PuntRings& rings) noexcept {
     for (const unsigned lane : burst.punted) {
@@ -17,8 +34,7 @@ void punt(Burst& burst, PuntRings& rings) noexcept {
         Punted item{burst.frame[lane], burst.ingress, adjacency, why};
         const bool is_of_agent = why >= PuntClass::registration && burst.view[lane].message != 0;
         if (is_of_agent) {
-            item.sender = static_cast<std::uint8_t>(
-                routing::AgentIdHash{}(header_in(burst, lane).source) >> 56);
+            item.sender = sender_hash_of(burst, lane);
         }
         PuntRing& ring = rings[static_cast<std::size_t>(why)];
         // Messages to unknown agents may fill only half of the ring. The rest is for messages that

@@ -27,7 +27,7 @@ struct alignas(16) Punted {
     // other routers say where its agent is.
     std::uint16_t adjacency = routing::kNoAdjacency;
     PuntClass why = PuntClass::neighbour;
-    std::uint8_t sender = 0;  // a hash of the source id
+    std::uint8_t sender = 0;  // a hash of the source id or socket
 };
 
 static_assert(sizeof(Punted) == 16);

@@ -103,15 +103,16 @@ TEST(punt, a_full_ring_takes_nothing_from_another_class) {
     EXPECT_EQ(item.adjacency, posthaste::routing::kNoAdjacency);  // of held frames only
 }
 
-TEST(punt, an_agent_with_many_frames_in_the_ring_leaves_room_for_another) {
+TEST(punt, a_socket_with_many_requests_in_the_ring_leaves_room_for_another) {
     using namespace posthaste::test;
     StageRun run(511);
     FrameSpec query = control_spec(posthaste::routing::Type::query);
     for (unsigned i = 0; i < 600; ++i) {
+        query.source = agent(1'000 + i);
         EXPECT_TRUE(run.run(FakeFrame(build(query)), kEdge));
     }
     EXPECT_EQ(ring_of(run.punts, PuntClass::registration).size(), 224U);
-    query.source = agent(kUnknown);
+    ++query.source_port;
     EXPECT_TRUE(run.run(FakeFrame(build(query)), kEdge));
     EXPECT_TRUE(run.burst.punted.has(0));
 }
