@@ -72,7 +72,7 @@ bool FibWriter::write(const AgentId& id) {
         if (for_claim && target.masked) {
             return true;  // its router brings it back
         }
-        if (!make_room(for_claim ? std::optional(target.router) : std::nullopt)) {
+        if (!make_room(for_claim ? std::optional(target.router) : std::nullopt, target.tenant)) {
             claims_->must_wait(agent);
             return true;
         }
@@ -214,14 +214,21 @@ std::size_t FibWriter::out() const noexcept {
 
 // A claim gives way: first one whose router is out, then one of a router with many claims. For the
 // claim of another router, only claims of routers with more than that one do, so that no router
-// can fill the table for the others.
-bool FibWriter::make_room(std::optional<std::uint16_t> for_claim_of) {
+// can fill the table for the others. A tenant with under a sixteenth of the largest one's claims
+// loses none, and takes a place from any router.
+bool FibWriter::make_room(std::optional<std::uint16_t> for_claim_of, std::uint64_t tenant) {
     if (agents_ < rib_.routes_max()) {
         return true;
     }
     const bool any_out = out() > 0;
     const std::uint32_t most = claims_to_.empty() ? 0 : *std::ranges::max_element(claims_to_);
-    const std::uint32_t above = for_claim_of ? claims_to(*for_claim_of) + 1 : 0;
+    const std::uint32_t largest = claims_of_.empty() ? 0 : std::ranges::max(claims_of_);
+    const auto is_small = [&](TenantSlot slot) {
+        return (slot < claims_of_.size() ? claims_of_[slot] : 0) < largest / 16;
+    };
+    const std::uint32_t above = for_claim_of && !is_small(rib_.tenant_slots().slot_of(tenant))
+                                    ? claims_to(*for_claim_of) + 1
+                                    : 0;
     if (for_claim_of && !any_out && most <= above) {
         return false;
     }
@@ -235,7 +242,7 @@ bool FibWriter::make_room(std::optional<std::uint16_t> for_claim_of) {
             continue;  // an agent of the Rib keeps its place
         }
         const bool is_out = any_out && fib_.is_out(entry.router);
-        if (is_out || claims_to(entry.router) > claims) {
+        if (is_out || (claims_to(entry.router) > claims && !is_small(entry.tenant))) {
             victim = next;
             claims = claims_to(entry.router);
         }
@@ -280,6 +287,7 @@ void FibWriter::count(const FibEntry& entry, std::size_t offers, bool more) {
     const bool beside = entry.kind == RouteKind::local && entry.router != kNoRouter;
     if (beside || claimed_.contains(entry.agent_slot)) {
         change(claims_to_, entry.router, more);
+        change(claims_of_, entry.tenant, more);
         rib_.count_claimed_offers(entry.router, offers, more, entry.tenant);
     }
 }

@@ -180,7 +180,7 @@ class FibWriter {
     [[nodiscard]] Shown shown_by(const FibEntry* entry) const;
     [[nodiscard]] std::size_t out() const noexcept;
     // nullopt: for an agent of the Rib.
-    [[nodiscard]] bool make_room(std::optional<std::uint16_t> for_claim_of);
+    [[nodiscard]] bool make_room(std::optional<std::uint16_t> for_claim_of, std::uint64_t tenant);
     void remove(const FibEntry& entry);
     // Completes `next` and writes it.
     [[nodiscard]] bool put(const FibEntry* before,
@@ -206,6 +206,7 @@ class FibWriter {
     std::unordered_map<std::uint32_t, AgentState> state_elsewhere_;
     Chunked<OfferList> offers_;             // by agent slot: as the index of capabilities has them
     std::vector<std::uint32_t> claims_to_;  // by router
+    std::vector<std::uint32_t> claims_of_;  // by tenant
     std::vector<std::uint32_t> routes_by_;  // by adjacency
     std::vector<OfferChange> offer_changes_;
     std::uint64_t displaced_ = 0;

@@ -169,6 +169,16 @@ def test_a_tenant_that_fills_the_names_at_all_routers_leaves_room_for_another(la
     cluster.routers[1].await_logged("tenant guest has used its share of the table of capabilities")
 
 
+def test_a_tenant_that_fills_the_routes_at_all_routers_leaves_room_for_another(lab):
+    cluster = steady_cluster(lab, 3, extra=[
+        *two_tenants(lab), ("agents", {"agents_max": PLACES})]).start()
+    for at in (1, 2):
+        fill(lambda _, at=at: agent_of(cluster, "guest", at))
+    cluster.await_equal()
+    for at in (1, 2, 1):
+        cluster.await_route(agent_of(cluster, "shop", at).id, at, by=[3])
+
+
 def test_an_agent_that_uses_up_the_rate_of_registrations_keeps_nobody_out(lab):
     cluster = steady_cluster(lab, 1, extra=[
         *two_tenants(lab), ("agents", {"registrations_per_second": 10})]).start()
