@@ -26,6 +26,7 @@ std::uint32_t set_count(const CapabilitiesConfig& config) noexcept {
 routing::CapabilityIndexOptions index_options(const CapabilitiesConfig& config) noexcept {
     routing::CapabilityIndexOptions options;
     options.publish_ms = config.publish_ms;
+    options.union_rows_max = config.providers_max;
     return options;
 }
 

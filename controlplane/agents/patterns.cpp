@@ -167,7 +167,7 @@ void Patterns::take_changes(std::span<const std::uint32_t> offers, std::uint64_t
         } else if (!in) {
             auto read = routing::read_pattern(kind_of(name.kind), name.text);
             if (read) {
-                directory_.add(number, std::move(*read), now_ms);
+                directory_.add(number, std::move(*read), now_ms, name.user.tenant);
             } else {
                 log_warning("pattern " + name.text + ": " + read.error());
             }

@@ -16,7 +16,7 @@ inline constexpr std::size_t kPatternMatchesMax = 256;  // per name; further mat
 struct Listeners {
     const ProviderSet* providers = nullptr;   // that requests choose from; null: none
     const ProviderSet* by_pattern = nullptr;  // if `providers` offer the exact name; null: none
-    bool lacks_patterns = false;              // more than kPatternMatchesMax match the name
+    bool lacks_patterns = false;              // a limit has left matching patterns out
 
     [[nodiscard]] std::array<const ProviderSet*, 2> sets() const noexcept {
         return {providers, by_pattern};

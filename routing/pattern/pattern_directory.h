@@ -51,8 +51,11 @@ class PatternDirectory {
         return table_.refuse(expected);
     }
 
-    void add(std::uint32_t number, ReadPattern pattern, std::uint64_t now_ms) {
-        table_.add(number, std::move(pattern), now_ms);
+    void add(std::uint32_t number,
+             ReadPattern pattern,
+             std::uint64_t now_ms,
+             std::uint16_t tenant = 0) {
+        table_.add(number, std::move(pattern), now_ms, tenant);
     }
 
     // False: the pattern was not in the table.

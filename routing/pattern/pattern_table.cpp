@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "routing/base/check.h"
+#include "routing/capability/pattern_shares.h"
 
 namespace posthaste::routing {
 
@@ -44,11 +45,15 @@ std::optional<std::string> PatternTable::refuse(std::uint64_t expected) const {
            " bytes";
 }
 
-void PatternTable::add(std::uint32_t number, ReadPattern pattern, std::uint64_t now_ms) {
+void PatternTable::add(std::uint32_t number,
+                       ReadPattern pattern,
+                       std::uint64_t now_ms,
+                       std::uint16_t tenant) {
     const Entry entry{
         .version = ++last_version_,
         .cost = pattern.positions + std::min(pattern.wildcards, kPatternPositionsMax),
         .bytes = expected_bytes(pattern),
+        .tenant = tenant,
         .expression = std::make_shared<const std::string>(std::move(pattern.expression))};
     CHECK(entries_.emplace(number, entry).second);
     wait_again(number, now_ms);
@@ -222,14 +227,13 @@ PatternDatabase::Matches PatternTable::match(std::string_view name,
             }
         }
     }
-    const std::size_t count = std::min(found_.size(), numbers.size());
-    std::partial_sort_copy(found_.begin(),
-                           found_.end(),
-                           numbers.begin(),
-                           numbers.begin() + static_cast<std::ptrdiff_t>(count));
-    const bool overflow = std::min(count, kPatternMatchesMax) < found_.size();
+    const bool overflow = std::min(numbers.size(), kPatternMatchesMax) < found_.size();
     counts_.overflows += overflow ? 1 : 0;
-    return {count, overflow};
+    std::sort(found_.begin(), found_.end());
+    keep_shares(
+        found_, numbers.size(), [this](std::uint32_t of) { return entries_.at(of).tenant; });
+    std::ranges::copy(found_, numbers.begin());
+    return {found_.size(), overflow};
 }
 
 bool PatternTable::added_match(const Adopted& adopted, std::string_view name) {

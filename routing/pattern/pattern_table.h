@@ -71,7 +71,7 @@ struct PatternTableCounts {
     std::uint64_t builds = 0;
     std::uint64_t merges = 0;  // builds that added no pattern
     std::uint64_t failures = 0;
-    std::uint64_t overflows = 0;  // names that match more than kPatternMatchesMax patterns
+    std::uint64_t overflows = 0;  // lookups that found more than kPatternMatchesMax patterns
 };
 
 enum class PatternState : std::uint8_t { waiting, ready, failed };
@@ -91,7 +91,10 @@ class PatternTable {
     // Why there is no memory for patterns with this expected size, or nullopt if there is.
     [[nodiscard]] std::optional<std::string> refuse(std::uint64_t expected) const;
     // The caller chooses the number, which must not be in use here.
-    void add(std::uint32_t number, ReadPattern pattern, std::uint64_t now_ms);
+    void add(std::uint32_t number,
+             ReadPattern pattern,
+             std::uint64_t now_ms,
+             std::uint16_t tenant = 0);
     // False: the pattern was not in the table.
     bool remove(std::uint32_t number);
 
@@ -123,7 +126,7 @@ class PatternTable {
     // Like added_matches(), for the build adopted last.
     [[nodiscard]] bool added_match(const Adopted& adopted, std::string_view name);
 
-    // All patterns that match, ascending, as far as they fit into `numbers`.
+    // All patterns that match, ascending. If `numbers` is too short, their tenants share it.
     PatternDatabase::Matches match(std::string_view name, std::span<std::uint32_t> numbers);
 
     [[nodiscard]] std::size_t patterns() const noexcept { return entries_.size(); }
@@ -149,6 +152,7 @@ class PatternTable {
         std::uint64_t shard = kWaits;  // serial number of its database
         std::uint32_t cost = 0;
         std::uint32_t bytes = 0;  // expected size
+        std::uint16_t tenant = 0;
         std::shared_ptr<const std::string> expression;
     };
 

@@ -24,6 +24,7 @@
 #include "routing/base/growing_map.h"
 #include "routing/capability/offer.h"
 #include "routing/capability/offer_names.h"
+#include "routing/capability/pattern_shares.h"
 #include "routing/capability/provider_set.h"
 #include "routing/capability/provider_sets.h"
 #include "routing/capability/provider_union.h"
@@ -40,7 +41,8 @@ struct CapabilityIndexOptions {
     std::uint32_t publish_ms = 5;
     // The work of one turn, in providers copied. The step that exceeds it is completed.
     std::uint32_t providers_per_turn = 8'000;
-    std::size_t retired_max = 1'024;  // sets that may wait for their grace period
+    std::size_t retired_max = 1'024;           // sets that may wait for their grace period
+    std::uint64_t union_rows_max = 1'000'000;  // see UnionRows
 };
 
 struct CapabilityCounts {
@@ -115,7 +117,11 @@ class CapabilityIndex {
     // There are new patterns. The next turns match all offered names again.
     void match_again() noexcept { reviews_again_ = matcher_ != nullptr; }
 
-    void set_options(const CapabilityIndexOptions& options) noexcept { options_ = options; }
+    void set_options(const CapabilityIndexOptions& options) noexcept {
+        if (std::exchange(options_, options).union_rows_max != options.union_rows_max) {
+            match_again();
+        }
+    }
 
     [[nodiscard]] const CapabilityCounts& counts() const noexcept { return counts_; }
 
@@ -151,8 +157,10 @@ class CapabilityIndex {
         bool owns_set = false;
         bool dissolves = false;  // it has lost a pattern, and its names are being removed
         ProviderUnion parts{};
-        std::set<AgentId> names{};         // a tree, since it grows without a pause
-        std::set<std::uint32_t> offers{};  // names that agents offer
+        std::set<AgentId> names{};             // a tree, since it grows without a pause
+        std::set<std::uint32_t> offers{};      // names that agents offer
+        std::optional<std::uint16_t> payer{};  // of a union: the tenant of the first of them
+        std::size_t rows = 0;                  // that count for the payer
     };
 
     // What a step has cost.
@@ -192,7 +200,11 @@ class CapabilityIndex {
                                  std::uint32_t until_ms,
                                  std::uint32_t version);
     void hide(std::uint32_t offer, Place& place);
-    [[nodiscard]] std::vector<const ProviderSet*> parts_of(const Match& match) const;
+    [[nodiscard]] std::vector<const ProviderSet*> parts_of(
+        std::vector<std::uint32_t> patterns) const;
+    [[nodiscard]] bool has_room_for_union(const std::vector<std::uint32_t>& patterns,
+                                          std::uint16_t tenant);
+    void count_rows(Match& match, std::size_t rows);
     [[nodiscard]] std::uint32_t match_of(std::vector<std::uint32_t> patterns);
     [[nodiscard]] std::vector<std::uint32_t> with_providers(
         std::span<const std::uint32_t> patterns) const;
@@ -214,6 +226,8 @@ class CapabilityIndex {
     Matcher matcher_;
     std::uint32_t unreviewed_ = 0;  // review_offered() goes down from this offer
     bool reviews_again_ = false;
+    UnionRows union_rows_;
+    bool lacks_rows_ = false;  // a name waits for room in them
     CapabilityPace pace_;
     std::deque<Place> places_;
     std::deque<std::uint32_t> due_;         // sets with work to do, oldest change first

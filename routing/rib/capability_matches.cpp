@@ -10,6 +10,18 @@
 
 namespace posthaste::routing {
 
+namespace {
+
+std::size_t rows_in(std::span<const ProviderSet* const> parts) noexcept {
+    std::size_t rows = 0;
+    for (const ProviderSet* const part : parts) {
+        rows += part->providers().size();
+    }
+    return rows;
+}
+
+}  // namespace
+
 std::vector<std::uint32_t> CapabilityIndex::with_providers(
     std::span<const std::uint32_t> patterns) const {
     std::vector<std::uint32_t> kept(patterns.begin(), patterns.end());
@@ -73,11 +85,20 @@ std::size_t CapabilityIndex::match_offered(std::uint32_t offer) {
     std::vector<std::uint32_t> wanted = with_providers(matcher_(names_.at(offer).text));
     const std::size_t patterns = wanted.size();
     const std::uint64_t published = counts_.published;
-    const std::uint32_t number = patterns == 0 ? 0 : match_of(std::move(wanted));
+    const std::uint16_t tenant = names_.at(offer).user.tenant;
+    const bool has_room = patterns <= 1 || has_room_for_union(wanted, tenant);
+    const std::uint32_t number = patterns == 0 || !has_room ? 0 : match_of(std::move(wanted));
     std::uint32_t set = 0;
     if (number != 0) {
-        matches_[number - 1].offers.insert(offer);
-        set = matches_[number - 1].feed.set;
+        Match& match = matches_[number - 1];
+        match.offers.insert(offer);
+        set = match.feed.set;
+        if (patterns > 1 && !match.payer) {
+            match.payer = tenant;
+            count_rows(match, rows_in(parts_of(match.patterns)));
+        }
+    } else if (!has_room) {
+        lacks_rows_ = true;
     } else if (patterns != 0) {
         match_again();  // a set becomes free after the next grace period
     }
@@ -90,6 +111,28 @@ std::size_t CapabilityIndex::match_offered(std::uint32_t offer) {
                                             std::min(sets_.read(set)->providers().size(),
                                                      ProviderUpdates::kStepChangesMax)
                                       : 0);
+}
+
+bool CapabilityIndex::has_room_for_union(const std::vector<std::uint32_t>& patterns,
+                                         std::uint16_t tenant) {
+    const auto known = match_numbers_.find(patterns);
+    const bool is_counted = known != match_numbers_.end() && matches_[known->second - 1].payer;
+    return union_rows_.has_room(
+        tenant, is_counted ? 0 : rows_in(parts_of(patterns)), options_.union_rows_max);
+}
+
+// A review takes unions from a tenant that has outgrown its share, or gives out the room that is
+// free again.
+void CapabilityIndex::count_rows(Match& match, std::size_t rows) {
+    if (!match.payer || rows == match.rows) {
+        return;
+    }
+    const std::size_t before = std::exchange(match.rows, rows);
+    union_rows_.change(*match.payer, before, rows);
+    if (rows < before ? std::exchange(lacks_rows_, false)
+                      : !union_rows_.has_room(*match.payer, 0, options_.union_rows_max)) {
+        match_again();
+    }
 }
 
 // A pass ends before the next one begins, so that each name is reached however often patterns come.
@@ -128,7 +171,7 @@ std::uint32_t CapabilityIndex::match_of(std::vector<std::uint32_t> patterns) {
         place(pattern).matches.push_back(held->second);
     }
     if (!alone) {
-        sets_.publish(set, match.parts.start(parts_of(match)));
+        sets_.publish(set, match.parts.start(parts_of(match.patterns)));
         sets_.set_listeners(set, 0, match.patterns.size() > kPatternMatchesMax);
         ++counts_.published;
         // One step completes the union, unless several of its parts are large.
@@ -137,13 +180,16 @@ std::uint32_t CapabilityIndex::match_of(std::vector<std::uint32_t> patterns) {
     return held->second;
 }
 
-std::vector<const ProviderSet*> CapabilityIndex::parts_of(const Match& match) const {
+std::vector<const ProviderSet*> CapabilityIndex::parts_of(
+    std::vector<std::uint32_t> patterns) const {
+    keep_shares(patterns, kPatternMatchesMax, [this](std::uint32_t pattern) {
+        return names_.at(pattern).user.tenant;
+    });
     std::vector<const ProviderSet*> parts;
-    parts.reserve(match.patterns.size());
-    for (const std::uint32_t pattern : match.patterns) {
+    parts.reserve(patterns.size());
+    for (const std::uint32_t pattern : patterns) {
         parts.push_back(providers_of(pattern));
     }
-    parts.resize(std::min(parts.size(), kPatternMatchesMax));
     std::erase(parts, nullptr);
     return parts;
 }
@@ -172,12 +218,10 @@ CapabilityIndex::Cost CapabilityIndex::step_union(std::uint32_t match_number,
     if (!match.owns_set || sets_.read(feed.set) == nullptr) {
         return cost;  // the match that was queued is gone
     }
-    const std::vector<const ProviderSet*> parts = parts_of(match);
+    const std::vector<const ProviderSet*> parts = parts_of(match.patterns);
+    count_rows(match, rows_in(parts));
     // A union that has fallen far behind starts again, so that its backlog is bounded.
-    std::size_t rows = sets_.read(feed.set)->providers().size();
-    for (const ProviderSet* const part : parts) {
-        rows += part->providers().size();
-    }
+    const std::size_t rows = sets_.read(feed.set)->providers().size() + rows_in(parts);
     if (match.parts.backlog() > 2 * rows + ProviderUpdates::kLayerRowsMax) {
         feed.updates = {};
         sets_.publish(feed.set, match.parts.start(parts));
@@ -233,6 +277,7 @@ void CapabilityIndex::delete_if_unused(std::uint32_t match_number) {
     if (match.owns_set) {
         sets_.give_back(match.feed.set);
     }
+    count_rows(match, 0);
     const bool queued = match.feed.waits;
     match = Match{};
     match.feed.waits = queued;

@@ -45,8 +45,9 @@ class patterns : public ::testing::Test {
         return limits;
     }
 
-    void offer(std::uint32_t number, std::vector<Offer> offers) {
+    void offer(std::uint32_t number, std::vector<Offer> offers, std::uint64_t tenant = 0) {
         routing::Registration agent;
+        agent.credentials.tenant = tenant;
         agent.agent = numbered_id(number);
         agent.endpoint.ip = *routing::IpAddress::from_text("10.0.0.2");
         agent.endpoint.udp_port = 5'000;
@@ -178,6 +179,41 @@ TEST_F(patterns, listeners_say_when_too_many_patterns_match) {
     EXPECT_FALSE(lacks_patterns_with({}));
     EXPECT_TRUE(lacks_patterns_with({glob("a*"), exact}));
     EXPECT_FALSE(lacks_patterns_with({exact}));
+    EXPECT_TRUE(lacks_patterns_with({glob("a*"), glob("ab*"), glob("abc*"), glob("abcd*")}));
+    offer(2, {glob("*i")}, 7);  // of another tenant
+    settle();
+    ask(name);
+    EXPECT_EQ(std::ranges::count(found(name), numbered_id(2)), 1);
+}
+
+TEST_F(patterns, tenants_share_the_room_for_the_unions_of_offered_names) {
+    index_->set_options({.union_rows_max = 40});
+    const auto served = [this](const std::vector<Offer>& names) {
+        settle();
+        apply();
+        return std::ranges::count_if(names, [this](const Offer& name) {
+            const auto listeners =
+                sets_.listeners(index_->set_of(rib_.names().find(name.kind, name.text)));
+            EXPECT_EQ(listeners.lacks_patterns, listeners.by_pattern == nullptr);
+            return !listeners.lacks_patterns;
+        });
+    };
+    std::vector<Offer> globs = {glob("g/*")};
+    std::vector<Offer> names;
+    for (const char letter : std::string("abcdefghij")) {
+        names.push_back({.kind = OfferKind::name, .text = std::string("g/") + letter});
+        globs.push_back(glob(names.back().text + "*"));
+    }
+    offer(1, globs);
+    offer(2, names);
+    EXPECT_EQ(served(names), 10);
+    offer(3, globs);
+    EXPECT_EQ(served(names), 8);  // of four rows each
+    const Offer other{.kind = OfferKind::name, .text = "shop/a"};
+    offer(4, {other, glob("shop/*"), glob("shop/?")}, 7);
+    EXPECT_EQ(served({other}), 1);
+    offer(3, {});
+    EXPECT_EQ(served(names), 10);
 }
 
 KeptRequest waiting(std::uint32_t agent, const std::string& untried) {
