@@ -265,10 +265,7 @@ class StartCheck {
 
     void check_tables() {
         if (const auto applied = try_static_entries(config_); !applied.has_value()) {
-            // "[agent UUID]: REASON"
-            const std::string& text = applied.error();
-            const std::size_t end = text.find("]: ");
-            add(text.substr(1, end - 1), "", tl::unexpected(text.substr(end + 3)));
+            add(applied.error().section, "", tl::unexpected(applied.error().reason));
         }
     }
 

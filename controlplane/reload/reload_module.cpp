@@ -128,7 +128,10 @@ ReloadModule::ReloadModule(const Parts& parts)
                    [this](NextConfig& next, const BuiltPolicies& policies) {
                        return replace_config(next, policies);
                    },
-               .try_start = try_static_entries,
+               .try_start =
+                   [](const Config& next) {
+                       return try_static_entries(next).map_error(&SectionError::to_text);
+                   },
                .running = &parts.config}) {
     parts.policy.follow([this] {
         return PolicyModule::Compilation{reload_.is_running(), reload_.policy_errors()};

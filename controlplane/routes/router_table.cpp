@@ -132,9 +132,9 @@ void RouterTable::set_withdrawn(std::uint16_t router, bool withdrawn) {
     show_mask(router);
 }
 
-tl::expected<void, std::string> RouterTable::apply(const Config& next,
-                                                   const StaticChanges& changes,
-                                                   std::uint64_t now_ms) {
+tl::expected<void, SectionError> RouterTable::apply(const Config& next,
+                                                    const StaticChanges& changes,
+                                                    std::uint64_t now_ms) {
     remove_vanished(changes, now_ms);
     for (RouterSlot& slot : routers_) {
         slot.paths.forget_outages();
@@ -189,18 +189,18 @@ void RouterTable::remove_vanished_routers(const Config& next, std::uint64_t now_
     }
 }
 
-tl::expected<void, std::string> RouterTable::apply_routers(const Config& next,
-                                                           std::uint64_t now_ms) {
+tl::expected<void, SectionError> RouterTable::apply_routers(const Config& next,
+                                                            std::uint64_t now_ms) {
     for (const RouterConfig& router : next.routers) {
-        const std::string section = "[router " + router.name + "]: ";
+        const std::string section = "router " + router.name;
         const auto hop = acquire(next, router, now_ms);
         if (!hop.has_value()) {
-            return tl::unexpected(section + hop.error());
+            return tl::unexpected(SectionError{section, hop.error()});
         }
         const auto index = slot_for(router.name);
         if (!index.has_value()) {
             release(*hop, now_ms);
-            return tl::unexpected(section + index.error());
+            return tl::unexpected(SectionError{section, index.error()});
         }
         put(*index, router, *hop, now_ms);
         routers_[*index].configured = true;
@@ -218,9 +218,9 @@ tl::expected<void, std::string> RouterTable::apply_routers(const Config& next,
     return {};
 }
 
-tl::expected<void, std::string> RouterTable::apply_agents(const Config& next,
-                                                          std::span<const std::size_t> indices,
-                                                          std::uint64_t now_ms) {
+tl::expected<void, SectionError> RouterTable::apply_agents(const Config& next,
+                                                           std::span<const std::size_t> indices,
+                                                           std::uint64_t now_ms) {
     for (const std::size_t index : indices) {
         const AgentConfig& agent = next.static_agents[index];
         routing::Registration registration = registration_of(next, agent);
@@ -230,21 +230,22 @@ tl::expected<void, std::string> RouterTable::apply_agents(const Config& next,
         }
         const auto added = add_agent(std::move(registration), now_ms);
         if (!added.has_value()) {
-            return tl::unexpected("[agent " + agent.agent.to_text() + "]: " + added.error().detail);
+            return tl::unexpected(
+                SectionError{"agent " + agent.agent.to_text(), added.error().detail});
         }
     }
     return {};
 }
 
-tl::expected<void, std::string> RouterTable::apply_routes(const Config& next,
-                                                          std::span<const std::size_t> indices,
-                                                          std::uint64_t now_ms) {
+tl::expected<void, SectionError> RouterTable::apply_routes(const Config& next,
+                                                           std::span<const std::size_t> indices,
+                                                           std::uint64_t now_ms) {
     for (const std::size_t index : indices) {
         const RouteConfig& route = next.routes[index];
         const auto router = find_router(route.router);
         if (!router.has_value()) {
-            return tl::unexpected("[route " + route.agent.to_text() + "]: no router " +
-                                  route.router);
+            return tl::unexpected(
+                SectionError{"route " + route.agent.to_text(), "no router " + route.router});
         }
         const auto set = add_route(route.agent,
                                    *router,
@@ -253,7 +254,8 @@ tl::expected<void, std::string> RouterTable::apply_routes(const Config& next,
                                    now_ms,
                                    routing::offers_from_texts(route.capabilities));
         if (!set.has_value()) {
-            return tl::unexpected("[route " + route.agent.to_text() + "]: " + set.error().detail);
+            return tl::unexpected(
+                SectionError{"route " + route.agent.to_text(), set.error().detail});
         }
     }
     return {};

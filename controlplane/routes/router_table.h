@@ -25,6 +25,7 @@
 #include "controlplane/routes/path_set.h"
 #include "controlplane/routes/path_tests.h"
 #include "controlplane/routes/static_changes.h"
+#include "controlplane/routes/static_entries.h"
 #include "routing/lookup/router_mask.h"
 #include "routing/rib/fib_writer.h"
 #include "routing/rib/rib.h"
@@ -81,13 +82,13 @@ class RouterTable {
 
     // Applies the routers, routes and static agents of `next`, and removes those that it no
     // longer has. The caller has checked the limits with check_room(), so the only possible
-    // error is a full neighbour table. The error names the section.
-    [[nodiscard]] tl::expected<void, std::string> apply(const Config& next,
-                                                        const StaticChanges& changes,
-                                                        std::uint64_t now_ms);
+    // error is a full neighbour table.
+    [[nodiscard]] tl::expected<void, SectionError> apply(const Config& next,
+                                                         const StaticChanges& changes,
+                                                         std::uint64_t now_ms);
 
     // The same for the start: it sets every section, and removes no agent or route.
-    [[nodiscard]] tl::expected<void, std::string> apply(const Config& next, std::uint64_t now_ms) {
+    [[nodiscard]] tl::expected<void, SectionError> apply(const Config& next, std::uint64_t now_ms) {
         return apply(next, static_changes(Config{}, next), now_ms);
     }
 
@@ -165,16 +166,14 @@ class RouterTable {
     [[nodiscard]] std::size_t operator_next_hops() const noexcept { return operator_next_hops_; }
 
   private:
-    [[nodiscard]] tl::expected<void, std::string> apply_routers(const Config& next,
-                                                                std::uint64_t now_ms);
+    [[nodiscard]] tl::expected<void, SectionError> apply_routers(const Config& next,
+                                                                 std::uint64_t now_ms);
     void remove_vanished(const StaticChanges& changes, std::uint64_t now_ms);
     void remove_vanished_routers(const Config& next, std::uint64_t now_ms);
-    [[nodiscard]] tl::expected<void, std::string> apply_agents(const Config& next,
-                                                               std::span<const std::size_t> indices,
-                                                               std::uint64_t now_ms);
-    [[nodiscard]] tl::expected<void, std::string> apply_routes(const Config& next,
-                                                               std::span<const std::size_t> indices,
-                                                               std::uint64_t now_ms);
+    [[nodiscard]] tl::expected<void, SectionError> apply_agents(
+        const Config& next, std::span<const std::size_t> indices, std::uint64_t now_ms);
+    [[nodiscard]] tl::expected<void, SectionError> apply_routes(
+        const Config& next, std::span<const std::size_t> indices, std::uint64_t now_ms);
     void release_next_hop(const routing::AgentId& agent, std::uint64_t now_ms);
 
     // The adjacency that resolves the MAC address of a static agent.

@@ -62,8 +62,9 @@ std::optional<OperationError> RoutesModule::check_room(const Config& next,
 tl::expected<void, std::string> RoutesModule::configure(const Config& config,
                                                         std::uint64_t now_ms) {
     const std::optional<StaticChanges> changes = std::exchange(expected_, std::nullopt);
-    return changes ? router_table_.apply(config, *changes, now_ms)
-                   : router_table_.apply(config, now_ms);
+    const auto applied = changes ? router_table_.apply(config, *changes, now_ms)
+                                 : router_table_.apply(config, now_ms);
+    return applied.map_error(&SectionError::to_text);
 }
 
 bool RoutesModule::poll(Phase phase, std::uint64_t now_ms) {

@@ -10,8 +10,14 @@
 
 namespace posthaste::controlplane {
 
-// Puts them into empty tables like those of the router. Any thread. The error is
-// "[agent UUID]: REASON".
-[[nodiscard]] tl::expected<void, std::string> try_static_entries(const Config& config);
+struct SectionError {
+    std::string section;  // such as "agent UUID"
+    std::string reason;
+
+    [[nodiscard]] std::string to_text() const { return "[" + section + "]: " + reason; }
+};
+
+// Puts them into empty tables like those of the router. Any thread.
+[[nodiscard]] tl::expected<void, SectionError> try_static_entries(const Config& config);
 
 }  // namespace posthaste::controlplane
