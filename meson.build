@@ -67,7 +67,12 @@ control_optimization = optimized ? ['optimization=1'] : []
 usual_optimization = optimized ? ['optimization=2'] : []
 fuzzing = compiler.get_id() == 'clang' and get_option('b_sanitize').contains('address')
 # libFuzzer steers by the code that an input reaches; that of the tests need not tell.
-steering = fuzzing ? ['-fsanitize=fuzzer-no-link'] : []
+steering = []
+if fuzzing
+  # A copy has the same path in each build folder, so ccache can share the objects.
+  configure_file(input: 'tests/fuzz/unsteered.txt', output: 'unsteered.txt', copy: true)
+  steering = ['-fsanitize=fuzzer-no-link', '-fsanitize-coverage-ignorelist=unsteered.txt']
+endif
 
 threads = dependency('threads')
 crypto = dependency('libcrypto', version: '>=3.0', include_type: 'system')

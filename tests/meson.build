@@ -27,7 +27,8 @@ here = meson.current_source_dir()
 add_test_setup(
   'patient',
   env: {
-    'ASAN_OPTIONS': 'abort_on_error=1:detect_stack_use_after_return=1:strict_string_checks=1',
+    'ASAN_OPTIONS': 'abort_on_error=1:detect_stack_use_after_return=1:strict_string_checks=1'
+    + ':handle_sigill=1',
     'LSAN_OPTIONS': 'print_suppressions=0:suppressions=' + here / 'support/lsan.supp',
     'TSAN_OPTIONS': 'halt_on_error=1:suppressions=' + here / 'tsan.supp',
     'UBSAN_OPTIONS': 'halt_on_error=1:print_stacktrace=1',

@@ -94,11 +94,13 @@ SLOW_SUITES = ("benchmark", "slow")
 OPTIMIZED = Build(ROOT / "build-test", "g++", (),
                   ("unit", "component", "property", "sim", "memory", "optimized"), linker="bfd")
 # To compile with optimisation takes twice as long, which the tests do not win back. Line numbers
-# are all that the report of a sanitizer needs.
+# are all that the report of a sanitizer needs. UBSan's checks of pointers compile faster as traps;
+# AddressSanitizer reports those as ILL, with their lines.
 ADDRESS = Build(
     ROOT / "build-asan", "clang++",
     ("--buildtype=plain", "-Db_sanitize=address,undefined", "-Db_lundef=false",
-     "-Dcpp_args=-gline-tables-only -Wthread-safety"),
+     "-Dcpp_args=-gline-tables-only -Wthread-safety "
+     "-fsanitize-trap=null,alignment,pointer-overflow"),
     ("unit", "component"))
 THREAD = Build(
     ROOT / "build-tsan", "clang++",

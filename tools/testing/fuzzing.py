@@ -12,11 +12,12 @@ from testing.report import ROOT, Report
 SEED = 1
 # As tests/meson.build sets them for the tests.
 SANITIZERS = {
-    "ASAN_OPTIONS": "abort_on_error=1:detect_stack_use_after_return=1:strict_string_checks=1",
+    "ASAN_OPTIONS": "abort_on_error=1:detect_stack_use_after_return=1:strict_string_checks=1"
+                    ":handle_sigill=1",
     "LSAN_OPTIONS": f"suppressions={ROOT}/tests/support/lsan.supp:print_suppressions=0",
     "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1",
 }
-# Inputs of a seeded run, those of the corpus included: about ten seconds of a processor.
+# Inputs of a seeded run, those of the corpus included.
 RUNS = {"admin": 130, "claims_frame": 7_000, "claims_session": 200, "client": 3_500,
         "frame": 600_000, "ini": 1_000, "membership": 150, "membership_packet": 30_000,
         "membership_stream": 4_500, "neighbour": 550, "pattern": 1_500, "peer_message": 60_000,
@@ -35,7 +36,9 @@ def run_fuzzer(report: Report, build: Build, target: pathlib.Path, seconds: int)
     found = build.folder / "fuzz" / target.name
     found.mkdir(parents=True, exist_ok=True)
     corpus = ROOT / "tests/fuzz/corpus" / name
-    common = ["-print_final_stats=1", "-timeout=60", f"-artifact_prefix={found}/crash-"]
+    # In LLVM 14, the entropic choice of inputs takes up to seven eighths of the time.
+    common = ["-print_final_stats=1", "-timeout=60", "-entropic=0",
+              f"-artifact_prefix={found}/crash-"]
     command: list[str | pathlib.Path]
     if seconds:
         extent = f"{seconds} s"
