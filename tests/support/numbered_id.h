@@ -10,7 +10,7 @@
 namespace posthaste::support {
 
 [[nodiscard]] inline routing::AgentId numbered_id(std::uint32_t number) {
-    routing::AgentId id = *routing::AgentId::from_text("10000000-0000-4000-8000-000000000000");
+    routing::AgentId id{{0x10, 0, 0, 0, 0, 0, 0x40, 0, 0x80}};
     std::memcpy(id.bytes.data() + 12, &number, sizeof number);
     return id;
 }

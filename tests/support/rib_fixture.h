@@ -33,7 +33,7 @@ inline constexpr routing::RibLimits kLimits{.routes_max = 4,
                                             .lease_default_ms = 30'000};
 
 inline AgentId id_of(std::uint8_t number) {
-    AgentId id = *AgentId::from_text("20000000-0000-4000-8000-000000000000");
+    AgentId id{{0x20, 0, 0, 0, 0, 0, 0x40, 0, 0x80}};
     id.bytes[15] = number;
     return id;
 }

@@ -17,5 +17,6 @@ test(
     'POSTHASTE_GOLDEN': meson.project_source_root() / 'tests' / 'golden',
   },
   suite: 'component',
+  priority: 1,
   protocol: 'gtest',
 )

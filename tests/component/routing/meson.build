@@ -15,7 +15,7 @@ test(
     dependencies: [crc_colliding_ids, eal_fixture, gtest_main, routing],
   ),
   suite: 'component',
-  priority: 1,  # it takes longest, so it begins first
+  priority: 1,  # long programs begin first
   protocol: 'gtest',
 )
 # It asks jemalloc what was taken; a sanitizer's allocator stands in its place.

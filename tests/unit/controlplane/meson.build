@@ -129,5 +129,6 @@ test(
     dependencies: [crypto, gtest_main, router, sqlite, test_frames],
   ),
   suite: 'unit',
+  priority: 1,
   protocol: 'gtest',
 )

@@ -273,7 +273,9 @@ pid_t start_writer(const std::string& path, std::uint32_t first, int out) {
     }
     std::uint64_t told = 0;
     for (std::uint32_t next = first;;) {
-        for (unsigned i = 0; i < 20 && (*opened)->put(stored_agent(next)) != 0; ++i) {
+        // Without this bound, a slow disk would make the store, and the test, ever longer.
+        const std::uint64_t end = first + told + 60;
+        for (unsigned i = 0; i < 20 && next < end && (*opened)->put(stored_agent(next)) != 0; ++i) {
             ++next;
         }
         const std::uint64_t durable = (*opened)->durable();
