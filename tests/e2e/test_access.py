@@ -243,7 +243,7 @@ def test_a_narrowed_rule_ends_an_open_stream(teams, calling, tenant, there):
         assert (caller.next_part().name, provider.got().word) == ("ok", "count")
         with teams.changed("tenant billing", accept_from="billing"):
             provider.expect("stopped")
-            assert caller.rest()[1].name == "Forbidden"
+            assert caller.rest()[1][:2] == ("Forbidden", True)
 
 
 def test_a_narrowed_rule_ends_only_the_requests_that_it_forbids(teams):

@@ -56,15 +56,15 @@ typedef enum ph_error {
     PH_INTERRUPTED = 108, /* by a signal; a request may have arrived */
     PH_FORKED = 109,      /* the agent was opened before fork(), by the parent */
     PH_GONE = 110,        /* the destination has ended or restarted; the message may have arrived */
-    PH_NOT_DELIVERED = 111,    /* the timeout has passed, and no program has got the message */
-    PH_UNSUPPORTED = 112,      /* the provider's client is too old for ph_to_provider() */
-    PH_CANCELLED = 113,        /* the caller waits no longer for the answer */
-    PH_PENDING = 114,          /* the next part of an answer has not come yet */
-    PH_LIMITED_NO_ANSWER = 115 /* rate-limited until the timeout; it may have arrived */
+    PH_NOT_DELIVERED = 111,     /* the timeout has passed, and no program has got the message */
+    PH_UNSUPPORTED = 112,       /* the provider's client is too old for ph_to_provider() */
+    PH_CANCELLED = 113,         /* the caller waits no longer for the answer */
+    PH_PENDING = 114,           /* the next part of an answer has not come yet */
+    PH_LIMITED_NO_ANSWER = 115, /* rate-limited until the timeout; it may have arrived */
+    PH_REVOKED = 116            /* a changed access rule has ended a request that had arrived */
 } ph_error;
 
-/* False: no program has got the message, so it can be sent again without harm. Only
- * PH_FORBIDDEN also ends requests that were begun before an access rule changed. */
+/* False: no program has got the message, so it can be sent again without harm. */
 bool ph_may_have_arrived(ph_error error);
 const char* ph_error_text(ph_error error); /* its name, in English */
 

@@ -128,7 +128,8 @@ class TooLarge(Refused):
 
 
 class Forbidden(Refused):
-    """The receiver's tenant does not accept messages from this agent's tenant."""
+    """The receiver's tenant does not accept messages from this agent's tenant. A changed rule also
+    ends requests that had arrived; then `delivered` is None."""
 
 
 CLASSES: dict[str, type[Refused]] = {
@@ -167,10 +168,8 @@ def exception_of(error: int, text: str, code: int, cause: int,
     made: PosthasteError
     if error in (native.RATE_LIMITED, native.LIMITED_NO_ANSWER):
         made = RateLimited(RateLimited.REASON)
-    elif error == ERROR_NAMES.index("forbidden"):  # a new rule also ends requests in hand
-        made = refusal(error, text)
-    elif error == native.FORBIDDEN:  # a new rule also ends requests that were begun
-        made = refusal(error, text)
+    elif error == native.REVOKED:
+        return with_delivery(refusal(native.FORBIDDEN, "after the request had arrived"), None)
     elif error < native.NO_ANSWER:
         return refusal(error, text)
     elif error == native.ID_IN_USE:

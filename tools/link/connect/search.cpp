@@ -31,6 +31,7 @@ Obstacle obstacle_of(ph_error error, const std::string& provider, std::string_vi
         return {provider + " refuses: \"" + std::string(data.substr(0, kQuotedMax)) +
                 "\"; see its standard error"};
     }
+    error = error == PH_REVOKED ? PH_FORBIDDEN : error;
     if (error >= PH_NO_ANSWER && error != PH_LIMITED_NO_ANSWER) {
         return {provider + " does not answer; check its host, the network and the routers"};
     }

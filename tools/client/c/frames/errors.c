@@ -16,7 +16,7 @@ unsigned error_limit(const struct frame* frame) {
 bool ph_may_have_arrived(ph_error error) {
     return error == PH_OK || error == PH_NO_ANSWER || error == PH_FAILED || error == PH_CLOSED ||
            error == PH_INTERRUPTED || error == PH_GONE || error == PH_PENDING ||
-           error == PH_LIMITED_NO_ANSWER;
+           error == PH_LIMITED_NO_ANSWER || error == PH_REVOKED;
 }
 
 const char* ph_error_text(ph_error error) {
@@ -53,7 +53,8 @@ const char* ph_error_text(ph_error error) {
         "the provider's client is too old for this",
         "the caller waits no longer",
         "nothing has come yet",
-        "rate limited; the message may have arrived"};
+        "rate limited; the message may have arrived",
+        "forbidden, after the request had arrived"};
     if ((unsigned)error < sizeof kCodes / sizeof *kCodes) {
         return kCodes[error];
     }

@@ -213,7 +213,7 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
     if (answer != NULL && answer->performative == FAILURE &&
         ph_header_value(answer, kForbiddenHeader) != NULL) {
         ph_free(answer);
-        request_ended(core, delivery, PH_FORBIDDEN, NULL);
+        request_ended(core, delivery, PH_REVOKED, NULL);
     } else if (delivery->role == A_REQUEST) {
         request_ended(core, delivery, error, answer);
     } else if (delivery->role == FINDER) {

@@ -93,7 +93,7 @@ static void end_requests_in_hand(ph_core* core, struct path* peer) {
         }
     }
     for (struct delivery* request; (request = take_picked(&ended)) != NULL;) {
-        delivery_finish(core, request, PH_FORBIDDEN, NULL);
+        delivery_finish(core, request, PH_REVOKED, NULL);
     }
 }
 
