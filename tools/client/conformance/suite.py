@@ -313,10 +313,11 @@ def small_messages_share_frames(bench: Bench) -> None:
 @scenario
 def unknown_name_is_said_once_and_then_an_error(bench: Bench) -> None:
     bench.register().tell(b"request conformance/none 10")
-    first = bench.expect("a request", is_request)
-    assert first.flags & WANT_ERROR and not first.tlvs
-    bench.refuse(first, 2)
-    named = bench.expect("the same with the name", lambda frame: 1 in dict(frame.tlvs))
+    named = first = bench.expect("a request", is_request)
+    assert first.flags & WANT_ERROR
+    if not first.tlvs:  # it has the name at once if the register has taken over 50 ms
+        bench.refuse(first, 2)
+        named = bench.expect("the same with the name", lambda frame: 1 in dict(frame.tlvs))
     assert dict(named.tlvs)[1] == b"conformance/none" and named.ids == first.ids
     bench.refuse(named, 2)
     bench.message_with(b"error 2")
