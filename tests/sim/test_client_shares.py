@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """One agent cannot harm another, in virtual time."""
+import struct
+
 import pytest
 
 from clients.calls import INBOX_BYTES, Call
+from fields import TLV_ORDER
 from frames import HEADER
 from test_client_simulation import MIB, Scene
 
@@ -82,6 +85,22 @@ def test_long_messages_at_a_trickle_give_way(scene, ids, each, size):
             agent.call(Call(scene.providers[0].id, size, timeout=600))
     scene.clock.run(1)
     assert seconds_until_answer(scene, 2 * MIB) < 0.1
+
+
+def test_a_conversation_stays_in_order_when_others_fill_the_table(scene):
+    provider, = scene.providers
+    scene.seconds(conversation=7)
+    scene.caller.up.loss = scene.caller.down.loss = 0.2
+    for _ in range(50):
+        scene.ask("job", 1_000, is_request=False, conversation=7)
+    assert scene.clock.run(5, lambda: len(provider.received) > 1) and len(provider.received) < 50
+    late = struct.pack("!BBIII2x", TLV_ORDER, 12, 1, 0, 1)
+    for conversation in range(70_000):
+        provider.core.input(HEADER.pack(0x5048, 0x15, 1, 0, 0, 0x50, 8, 256 | 64, 0, 0, provider.id,
+                                        b"o" * 16, conversation, 1) + late, scene.clock.now, 0)
+    provider.core.output()
+    scene.settle()
+    assert provider.received == scene.calls and {call.outcome for call in scene.calls} == {"ok"}
 
 
 @pytest.mark.parametrize("crashes_after", [0, 0.05])
