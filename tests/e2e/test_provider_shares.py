@@ -68,3 +68,23 @@ def test_a_closing_provider_passes_on_its_unbegun_requests(hosts, options):
                 say({"begun" if options else "sorted(begun)"} == [*range(80)])
         asyncio.run(main())
         """).lines() == ["True"]
+
+
+def test_joined_parts_for_a_caller_above_its_share_hold_nobody_up(hosts):
+    Provider(hosts, """
+        def handle(message):
+            yield b"first"
+            if message.data:
+                yield from (bytes(MIB), b"unread")
+                message.reply(bytes(10**7))
+        """, True)
+    assert with_agent(hosts, False, """
+        streams = [agent.stream("job", b"long", timeout=None) for _ in range(18)]
+        for parts in streams:
+            await anext(parts)
+        joined = asyncio.ensure_future(agent.request("job", timeout=None))
+        async with posthaste.Agent(ROUTER) as other:
+            while not joined.done():
+                await other.request("job", timeout=PATIENCE)
+        say(joined.result().data)
+        """) == ["b'first'"]

@@ -40,15 +40,18 @@ void job_drop_collected(ph_core* core, struct job* job) {
 }
 
 /* Beyond its caller's share, a stream goes on part by part. Joined parts leave only at the end, so
- * the oldest of these answers must go on. */
+ * the oldest of these answers must go on, and so must one that holds up other callers. */
 bool job_has_room(ph_core* core, const struct job* job) {
+    if (job->caller != NULL && !job->takes_parts &&
+        (job->runs_ahead || job->caller->owed.next == &job->owed)) {
+        return true;
+    }
     if (job->runs_ahead ? job->weight >= AHEAD_BYTES_MAX
                         : job->parts >= PARTS_MAX || job->part_bytes >= PART_BYTES_MAX) {
         return false;
     }
     return job->weight == 0 || job->caller == NULL ||
-           share_admits(core, job->caller, ANSWER_BYTES, 1, STREAM_BYTES_MAX) ||
-           (!job->takes_parts && job->caller->owed.next == &job->owed);
+           share_admits(core, job->caller, ANSWER_BYTES, 1, STREAM_BYTES_MAX);
 }
 
 void job_block(ph_core* core, struct job* job, bool holds_up) {
