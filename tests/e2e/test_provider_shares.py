@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A Python provider ends the work that nobody waits for, and passes on what it has not begun."""
+import re
+
 import pytest
 
 from lab.hosts import TwoHosts
@@ -88,3 +90,24 @@ def test_joined_parts_for_a_caller_above_its_share_hold_nobody_up(hosts):
                 await other.request("job", timeout=PATIENCE)
         say(joined.result().data)
         """) == ["b'first'"]
+
+
+@BOTH_AGENTS
+def test_messages_that_wait_keep_the_withdrawn_handler_of_the_id(hosts, blocking):
+    source = """
+        async def handle(message):
+            if message.data == b"0":
+                input()
+                await agent.withdraw(agent.id)
+            say(int(message.data))
+        agent.serve(agent.id, handle)
+        """
+    provider = Provider(hosts, re.sub("async |await ", "", source) if blocking else source,
+                        blocking, options="handlers_max=1")
+    with_agent(hosts, True, f"""
+        import uuid
+        for number in range(3):
+            agent.send(uuid.UUID("{provider.id}"), b"%d" % number, acknowledge=True)
+        """)
+    provider.go_on()
+    assert [provider.line() for _ in range(3)] == ["0", "1", "2"]

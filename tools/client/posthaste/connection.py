@@ -22,7 +22,7 @@ from .headers import Headers, encode_headers
 from .message import CODE_HEADER, UNBEGUN_HEADER, Handler, Message
 from .native import (
     ANSWER, BATCH, CALL, DONE, EXTRA, FOR_ID, HANDLED, HELD, LENT, LONG, MESSAGE, READ_SOCKET,
-    RECEIVED, RECORD, TAKE_EVENTS, TAKE_MESSAGES, WAITING, WANTS_REPLY)
+    RECEIVED, RECORD, TAKE_EVENTS, TAKE_MESSAGES, WAITING, WANTS_REPLY, WITHDRAWN)
 
 Result = Message | PosthasteError | None
 Done = Callable[[Any], None]  # takes a Result
@@ -76,6 +76,7 @@ class Connection:
         self.hold = functools.partial(functions.hold, self._handle)
         # Of each account, the rest of the last batch. Further messages wait in the core.
         self.messages: list[collections.deque[Message]] = [collections.deque(), collections.deque()]
+        self.last_id_handler: Handler | None = None
         self.lock = threading.RLock()
         self.why_closed = "the agent was closed"
         self._waiting: dict[int, Done] = {}  # by ticket
@@ -268,7 +269,9 @@ class Connection:
                     if flags & WANTS_REPLY:
                         message.wants_reply = True
                         message._deadline = now + remaining
-                    if flags & FOR_ID:
+                    if flags & WITHDRAWN:
+                        message.handler = self.last_id_handler
+                    elif flags & FOR_ID:
                         self.messages[RECEIVED].append(message)
                         continue
                 arrived(message)

@@ -36,7 +36,7 @@ CALL = struct.Struct("=dQQBBH4xxx")
 
 # enum binding_kind, and the flags of a record
 MESSAGE, ANSWER, DONE, PARTS, STATE, CHANGED, NOTICE, MISSED, JOB, ROOM, UNSENT = range(11)
-WANTS_REPLY, FOR_ID, LONG, UNDELIVERED = 1, 2, 4, 8
+WANTS_REPLY, FOR_ID, LONG, UNDELIVERED, WITHDRAWN = 1, 2, 4, 8, 16
 BATCH = struct.Struct("=II")
 RECORD = struct.Struct("=QdIIIIHBB4x32s")
 EXTRA = struct.Struct("=QIBB56s2x")

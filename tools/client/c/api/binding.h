@@ -114,6 +114,7 @@ enum {
     RECORD_FOR_ID = 2, /* it counts in the second account */
     RECORD_LONG = 4,   /* `start` is the number for ph_binding_long_data() */
     RECORD_UNDELIVERED = 8,
+    RECORD_WITHDRAWN = 16, /* the id's handler, after this message to the id had arrived */
 };
 
 /* A batch has this head, then the bytes that its records point to, then the records. */

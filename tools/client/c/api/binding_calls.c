@@ -138,9 +138,7 @@ static int64_t control(struct connection* connection, const struct arguments* gi
     if (given->verb == VERB_ALL_SENT) {
         feeds_hurry(core, given->now);
     } else if (given->verb == VERB_SERVE_ID || given->verb == VERB_LEAVE_ID) {
-        core->inbox.sorting = given->verb == VERB_SERVE_ID || core->inbox.handlers_max == SIZE_MAX
-                                  ? ONE_ACCOUNT
-                                  : ID_APART;
+        core->inbox.serves_id = given->verb == VERB_SERVE_ID;
     } else if (given->verb == VERB_BEGIN_CLOSING) {
         closing_begin(core);
     } else if (given->verb == VERB_FINISH && connection->transport.routers.state == ROUTERS_READY) {

@@ -170,6 +170,9 @@ static void add_arrival(struct batch* batch, ph_message* message) {
     }
     struct binding_record* const record = add_record(batch, RECORD_MESSAGE);
     record->flags = batch->binding->taken_account == FOR_RECEIVE ? RECORD_FOR_ID : 0;
+    if (block->was_served && !core->inbox.serves_id && block->capability[0] == 0) {
+        record->flags |= RECORD_WITHDRAWN;
+    }
     if (job != NULL) {
         record->flags |= RECORD_WANTS_REPLY;
         record->remaining =

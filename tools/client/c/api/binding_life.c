@@ -68,7 +68,6 @@ void ph_binding_open(const struct binding_settings* settings,
         return;
     }
     core->for_binding = true;
-    core->inbox.sorting = settings->handlers_max != 0 ? ID_APART : ONE_ACCOUNT;
     core->inbox.messages_max = settings->messages_max;
     core->inbox.bytes_max = settings->bytes_max;
     core->inbox.handlers_max = settings->handlers_max != 0 ? settings->handlers_max : SIZE_MAX;

@@ -20,9 +20,12 @@ void inbox_open(struct inbox* inbox) {
     }
 }
 
-/* `capability` is empty for a message to the agent's id. */
+/* `capability` is empty for a message to the agent's id. Those without a handler are kept apart, so
+ * that they stop no handlers while they are unread. */
 static unsigned account_of(const struct inbox* inbox, const char* capability) {
-    return inbox->sorting == ID_APART && capability[0] == 0 ? FOR_RECEIVE : FOR_HANDLERS;
+    return inbox->handlers_max != SIZE_MAX && !inbox->serves_id && capability[0] == 0
+               ? FOR_RECEIVE
+               : FOR_HANDLERS;
 }
 
 bool inbox_admits(ph_core* core,
@@ -83,6 +86,7 @@ void inbox_add(ph_core* core, struct sender* sender, struct stored_list* message
     struct block* const block = messages->first->block;
     const unsigned account = account_of(&core->inbox, block->capability);
     const bool has_no_gap = messages->last == &block->stored[count - 1];
+    block->was_served = core->inbox.serves_id;
     block->in_a_row = has_no_gap && block->requests == NULL ? count : 0;
     block->weight += block->job != NULL ? sizeof *block->job : 0;
     block->weight = count > 1 ? block->weight / count + 1 : block->weight;

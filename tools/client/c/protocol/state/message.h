@@ -65,6 +65,7 @@ struct block {
     struct trace trace;
     size_t in_a_row; /* its first so many messages wait in the inbox, and none is a request */
     size_t weight;   /* its memory; in the inbox, the part of it that each message counts */
+    bool was_served; /* the agent's id, when the block came into the inbox */
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
 };

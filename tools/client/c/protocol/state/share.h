@@ -93,9 +93,7 @@ struct account {
 
 /* The messages that the program has not done with. */
 struct inbox {
-    /* With ID_APART, unread messages to the agent's id do not stop those for its handlers. */
-    enum { ONE_ACCOUNT, ID_APART } sorting;
-
+    bool serves_id;                 /* a binding has a handler for the messages to the agent's id */
     size_t messages_max, bytes_max; /* of each account */
     size_t handlers_max;            /* SIZE_MAX: they are not counted */
     struct account account[ACCOUNTS];
