@@ -105,8 +105,10 @@ def test_the_sender_with_most_feeds_loses_them(world):
     assert listener.core.missed() == 0
 
 
-@pytest.mark.parametrize("ids, seconds", [(1, 0.3), (256, 1.5)])
-def test_long_messages_that_stand_still_give_way(world, ids, seconds):
+@pytest.mark.parametrize("ids, tenant, seconds", [
+    (1, b"", 0.3), (256, b"", 1.5), (256, b"greedy", 0.7)])
+def test_long_messages_that_stand_still_give_way(world, ids, tenant, seconds):
+    world.cluster.tenants.update((OTHER[1:] + bytes([each]), tenant) for each in range(ids))
     tlvs = {1: NAME.encode(), 2: struct.pack("!HH", 0, 256), 64: struct.pack("!II", 0, 2**18)}
     for feed in range(256):
         give(world.listeners[0], OTHER[1:] + bytes([feed % ids]), feed << 40, FRAGMENT, tlvs,

@@ -11,6 +11,7 @@ enum {
     HELD_BYTES_MAX = 32 << 20,  /* of all feeds */
     LONG_BYTES_MAX = 64 << 20,  /* of messages that are not complete */
     EVENTS_MAX = 1024,          /* about missed messages */
+    LOOKS_MAX = 64,             /* at long messages, for one that gives way */
     STEPS = 16,                 /* of a long message */
 };
 
@@ -88,21 +89,22 @@ static void hand_over(ph_core* core, struct subscription* subscription, struct b
         block->stored[i].next = i + 1 < count ? &block->stored[i + 1] : NULL;
     }
     inbox_add(core,
-              &path_find(core, &subscription->publisher->id)->sender,
+              subscription->sender,
               &(struct stored_list){block->stored, block->stored + count - 1},
               count);
 }
 
 static void end_partial(ph_core* core, struct subscription* subscription) {
-    stock_use(core, subscription, FEED_LONG, 0);
+    share_return(core, subscription->sender, FEED_LONG_BYTES, subscription->partial->bytes);
     list_remove(&subscription->by_step);
     subscription->partial = NULL;
 }
 
 void subscription_drop_partial(ph_core* core, struct subscription* subscription) {
-    if (subscription->partial != NULL) {
-        ph_free(subscription->partial);
+    ph_message* const partial = subscription->partial;
+    if (partial != NULL) {
         end_partial(core, subscription);
+        ph_free(partial);
     }
 }
 
@@ -111,14 +113,26 @@ static void begin_anew(ph_core* core, struct subscription* subscription) {
     subscription->next = position_of(number_at(subscription->next));
 }
 
+/* Of the slowest long messages, the one whose sender holds most. */
+static struct subscription* heaviest_of(const struct link* by_step) {
+    struct subscription* heaviest = OWNER(by_step->next, struct subscription, by_step);
+    struct link* at = by_step->next;
+    for (unsigned i = 0; at != by_step && i < LOOKS_MAX; ++i, at = at->next) {
+        struct subscription* const each = OWNER(at, struct subscription, by_step);
+        heaviest =
+            share_exceeds(each->sender, heaviest->sender, FEED_LONG_BYTES, 1) ? each : heaviest;
+    }
+    return heaviest;
+}
+
 /* Takes the room of a sender that holds more, or of a slow message. One that was slow itself waits,
  * or slow messages would displace each other for ever. */
 static bool find_long_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
     struct subscriptions* const all = &core->subscriptions;
-    while (all->stocks[FEED_LONG].used + bytes > LONG_BYTES_MAX) {
-        struct subscription* loser =
-            stock_loser(core, FEED_LONG, subscription->publisher->has[FEED_LONG].amount + bytes);
-        if (loser == NULL) {
+    while (core->shares.sums.held[FEED_LONG_BYTES] + bytes > LONG_BYTES_MAX) {
+        struct subscription* loser = heaviest_of(&all->by_step);
+        core->shares.contended = true;
+        if (!share_exceeds(loser->sender, subscription->sender, FEED_LONG_BYTES, bytes + 1)) {
             loser = OWNER(all->by_step.next, struct subscription, by_step);
             if (subscription->was_slow || core->now < loser->step_at + kTrickle) {
                 return false;
@@ -192,7 +206,7 @@ static bool take_fragment(ph_core* core,
         if (subscription->partial == NULL) {
             return false;
         }
-        stock_use(core, subscription, FEED_LONG, piece->total);
+        share_take(core, subscription->sender, FEED_LONG_BYTES, piece->total);
     }
     if (!is_listed(&subscription->by_step) ||
         offset * STEPS / piece->total != (offset + piece->frame.bytes) * STEPS / piece->total) {
@@ -224,12 +238,13 @@ static bool take_piece(ph_core* core,
         subscription->next = next_message_at(piece->end);
         return true;
     }
-    const struct path* const peer = path_get(core, &subscription->publisher->id);
+    struct path* const peer = path_get(core, &subscription->publisher->id);
     if (peer == NULL ||
         (subscription->partial == NULL &&
          !inbox_admits(core, &peer->sender, subscription->to.capability, piece->total))) {
         return false;
     }
+    subscription->sender = &peer->sender;
     return (piece->total != 0 ? take_fragment : take_messages)(core, subscription, piece);
 }
 

@@ -354,7 +354,7 @@ void subscriptions_end(ph_core* core) {
         }
         delete_subscription(core, subscription);
     }
-    assert(all->stocks[FEED_HELD].used == 0 && all->stocks[FEED_LONG].used == 0);
+    assert(all->stocks[FEED_HELD].used == 0 && core->shares.sums.held[FEED_LONG_BYTES] == 0);
     free(all->publishers.buckets);
     free(all->table.buckets);
     free(all->timers.heap);

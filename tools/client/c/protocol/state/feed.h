@@ -255,8 +255,8 @@ static inline bool may_listen(const struct feed* feed, const struct member* memb
 
 /* --- the provider --- */
 
-/* What the senders share: subscriptions, bytes of held pieces, and bytes of long messages. */
-enum feed_stock { FEED_PLACES, FEED_HELD, FEED_LONG, FEED_STOCKS };
+/* What the senders share: subscriptions, and bytes of held pieces. */
+enum feed_stock { FEED_PLACES, FEED_HELD, FEED_STOCKS };
 
 enum { STOCK_RANKS = 27 };
 
@@ -319,13 +319,14 @@ struct subscription {
         top;          /* what is missing before the first is missed; the sender is at the second */
     struct link held; /* pieces, by their start */
     size_t held_count;
-    ph_message* partial; /* the long message at `next` */
-    struct piece last;   /* of its fragments; without TLVs and data */
-    struct link by_step; /* while it has one */
-    uint64_t step_at;    /* when that began, or had grown by another sixteenth */
-    bool was_slow;       /* it has lost its place for that reason */
-    uint64_t missed;     /* since the last message for the program */
-    uint64_t untold;     /* missed messages that wait for their event */
+    ph_message* partial;   /* the long message at `next` */
+    struct piece last;     /* of its fragments; without TLVs and data */
+    struct sender* sender; /* valid while it has one, or takes a piece */
+    struct link by_step;   /* while it has one */
+    uint64_t step_at;      /* when that began, or had grown by another sixteenth */
+    bool was_slow;         /* it has lost its place for that reason */
+    uint64_t missed;       /* since the last message for the program */
+    uint64_t untold;       /* missed messages that wait for their event */
 
     uint64_t heard_at, report_at, reminded_at;
     uint64_t period;     /* in which it last counted among the bursts */

@@ -10,6 +10,7 @@ enum resource {
     INBOX_BYTES = INBOX_MESSAGES + ACCOUNTS,
     HANDLERS = INBOX_BYTES + ACCOUNTS, /* of a binding, while they run */
     TRANSFER_BYTES,
+    FEED_LONG_BYTES,
     EARLY_BYTES,
     ANSWER_BYTES,
     RESOURCES
