@@ -128,7 +128,7 @@ void request_return(ph_core* core,
 }
 
 /* False: the job has ended instead. */
-static bool has_room_for_part(ph_core* core, struct job* job, size_t bytes) {
+static bool make_room_for_part(ph_core* core, struct job* job, size_t bytes) {
     static const ph_header kCode[] = {{PH_CODE_HEADER, "overloaded"}, {0}};
     if (!answers_make_room(core, bytes) && !job->abandoned &&
         !share_admits(core, job->caller, ANSWER_BYTES, bytes, ANSWER_BYTES_MAX)) {
@@ -145,7 +145,7 @@ ph_error part_start(ph_core* core,
                     uint64_t now) {
     core->now = now;
     const ph_error error = answer_error(core, bytes, headers);
-    if (error != PH_OK || !has_room_for_part(core, job, bytes)) {
+    if (error != PH_OK || !make_room_for_part(core, job, bytes)) {
         return error != PH_OK ? error : PH_CANCELLED;
     }
     if (!job->takes_parts) {

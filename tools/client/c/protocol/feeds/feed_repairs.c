@@ -99,7 +99,10 @@ static bool spend(uint64_t* paid_until, uint64_t cost, uint64_t now) {
 
 /* A member gets each frame repeated once for free, which pays for one further repetition. So its
  * reports cannot use up the sender's link or rate limit. */
-static bool may_repeat(struct feed* feed, struct member* member, uint64_t position, uint64_t now) {
+static bool pay_for_repeat(struct feed* feed,
+                           struct member* member,
+                           uint64_t position,
+                           uint64_t now) {
     const bool is_first = position >= member->repeated;
     if (!is_first && !spend(&member->paid_until, kOwnCost, now) &&
         !spend(&feed->paid_until, kCommonCost, now)) {
@@ -134,7 +137,7 @@ static bool repeat_gap(ph_core* core,
     }
     struct cursor cursor = history_seek(feed, from);
     while (cursor.position < cut.until && member->repeats < window_for(feed, member)) {
-        if (!may_repeat(feed, member, cursor.position, core->now)) {
+        if (!pay_for_repeat(feed, member, cursor.position, core->now)) {
             return false;
         }
         (cut.via_all ? repeat_via_all : history_cut)(core, feed, &cursor, &cut);
