@@ -11,14 +11,20 @@ subdir('protocol')
 subdir('host')
 subdir('api')
 client_kind = get_option('default_library')
+# A message passes through many small files, so gcc inlines across them. Builds for tests do not,
+# since each link would take 20 s.
+client_inlines = client_compiler.get_id() == 'gcc' and not get_option('tests')
+client_inlining = (
+  client_inlines ? ['-flto', '-flto-partition=one', '-fno-semantic-interposition'] : []
+)
 client_lib = shared_library(
   'posthaste',
   client_sources,
-  c_args: client_arguments,
+  c_args: client_arguments + client_inlining,
   dependencies: client_dependencies,
   gnu_symbol_visibility: 'hidden',
   # Threads and the handlers for fork() may outlast dlclose().
-  link_args: client_compiler.get_supported_link_arguments('-Wl,-z,nodelete'),
+  link_args: client_compiler.get_supported_link_arguments('-Wl,-z,nodelete') + client_inlining,
   # objcopy, below, cannot change the names in objects for link-time optimisation.
   override_options: ['c_std=c11', 'optimization=3', 'unity=off'] + (
     client_kind == 'shared' ? [] : ['b_lto=false']
@@ -35,7 +41,9 @@ alias_target('libposthaste', client_lib)
 client_object = custom_target(
   input: client_lib.extract_all_objects(recursive: false),
   output: 'prelinked.o',
-  command: [client_compiler.cmd_array(), '-r', '-nostdlib', '-o', '@OUTPUT@', '@INPUT@'],
+  command: [client_compiler.cmd_array(), '-r', '-nostdlib', '-o', '@OUTPUT@', '@INPUT@'] + (
+    client_inlines ? client_inlining + ['-flinker-output=nolto-rel'] : []
+  ),
 )
 if host_machine.system() != 'darwin'
   client_object = custom_target(

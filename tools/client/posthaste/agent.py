@@ -22,7 +22,7 @@ from .handlers import Handlers, next_turn
 from .headers import Headers
 from .inbox import Inbox
 from .message import WAS_CLOSED, Message
-from .native import ENDED
+from .native import ENDED, RECEIVED, TAKE_MESSAGES, WAITING
 from .queries import Provider, providers_in
 from .signals import SIGNALS
 
@@ -30,6 +30,7 @@ from .signals import SIGNALS
 # the loop a turn after so many bytes.
 TURN_BYTES = 4 * 2**20
 MESSAGE_OVERHEAD = 1_000
+READ = native.TAKE_EVENTS | native.READ_SOCKET
 
 
 class Posted(Posting):
@@ -292,7 +293,7 @@ class Agent(Base):
         except BaseException:
             connection.forget(ticket)
             raise
-        return answer_of(result, to, timeout)
+        return result if type(result) is Message else answer_of(result, to, timeout)
 
     async def stream(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float | None = 30.0,
                      conversation: Conversation = None, strategy: str = "sticky",
@@ -425,16 +426,18 @@ class Agent(Base):
 
     def _serve(self) -> None:
         self._planned = False
-        if self._connection is not None:
-            handlers = self._handlers
+        if (connection := self._connection) is not None:
+            handlers, counters = self._handlers, connection.counters
             is_free = not (handlers.news or handlers.yielded or self._losses.closing)
-            self._connection.take_events(True, native.TAKE_MESSAGES if is_free else 0)
-            handlers.take_news(is_free)
-            self._inbox.look()
+            connection.take_events(READ | TAKE_MESSAGES if is_free else READ)
+            if handlers.news or counters[WAITING]:
+                handlers.take_news(is_free)
+            if connection.messages[RECEIVED] or counters[WAITING + RECEIVED]:
+                self._inbox.look()
 
     def _attend(self) -> None:
         if (connection := self._connection) is not None and self._loop.is_closed():
-            connection.take_events()  # for calls in another loop, such as close()
+            connection.take_events(READ)  # for calls in another loop, such as close()
         elif not self._planned:
             self._planned = True
             call_soon(self._loop, self._serve)

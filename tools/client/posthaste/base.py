@@ -228,7 +228,7 @@ class Base:
         connection = self._open_connection()
         with connection.lock:
             connection.call(native.BEGIN_CLOSING)
-            connection.take_events(False)
+            connection.take_events()
             for account in native.HANDLED, native.RECEIVED:
                 messages += iter(functools.partial(connection.next_message, account), None)
             for message in messages:
@@ -285,15 +285,11 @@ class Base:
                  conversation: Conversation, repeat: str, waits: bool, traceparent: str | None,
                  headers: Headers | None, repeats_max: int = 2) -> tuple[Connection, int]:
         """Begins a request, a stream or a gathering. Returns its ticket."""
-        if repeat not in REPEATS:
-            raise ValueError(f"repeat is one of {', '.join(REPEATS)}")
-        if type(repeats_max) is not int or not 0 <= repeats_max <= native.REPEATS_MAX:
-            raise ValueError(f"repeats_max is 0 to {native.REPEATS_MAX}")
+        repeats = repeat_of(repeat, repeats_max)
         connection = self._connection or self._open_connection()
         return connection, connection.call(
             verb, to, data, seconds(timeout), done,
-            None if conversation is None else self._number_of(conversation),
-            REPEATS[repeat] + (repeats_max + 1) * native.REPEAT_KINDS,
+            None if conversation is None else self._number_of(conversation), repeats,
             WAITS_FOR_PROVIDER if waits else 0, traceparent, headers)
 
     def _send(self, verb: int, to: uuid.UUID | str, data: bytes, timeout: float | None,
@@ -406,6 +402,16 @@ class Events:
                 function(*arguments)
         except Exception:
             log.exception("%s failed", callback)
+
+
+@functools.lru_cache(typed=True)
+def repeat_of(repeat: str, repeats_max: int) -> int:
+    """The ph_repeat. Raises ValueError."""
+    if repeat not in REPEATS:
+        raise ValueError(f"repeat is one of {', '.join(REPEATS)}")
+    if type(repeats_max) is not int or not 0 <= repeats_max <= native.REPEATS_MAX:
+        raise ValueError(f"repeats_max is 0 to {native.REPEATS_MAX}")
+    return REPEATS[repeat] + (repeats_max + 1) * native.REPEAT_KINDS
 
 
 def seconds(timeout: float | None) -> float:

@@ -206,7 +206,7 @@ class Agent(Base):
         while not done():  # the previous leader may have taken its event
             connection = self._open_connection()  # another thread may close it
             connection.wait(min(LEAD_SECONDS, until - time.monotonic()))
-            connection.take_events(False)
+            connection.take_events()
             if self._followers:
                 self._wake_followers()
             if time.monotonic() >= until:

@@ -21,8 +21,8 @@ from .errors import (
 from .headers import Headers, encode_headers
 from .message import CODE_HEADER, UNBEGUN_HEADER, Handler, Message
 from .native import (
-    ANSWER, BATCH, CALL, DONE, EXTRA, FOR_ID, HANDLED, HELD, LENT, LONG, MESSAGE, READ_SOCKET,
-    RECEIVED, RECORD, TAKE_EVENTS, TAKE_MESSAGES, WAITING, WANTS_REPLY, WITHDRAWN)
+    ANSWER, BATCH, CALL, DONE, EXTRA, FOR_ID, HANDLED, HELD, LENT, LONG, MESSAGE, RECEIVED,
+    RECORD, TAKE_EVENTS, TAKE_MESSAGES, WAITING, WANTS_REPLY, WITHDRAWN)
 
 Result = Message | PosthasteError | None
 Done = Callable[[Any], None]  # takes a Result
@@ -187,7 +187,7 @@ class Connection:
     def close(self, verb: int) -> None:
         """Closes the socket by CLOSE or ABANDON. The calls that wait get their errors."""
         self.call(verb)
-        self.take_events(False)
+        self.take_events()
 
     def disown(self) -> None:
         """In the child of a fork, where another thread may have held the lock."""
@@ -208,12 +208,14 @@ class Connection:
         messages, counters = self.messages[account], self.counters
         while not messages and (counters[WAITING + account] or self._batch):
             with self.lock:
-                self._take(0 if messages else TAKE_MESSAGES << account)
+                self.take_events(0 if messages else TAKE_MESSAGES << account)
             if counters[HELD] == 1:
                 counters[HELD] = 2
                 self._listener.output_held()
-        self.settle(account)
-        return bool(messages)
+        if messages:
+            return True
+        counters[LENT + account] = 0
+        return False
 
     def settle(self, account: int) -> None:
         """The program has done with the messages that it has taken, or holds them."""
@@ -231,11 +233,8 @@ class Connection:
 
     # Events.
 
-    def take_events(self, read: bool = True, more: int = 0) -> None:
-        """Sends what is held, reads the socket unless wait() has, and passes all events on."""
-        self._take(TAKE_EVENTS | more | (READ_SOCKET if read else 0))
-
-    def _take(self, what: int) -> None:
+    def take_events(self, what: int = TAKE_EVENTS) -> None:
+        """Sends what is held, and passes all events on. `what` is as for ph_binding_events()."""
         with self.lock:
             if self._batch is not None:  # an exception or a signal handler has interrupted it
                 self._pass_on(*self._batch)

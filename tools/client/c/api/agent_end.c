@@ -40,7 +40,7 @@ static void return_requests(ph_agent* agent) {
     struct stored_list rest = inbox_take_all(agent->core);
     stored_append(&agent->taken, &rest);
     return_requests_in(agent->core, &agent->taken, now);
-    atomic_store(&agent->has_taken, agent->taken.first != NULL);
+    agent->has_taken = agent->taken.first != NULL;
     agent_work(agent, now);
     pthread_mutex_unlock(&agent->lock);
     pthread_mutex_unlock(&agent->taking);

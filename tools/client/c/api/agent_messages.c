@@ -82,18 +82,21 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
 
 /* It needs the core's lock only for the first and the last message of a batch. */
 static ph_message* take_any(ph_agent* agent) {
+    if (!agent->is_ready) {
+        return NULL;
+    }
     pthread_mutex_lock(&agent->taking);
     ph_message* message = stored_take(&agent->taken);
     if (agent->taken.first == NULL) {
         pthread_mutex_lock(&agent->lock);
-        if (message == NULL && agent->is_ready) {
+        if (message == NULL) {
             agent->taken = inbox_take(agent->core, FOR_HANDLERS, TAKEN_MAX, now_us());
             message = stored_take(&agent->taken);
         }
         if (agent->taken.first == NULL) {
             inbox_settle(agent->core, FOR_HANDLERS);
         }
-        atomic_store(&agent->has_taken, agent->taken.first != NULL);
+        agent->has_taken = agent->taken.first != NULL;
         agent_note_messages(agent);
         pthread_mutex_unlock(&agent->lock);
     }
@@ -110,8 +113,8 @@ static ph_message* take(ph_agent* agent, int timeout_ms) {
     const bool polls =
         timeout_ms != 0 && atomic_load_explicit(&agent->polled, memory_order_relaxed);
     ph_message* message;
-    while ((message = take_any(agent)) != NULL && ph_remaining_ms(message) == 0 &&
-           (!polls || agent->is_ready)) {
+    while ((message = take_any(agent)) != NULL && block_of(message)->job != NULL &&
+           ph_remaining_ms(message) == 0 && (!polls || agent->is_ready)) {
         ph_free(message);
     }
     return message;

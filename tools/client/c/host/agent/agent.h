@@ -95,7 +95,7 @@ struct ph_agent {
     atomic_bool polled;       /* the program has called ph_fd() */
     atomic_bool ending;       /* only answers are sent; set with `queue_lock`, too */
     atomic_bool holds_back;   /* messages may wait for others, in the send queue or in packs */
-    atomic_bool has_taken;    /* there are messages in `taken` */
+    bool has_taken;           /* there are messages in `taken` */
     pthread_mutex_t taking;   /* of `taken`, so that receiving threads seldom take the other lock */
     struct stored_list taken; /* the rest of the core's last batch */
     struct waiter* waiters;

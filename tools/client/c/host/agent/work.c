@@ -13,8 +13,7 @@ void observer_queue_state(ph_agent* agent) {
 }
 
 void agent_note_messages(ph_agent* agent) {
-    const bool is_ready =
-        atomic_load(&agent->has_taken) || inbox_has_next(agent->core, FOR_HANDLERS);
+    const bool is_ready = agent->has_taken || inbox_has_next(agent->core, FOR_HANDLERS);
     if (is_ready && !agent->is_ready) {
         wakeup_set(&agent->ready);
         waiters_wake(agent, FOR_MESSAGE);

@@ -116,7 +116,7 @@ static bool may_begin(ph_core* core, const struct sender* sender, unsigned accou
 }
 
 static const struct link* in_order(struct turns* turns) {
-    if (turns->served != NULL) {
+    if (turns->served != NULL && turns->served != turns->members.previous) {
         list_append(&turns->members, turns->served);
     }
     return &turns->members;
@@ -193,7 +193,7 @@ struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint
     most = earlier(most, batch_size(core, account, now));
     size_t count = 0, bytes = 0, requests = 0;
     bool is_full = false;
-    for (struct sender* sender; !is_full && all->loans < LOANS_MAX &&
+    for (struct sender* sender; !is_full && all->senders != 0 && all->loans < LOANS_MAX &&
                                 (sender = next_sender(core, account, NULL)) != NULL;) {
         const size_t turn = all->senders == 1 ? most : most / LOANS_MAX + 1;
         struct stored_list* const waiting = &sender->waiting[account];
