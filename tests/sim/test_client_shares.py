@@ -31,6 +31,10 @@ def seconds_until_answer(scene, *arguments, **options):
     return call.ended_at - call.started_at
 
 
+def test_the_hash_behind_message_ids_gives_the_reference_vector(core):
+    assert core.c.siphash_of(bytes(range(16)), 0x0706050403020100) == 0x93f5f5799a932462
+
+
 def forge_answer(scene, source, number):
     scene.caller.carry_down(0, HEADER.pack(0x5048, 0x14, 1, 8, 0, 0x50, 8, 256, 6, 0,
                                            scene.caller.id, source.id, 7, number) + b"forged")

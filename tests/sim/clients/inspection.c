@@ -19,7 +19,12 @@ uint64_t send_with_receipt(ph_core* core,
                            uint64_t timeout,
                            uint64_t now);
 bool next_event_is_undelivered(const ph_core* core);
+uint64_t siphash_of(const uint64_t key[2], uint64_t word);
 #pragma GCC visibility pop
+
+uint64_t siphash_of(const uint64_t key[2], uint64_t word) {
+    return siphash_word(key, word);
+}
 
 bool has_ended(const ph_core* core) {
     return core->ended;

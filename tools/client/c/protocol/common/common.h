@@ -5,6 +5,8 @@
 #include "protocol/state/core.h"
 
 /* --- random.c --- */
+/* SipHash-2-4 of eight bytes in little-endian order. */
+uint64_t siphash_word(const uint64_t key[2], uint64_t word);
 /* An id that others cannot guess. */
 uint64_t random_id(ph_core* core);
 /* A message id, which is also the ticket of its call. Only who gets the message learns it, so no

@@ -4,7 +4,6 @@
 
 #include <stdlib.h>
 
-#include "frames/ids.h"
 #include "protocol/common/common.h"
 
 enum { FEEDS_MAX = 4096 }; /* then the idlest is forgotten */
@@ -55,12 +54,12 @@ static uint32_t next_feed_id(ph_core* core) {
 
     struct feeds* const all = &core->feeds;
     if (all->begun++ == 0) {
-        write64(write64(all->secret.bytes, random_id(core)), random_id(core));
+        all->secret[0] = random_id(core);
+        all->secret[1] = random_id(core);
     }
     uint32_t id = all->begun % FEED_IDS;
     for (uint32_t round = 0; round < ROUNDS; ++round) {
-        const uint32_t input = round * HALF + id % HALF;
-        const uint64_t mask = conversation_of(&all->secret, (const char*)&input, sizeof input);
+        const uint64_t mask = siphash_word(all->secret, round * HALF + id % HALF);
         id = id % HALF * HALF + (uint32_t)((id / HALF ^ mask) % HALF);
     }
     return id;

@@ -39,8 +39,6 @@ struct room {
     size_t receipts;
 };
 
-enum { RANDOM_IDS = 32 };
-
 struct ph_core {
     ph_id id;
     struct identity identity;
@@ -74,8 +72,8 @@ struct ph_core {
     uint32_t incarnation;
     uint64_t coming_ticket; /* the next result of next_ticket() */
     uint64_t own; /* conversation of all messages to agents, so that packed ones need no ids */
-    uint64_t random[RANDOM_IDS];
-    unsigned random_left;
+    uint64_t random_key[2], random_count;
+    bool has_random_key;
     ph_error failure;
     /* It has more events, with details, and its inbox counts the load. */
     bool for_binding;

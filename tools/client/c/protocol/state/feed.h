@@ -181,7 +181,7 @@ struct feeds {
     struct timers timers;
     struct feed* last;                       /* that got a message */
     uint32_t begun;                          /* feeds so far */
-    ph_id secret;                            /* of their ids */
+    uint64_t secret[2];                      /* of their ids */
     size_t queued, kept, members, unsettled; /* of all */
     bool closing;
 };
