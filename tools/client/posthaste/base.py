@@ -118,12 +118,13 @@ class Base:
         return ""
 
     def _serve_id(self, handler: Handler | None) -> None:
-        connection = self._connection
-        with contextlib.nullcontext() if connection is None else connection.lock:
+        if (connection := self._connection) is None:
             self._offers.of_id = handler
-            if connection is not None:
-                connection.last_id_handler = handler or connection.last_id_handler
-                connection.call(native.LEAVE_ID if handler is None else native.SERVE_ID)
+            return
+        with connection.lock:
+            self._offers.of_id = handler
+            connection.last_id_handler = handler or connection.last_id_handler
+            connection.call(native.LEAVE_ID if handler is None else native.SERVE_ID)
 
     def _withdraw(self, capability: str | uuid.UUID, done: Done) -> None:
         """Calls done() when the router knows."""
