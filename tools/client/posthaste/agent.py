@@ -8,6 +8,7 @@ import functools
 import math
 import threading
 import time
+import types
 import uuid
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Generator
 from typing import Any
@@ -135,7 +136,7 @@ class Agent(Base):
         loop = asyncio.get_running_loop()
         future = loop.create_future()
         if self._connection is None or loop is self._loop:
-            return future, functools.partial(resolve, future)
+            return future, types.MethodType(resolve, future)  # cheaper than a partial
         return future, functools.partial(call_soon, loop, resolve, future)
 
     async def _wait(self, start: Callable[[Done], object], timeout: float | None = None) -> Result:

@@ -241,13 +241,13 @@ class Connection:
             more = True
             while more and (blob := self._events(self._handle, what)):
                 start, more = BATCH.unpack_from(blob)
-                self._batch = blob, RECORD.iter_unpack(blob[start:])
-                self._pass_on(*self._batch)
+                self._batch = blob, (records := RECORD.iter_unpack(blob[start:]))
+                self._pass_on(blob, records)
                 what &= TAKE_EVENTS
 
     def _pass_on(self, blob: bytes, records: Iterator[Record]) -> None:
         listener, named_at, capability = self._listener, -1, ""
-        arrived, now, new = self.messages[HANDLED].append, time.monotonic(), object.__new__
+        arrived, now, new = self.messages[HANDLED], time.monotonic(), object.__new__
         handler: Handler | None = None
         for record in records:
             ticket, remaining, name_at, start, end, extra, error, kind, flags, key = record
@@ -273,7 +273,7 @@ class Connection:
                     elif flags & FOR_ID:
                         self.messages[RECEIVED].append(message)
                         continue
-                arrived(message)
+                arrived.append(message)
             elif kind == ANSWER or kind == DONE:
                 result = self._result(blob, record) if error or extra or flags & LONG else \
                     Message(self, key, blob[start:end]) if kind == ANSWER else None
