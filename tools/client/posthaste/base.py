@@ -118,8 +118,12 @@ class Base:
         return ""
 
     def _serve_id(self, handler: Handler | None) -> None:
-        self._offers.of_id = handler
-        if (connection := self._connection) is not None:
+        if (connection := self._connection) is None:
+            self._offers.of_id = handler
+            return
+        with connection.lock:
+            self._offers.of_id = handler
+            connection.last_id_handler = handler or connection.last_id_handler
             connection.call(native.LEAVE_ID if handler is None else native.SERVE_ID)
 
     def _withdraw(self, capability: str | uuid.UUID, done: Done) -> None:
@@ -225,7 +229,7 @@ class Base:
         connection = self._open_connection()
         with connection.lock:
             connection.call(native.BEGIN_CLOSING)
-            connection.take_events(False)
+            connection.take_events()
             for account in native.HANDLED, native.RECEIVED:
                 messages += iter(functools.partial(connection.next_message, account), None)
             for message in messages:
@@ -282,15 +286,11 @@ class Base:
                  conversation: Conversation, repeat: str, waits: bool, traceparent: str | None,
                  headers: Headers | None, repeats_max: int = 2) -> tuple[Connection, int]:
         """Begins a request, a stream or a gathering. Returns its ticket."""
-        if repeat not in REPEATS:
-            raise ValueError(f"repeat is one of {', '.join(REPEATS)}")
-        if type(repeats_max) is not int or not 0 <= repeats_max <= native.REPEATS_MAX:
-            raise ValueError(f"repeats_max is 0 to {native.REPEATS_MAX}")
+        repeats = repeat_of(repeat, repeats_max)
         connection = self._connection or self._open_connection()
         return connection, connection.call(
             verb, to, data, seconds(timeout), done,
-            None if conversation is None else self._number_of(conversation),
-            REPEATS[repeat] + (repeats_max + 1) * native.REPEAT_KINDS,
+            None if conversation is None else self._number_of(conversation), repeats,
             WAITS_FOR_PROVIDER if waits else 0, traceparent, headers)
 
     def _send(self, verb: int, to: uuid.UUID | str, data: bytes, timeout: float | None,
@@ -403,6 +403,16 @@ class Events:
                 function(*arguments)
         except Exception:
             log.exception("%s failed", callback)
+
+
+@functools.lru_cache(typed=True)
+def repeat_of(repeat: str, repeats_max: int) -> int:
+    """The ph_repeat. Raises ValueError."""
+    if repeat not in REPEATS:
+        raise ValueError(f"repeat is one of {', '.join(REPEATS)}")
+    if type(repeats_max) is not int or not 0 <= repeats_max <= native.REPEATS_MAX:
+        raise ValueError(f"repeats_max is 0 to {native.REPEATS_MAX}")
+    return REPEATS[repeat] + (repeats_max + 1) * native.REPEAT_KINDS
 
 
 def seconds(timeout: float | None) -> float:

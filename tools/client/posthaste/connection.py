@@ -21,8 +21,8 @@ from .errors import (
 from .headers import Headers, encode_headers
 from .message import CODE_HEADER, UNBEGUN_HEADER, Handler, Message
 from .native import (
-    ANSWER, BATCH, CALL, DONE, EXTRA, FOR_ID, HANDLED, HELD, LENT, LONG, MESSAGE, READ_SOCKET,
-    RECEIVED, RECORD, TAKE_EVENTS, TAKE_MESSAGES, WAITING, WANTS_REPLY)
+    ANSWER, BATCH, CALL, DONE, EXTRA, FOR_ID, HANDLED, HELD, LENT, LONG, MESSAGE, RECEIVED,
+    RECORD, TAKE_EVENTS, TAKE_MESSAGES, WAITING, WANTS_REPLY, WITHDRAWN)
 
 Result = Message | PosthasteError | None
 Done = Callable[[Any], None]  # takes a Result
@@ -76,6 +76,7 @@ class Connection:
         self.hold = functools.partial(functions.hold, self._handle)
         # Of each account, the rest of the last batch. Further messages wait in the core.
         self.messages: list[collections.deque[Message]] = [collections.deque(), collections.deque()]
+        self.last_id_handler: Handler | None = None
         self.lock = threading.RLock()
         self.why_closed = "the agent was closed"
         self._waiting: dict[int, Done] = {}  # by ticket
@@ -186,7 +187,7 @@ class Connection:
     def close(self, verb: int) -> None:
         """Closes the socket by CLOSE or ABANDON. The calls that wait get their errors."""
         self.call(verb)
-        self.take_events(False)
+        self.take_events()
 
     def disown(self) -> None:
         """In the child of a fork, where another thread may have held the lock."""
@@ -207,12 +208,14 @@ class Connection:
         messages, counters = self.messages[account], self.counters
         while not messages and (counters[WAITING + account] or self._batch):
             with self.lock:
-                self._take(0 if messages else TAKE_MESSAGES << account)
+                self.take_events(0 if messages else TAKE_MESSAGES << account)
             if counters[HELD] == 1:
                 counters[HELD] = 2
                 self._listener.output_held()
-        self.settle(account)
-        return bool(messages)
+        if messages:
+            return True
+        counters[LENT + account] = 0
+        return False
 
     def settle(self, account: int) -> None:
         """The program has done with the messages that it has taken, or holds them."""
@@ -230,24 +233,21 @@ class Connection:
 
     # Events.
 
-    def take_events(self, read: bool = True, more: int = 0) -> None:
-        """Sends what is held, reads the socket unless wait() has, and passes all events on."""
-        self._take(TAKE_EVENTS | more | (READ_SOCKET if read else 0))
-
-    def _take(self, what: int) -> None:
+    def take_events(self, what: int = TAKE_EVENTS) -> None:
+        """Sends what is held, and passes all events on. `what` is as for ph_binding_events()."""
         with self.lock:
             if self._batch is not None:  # an exception or a signal handler has interrupted it
                 self._pass_on(*self._batch)
             more = True
             while more and (blob := self._events(self._handle, what)):
                 start, more = BATCH.unpack_from(blob)
-                self._batch = blob, RECORD.iter_unpack(blob[start:])
-                self._pass_on(*self._batch)
+                self._batch = blob, (records := RECORD.iter_unpack(blob[start:]))
+                self._pass_on(blob, records)
                 what &= TAKE_EVENTS
 
     def _pass_on(self, blob: bytes, records: Iterator[Record]) -> None:
         listener, named_at, capability = self._listener, -1, ""
-        arrived, now, new = self.messages[HANDLED].append, time.monotonic(), object.__new__
+        arrived, now, new = self.messages[HANDLED], time.monotonic(), object.__new__
         handler: Handler | None = None
         for record in records:
             ticket, remaining, name_at, start, end, extra, error, kind, flags, key = record
@@ -268,10 +268,12 @@ class Connection:
                     if flags & WANTS_REPLY:
                         message.wants_reply = True
                         message._deadline = now + remaining
-                    if flags & FOR_ID:
+                    if flags & WITHDRAWN:
+                        message.handler = self.last_id_handler
+                    elif flags & FOR_ID:
                         self.messages[RECEIVED].append(message)
                         continue
-                arrived(message)
+                arrived.append(message)
             elif kind == ANSWER or kind == DONE:
                 result = self._result(blob, record) if error or extra or flags & LONG else \
                     Message(self, key, blob[start:end]) if kind == ANSWER else None
