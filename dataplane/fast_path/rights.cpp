@@ -50,8 +50,11 @@ POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noe
     const std::uint16_t* const tenants = fast.tables.fib.tenants();
     const Burst& burst = fast.burst;
     std::array<WaysBack::Way, kBurstMax> way;
+    LaneMask for_answers;
     for (const unsigned lane : lanes) {
         const routing::WireHeader& header = fast.header(lane);
+        for_answers |=
+            LaneMask(std::uint64_t{routing::way_back::opens_for_answers(header)} << lane);
         const routing::NextHop hop = fast.destinations.next_hop(lane);
         if (hop.is_remote()) {
             way[lane] = namer.from_router(hop.router(), header.source);
@@ -59,15 +62,15 @@ POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noe
             way[lane] = namer.from_agent(*fast.destinations.id[lane], header.source);
         }
     }
-    for (const unsigned lane : lanes) {
-        ways.prefetch(way[lane]);
+    for (const unsigned lane : for_answers) {
+        ways.prefetch_for_opening(way[lane]);
     }
     const bool relayed = fast.port.role == Role::fabric;
     for (const unsigned lane : lanes) {
         const routing::WireHeader& header = fast.header(lane);
         const unsigned place = relayed ? 64U + fast.senders.next_hop(lane).router() : burst.ingress;
         const routing::TenantIndex from = access.index_of(fast.sender_tenant[lane]);
-        if (routing::way_back::opens_for_answers(header)) {
+        if (for_answers.has(lane)) {
             ways.open(way[lane], WaysBack::opener(place, from, false), burst.now_ms, header.source);
         }
         if (routing::way_back::opens_conversation(

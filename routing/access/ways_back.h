@@ -104,6 +104,11 @@ class WaysBack {
 
     void prefetch(Way way) const noexcept { prefetch_line(words_ + (way & mask_)); }
 
+    void prefetch_for_opening(Way way) const noexcept {
+        prefetch(way);
+        prefetch_line(marks() + (way & mask_));
+    }
+
     [[nodiscard]] bool is_open(Way way, std::uint32_t now_ms) const noexcept {
         const std::uint64_t word = load(way & mask_);
         return (is_of(word, way) && ticks_left(word, now_ms) > 0) || is_open_beside(way, now_ms);
@@ -180,9 +185,12 @@ class WaysBack {
                                      std::uint32_t now_ms) const noexcept;
 
     // The marks of the senders lie behind all words. Only a new way reads or writes them.
+    [[nodiscard]] std::uint8_t* marks() const noexcept {
+        return reinterpret_cast<std::uint8_t*>(words_ + capacity());
+    }
+
     [[nodiscard]] std::atomic_ref<std::uint8_t> mark(std::size_t at) const noexcept {
-        return std::atomic_ref<std::uint8_t>(
-            reinterpret_cast<std::uint8_t*>(words_ + capacity())[at]);
+        return std::atomic_ref<std::uint8_t>(marks()[at]);
     }
 
     std::uint64_t* words_;
