@@ -90,3 +90,14 @@ stand_in_card_lib = static_library(
 )
 stand_in_card = declare_dependency(link_whole: stand_in_card_lib, dependencies: [dpdk, threads])
 preloaded_card = shared_module('preloaded_card', dependencies: stand_in_card)
+
+# The C client with its private names.
+client_internals = declare_dependency(
+  link_with: static_library(
+    'client_internals',
+    objects: client_lib.extract_all_objects(recursive: false),
+    link_language: 'c',
+  ),
+  dependencies: client_dependencies,
+  include_directories: [root, client_folder],
+)

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <cstring>
 #include <map>
 #include <memory>
 #include <random>
@@ -24,9 +23,8 @@ std::uint8_t entropy_byte = 1;
 }
 
 // Every random number of the client consists of this byte.
-extern "C" int getentropy(void* buffer, std::size_t length) {
-    std::memset(buffer, entropy_byte, length);
-    return 0;
+extern "C" std::uint64_t siphash_word(const std::uint64_t* /*key*/, std::uint64_t /*word*/) {
+    return entropy_byte * (UINT64_MAX / 255);
 }
 
 namespace posthaste::tools::crowd {
@@ -315,7 +313,9 @@ TEST(crowd, registers_idles_and_leaves_like_the_library) {
 TEST(crowd, meets_silence_and_register_again_like_the_library) {
     Twins twins(200, Lists::different, false);
     twins.run(3'000, Answer{});
-    EXPECT_EQ(twins.run(20'000, std::nullopt).back().type, Type::register_agent);
+    const std::vector<Twins::Sent> in_silence = twins.run(20'000, std::nullopt);
+    ASSERT_FALSE(in_silence.empty());
+    EXPECT_EQ(in_silence.back().type, Type::register_agent);
     EXPECT_EQ(twins.tally().settled, 0U);
     twins.run(3'000, Answer{});
     EXPECT_EQ(twins.tally().registrations, 2U);

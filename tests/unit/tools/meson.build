@@ -45,10 +45,15 @@ test(
   protocol: 'gtest',
 )
 
-# A program of its own: it replaces getentropy(), so that the client's jitter is known.
+# A program of its own: it replaces the client's random numbers, so that its jitter is known.
 test(
   'unit-crowd',
-  executable('unit-crowd', 'crowd_test.cpp', dependencies: [client, crowd_agents, gtest_main]),
+  executable(
+    'unit-crowd',
+    ['crowd_test.cpp', 'replaceable_random.c'],
+    c_args: client_arguments,
+    dependencies: [client_internals, crowd_agents, gtest_main],
+  ),
   suite: 'benchmark',
   protocol: 'gtest',
 )
