@@ -358,6 +358,7 @@ class Events:
         self._agent = agent
         self.handler_of = agent._offers.handler
         self.output_held = agent._output_held
+        self._missed_by_notices = self._missed_by_messages = 0
 
     def state_changed(self, state: str, error: PosthasteError | None) -> None:
         agent = self._agent
@@ -387,9 +388,19 @@ class Events:
 
     def messages_missed(self, sender: bytes, capability: str, count: int) -> None:
         agent = self._agent
-        agent.missed += count
+        self._add_missed(count, 0)
         if agent.on_missed is not None:
             self._tell("on_missed", Missed(uuid.UUID(bytes=sender), capability, count))
+
+    def message_follows_gap(self, missed: int) -> None:
+        self._add_missed(0, missed)
+
+    def _add_missed(self, by_notice: int, by_message: int) -> None:
+        """A notice and the next message tell of the same gap, and either may come first."""
+        counted = max(self._missed_by_notices, self._missed_by_messages)
+        self._missed_by_notices += by_notice
+        self._missed_by_messages += by_message
+        self._agent.missed += max(self._missed_by_notices, self._missed_by_messages) - counted
 
     def listeners_left_out(self, capability: str, code: int) -> None:
         self._agent._losses.left_out(capability, code)

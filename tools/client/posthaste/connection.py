@@ -45,6 +45,8 @@ class Listener(Protocol):
 
     def messages_missed(self, sender: bytes, capability: str, count: int) -> None: ...
 
+    def message_follows_gap(self, missed: int) -> None: ...
+
     def listeners_left_out(self, capability: str, code: int) -> None: ...
 
     def message_unsent(self, capability: str | None, data: bytes) -> None:
@@ -351,6 +353,7 @@ class Connection:
                           if flags & LONG else blob[start:end])
         if extra:
             message.missed, size, _, _, traceparent = EXTRA.unpack_from(blob, extra)
+            self._listener.message_follows_gap(message.missed)
             message.traceparent = traceparent.rstrip(b"\0").decode() or None
             message._header_block = blob[extra + EXTRA.size:extra + EXTRA.size + size]
         return message
