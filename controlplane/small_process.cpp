@@ -48,6 +48,11 @@ extern "C" DIR* opendir(const char* path) {
 
 namespace posthaste::controlplane {
 
+// Pools need the first driver, socket ports the second.
+void load_only_socket_drivers() {
+    hides_drivers = load_driver("librte_mempool_ring.so") && load_driver("librte_net_null.so");
+}
+
 void keep_process_small(const Config& config) {
     if (!has_only_sockets(config)) {
         return;
@@ -55,9 +60,9 @@ void keep_process_small(const Config& config) {
     if (!config.eal.hugepages) {
         prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
     }
-    // Pools need the first driver, socket ports the second. [eal] extra may name a device.
-    hides_drivers = config.eal.extra.empty() && load_driver("librte_mempool_ring.so") &&
-                    load_driver("librte_net_null.so");
+    if (config.eal.extra.empty()) {  // it may name a device
+        load_only_socket_drivers();
+    }
 }
 
 }  // namespace posthaste::controlplane

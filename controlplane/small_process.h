@@ -9,5 +9,7 @@ namespace posthaste::controlplane {
 
 // Call it before EAL starts. It does nothing for a router with another port.
 void keep_process_small(const Config& config);
+// A part of that: EAL will load no drivers but those that socket ports need.
+void load_only_socket_drivers();
 
 }  // namespace posthaste::controlplane

@@ -37,6 +37,9 @@ foreach lanes, args : vector_args
   )
 endforeach
 
+# Both the pipeline and the ports read the clock.
+tsc_lib = static_library('tsc', 'burst/tsc.cpp', include_directories: root, dependencies: dpdk)
+
 # Code that runs on lcores. Rings use acquire and release instead of compiler barriers:
 # the same instructions on x86, and ThreadSanitizer understands them.
 pipeline_lib = static_library(
@@ -105,6 +108,7 @@ pipeline_lib = static_library(
   include_directories: root,
   dependencies: dpdk,
   cpp_args: [pipeline_args, '-DRTE_USE_C11_MEM_MODEL'],
+  link_with: tsc_lib,
   override_options: lcore_optimization,
 )
 pipeline = declare_dependency(
@@ -147,6 +151,7 @@ ports_lib = static_library(
     'trains/train.cpp',
   ],
   cpp_args: [dataplane_args, steering],
+  link_with: tsc_lib,
   override_options: usual_optimization,
   include_directories: root,
   dependencies: [routing, dpdk],

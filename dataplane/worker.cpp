@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "dataplane/burst/tsc.h"
 #include "dataplane/overload/shed.h"
 #include "dataplane/stages/access.h"
 #include "dataplane/stages/account_and_free.h"
@@ -124,7 +125,7 @@ void Worker::run(const std::atomic<bool>& stop) noexcept {
     qsbr_.online(options_.id);
     unsigned idle_loops = 0;
     while (!stop.load(std::memory_order_relaxed)) {
-        const std::uint64_t tsc = rte_rdtsc();
+        const std::uint64_t tsc = read_tsc();
         if (run_once(tsc) > 0) {
             idle_loops = 0;
             woken_by_frames_ = false;
@@ -137,7 +138,7 @@ void Worker::run(const std::atomic<bool>& stop) noexcept {
             sleep();
         }
     }
-    drain(rte_rdtsc());
+    drain(read_tsc());
     qsbr_.offline(options_.id);
 }
 
@@ -238,7 +239,7 @@ void Worker::shed_surplus(const ForwardingState& forwarding, std::size_t queue) 
     const RxQueue& rx = options_.rx[queue];
     bool more = true;
     for (unsigned total = 0; more && total < kShedBurstsMax * options_.burst; total += kBurstMax) {
-        const bool with_highest = shed_budget_.allows(rte_rdtsc());
+        const bool with_highest = shed_budget_.allows(read_tsc());
         more = rx_[queue].read_ahead(forwarding.ports[rx.port].ethdev, rx.queue, pool_is_short_);
         std::array<rte_mbuf*, kBurstMax> frames;
         const RxBacklog::Surplus surplus = rx_[queue].take_surplus(frames, with_highest, now_ms_);
@@ -252,7 +253,7 @@ void Worker::shed_surplus(const ForwardingState& forwarding, std::size_t queue) 
             shed_frames(forwarding, rx.port, std::span(frames).first(surplus.count));
         }
         if (surplus.has_highest) {
-            shed_budget_.spend(rte_rdtsc());
+            shed_budget_.spend(read_tsc());
         }
         more = more && surplus.count == kBurstMax;
     }

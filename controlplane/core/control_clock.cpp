@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/core/control_clock.h"
 
-#include <rte_cycles.h>
-
 #include <chrono>
 
 #include "controlplane/workers/worker_options.h"
+#include "dataplane/burst/tsc.h"
 
 namespace posthaste::controlplane {
 
 ControlClock::ControlClock() : coarse_(start_clock()) {}
 
 std::uint64_t ControlClock::now_ms() const noexcept {
-    return coarse_.ms(rte_rdtsc());
+    return coarse_.ms(dataplane::read_tsc());
 }
 
 std::uint64_t ControlClock::wall_ms() const noexcept {

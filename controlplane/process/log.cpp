@@ -12,7 +12,7 @@
 #include <ctime>
 #include <mutex>
 
-#include "controlplane/process/log_writer.h"
+#include "controlplane/process/process_log.h"
 #include "routing/base/characters.h"
 
 namespace posthaste::controlplane {
@@ -194,19 +194,13 @@ LogStyle log_style_of_stderr() {
                                                                      : LogStyle::plain;
 }
 
-namespace {
-
-struct ProcessLog {
-    std::mutex mutex;  // held while text is given to the writer, so that lines stay in order
-    LogLines lines{LogLevel::info, log_style_of_stderr()};
-    LogWriter writer{STDERR_FILENO};
-};
-
 // Never destroyed: its thread may wait for the reader of stderr for ever.
-ProcessLog& process_log() {
+[[gnu::weak]] ProcessLog& process_log() {
     static ProcessLog& log = *new ProcessLog;
     return log;
 }
+
+namespace {
 
 template <typename Change>
 void change_and_write(Change change) {

@@ -9,6 +9,7 @@
 
 #include "controlplane/config/port_devices.h"
 #include "controlplane/config/queue_owners.h"
+#include "dataplane/burst/tsc.h"
 #include "routing/lookup/key_hash.h"
 
 namespace posthaste::controlplane {
@@ -59,7 +60,7 @@ DeviceQueues device_queues(const dataplane::Port& port, unsigned workers) {
 
 dataplane::CoarseClock start_clock() {
     dataplane::CoarseClock clock;
-    clock.origin_tsc = rte_rdtsc();
+    clock.origin_tsc = dataplane::read_tsc();
     clock.cycles_per_ms = std::max<std::uint64_t>(rte_get_tsc_hz() / 1'000, 1);
     return clock;
 }

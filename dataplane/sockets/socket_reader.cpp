@@ -11,6 +11,7 @@
 #include <cstring>
 #include <utility>
 
+#include "dataplane/burst/tsc.h"
 #include "dataplane/sockets/socket_macs.h"
 #include "dataplane/trains/queue_room.h"
 #include "routing/frame/outer_layout.h"
@@ -71,7 +72,7 @@ SocketReader::SocketReader(std::span<UdpSocket* const> sockets,
 
 unsigned SocketReader::receive(std::span<rte_mbuf*> frames) noexcept {
     unsigned count = 0;
-    if (const std::uint64_t now = rte_rdtsc(); now >= errors_due_tsc_) {
+    if (const std::uint64_t now = read_tsc(); now >= errors_due_tsc_) {
         errors_due_tsc_ = now + error_interval_tsc_;
         for (UdpSocket* const socket : sockets_) {
             count += read_errors(*socket, frames.subspan(count));

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "dataplane/burst/tsc.h"
 #include "dataplane/sockets/socket_macs.h"
 #include "routing/frame/frame.h"
 #include "routing/frame/outer_layout.h"
@@ -61,7 +62,7 @@ SocketWriter::SocketWriter(std::span<UdpSocket* const> sockets, const LocalAddre
 }
 
 void SocketWriter::read_clock() noexcept {
-    now_ms_ = rte_rdtsc() / (rte_get_tsc_hz() / 1'000);
+    now_ms_ = read_tsc() / (rte_get_tsc_hz() / 1'000);
 }
 
 void SocketWriter::begin_care() noexcept {

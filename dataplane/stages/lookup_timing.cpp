@@ -4,6 +4,7 @@
 #include <immintrin.h>
 #include <rte_cycles.h>
 
+#include "dataplane/burst/tsc.h"
 #include "dataplane/stages/lookup.h"
 #include "dataplane/stages/segments.h"
 
@@ -43,7 +44,7 @@ void time_steps(const routing::AgentId& id,
     const bool times_all = counters.timed.read() % kAllStepsOneIn == 0;
     counters.timed.add(1);
     const routing::FibIndex& index = fib.index();
-    const std::uint32_t now_ms = clock.ms32(rte_rdtsc());
+    const std::uint32_t now_ms = clock.ms32(read_tsc());
     std::uint64_t needed_ns = 0;
     std::uint64_t start = ordered_tsc();
     const auto end_step = [&](LookupStep step, bool is_needed) {

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The time stamp counter, as the router's clock. Code that only measures its own cost calls
+// rte_rdtsc() instead.
+#pragma once
+
+#include <cstdint>
+
+namespace posthaste::dataplane {
+
+// A weak symbol, so that a program with virtual time can define its own.
+[[nodiscard]] std::uint64_t read_tsc() noexcept;
+
+}  // namespace posthaste::dataplane
