@@ -112,8 +112,8 @@ tl::expected<void, std::string> AccessModule::configure(const Config& config,
     return {};
 }
 
-bool AccessModule::poll(Phase phase, std::uint64_t now_ms) {
-    if (phase == Phase::every_second && ways_ != nullptr) {
+bool AccessModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
+    if (ways_ != nullptr) {
         ways_->sweep(kWaysSweptPerSecond, static_cast<std::uint32_t>(now_ms));
     }
     return false;

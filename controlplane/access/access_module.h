@@ -26,6 +26,7 @@ class AccessModule final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::every_second};
 
     explicit AccessModule(const Parts& parts) : parts_(parts) {}
 

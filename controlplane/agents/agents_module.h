@@ -56,6 +56,8 @@ class AgentsModule final : public Module {
     using Registered = std::function<void(const routing::AgentId& agent)>;
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{
+        Phase::collect, Phase::admit, Phase::timers, Phase::answer, Phase::upkeep, Phase::routes};
 
     explicit AgentsModule(const Parts& parts);
 

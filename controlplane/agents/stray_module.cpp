@@ -49,15 +49,13 @@ StrayModule::StrayModule(const Parts& parts)
                      });
 }
 
-bool StrayModule::poll(Phase phase, std::uint64_t now_ms) {
-    if (phase == Phase::answer) {
-        StrayOutput output = strays_.turn(now_ms);
-        for (const routing::Endpoint& holder : output.probes) {
-            send_probe(holder);
-        }
-        for (auto& [heartbeat, verdict] : output.decided) {
-            answer(heartbeat, verdict, now_ms);
-        }
+bool StrayModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
+    StrayOutput output = strays_.turn(now_ms);
+    for (const routing::Endpoint& holder : output.probes) {
+        send_probe(holder);
+    }
+    for (auto& [heartbeat, verdict] : output.decided) {
+        answer(heartbeat, verdict, now_ms);
     }
     return false;
 }

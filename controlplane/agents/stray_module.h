@@ -28,6 +28,8 @@ class StrayModule final : public Module {
         Registrar& registrar;
     };
 
+    static constexpr std::array kPhases{Phase::answer};
+
     explicit StrayModule(const Parts& parts);
 
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;

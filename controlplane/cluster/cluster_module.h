@@ -52,6 +52,8 @@ class ClusterModule final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{
+        Phase::collect, Phase::timers, Phase::upkeep, Phase::every_second};
 
     [[nodiscard]] static tl::expected<std::unique_ptr<ClusterModule>, std::string> open(
         const Parts& parts);

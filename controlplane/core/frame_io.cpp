@@ -46,8 +46,8 @@ tl::expected<void, std::string> FrameIo::configure(const Config& config, std::ui
     return {};
 }
 
-bool FrameIo::poll(Phase phase, std::uint64_t now_ms) {
-    return phase == Phase::receive && serve_punts(now_ms) > 0;
+bool FrameIo::poll(Phase /*phase*/, std::uint64_t now_ms) {
+    return serve_punts(now_ms) > 0;
 }
 
 void FrameIo::stop() {

@@ -40,6 +40,8 @@ class FrameIo final : public Module {
         const Workers& workers;
     };
 
+    static constexpr std::array kPhases{Phase::receive};
+
     // True: it has taken the frame, and must consume, return or drop it. All but those of
     // PuntClass::hold have one segment.
     using Receiver =

@@ -7,6 +7,8 @@
 // nothing.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -39,6 +41,8 @@ enum class Phase : std::uint8_t {
     routes,     // write changes to the Fib; workers have all their next hops
 };
 
+inline constexpr std::size_t kPhaseCount = static_cast<std::size_t>(Phase::routes) + 1;
+
 // A descriptor that wakes the control thread when it is readable.
 struct Waker {
     int fd = -1;
@@ -49,6 +53,8 @@ class Module {
   public:
     // The commands, metrics and health checks of a class. A module that has some hides this one.
     static const ModuleInterface kInterface;
+    // The phases in which poll() is called. A module that has a poll() hides this, too.
+    static constexpr std::array<Phase, 0> kPhases{};
 
     Module() = default;
     Module(const Module&) = delete;

@@ -24,9 +24,9 @@ Module* Modules::find(const ModuleInterface& interface) const {
 
 bool Modules::poll(Phase phase, std::uint64_t now_ms) const {
     bool more = false;
-    for (std::size_t i = 0; i < all_.size(); ++i) {
-        const CycleWatch::Span span(cycles_, cycle_parts_[i]);
-        more = all_[i]->poll(phase, now_ms) || more;
+    for (const auto& [module, part] : polled_[static_cast<std::size_t>(phase)]) {
+        const CycleWatch::Span span(cycles_, part);
+        more = module->poll(phase, now_ms) || more;
     }
     return more;
 }

@@ -2,8 +2,10 @@
 // Modules: owns the modules of a router, in their order. Control thread only.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -24,10 +26,16 @@ class Modules {
     // Its time counts under `name`.
     template <typename Kind>
     Kind& add(std::unique_ptr<Kind> module, std::string_view name) {
+        static_assert(
+            Kind::kPhases.empty() == std::is_same_v<decltype(&Kind::poll), decltype(&Module::poll)>,
+            "list the phases of poll() in kPhases");
         Kind& added = *module;
         all_.push_back(std::move(module));
         interfaces_.push_back(&Kind::kInterface);
-        cycle_parts_.push_back(cycles_.add_part(name));
+        const CycleWatch::Part part = cycles_.add_part(name);
+        for (const Phase phase : Kind::kPhases) {
+            polled_[static_cast<std::size_t>(phase)].push_back({&added, part});
+        }
         return added;
     }
 
@@ -44,16 +52,21 @@ class Modules {
 
     [[nodiscard]] Module* find(const ModuleInterface& interface) const;
 
-    // Polls each module. True: one of them has more to do at once.
+    // Polls the modules of the phase. True: one of them has more to do at once.
     bool poll(Phase phase, std::uint64_t now_ms) const;
 
     [[nodiscard]] const std::vector<std::unique_ptr<Module>>& all() const noexcept { return all_; }
 
   private:
+    struct Polled {
+        Module* module;
+        CycleWatch::Part part;
+    };
+
     CycleWatch& cycles_;
     std::vector<std::unique_ptr<Module>> all_;
     std::vector<const ModuleInterface*> interfaces_;  // indexed like all_
-    std::vector<CycleWatch::Part> cycle_parts_;       // the same
+    std::array<std::vector<Polled>, kPhaseCount> polled_;
 };
 
 }  // namespace posthaste::controlplane

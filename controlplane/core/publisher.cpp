@@ -15,10 +15,8 @@ tl::expected<void, std::string> Publisher::configure(const Config& /*config*/,
     return {};
 }
 
-bool Publisher::poll(Phase phase, std::uint64_t /*now_ms*/) {
-    if (phase == Phase::answer) {
-        forwarding_.reclaim();
-    }
+bool Publisher::poll(Phase /*phase*/, std::uint64_t /*now_ms*/) {
+    forwarding_.reclaim();
     return false;
 }
 

@@ -21,6 +21,8 @@ class Publisher final : public Module {
         routing::QsbrDomain& qsbr;
     };
 
+    static constexpr std::array kPhases{Phase::answer};
+
     // The state is empty until the first publication.
     explicit Publisher(const Parts& parts);
 

@@ -57,10 +57,8 @@ tl::expected<void, std::string> Tables::configure(const Config& config, std::uin
     return {};
 }
 
-bool Tables::poll(Phase phase, std::uint64_t /*now_ms*/) {
-    if (phase == Phase::answer) {
-        fib_->reclaim();
-    }
+bool Tables::poll(Phase /*phase*/, std::uint64_t /*now_ms*/) {
+    fib_->reclaim();
     return false;
 }
 

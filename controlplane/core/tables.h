@@ -22,6 +22,8 @@ namespace posthaste::controlplane {
 
 class Tables final : public Module {
   public:
+    static constexpr std::array kPhases{Phase::answer};
+
     [[nodiscard]] static tl::expected<std::unique_ptr<Tables>, std::string> open(
         const Config& config, const MemoryPlan& plan);
 

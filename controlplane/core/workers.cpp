@@ -16,12 +16,6 @@ namespace posthaste::controlplane {
 
 namespace {
 
-// The argument of a worker's lcore.
-struct LcoreEntry {
-    dataplane::Worker* worker;
-    const std::atomic<bool>* stop;
-};
-
 int run_worker(void* argument) {
     const std::unique_ptr<LcoreEntry> entry(static_cast<LcoreEntry*>(argument));
     entry->worker->run(*entry->stop);
@@ -149,10 +143,8 @@ tl::expected<void, std::string> Workers::configure(const Config& config, std::ui
     return {};
 }
 
-bool Workers::poll(Phase phase, std::uint64_t now_ms) {
-    if (phase == Phase::upkeep) {
-        watch_stalls(now_ms);
-    }
+bool Workers::poll(Phase /*phase*/, std::uint64_t now_ms) {
+    watch_stalls(now_ms);
     return false;
 }
 

@@ -25,6 +25,12 @@
 
 namespace posthaste::controlplane {
 
+// The argument of a worker's lcore.
+struct LcoreEntry {
+    dataplane::Worker* worker;
+    const std::atomic<bool>* stop;
+};
+
 class Workers final : public Module {
   public:
     using List = std::vector<std::unique_ptr<dataplane::Worker>>;
@@ -40,6 +46,7 @@ class Workers final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::upkeep};
 
     explicit Workers(const Parts& parts) : parts_(parts) {}
 

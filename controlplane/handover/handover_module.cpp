@@ -83,8 +83,8 @@ void HandoverModule::stop() {
     }
 }
 
-bool HandoverModule::poll(Phase phase, std::uint64_t /*now_ms*/) {
-    if (phase != Phase::upkeep || !listener_.is_open()) {
+bool HandoverModule::poll(Phase /*phase*/, std::uint64_t /*now_ms*/) {
+    if (!listener_.is_open()) {
         return false;
     }
     std::array<epoll_event, 2> events;

@@ -23,6 +23,8 @@ class HandoverModule final : public Module {
         StoreModule& store;
     };
 
+    static constexpr std::array kPhases{Phase::upkeep};
+
     explicit HandoverModule(const Parts& parts);
     ~HandoverModule() override;
 

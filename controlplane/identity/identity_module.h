@@ -48,6 +48,8 @@ class IdentityModule final : public Module {
     using Decided = std::function<void(KeyWork::Request& request, std::uint64_t now_ms)>;
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{
+        Phase::admit, Phase::timers, Phase::answer, Phase::upkeep, Phase::every_second};
 
     explicit IdentityModule(const Parts& parts);
 

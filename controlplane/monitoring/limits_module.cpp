@@ -47,10 +47,7 @@ constexpr MetricGroup kLimitMetricGroups[] = {{115, kLimitMetrics}};
 const ModuleInterface LimitsModule::kInterface{.commands = kLimitCommands,
                                                .metrics = kLimitMetricGroups};
 
-bool LimitsModule::poll(Phase phase, std::uint64_t now_ms) {
-    if (phase != Phase::every_second) {
-        return false;
-    }
+bool LimitsModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
     const std::vector<LimitRow> rows = limit_rows(parts_.config, parts_.modules);
     seen_.resize(rows.size());
     for (std::size_t i = 0; i < rows.size(); ++i) {

@@ -24,6 +24,7 @@ class LimitsModule final : public Module {
     static constexpr std::uint64_t kQuietMs = 60'000;
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::every_second};
 
     explicit LimitsModule(const Parts& parts) : parts_(parts) {}
 

@@ -346,11 +346,9 @@ const ModuleInterface MemoryModule::kInterface{.commands = kMemoryCommands,
 MemoryModule::MemoryModule(const Parts& parts)
     : parts_(parts), empty_heap_(heap_memory().allocated) {}
 
-bool MemoryModule::poll(Phase phase, std::uint64_t /*now_ms*/) {
-    if (phase == Phase::upkeep) {
-        watch_memory();
-        watch_lists();
-    }
+bool MemoryModule::poll(Phase /*phase*/, std::uint64_t /*now_ms*/) {
+    watch_memory();
+    watch_lists();
     return false;
 }
 

@@ -44,6 +44,7 @@ class MemoryModule final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::upkeep};
 
     // Make it when all tables exist and are still empty.
     explicit MemoryModule(const Parts& parts);

@@ -42,6 +42,7 @@ class NeighboursModule final : public Module {
     using Answered = std::function<void(std::uint16_t port, const routing::IpAddress& ip)>;
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::timers, Phase::upkeep, Phase::next_hops};
 
     explicit NeighboursModule(const Parts& parts);
 

@@ -35,6 +35,7 @@ class PeersModule final : public Module, public MemberHealth {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::upkeep, Phase::every_second};
 
     explicit PeersModule(const Parts& parts);
 

@@ -158,10 +158,8 @@ constexpr MetricGroup kPolicyMetricGroups[] = {{80, kPolicyMetrics}};
 const ModuleInterface PolicyModule::kInterface{.commands = kPolicyCommands,
                                                .metrics = kPolicyMetricGroups};
 
-bool PolicyModule::poll(Phase phase, std::uint64_t /*now_ms*/) {
-    if (phase == Phase::collect) {
-        parts_.publisher.invalidate_if(policies_.turn());
-    }
+bool PolicyModule::poll(Phase /*phase*/, std::uint64_t /*now_ms*/) {
+    parts_.publisher.invalidate_if(policies_.turn());
     return false;
 }
 

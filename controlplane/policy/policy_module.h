@@ -37,6 +37,7 @@ class PolicyModule final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::collect};
 
     explicit PolicyModule(const Parts& parts) : parts_(parts) {}
 

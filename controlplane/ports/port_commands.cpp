@@ -178,8 +178,8 @@ const ModuleInterface PortCommands::kInterface{.commands = kPortCommands,
                                                .health = judge_ports,
                                                .findings = kPortFindings};
 
-bool PortCommands::poll(Phase phase, std::uint64_t now_ms) {
-    if (phase == Phase::upkeep && rates_.wants_sample(now_ms)) {
+bool PortCommands::poll(Phase /*phase*/, std::uint64_t now_ms) {
+    if (rates_.wants_sample(now_ms)) {
         RateSample totals = port_totals();
         history_.add(totals);
         rates_.add(std::move(totals));

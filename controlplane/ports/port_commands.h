@@ -32,6 +32,7 @@ class PortCommands final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::upkeep};
 
     explicit PortCommands(const Parts& parts)
         : parts_(parts), last_busy_(parts.config.dataplane.workers), cleared_(parts.ports.size()) {}

@@ -47,6 +47,8 @@ class Ports final : public Module {
         EventLog& events;
     };
 
+    static constexpr std::array kPhases{Phase::timers, Phase::every_second};
+
     using Observer =
         std::function<void(std::uint16_t port, PortChange change, std::uint64_t now_ms)>;
 

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <random>
 
 #include "controlplane/command/parameters.h"
 #include "controlplane/core/module_interface.h"
@@ -11,6 +10,7 @@
 #include "controlplane/rate_limits/rate_sections.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "routing/access/access_rules.h"
+#include "routing/lookup/key_hash.h"
 
 namespace posthaste::controlplane {
 
@@ -84,9 +84,8 @@ RateLimitModule::~RateLimitModule() {
 }
 
 bool RateLimitModule::open_ledger() {
-    std::random_device device;
-    std::uniform_int_distribution<std::uint64_t> any;
-    auto ledger = std::make_shared<routing::RateLedger>(std::array{any(device), any(device)});
+    const auto key = routing::KeyHash::random_key().words;
+    auto ledger = std::make_shared<routing::RateLedger>(std::array{key[0], key[1]});
     ledger->meters = routing::AgentMeters::create(
         parts_.tables.fib(), [this](const routing::RateExcess& excess) { note(excess); });
     if (ledger->meters != nullptr) {

@@ -28,6 +28,7 @@ class RateLimitModule final : public Module {
     static constexpr std::size_t kListedMax = 1'000;  // agents; the oldest gives way
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::upkeep, Phase::every_second};
 
     explicit RateLimitModule(const Parts& parts) : parts_(parts) {}
 

@@ -32,10 +32,8 @@ HostMtuModule::HostMtuModule(const Parts& parts) : parts_(parts) {
         [this](const TooBig& report, std::uint64_t now_ms) { take(report, now_ms); });
 }
 
-bool HostMtuModule::poll(Phase phase, std::uint64_t now_ms) {
-    if (phase == Phase::every_second) {
-        parts_.publisher.invalidate_if(mtus_.expire(now_ms));
-    }
+bool HostMtuModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
+    parts_.publisher.invalidate_if(mtus_.expire(now_ms));
     return false;
 }
 

@@ -25,6 +25,7 @@ class HostMtuModule final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::every_second};
 
     explicit HostMtuModule(const Parts& parts);
 

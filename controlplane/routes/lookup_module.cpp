@@ -16,6 +16,7 @@
 #include "controlplane/process/log.h"
 #include "controlplane/routes/lookup_report.h"
 #include "controlplane/routes/warm_list.h"
+#include "dataplane/burst/tsc.h"
 #include "dataplane/stages/route_use.h"
 
 namespace posthaste::controlplane {
@@ -33,7 +34,7 @@ routing::DiscoveryOptions discovery_options(const Config& config) {
     discovery.requests_per_second = config.cluster.discovery_rate;
     discovery.in_flight_max = std::max(discovery.in_flight_max, discovery.requests_per_second);
     discovery.now_ns = []() noexcept {
-        return static_cast<std::uint64_t>(static_cast<double>(rte_rdtsc()) * 1e9 /
+        return static_cast<std::uint64_t>(static_cast<double>(dataplane::read_tsc()) * 1e9 /
                                           static_cast<double>(rte_get_tsc_hz()));
     };
     return discovery;
@@ -201,11 +202,9 @@ tl::expected<void, std::string> LookupModule::start(std::uint64_t /*now_ms*/) {
     return {};
 }
 
-bool LookupModule::poll(Phase phase, std::uint64_t now_ms) {
-    if (phase == Phase::answer) {
-        fib_maintenance_.turn(now_ms);
-        settle_waits(now_ms);
-    }
+bool LookupModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
+    fib_maintenance_.turn(now_ms);
+    settle_waits(now_ms);
     return false;
 }
 

@@ -40,6 +40,7 @@ class LookupModule final : public Module {
         std::function<RemoteAgent(const routing::AgentId& agent, std::uint16_t router)>;
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::answer};
 
     explicit LookupModule(const Parts& parts);
 

@@ -39,6 +39,8 @@ class PathsModule final : public Module {
         RouterTable& router_table;
     };
 
+    static constexpr std::array kPhases{Phase::timers, Phase::every_second};
+
     // Whether the router in that slot of the RouterTable answers on one of its paths, or is reached
     // by a detour.
     using Reached = std::function<void(std::uint16_t router, bool reached, std::uint64_t now_ms)>;

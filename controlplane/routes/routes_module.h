@@ -34,6 +34,8 @@ class RoutesModule final : public Module {
         FibMaintenance& fib_maintenance;
     };
 
+    static constexpr std::array kPhases{Phase::upkeep, Phase::routes};
+
     explicit RoutesModule(const Parts& parts);
 
     // Why the tables have no room for a reload; nullopt: they have.

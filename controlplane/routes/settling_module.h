@@ -21,6 +21,8 @@ class SettlingModule final : public Module {
         const routing::Rib& rib;
     };
 
+    static constexpr std::array kPhases{Phase::upkeep, Phase::next_hops};
+
     explicit SettlingModule(const Parts& parts) : parts_(parts) {}
 
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;

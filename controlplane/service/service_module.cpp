@@ -49,10 +49,7 @@ void judge_service(const Json& snapshot, HealthFindings& found) {
 const ModuleInterface ServiceModule::kInterface{.health = judge_service,
                                                 .findings = kServiceFindings};
 
-bool ServiceModule::poll(Phase phase, std::uint64_t now_ms) {
-    if (phase != Phase::admit) {
-        return false;
-    }
+bool ServiceModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
     if (parts_.cluster != nullptr) {
         take_messages(now_ms);
         if (now_ms >= next_members_ms_) {

@@ -31,6 +31,7 @@ class ServiceModule final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::admit};
 
     explicit ServiceModule(const Parts& parts) : parts_(parts) {}
 

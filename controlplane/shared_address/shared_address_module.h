@@ -36,6 +36,7 @@ class SharedAddressModule final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::collect, Phase::timers};
 
     explicit SharedAddressModule(const Parts& parts);
 

@@ -37,6 +37,7 @@ class SiteAddressModule final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::upkeep, Phase::every_second};
 
     explicit SiteAddressModule(const Parts& parts);
 

@@ -39,6 +39,7 @@ class StoreModule final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::answer, Phase::upkeep};
 
     explicit StoreModule(const Parts& parts);
 

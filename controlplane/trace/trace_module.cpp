@@ -137,10 +137,8 @@ const ModuleInterface TraceModule::kInterface{.commands = kTraceCommands};
 TraceModule::TraceModule(const Parts& parts)
     : parts_(parts), tracing_(std::make_unique<LiveTraceHost>(parts)) {}
 
-bool TraceModule::poll(Phase phase, std::uint64_t /*now_ms*/) {
-    if (phase == Phase::collect) {
-        parts_.publisher.invalidate_if(tracing_.turn());
-    }
+bool TraceModule::poll(Phase /*phase*/, std::uint64_t /*now_ms*/) {
+    parts_.publisher.invalidate_if(tracing_.turn());
     return false;
 }
 

@@ -28,6 +28,7 @@ class TraceModule final : public Module {
     };
 
     static const ModuleInterface kInterface;
+    static constexpr std::array kPhases{Phase::collect};
 
     explicit TraceModule(const Parts& parts);
 
