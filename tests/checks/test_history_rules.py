@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from history.agents import AGENTS, NAMES, PINGED_PAIRS, accepts
+from history.agents import AGENTS, NAMES, PINGED_PAIRS, ROSTER
 from history.faults import KINDS
 from history.record import Record, Span
 from history.report import SHOWN_OF_A_RULE, Report, judge
@@ -157,7 +157,7 @@ def test_an_access_rule_refuses_one_direction(story):
 def test_the_access_rules_let_all_pings_and_calls_to_providers_pass():
     providers = [name for name in NAMES if AGENTS[name].capability]
     for sender, receiver in (*PINGED_PAIRS, *itertools.product(NAMES, providers)):
-        assert accepts(AGENTS[receiver], AGENTS[sender]), (sender, receiver)
+        assert ROSTER.accepts(AGENTS[receiver], AGENTS[sender]), (sender, receiver)
 
 
 @pytest.mark.parametrize("fault, expected", [("none", ["untold"] * 2), ("kill r2", [])])

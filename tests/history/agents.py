@@ -2,15 +2,16 @@
 """The agents of the history check, and their processes."""
 from __future__ import annotations
 
+import abc
 import dataclasses
 import itertools
 import os
 import pathlib
-import secrets
 import shlex
 import subprocess
 import sys
 import time
+from collections.abc import Iterable, Mapping
 
 from lab.hosts import CLIENT
 from lab.namespaces import Namespace, run
@@ -34,6 +35,7 @@ class Agent:
     host: int
     capability: str = ""
     tenant: str = "a"
+    is_guest: bool = False  # it belongs to one fault, which judges whether it is served
 
     @property
     def current(self) -> bool:
@@ -42,6 +44,29 @@ class Agent:
     @property
     def language(self) -> str:
         return self.name.removeprefix("old-").partition("-")[0]
+
+
+@dataclasses.dataclass
+class Roster:
+    """The agents of a run. Faults know some of them by their roles."""
+    agents: dict[str, Agent]
+    pinged_pairs: list[tuple[str, str]]  # sender and receiver
+    restarting: str  # a provider whose first router is router 3
+    moving: str  # it is on one of MOVING_HOSTS, and its first router is router 1
+    sharing: tuple[str, ...]  # at the shared address
+    accepted: Mapping[str, Iterable[str]]  # as ACCEPTED; other tenants accept all
+
+    @property
+    def names(self) -> list[str]:
+        """Without guests."""
+        return [name for name, agent in self.agents.items() if not agent.is_guest]
+
+    def id_of(self, name: str) -> str:
+        return f"{self.agents[name].tenant}1110000-0000-4000-8000-{[*self.agents].index(name):012}"
+
+    def accepts(self, receiver: Agent, sender: Agent) -> bool:
+        others = self.accepted.get(receiver.tenant)
+        return others is None or sender.tenant in (receiver.tenant, *others)
 
 
 # An agent pings its two neighbours in this ring, and the agent opposite. The order makes pings pass
@@ -73,19 +98,13 @@ def pinged_by(name: str) -> list[str]:
 
 
 PINGED_PAIRS = [(sender, receiver) for sender in NAMES for receiver in pinged_by(sender)]
-
-
-def id_of(name: str) -> str:
-    return f"{AGENTS[name].tenant}1110000-0000-4000-8000-{NAMES.index(name):012}"
-
-
-def accepts(receiver: Agent, sender: Agent) -> bool:
-    return sender.tenant in (receiver.tenant, *ACCEPTED[receiver.tenant])
+ROSTER = Roster(AGENTS, PINGED_PAIRS, "c-list", "py-moving", ("c-shared", "old-py-shared"),
+                ACCEPTED)
 
 
 def add_rules(site: Site) -> None:
     """Gives a site that has not started the tenant c, and rules for all tenants."""
-    site.secret_files["c"] = site.private_file("c.secret", secrets.token_hex(32))
+    site.secret_files["c"] = site.new_secret("c")
     for number in site.numbers:
         site.configure(number, {
             f"tenant {tenant}": {"secret_file": site.secret_files[tenant], "ids": f"{tenant}111*",
@@ -111,20 +130,15 @@ def compile_agents(build: pathlib.Path, folder: pathlib.Path) -> dict[tuple[str,
     return commands
 
 
-class Processes:
-    """One process for each agent. It is named NAME.NUMBER, and writes the file NAME.NUMBER.agent.
+class Processes(abc.ABC):
+    """One process for each agent. It is named NAME.NUMBER."""
 
-    Its arguments: that name, its id, its routers, its secret file, its key file, its capability,
-    how many peers it pings, and then the name and the id of each peer, the pinged ones first."""
-
-    def __init__(self, site: Site, folder: pathlib.Path) -> None:
+    def __init__(self, site: Site, roster: Roster) -> None:
+        self.roster = roster
+        self.hosts = {name: agent.host for name, agent in roster.agents.items()}
         self._site = site
-        self._folder = folder
-        self._commands = compile_agents(site.lab.build, site.lab.folder)
         self._numbers = itertools.count()
         self._nat = site.behind_gateway(nat=True)
-        self._running: dict[str, tuple[pathlib.Path, subprocess.Popen[bytes]]] = {}
-        self.hosts = {name: agent.host for name, agent in AGENTS.items()}
 
     def key_file(self, name: str) -> pathlib.Path:
         return pathlib.Path(self._site.lab.folder, f"{name}.pem")
@@ -136,15 +150,42 @@ class Processes:
         has_no_address = self._site.sockets and SHARED in agent.routers
         return ",".join((R1, R2, R3) if has_no_address else agent.routers)
 
+    @abc.abstractmethod
+    def start(self, name: str) -> None: ...
+
+    @abc.abstractmethod
+    def runs(self, name: str) -> bool: ...
+
+    @abc.abstractmethod
+    def kill(self, name: str) -> None:
+        """Ends the process, if there is one, and records how it has ended."""
+
+    def restart(self, name: str) -> None:
+        self.kill(name)
+        self.start(name)
+
+
+class RealProcesses(Processes):
+    """Each writes the file NAME.NUMBER.agent.
+
+    Its arguments: its name, its id, its routers, its secret file, its key file, its capability,
+    how many peers it pings, and then the name and the id of each peer, the pinged ones first."""
+
+    def __init__(self, site: Site, folder: pathlib.Path) -> None:
+        super().__init__(site, ROSTER)
+        self._folder = folder
+        self._commands = compile_agents(site.lab.build, site.lab.folder)
+        self._running: dict[str, tuple[pathlib.Path, subprocess.Popen[bytes]]] = {}
+
     def start(self, name: str) -> None:
         agent, pinged = AGENTS[name], pinged_by(name)
         peers = [*pinged, *(other for other in NAMES if other not in (name, *pinged))]
         path = self._folder / f"{name}.{next(self._numbers)}.agent"
         command = self.space_of(self.hosts[name]).command(
-            *self._commands[agent.language, agent.current], path.stem, id_of(name),
+            *self._commands[agent.language, agent.current], path.stem, ROSTER.id_of(name),
             self.routers_of(agent), self._site.secret_files[agent.tenant], self.key_file(name),
             agent.capability, len(pinged),
-            *(word for peer in peers for word in (peer, id_of(peer))))
+            *(word for peer in peers for word in (peer, ROSTER.id_of(peer))))
         with open(path, "ab") as output:
             self._running[name] = path, self._site.lab.spawn(command, output)
 
@@ -152,7 +193,6 @@ class Processes:
         return name in self._running and self._running[name][1].poll() is None
 
     def kill(self, name: str) -> None:
-        """Ends the process, if there is one, and adds to its file how it has ended."""
         if name not in self._running:
             return
         ran = self.runs(name)
@@ -160,10 +200,6 @@ class Processes:
         process.kill()
         status = process.wait()
         append_line(path, "killed" if ran else f"end with status {status}")
-
-    def restart(self, name: str) -> None:
-        self.kill(name)
-        self.start(name)
 
 
 def append_line(path: pathlib.Path, text: str) -> None:

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import dataclasses
-import secrets
-import time
 from collections.abc import Callable, Iterator
 from functools import partial
+from typing import Any
 
 from lab.site import Site
 from lab.site_faults import Fault, Faults
 
-from .agents import MOVING_HOSTS, NAMES, Processes
+from .agents import MOVING_HOSTS, Processes
 from .ways import ROUTERS, Damage
 
 NO_FAULT = "none"
@@ -19,8 +18,9 @@ GAP_SECONDS, LINK_GAP_SECONDS = 2.5, 1.0
 BRIEF_SECONDS = 4.0
 BEYOND_TIMEOUT_SECONDS = 12.0  # some calls begin and time out within the fault
 BEYOND_LEASE_SECONDS = 40.0
+ROLES = ("restarting", "moving", "other agents")  # see Roster
 
-Inject = Callable[[Site, Processes], Fault]
+Inject = Callable[[Any, Any], Fault]  # takes the Site and the Processes
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,16 +30,17 @@ class Kind:
     damage: Damage = Damage()
     seconds: float = 7.0  # the least time for which it lasts
     gap_goal: float = GAP_SECONDS
-    needs: tuple[object, ...] = ()  # routers and agents whose processes no other fault may touch
+    needs: tuple[object, ...] = ()  # routers and roles whose processes no other fault may touch
     pairs: bool = True
     only_in_rack: bool = False
+    copies: bool = False  # frames
 
     def goes_with(self, other: Kind) -> bool:
         return self != other and self.pairs and other.pairs and not {*self.needs} & {*other.needs}
 
 
 def of_site(method: Callable[..., Fault], *arguments: object) -> Inject:
-    return lambda site, _: method(site.faults, *arguments)
+    return lambda site, _: getattr(site.faults, method.__name__)(*arguments)
 
 
 def links_of(router: int) -> tuple[tuple[int, int], ...]:
@@ -47,14 +48,15 @@ def links_of(router: int) -> tuple[tuple[int, int], ...]:
 
 
 def reload_all(site: Site, _: Processes) -> Fault:
-    return site.faults.reconfigure({"policy more": {"expression": secrets.token_hex(8)}}, *ROUTERS)
+    expression = site.lab.dice.randbytes(8).hex()
+    return site.faults.reconfigure({"policy more": {"expression": expression}}, *ROUTERS)
 
 
 def flap_edge(site: Site, _: Processes) -> Fault:
     for _turn in range(6):
         with site.faults.cut(1, "edge"):
-            time.sleep(1.5)
-        time.sleep(1.5)
+            site.lab.clock.let_pass(1.5)
+        site.lab.clock.let_pass(1.5)
     return Fault()
 
 
@@ -67,19 +69,19 @@ def rebind_silently(site: Site, _: Processes) -> Fault:
 
 def cut_all_power(site: Site, agents: Processes) -> Fault:
     routers = site.faults.kill(*ROUTERS)
-    for name in NAMES:
+    for name in agents.roster.names:
         agents.kill(name)
-    return Fault(*(partial(agents.start, name) for name in NAMES), routers.undo)
+    return Fault(*(partial(agents.start, name) for name in agents.roster.names), routers.undo)
 
 
-def restart(name: str, _: Site, agents: Processes) -> Fault:
-    agents.restart(name)
+def restart(_: Site, agents: Processes) -> Fault:
+    agents.restart(agents.roster.restarting)
     return Fault()
 
 
 def reschedule(new_key: bool, site: Site, agents: Processes) -> Fault:
     """The agent's host fails, and the agent starts on another one."""
-    name = "py-moving"
+    name = agents.roster.moving
     failed = site.faults.link_down(f"h{agents.hosts[name]}")
     agents.kill(name)
     agents.hosts[name], = set(MOVING_HOSTS) - {agents.hosts[name]}
@@ -100,13 +102,13 @@ def die_at_backup(site: Site, agents: Processes) -> Fault:
 
     An outage first raises their epochs above those of new processes. Router 2 keeps their sessions,
     because each "port unreachable" goes to the shared address."""
-    names = ("c-shared", "old-py-shared")
+    names = agents.roster.sharing
     with site.faults.kill(*ROUTERS):
-        time.sleep(BRIEF_SECONDS)
+        site.lab.clock.let_pass(BRIEF_SECONDS)
     site.await_cluster()
-    time.sleep(GAP_SECONDS)
+    site.lab.clock.let_pass(GAP_SECONDS)
     paused = site.faults.pause(1)
-    time.sleep(BRIEF_SECONDS)
+    site.lab.clock.let_pass(BRIEF_SECONDS)
     with site.faults.drop("icmp type destination-unreachable"):  # pings would cause one at once
         for name in names:
             agents.kill(name)
@@ -132,8 +134,8 @@ def process_faults() -> Iterator[Kind]:
     yield Kind("reload", reload_all, seconds=2.0, needs=ROUTERS)
     yield Kind("power cut of routers", of_site(Faults.kill, *ROUTERS), Damage(down=ROUTERS),
                needs=ROUTERS)
-    yield Kind("power cut of all", cut_all_power, Damage(down=ROUTERS, restarted=tuple(NAMES)),
-               BRIEF_SECONDS, needs=(*ROUTERS, *NAMES))
+    yield Kind("power cut of all", cut_all_power, Damage(down=ROUTERS, restarted=ROLES),
+               BRIEF_SECONDS, needs=(*ROUTERS, *ROLES))
 
 
 def network_faults() -> Iterator[Kind]:
@@ -177,18 +179,18 @@ def rack_faults() -> Iterator[Kind]:
 
 
 def agent_faults() -> Iterator[Kind]:
-    def kind(name: str, inject: Inject, agent: str, *routers: int, pairs: bool = True) -> Kind:
-        return Kind(name, inject, Damage(down=routers, restarted=(agent,)), BRIEF_SECONDS,
-                    needs=(agent, *routers), pairs=pairs)
-    in_place, elsewhere = partial(restart, "c-list"), partial(reschedule, False)
-    yield kind("provider restarts", in_place, "c-list")
-    yield kind("provider restarts after a move", partial(after_move, 3, in_place), "c-list", 3)
-    yield kind("agent rescheduled", elsewhere, "py-moving")
-    yield kind("agent rescheduled after a move", partial(after_move, 1, elsewhere), "py-moving", 1)
+    def kind(name: str, inject: Inject, role: str, *routers: int, pairs: bool = True) -> Kind:
+        return Kind(name, inject, Damage(down=routers, restarted=(role,)), BRIEF_SECONDS,
+                    needs=(role, *routers), pairs=pairs)
+    elsewhere = partial(reschedule, False)
+    yield kind("provider restarts", restart, "restarting")
+    yield kind("provider restarts after a move", partial(after_move, 3, restart), "restarting", 3)
+    yield kind("agent rescheduled", elsewhere, "moving")
+    yield kind("agent rescheduled after a move", partial(after_move, 1, elsewhere), "moving", 1)
     yield Kind("shared agents restart after a move", die_at_backup, Damage(down=ROUTERS), 0.0,
                pairs=False)
     # Another key is rightly refused while the holder's router cannot be asked.
-    yield kind("agent rescheduled with a new key", partial(reschedule, True), "py-moving",
+    yield kind("agent rescheduled with a new key", partial(reschedule, True), "moving",
                pairs=False)
 
 

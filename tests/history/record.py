@@ -10,6 +10,8 @@ Each line begins with its time. A process of an agent writes NAME.NUMBER.agent:
     call LABEL TIMEOUT        a call begins
     done LABEL OUTCOME TEXT   ok, damaged, undelivered, failed or unsure; to all: sent
     got LABEL intact|damaged  the program has got a message
+    paused LABEL SECONDS      a stream goes on after so long without a part
+    dropped LABEL             the provider stops its work, since the caller waits no longer
 
 A label is PROCESS:KIND:DESTINATION:CONVERSATION:NUMBER:BYTES, and begins the message's data.
 The check writes *.events, whose lines have a word and a JSON list of its values.
@@ -25,10 +27,12 @@ import math
 import pathlib
 import re
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
-from .agents import AGENTS, Agent, accepts
+from .agents import ROSTER, Agent, Roster
+from .faults import KINDS, Kind
+from .schedule import AND
 
 LINE = re.compile(r"^(\d+\.\d+) (\w+) ?(.*)$", re.M)
 # Findings that outlast their cause, and for how many seconds the pages say that they do.
@@ -63,6 +67,7 @@ class Process:
     ended: float = math.inf
     cause: str = ""  # why it has ended by itself
     states: list[tuple[float, str]] = dataclasses.field(default_factory=list)
+    calls: list[Call] = dataclasses.field(default_factory=list, repr=False)
 
 
 class Arrival(NamedTuple):
@@ -79,11 +84,13 @@ class Call:
     to: str  # the name of an agent or of a capability
     conversation: int  # 0: one of its own
     number: int  # rises with each call of the process
+    barred: bool  # an access rule must refuse it; all providers accept everyone
     begin: float = math.inf
     timeout: float = 0.0
     end: float = math.inf
     outcome: str = ""
     error: str = ""
+    dropped: float = math.inf
     arrivals: list[Arrival] = dataclasses.field(default_factory=list)
 
     @property
@@ -95,16 +102,12 @@ class Call:
         """Whether the policy must drop it."""
         return self.kind.startswith("forbidden")
 
-    @property
-    def barred(self) -> bool:
-        """Whether an access rule must refuse it. All providers accept everyone."""
-        return self.to in AGENTS and not accepts(AGENTS[self.to], self.sender.agent)
-
 
 @dataclasses.dataclass
 class Round:
     number: int
     name: str
+    kinds: list[Kind]
     begin: float
     repaired: float = math.inf
 
@@ -130,8 +133,11 @@ class Echo(NamedTuple):
 
 
 class Record:
-    def __init__(self, folder: pathlib.Path) -> None:
+    def __init__(self, folder: pathlib.Path, roster: Roster = ROSTER,
+                 kinds: Mapping[str, Kind] = KINDS) -> None:
         self.folder = folder
+        self.roster = roster
+        self._kinds = kinds
         self.seed = 0
         self.rack = False
         self.sockets = False
@@ -146,8 +152,14 @@ class Record:
         self.health: list[Health] = []
         self.echoes: list[Echo] = []
         self.stalls: list[Span] = []
-        self.router_faults: list[tuple[float, str]] = []
+        self.pauses: list[tuple[Span, Call]] = []  # of streams
+        self.found: list[tuple[float, str, str]] = []  # violations that the run has seen itself
+        self._by_name: dict[str, list[Process]] = collections.defaultdict(list)
         self._offsets: dict[pathlib.Path, int] = {}
+
+    def write(self, word: str, *values: object) -> None:
+        """Records an event of the run. The next read() takes it."""
+        write_event(self.folder / "run.events", word, *values)
 
     def read(self) -> Record:
         """Takes the lines that were written since the last call."""
@@ -170,11 +182,11 @@ class Record:
                 for at, word, rest in LINE.findall(data.decode(errors="replace"))]
 
     def add_line(self, name: str, at: float, word: str, rest: str = "") -> None:
-        process = self._process(name)
+        process = self.process_named(name)
         self.end = max(self.end, at)
         if word == "ping":
             self.pings[rest, process.agent.name].append(at)
-        elif word in ("call", "done", "got"):
+        elif word in ("call", "done", "got", "paused", "dropped"):
             self._add_to_call(process, at, word, *rest.split(" ", 2))
         elif word == "opening":
             process.opening = at
@@ -186,25 +198,34 @@ class Record:
             process.ended, process.cause = at, rest
             self.open_calls -= {call for call in self.open_calls if call.sender is process}
 
-    def _add_to_call(self, process: Process, at: float, word: str, label: str, value: str,
+    def _add_to_call(self, process: Process, at: float, word: str, label: str, value: str = "",
                      text: str = "") -> None:
         if label not in self.calls:
             sender, kind, to, conversation, number, _ = label.split(":")
-            self.calls[label] = Call(label, self._process(sender), kind, to, int(conversation),
-                                     int(number))
+            caller, receiver = self.process_named(sender), self.roster.agents.get(to)
+            barred = receiver is not None and not self.roster.accepts(receiver, caller.agent)
+            self.calls[label] = Call(label, caller, kind, to, int(conversation), int(number),
+                                     barred)
         call = self.calls[label]
         if word == "call":
             call.begin, call.timeout = at, float(value)
+            process.calls.append(call)
             self.open_calls.add(call)
         elif word == "done":
             call.end, call.outcome, call.error = at, value, text
             self.open_calls.discard(call)
+        elif word == "paused":
+            self.pauses.append((Span(at - float(value), at), call))
+        elif word == "dropped":
+            call.dropped = at
         else:
             call.arrivals.append(Arrival(at, process, value == "intact"))
 
-    def _process(self, name: str) -> Process:
+    def process_named(self, name: str) -> Process:
         if name not in self.processes:
-            self.processes[name] = Process(name, AGENTS[name.partition(".")[0]])
+            made = self.processes[name] = Process(name, self.roster.agents[name.partition(".")[0]])
+            self._by_name[made.agent.name].append(made)
+            self._by_name[made.agent.capability].append(made)
         return self.processes[name]
 
     def add_event(self, at: float, word: str, *values: Any) -> None:
@@ -215,7 +236,8 @@ class Record:
         elif word == "sockets":
             self.sockets = True
         elif word == "round":
-            self.rounds.append(Round(values[0], values[1], at))
+            kinds = [self._kinds[name] for name in values[1].split(AND)]
+            self.rounds.append(Round(values[0], values[1], kinds, at))
         elif word == "repaired":
             self.rounds[-1].repaired = at
         elif word == "health":
@@ -225,12 +247,16 @@ class Record:
         elif word == "stall":
             self.stalls.append(Span(values[0], at))
         elif word == "router":
-            self.router_faults.append((at, values[0]))
+            self.found.append((at, word, values[0]))
+        elif word == "violation":
+            self.found.append((at, values[0], values[1]))
 
     def processes_of(self, name: str) -> list[Process]:
         """Those of an agent, or of all providers of a capability."""
-        return [process for process in self.processes.values()
-                if name in (process.agent.name, process.agent.capability)]
+        return self._by_name[name]
+
+    def agents_of(self, name: str) -> set[Agent]:
+        return {process.agent for process in self._by_name[name]}
 
     def round_at(self, at: float) -> Round | None:
         """A round lasts until the next one begins. None: before the first."""

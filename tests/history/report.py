@@ -51,7 +51,7 @@ class Report:
     def details(self, shown: int | None = SHOWN_OF_A_RULE) -> Iterator[str]:
         """The violations of each round, with the routers' log lines. Times count from its begin."""
         start = min((each.opening for each in self.record.processes.values()), default=0.0)
-        for played in (Round(0, "before the first fault", start, start), *self.record.rounds):
+        for played in (Round(0, "before the first fault", [], start, start), *self.record.rounds):
             if not (found := self.by_round.get(played.number)):
                 continue
             yield (f"seed {self.record.seed}, round {played.number}: {played.name}; "
@@ -65,9 +65,12 @@ class Report:
             span = Span(played.begin - 1.0, max(violation.span.end for violation in found) + 1.0)
             yield from self._log_lines(span, played)[:shown and LOG_LINES_MAX]
             if played.number:
-                yield (f"  again: {COMMAND} --seed {self.record.seed} --round {played.number} "
-                       f"--fault {shlex.quote(played.name)}{' --rack' * self.record.rack}"
-                       f"{' --sockets' * self.record.sockets}\n")
+                yield f"  again: {self._command_for(played)}\n"
+
+    def _command_for(self, played: Round) -> str:
+        return (f"{COMMAND} --seed {self.record.seed} --round {played.number} "
+                f"--fault {shlex.quote(played.name)}{' --rack' * self.record.rack}"
+                f"{' --sockets' * self.record.sockets}")
 
     def excuses(self) -> Iterator[str]:
         """One line for each violation that a stall excuses."""
@@ -98,7 +101,7 @@ class Report:
         for played in self.record.rounds:
             by_name[played.name].append(played.number)
         failures = collections.Counter(
-            (during.name, among_current(call)) for call in self.record.calls.values()
+            (during.name, among_current(self.record, call)) for call in self.record.calls.values()
             if has_failed(call) and (during := self.record.round_at(call.begin)))
         slowest = {during.number: span
                    for span, *_ in sorted(self.record.echoes, key=lambda echo: echo.span.seconds)

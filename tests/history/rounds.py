@@ -6,16 +6,15 @@ import contextlib
 import pathlib
 import shutil
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 
 from lab.laboratory import Laboratory
-from lab.namespaces import wait_until
 from lab.router import AdminError
 from lab.site import Site
 
-from .agents import AGENTS, LINKS, NAMES, PINGED_PAIRS, Processes, add_rules
+from .agents import LINKS, Processes, RealProcesses, add_rules
 from .links import LinkPair
-from .record import Record, write_event
+from .record import Record
 from .rules_health import GREEN_SECONDS
 from .rules_service import DEAF_SECONDS
 from .schedule import Plan
@@ -31,20 +30,21 @@ SOCKET_ROUTERS = (1, 2)  # most faults are theirs
 
 
 class Rounds:
-    def __init__(self, site: Site, folder: pathlib.Path) -> None:
+    def __init__(self, site: Site, agents: Processes, record: Record,
+                 links: Sequence[LinkPair] = ()) -> None:
         self._site = site
-        self._events = folder / "run.events"
-        self._record = Record(folder)
-        self._agents = Processes(site, folder)
-        self._links = [LinkPair(name, site, self._agents, folder) for name in LINKS]
+        self._clock = site.lab.clock
+        self._agents = agents
+        self._names = agents.roster.names
+        self._record = record
+        self._links = links
 
-    def begin(self, seed: int) -> None:
-        write_event(self._events, "run", seed, time.time() - time.monotonic())
+    def begin(self) -> None:
         if self._site.rack:
-            write_event(self._events, "rack")
+            self._record.write("rack")
         if self._site.sockets:
-            write_event(self._events, "sockets")
-        for name in NAMES:
+            self._record.write("sockets")
+        for name in self._names:
             self._agents.start(name)
         self._recover()
 
@@ -54,59 +54,60 @@ class Rounds:
         if any(damage.no_management for damage in damages):
             # A move that the previous round still causes would be a second fault.
             self._await(lambda: all(link.has_returned() for link in self._links), RETURN_SECONDS)
-        write_event(self._events, "round", plan.number, plan.name)
+        self._record.write("round", plan.number, plan.name)
         faults = []
         for place, kind in enumerate(plan.kinds):
-            time.sleep(plan.delay if place else 0.0)
+            self._clock.let_pass(plan.delay if place else 0.0)
             faults.append(kind.inject(self._site, self._agents))
-        time.sleep(max(kind.seconds for kind in plan.kinds))
-        served = {name for name, agent in AGENTS.items() if has_way(agent, damages)}
-        since = time.monotonic()
+        self._clock.let_pass(max(kind.seconds for kind in plan.kinds))
+        served = {name for name in self._names
+                  if has_way(self._agents.roster.agents[name], damages)}
+        since = self._clock.now()
         self._await(lambda: not self._silent(filter(self._agents.runs, served), since))
         for place, fault in enumerate(faults[::-1] if plan.undo_reversed else faults):
-            time.sleep(plan.delay if place else 0.0)
+            self._clock.let_pass(plan.delay if place else 0.0)
             fault.undo()
         if any(damage.no_management or damage.not_joined for damage in damages):
             self._await(self._site.linked, GREEN_SECONDS)  # only then is the network of use again
-        write_event(self._events, "repaired")
+        self._record.write("repaired")
         self._recover()
 
     def end(self) -> None:
         """Ends agents and routers, and records each frame that is not accounted for."""
         for link in self._links:
             link.close()
-        for name in NAMES:
+        for name in self._names:
             self._agents.kill(name)
         wrong = self._site.lab.settle()
         wrong += [f"{name} ended with status {status}"
                   for name, status in self._site.lab.stop().items() if status]
         for text in wrong:
-            write_event(self._events, "router", text)
+            self._record.write("router", text)
 
     def _recover(self) -> None:
         """Does what a supervisor and an operator would do, and waits until all is well."""
-        repaired = time.monotonic()
+        repaired = self._clock.now()
         for router in self._site.routers.values():
             if not router.running:
-                write_event(self._events, "router",
-                            f"{router.name} ended by itself with status {router.wait()}")
+                self._record.write("router",
+                                   f"{router.name} ended by itself with status {router.wait()}")
                 router.start()
         for _ in range(RESTARTS_MAX):
             if not self._restart_agents():
                 break
         self._await(lambda: not any(call.begin < repaired and call.sender.agent.current
                                     for call in self._record.open_calls))
-        self._await(self._green, repaired + GREEN_SECONDS + 5.0 - time.monotonic())
+        self._await(self._green, repaired + GREEN_SECONDS + 5.0 - self._clock.now())
 
     def _restart_agents(self) -> bool:
         """Restarts those that have ended, or else those that stay deaf. False: there are none."""
-        since = time.monotonic() + 1.0  # a repair may break a way, too
-        self._await(lambda: not all(map(self._agents.runs, NAMES))
-                    or not self._silent(NAMES, since))
-        silent = self._silent(NAMES, since)
-        names = ([name for name in NAMES if not self._agents.runs(name)]
-                 or [name for name in NAMES if sum(name in pair for pair in silent) > 2]
-                 or {receiver for _, receiver in silent})
+        since = self._clock.now() + 1.0  # a repair may break a way, too
+        self._await(lambda: not all(map(self._agents.runs, self._names))
+                    or not self._silent(self._names, since))
+        silent = self._silent(self._names, since)
+        names = ([name for name in self._names if not self._agents.runs(name)]
+                 or [name for name in self._names if sum(name in pair for pair in silent) > 2]
+                 or sorted({receiver for _, receiver in silent}))
         for name in names:
             self._agents.restart(name)
         return bool(names)
@@ -114,7 +115,7 @@ class Rounds:
     def _silent(self, names: Iterable[str], since: float) -> list[tuple[str, str]]:
         """The pairs among these agents between which no ping has passed since then."""
         among, pings = set(names), self._record.pings
-        return [pair for pair in PINGED_PAIRS
+        return [pair for pair in self._agents.roster.pinged_pairs
                 if among.issuperset(pair) and not (pings[pair] and pings[pair][-1] > since)]
 
     def _green(self) -> bool:
@@ -126,7 +127,8 @@ class Rounds:
 
     def _await(self, condition: Callable[[], bool], seconds: float = PATIENCE_SECONDS) -> None:
         with contextlib.suppress(TimeoutError):
-            wait_until(lambda: self._record.read() and condition(), seconds, pause=POLL_SECONDS)
+            self._clock.wait_until(lambda: self._record.read() and condition(), seconds,
+                                   pause=POLL_SECONDS)
 
 
 def record_run(build: pathlib.Path, folder: pathlib.Path, seed: int, plans: Iterable[Plan],
@@ -136,15 +138,18 @@ def record_run(build: pathlib.Path, folder: pathlib.Path, seed: int, plans: Iter
         try:
             site = Site(lab, rack=rack, sockets=SOCKET_ROUTERS if sockets else ())
             add_rules(site)
-            rounds = Rounds(site.start(), folder)
+            agents, record = RealProcesses(site.start(), folder), Record(folder)
+            rounds = Rounds(site, agents, record,
+                            [LinkPair(name, site, agents, folder) for name in LINKS])
             with contextlib.closing(Watch(site, folder)) as watch:
-                rounds.begin(seed)
+                record.write("run", seed, time.time() - time.monotonic())
+                rounds.begin()
                 try:
                     _play(rounds, plans, seconds)
                     watch.close()
                     rounds.end()
                 except (AssertionError, AdminError, OSError, EOFError) as error:
-                    write_event(folder / "run.events", "router", f"the run ends early: {error!r}")
+                    record.write("router", f"the run ends early: {error!r}")
                     for router in site.routers.values():
                         router.kill()  # a paused one would hold up the watch
         finally:

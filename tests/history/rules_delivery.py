@@ -6,10 +6,9 @@ import collections
 import itertools
 from collections.abc import Iterator
 
-from .agents import AGENTS
 from .faults import NO_FAULT
 from .record import Arrival, Call, Process, Record, Span
-from .violation import Violation, with_hidden_agents, without_way
+from .violation import Violation, with_hidden_agents, without_way_by_name
 
 UNREAD_SECONDS = 2.0  # a process that ends may not have read the messages of this time
 KNOWN_SECONDS = 1.0  # all routers know of a new process after this time
@@ -25,15 +24,15 @@ def about(call: Call, rule: str, text: str, stalled: bool = False) -> Violation:
 
 def steady(record: Record, to: str, span: Span) -> bool:
     """Whether the destination, or each provider, has had one open process for all this time."""
-    agents = {name for name, agent in AGENTS.items() if to in (name, agent.capability)}
-    return agents == {process.agent.name for process in record.processes_of(to)
-                      if process.opened + KNOWN_SECONDS < span.begin and span.end < process.ended}
+    return record.agents_of(to) == {
+        process.agent for process in record.processes_of(to)
+        if process.opened + KNOWN_SECONDS < span.begin and span.end < process.ended}
 
 
-def among_current(call: Call) -> bool:
+def among_current(record: Record, call: Call) -> bool:
     """Whether the caller and all possible receivers use today's clients."""
     return call.sender.agent.current and all(
-        agent.current for name, agent in AGENTS.items() if call.to in (name, agent.capability))
+        process.agent.current for process in record.processes_of(call.to))
 
 
 def explains_timeout(record: Record, call: Call) -> bool:
@@ -82,8 +81,8 @@ def twice(record: Record) -> Iterator[Violation]:
                 if call.kind == "all" and not first.process.agent.current:
                     continue  # while it moves, two routers may each give it a copy
                 yield about(call, "twice", f"reached {first.process.name} twice")
-            elif (call.kind != "all" and among_current(call) and second.at < first.process.ended
-                  and not any(map(call.span.overlaps, hidden))):
+            elif (call.kind != "all" and among_current(record, call)
+                  and second.at < first.process.ended and not any(map(call.span.overlaps, hidden))):
                 yield about(call, "twice", f"reached {second.process.name}, although "
                             f"{first.process.name} had it and was alive")
 
@@ -132,7 +131,7 @@ def conversations(record: Record) -> list[list[Call]]:
     """The calls of each named conversation between today's clients, as they were made."""
     found: dict[tuple[Process, str, int], list[Call]] = collections.defaultdict(list)
     for call in record.calls.values():
-        if call.conversation and among_current(call):
+        if call.conversation and among_current(record, call):
             found[call.sender, call.to, call.conversation].append(call)
     return [sorted(calls, key=lambda call: call.number) for calls in found.values()]
 
@@ -167,7 +166,7 @@ def strayed(record: Record) -> Iterator[Violation]:
 def hung(record: Record) -> Iterator[Violation]:
     for call in record.calls.values():
         late = Span(call.begin + call.timeout, min(call.end, call.sender.ended, record.end))
-        if call.sender.agent.current and late.seconds > LATE_SECONDS:
+        if late.seconds > LATE_SECONDS and call.sender.agent.current and call.kind != "endless":
             yield about(call, "hung", f"was still open {late.seconds:.1f} s after its timeout",
                         late.seconds - record.stalled(late) <= LATE_SECONDS)
 
@@ -181,15 +180,14 @@ def has_failed(call: Call) -> bool:
 def failed(record: Record) -> Iterator[Violation]:
     """A call to a living agent is tried until its timeout, and succeeds over a working way."""
     hidden = with_hidden_agents(record)
-    wayless = {name: without_way(record, agent) for name, agent in AGENTS.items()}
+    wayless = without_way_by_name(record)
     for call in record.calls.values():
-        if (not has_failed(call) or not among_current(call)
+        if (not has_failed(call) or call.sender.agent.is_guest or not among_current(record, call)
                 or not steady(record, call.to, call.span)
                 or call.sender.cause and call.sender.ended < call.end + 1.0
                 or any(map(call.span.overlaps, hidden))):
             continue
-        ends = [name for name, agent in AGENTS.items()
-                if call.to in (name, agent.capability) or agent == call.sender.agent]
+        ends = [agent.name for agent in (call.sender.agent, *record.agents_of(call.to))]
         if call.span.seconds < call.timeout - 0.1:
             yield about(call, "gave up", f"failed after {call.span.seconds:.2f} s, although its "
                         f"destination was alive: {call.error}")

@@ -7,9 +7,8 @@ import itertools
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from .agents import AGENTS, PINGED_PAIRS
 from .record import Record, Round, Span
-from .violation import Violation, damages, kinds_of, without_way
+from .violation import Violation, damages, without_way_by_name
 
 DEAF_SECONDS = 10.0
 SILENCE_SECONDS_MIN = 0.3  # pings come every 0.1 s
@@ -32,7 +31,7 @@ class Silence(NamedTuple):
 
 def silences(record: Record) -> Iterator[Silence]:
     """A process counts from the moment in which it begins to open its agent."""
-    for pair in PINGED_PAIRS:
+    for pair in record.roster.pinged_pairs:
         pings = record.pings[pair]
         for one, other in itertools.product(*map(record.processes_of, pair)):
             begin, end = max(one.opening, other.opening), min(one.ended, other.ended, record.end)
@@ -44,7 +43,7 @@ def silences(record: Record) -> Iterator[Silence]:
 
 def gaps(record: Record) -> Iterator[Silence]:
     """The parts of silences in which both agents had a working way."""
-    wayless = {name: without_way(record, agent) for name, agent in AGENTS.items()}
+    wayless = without_way_by_name(record)
     for span, sender, receiver in silences(record):
         for part in span.without(wayless[sender] + wayless[receiver]):
             yield Silence(part, sender, receiver)
@@ -56,7 +55,7 @@ def round_of(record: Record, span: Span) -> Round | None:
 
 def goal_of(played: Round | None) -> float | None:
     """The longest gap that a round may have. There is no goal for two faults at once."""
-    kinds = kinds_of(played) if played else []
+    kinds = played.kinds if played else []
     return kinds[0].gap_goal if len(kinds) == 1 else None
 
 
@@ -79,15 +78,26 @@ def ended(record: Record) -> Iterator[Violation]:
                 if any(damage.no_secret for damage in each)]
     for process in record.processes.values():
         span = Span(process.ended, process.ended)
-        if process.cause and (process.agent.current or not any(map(span.overlaps, refusing))):
+        if (process.cause and not process.agent.is_guest
+                and (process.agent.current or not any(map(span.overlaps, refusing)))):
             told = "".join(f"; before: {text}" for _, text in process.states[-1:])
             yield Violation("ended", span, (process.agent.name,),
                             f"{process.name} ended by itself: {process.cause}{told}")
 
 
-def routers(record: Record) -> Iterator[Violation]:
-    for at, text in record.router_faults:
-        yield Violation("router", Span(at, at), (), text)
+def still_streams(record: Record) -> Iterator[Violation]:
+    wayless = without_way_by_name(record)
+    for span, call in record.pauses:
+        ends = (call.sender.agent.name, call.arrivals[-1].process.agent.name)
+        for part in span.without(wayless[ends[0]] + wayless[ends[1]]):
+            if part.seconds > DEAF_SECONDS and not call.sender.agent.is_guest:
+                yield Violation("deaf", part, ends,
+                                f"{call.label} stood still for {part.seconds:.2f} s")
 
 
-RULES = (ended, deaf, routers)
+def seen_by_run(record: Record) -> Iterator[Violation]:
+    for at, rule, text in record.found:
+        yield Violation(rule, Span(at, at), (), text)
+
+
+RULES = (ended, deaf, still_streams, seen_by_run)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import itertools
 import random
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from .faults import KINDS, NO_FAULT, Kind
 
@@ -34,10 +34,10 @@ class Plan:
         return AND.join(kind.name for kind in self.kinds)
 
 
-def plan_of(name: str, number: int, seed: int) -> Plan:
+def plan_of(name: str, number: int, seed: int, known: Mapping[str, Kind] = KINDS) -> Plan:
     """Raises ValueError for an unknown fault, and for two that cannot last at once."""
     try:
-        kinds = tuple(KINDS[each] for each in name.split(AND))
+        kinds = tuple(known[each] for each in name.split(AND))
     except KeyError as error:
         raise ValueError(f"no fault has the name {error}") from None
     if not all(one.goes_with(other) for one, other in itertools.combinations(kinds, 2)):
@@ -56,6 +56,11 @@ def _names_of(seed: int, rack: bool) -> Iterator[str]:
     yield NO_FAULT
     yield from (name for name, kind in kinds.items() if kind.only_in_rack)
     yield from dice.sample(FIRST, len(FIRST))
+    yield from shuffled_names(dice, kinds)
+
+
+def shuffled_names(dice: random.Random, kinds: Mapping[str, Kind]) -> Iterator[str]:
+    """All kinds again and again, with pairs between them."""
     pairs = [one.name + AND + other.name for one, other in itertools.permutations(kinds.values(), 2)
              if one.goes_with(other)]
     while True:

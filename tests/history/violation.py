@@ -6,9 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from .agents import Agent
-from .faults import KINDS, Kind
-from .record import Record, Round, Span
-from .schedule import AND
+from .record import Record, Span
 from .ways import Damage, has_way
 
 
@@ -20,17 +18,17 @@ class Violation(NamedTuple):
     stalled: bool = False  # it is lateness, and a stall of the machine is long enough to excuse it
 
 
-def kinds_of(played: Round) -> list[Kind]:
-    return [KINDS[name] for name in played.name.split(AND)]
-
-
 def damages(record: Record) -> Iterator[tuple[Span, list[Damage]]]:
     for played in record.rounds:
-        yield Span(played.begin, played.repaired), [kind.damage for kind in kinds_of(played)]
+        yield Span(played.begin, played.repaired), [kind.damage for kind in played.kinds]
 
 
 def without_way(record: Record, agent: Agent) -> list[Span]:
     return [span for span, each in damages(record) if not has_way(agent, each)]
+
+
+def without_way_by_name(record: Record) -> dict[str, list[Span]]:
+    return {name: without_way(record, agent) for name, agent in record.roster.agents.items()}
 
 
 def with_hidden_agents(record: Record) -> list[Span]:

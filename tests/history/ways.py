@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import itertools
 from collections.abc import Sequence
 
@@ -22,11 +23,10 @@ class Damage:
     no_management: tuple[int, ...] = ()
     not_joined: tuple[int, ...] = ()  # started without the management network
     no_secret: tuple[int, ...] = ()
-    restarted: tuple[str, ...] = ()  # agents
+    restarted: tuple[str, ...] = ()  # roles of agents
 
     def __add__(self, other: Damage) -> Damage:
-        return Damage(*(a + b for a, b in zip(dataclasses.astuple(self),
-                                              dataclasses.astuple(other))))
+        return Damage(*(a + b for a, b in zip(vars(self).values(), vars(other).values())))
 
     @property
     def moves_agents(self) -> bool:
@@ -43,19 +43,25 @@ class Damage:
 
 
 def has_way(agent: Agent, damages: Sequence[Damage]) -> bool:
+    return _has_way_throughout(agent.routers == (SHARED,), agent.current, tuple(damages))
+
+
+@functools.cache
+def _has_way_throughout(shares: bool, current: bool, damages: tuple[Damage, ...]) -> bool:
     """The faults of a pair begin and end one after the other, so each subset must leave a way."""
-    return all(_has_way(agent, sum(subset, Damage())) for count in range(1, len(damages) + 1)
+    return all(_has_way(shares, current, sum(subset, Damage()))
+               for count in range(1, len(damages) + 1)
                for subset in itertools.combinations(damages, count))
 
 
-def _has_way(agent: Agent, damage: Damage) -> bool:
+def _has_way(shares: bool, current: bool, damage: Damage) -> bool:
     if damage.no_management and damage.moves_agents:
         return False
     reached = [router for router in ROUTERS if router not in damage.down + damage.no_edge]
     serving = reached if len(reached) == 1 else [
         router for router in reached if any(damage.linked(router, other) for other in ROUTERS)]
-    if agent.routers == (SHARED,):
+    if shares:
         serving = serving[:1]
-    if damage.no_secret and not agent.current:
+    if damage.no_secret and not current:
         return False
     return any(router not in damage.no_secret for router in serving)

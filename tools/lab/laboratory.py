@@ -4,6 +4,7 @@ import itertools
 import math
 import os
 import pathlib
+import random
 import shutil
 import signal
 import subprocess
@@ -11,6 +12,7 @@ import sys
 import tempfile
 import uuid
 
+from lab.clock import REAL_CLOCK
 from lab.namespaces import Namespace, delete, link, wait_until
 from lab.router import Router, af_packet
 from lab.timing import HANG_SECONDS
@@ -57,6 +59,8 @@ class PatientAgent(client.Agent):
 class Laboratory:
     """Namespaces, routers and agents of one experiment; close() takes them all away. `options` are
     for each of its routers."""
+    clock = REAL_CLOCK
+    dice: random.Random = random.SystemRandom()
 
     def __init__(self, build, prefix=None, folder=None, **options):
         self.build = pathlib.Path(build).resolve()

@@ -5,15 +5,13 @@ import ctypes
 import errno
 import fcntl
 import os
-import select
 import shutil
 import socket
 import struct
 import subprocess
-import time
 from collections.abc import Iterable, Iterator
 
-from lab.timing import HANG_SECONDS, require_limits_allowed
+from lab.clock import REAL_CLOCK
 
 CLONE_NEWNET = 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS = 0x8913, 0x8914
@@ -40,25 +38,7 @@ def run(*command, check=True, text=True, **options):
     return done
 
 
-def wait_until(condition, timeout=HANG_SECONDS, what="the condition", pause=0.01):
-    """Polls where nothing can be awaited; returns the first true value of condition().
-
-    what: is said where it never comes; a function is asked then. pause: seconds between two calls,
-    longer where a call takes much of a CPU."""
-    if timeout < HANG_SECONDS:
-        require_limits_allowed(timeout, what)
-    deadline = time.monotonic() + timeout
-    while True:
-        value = condition()
-        if value:
-            return value
-        if time.monotonic() >= deadline:
-            raise TimeoutError(f"{what() if callable(what) else what}: not within {timeout} s")
-        _pause(pause)
-
-
-def _pause(seconds):
-    select.select([], [], [], seconds)
+wait_until = REAL_CLOCK.wait_until
 
 
 class Namespace:

@@ -11,7 +11,8 @@ import socket
 import subprocess
 from typing import Any
 
-from lab.namespaces import run, wait_until
+from lab.clock import REAL_CLOCK
+from lab.namespaces import run
 from lab.timing import HANG_SECONDS
 
 START_SECONDS = STOP_SECONDS = HANG_SECONDS
@@ -75,6 +76,7 @@ class Router:
     `idle_sleep_us`: so late a worker may see a frame; the shorter, the more of a CPU it takes.
     `card`: the router's devices get the habits of this driver; see tests/support/stand_in_card.h.
     """
+    clock = REAL_CLOCK
 
     def __init__(self, binary, name, folder, sections, namespace=None, lends=False,
                  idle_sleep_us=50, card=os.environ.get("POSTHASTE_STAND_IN")):
@@ -137,7 +139,7 @@ class Router:
 
     def await_ready(self):
         try:
-            wait_until(self._answers, START_SECONDS, f"{self.name} ready")
+            self.clock.wait_until(self._answers, START_SECONDS, f"{self.name} ready")
         except TimeoutError as error:
             raise AssertionError(f"{error}\n{self.log_text()}") from error
         return self
@@ -170,8 +172,8 @@ class Router:
     def await_logged(self, text, times=1, seconds=HANG_SECONDS):
         """Until the log has `text` that often. A thread of its own writes the log, so a line may
         come after the answer to the command that caused it."""
-        wait_until(lambda: self.log_text().count(text) >= times, seconds,
-                   f"{text!r} {times} times in the log of {self.name}")
+        self.clock.wait_until(lambda: self.log_text().count(text) >= times, seconds,
+                              f"{text!r} {times} times in the log of {self.name}")
         assert self.log_text().count(text) == times, self.log_text()
 
     @property
@@ -209,18 +211,21 @@ class Router:
         request: dict[str, Any] = {"command": [str(word) for word in words]}
         if arguments:
             request["arguments"] = arguments
+        answer = json.loads(self._exchange(json.dumps(request) + "\n"))
+        if not answer["ok"]:
+            raise AdminError(answer["error"])
+        return answer["data"]
+
+    def _exchange(self, request: str) -> str | bytes:
         with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as admin:
             admin.settimeout(HANG_SECONDS)
             admin.connect(str(self.socket))
-            admin.sendall(json.dumps(request).encode() + b"\n")
+            admin.sendall(request.encode())
             with admin.makefile("rb") as lines:
                 line = lines.readline()
         if not line:
             raise EOFError("the admin socket closed")
-        answer = json.loads(line)
-        if not answer["ok"]:
-            raise AdminError(answer["error"])
-        return answer["data"]
+        return line
 
     def agents(self):
         """The agents attached here, by UUID."""
@@ -278,7 +283,7 @@ class Router:
             wrong[:] = self.unbalanced()
             return not wrong
         try:
-            wait_until(balanced, timeout)
+            self.clock.wait_until(balanced, timeout)
         except TimeoutError:
             pass
         return wrong

@@ -22,13 +22,12 @@ from __future__ import annotations
 import base64
 import contextlib
 import pathlib
-import secrets
 import uuid
 from collections.abc import Collection, Mapping
 from typing import Any
 
 from .laboratory import Laboratory, port
-from .namespaces import Namespace, link, wait_until
+from .namespaces import Namespace, link
 from .router import Router, af_packet
 from .site_agent import SiteAgent
 from .site_faults import Faults
@@ -52,22 +51,23 @@ def new_id(tenant: str = "a") -> uuid.UUID:
 
 class Site:
     """Up to four routers. `changes` are for all of them."""
+    switch_kind: type[Switch] = Switch
+    faults_kind: type[Faults] = Faults
 
     def __init__(self, lab: Laboratory, changes: Changes | None = None, count: int = 3,
                  rack: bool = False, sockets: Collection[int] = ()) -> None:
         assert not (rack and sockets), "a socket port is no bond"
         self.lab, self.rack, self.sockets = lab, rack, sockets
         self.networks = ("edge", "fabric", "mgmt", *["second"] * rack)
-        self.switch = Switch(lab, self.networks)
-        self.faults = Faults(self)
-        self.secret_files = {tenant: self.private_file(f"{tenant}.secret", secrets.token_hex(32))
-                             for tenant in TENANTS}
+        self.switch = self.switch_kind(lab, self.networks)
+        self.faults = self.faults_kind(self)
+        self.secret_files = {tenant: self.new_secret(tenant) for tenant in TENANTS}
         self.numbers = range(1, count + 1)
         self.changes: dict[int, list[Changes]] = {n: [changes or {}] for n in self.numbers}
         self.hosts: dict[int, Namespace] = {}
         self._gateway: Namespace | None = None
         self._subnets = 0
-        key = base64.b64encode(secrets.token_bytes(32)).decode()
+        key = base64.b64encode(lab.dice.randbytes(32)).decode()
         self.routers = {number: self._make_router(number, key) for number in self.numbers}
 
     def private_file(self, name: str, text: str) -> pathlib.Path:
@@ -75,6 +75,9 @@ class Site:
         path.touch(0o600)
         path.write_text(text + "\n")
         return path
+
+    def new_secret(self, name: str) -> pathlib.Path:
+        return self.private_file(f"{name}.secret", self.lab.dice.randbytes(32).hex())
 
     # Routers.
 
@@ -158,10 +161,11 @@ class Site:
 
     def await_cluster(self) -> None:
         """Until all routers have sessions with each other, and only the first one is master."""
-        wait_until(lambda: self.linked() and self.masters() == self._expected_masters(),
-                   CLUSTER_SECONDS, lambda: f"a whole cluster (masters: {self.masters()})", 0.1)
+        self.lab.clock.wait_until(
+            lambda: self.linked() and self.masters() == self.expected_masters(),
+            CLUSTER_SECONDS, lambda: f"a whole cluster (masters: {self.masters()})", 0.1)
 
-    def _expected_masters(self) -> list[int]:
+    def expected_masters(self) -> list[int]:
         """The router with the highest priority; none if the site has no shared address."""
         edges = {number: dict(self.sections(number))["port edge"] for number in self.numbers}
         sharing = [number for number, keys in edges.items() if "shared_address" in keys]
@@ -214,14 +218,17 @@ class Site:
         name, prefix = f"inside{self._subnets}", f"192.168.{self._subnets}"
         space: Namespace = self.lab.namespace(name)
         space.disable_ipv6()
-        link(space, "eth0", self.gateway, name, mtu)
+        self._link_to_gateway(space, name, mtu, f"{prefix}.2" if nat else "")
         space.address("eth0", f"{prefix}.2/24")
         space.ip("route", "add", "default", "via", f"{prefix}.1")
         self.gateway.address(name, f"{prefix}.1/24")
-        if nat:
-            self.gateway.run("nft", f"table ip {name} {{ chain out {{ type nat hook postrouting "
-                             f"priority srcnat; ip saddr {prefix}.2 masquerade random; }}; }}")
         return space
+
+    def _link_to_gateway(self, space: Namespace, name: str, mtu: int, translated: str) -> None:
+        link(space, "eth0", self.gateway, name, mtu)
+        if translated:
+            self.gateway.run("nft", f"table ip {name} {{ chain out {{ type nat hook postrouting "
+                             f"priority srcnat; ip saddr {translated} masquerade random; }}; }}")
 
     def agent(self, *routers: str, host: int | Namespace = 1, tenant: str = "a",
               timeout: float = HANG_SECONDS, **options: Any) -> SiteAgent:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 import os
-import secrets
 import signal
 import socket
 import struct
@@ -145,7 +144,7 @@ class Faults:
 
     def new_gateway_mac(self) -> Fault:
         """The gateway gets another MAC address. This has no undo."""
-        address = (b"\x02" + secrets.token_bytes(5)).hex(":")
+        address = (b"\x02" + self._site.lab.dice.randbytes(5)).hex(":")
         self._site.gateway.ip("link", "set", "dev", "eth0", "address", address)
         return Fault()
 
@@ -199,5 +198,5 @@ class Faults:
 
     def lack_secret(self, number: int, tenant: str = "a") -> Fault:
         """A router has another secret for a tenant than the agents and the other routers."""
-        other = self._site.private_file(f"other{next(self._numbers)}.secret", secrets.token_hex(32))
+        other = self._site.new_secret(f"other{next(self._numbers)}")
         return self.reconfigure({f"tenant {tenant}": {"secret_file": other}}, number)
