@@ -26,7 +26,7 @@ bool FibLoads::set_remote(const routing::AgentId& agent, routing::Load load) {
 }
 
 bool FibLoads::take_moved(std::size_t agent_slots, std::vector<Moved>& moved) {
-    const auto count = static_cast<std::uint32_t>(seen_.size());
+    const std::uint32_t count = fib_.slots_end();
     const auto end = static_cast<std::uint32_t>(std::min<std::size_t>(count, next_ + agent_slots));
     for (const std::size_t most = moved.size() + kMovedMax; next_ < end && moved.size() < most;
          ++next_) {

@@ -227,6 +227,7 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
     } else {
         loads_.set(agent_slot, {});
         free_slots_.pop_back();
+        slots_end_ = std::max(slots_end_, agent_slot + 1);
         ++count_;
     }
     return &slot;

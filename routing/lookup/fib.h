@@ -253,6 +253,9 @@ class Fib {
     // Number of entries, and of agent slots: the capacity plus slack_count().
     [[nodiscard]] std::uint32_t entry_count() const noexcept { return entry_count_; }
 
+    // No agent slot from this one on was ever given. Control thread only.
+    [[nodiscard]] std::uint32_t slots_end() const noexcept { return slots_end_; }
+
     [[nodiscard]] std::uint32_t count() const noexcept { return count_; }
 
     [[nodiscard]] std::uint32_t capacity() const noexcept { return capacity_; }
@@ -452,6 +455,7 @@ class Fib {
     std::size_t heap_bytes_ = 0;
     std::vector<std::uint32_t> free_entries_;
     std::vector<std::uint32_t> free_slots_;
+    std::uint32_t slots_end_ = 0;
     std::vector<bool> current_;  // by entry: whether lookups can find it
     std::deque<Retired> retired_;
 
