@@ -76,6 +76,7 @@ test(
     posthaste_link,
     posthastectl,
     preloaded_card,
+    simulator,
   ],
   env: {'POSTHASTE_BUILD': meson.project_build_root(), 'PYTHONHASHSEED': '0'},
   workdir: here,

@@ -85,3 +85,5 @@ client_simulation = shared_module(
   include_directories: [root, client_folder],
   override_options: control_optimization + ['c_std=c11', 'unity=off'],
 )
+
+subdir('simulator')

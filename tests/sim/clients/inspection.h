@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the tests read or set in a core, beyond its public interface. */
+#pragma once
+
+#include "tools/client/c/posthaste.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+#pragma GCC visibility push(default)
+bool has_ended(const ph_core* core);
+size_t leftovers_of(const ph_core* core);
+void set_burst_frames(ph_core* core, unsigned frames);
+double window_after_loss(double least_trip, double recent_trip);
+ph_error withdraw_for_good(ph_core* core, const char* capability, uint64_t now);
+unsigned first_train_of(const uint8_t* datagrams, size_t bytes);
+void serve_a_binding(ph_core* core);
+uint64_t send_with_receipt(ph_core* core,
+                           const ph_address* to,
+                           const void* data,
+                           size_t bytes,
+                           const ph_context* context,
+                           uint64_t timeout,
+                           uint64_t now);
+bool next_event_is_undelivered(const ph_core* core);
+uint64_t siphash_of(const uint64_t key[2], uint64_t word);
+#pragma GCC visibility pop
+#ifdef __cplusplus
+}
+#endif

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Virtual time, its timers, and the chance of a run. Time passes only between two timers.
+#pragma once
+
+#include <sys/time.h>
+
+#include <boost/intrusive/set_hook.hpp>
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "tests/sim/dice.h"
+
+namespace posthaste::sim {
+
+using Time = std::uint64_t;  // nanoseconds of the monotonic clock
+
+inline constexpr Time kMicrosecond = 1'000;
+inline constexpr Time kMillisecond = 1'000'000;
+inline constexpr Time kSecond = 1'000'000'000;
+inline constexpr Time kNever = UINT64_MAX;
+inline constexpr Time kWallAhead = 1'800'000'000 * kSecond;  // of the monotonic clock
+
+[[nodiscard]] Time now() noexcept;
+[[nodiscard]] timeval wall_time_of(Time time) noexcept;
+[[nodiscard]] Dice& dice();
+
+// Runs the timers up to `end`, or until one of them calls stop_clock().
+void run_clock(Time end);
+void stop_clock() noexcept;
+
+// Timers for the same time run in the order in which they were set.
+class Timer : public boost::intrusive::set_base_hook<
+                  boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+  public:
+    explicit Timer(std::function<void()> action) : action_(std::move(action)) {}
+
+    Timer(const Timer&) = delete;
+    Timer& operator=(const Timer&) = delete;
+
+    // kNever stops it.
+    void set(Time at);
+    // Keeps an earlier time.
+    void set_at_latest(Time at);
+
+    bool operator<(const Timer& other) const noexcept { return at_ < other.at_; }
+
+  private:
+    friend void run_clock(Time end);
+
+    Time at_ = kNever;
+    std::function<void()> action_;
+};
+
+}  // namespace posthaste::sim

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tests/sim/simulator/programs/agent.h"
+
+#include <algorithm>
+
+#include "tests/sim/clients/inspection.h"
+#include "tests/sim/simulator/calls/descriptors.h"
+
+namespace posthaste::sim {
+
+ph_sockets* Agent::open() const {
+    const std::array<const char*, 2> offers{
+        settings_.capability.empty() ? nullptr : settings_.capability.c_str()};
+    ph_options options{};
+    options.id = ph_to(settings_.id.c_str()).id;
+    options.name = Process::running().name().c_str();
+    options.lease_ms = static_cast<std::uint32_t>(settings_.lease / kMillisecond);
+    options.capabilities = offers.data();
+    const auto notify = [](void* /*context*/, ph_error what, const char* text) {
+        Process::running().say(std::string("state ") + ph_error_text(what) + ": " + text);
+    };
+    const ph_identity identity{
+        settings_.key_file.c_str(), settings_.secret_file.c_str(), notify, nullptr};
+    return ph_sockets_open(settings_.routers.c_str(), &options, &identity, nullptr);
+}
+
+int Agent::run() {
+    constexpr std::uint64_t kLeavingUs = 3'000'000;
+    const Process& process = Process::running();
+    process.say("opening");
+    ph_sockets* const sockets = open();
+    CHECK(sockets != nullptr);
+    ph_core* const core = ph_sockets_core(sockets);
+    File& input = file_of(ph_sockets_fd(sockets));
+    Provider provider(core, settings_.forges);
+    for (bool leaves = false; state_ < PH_REFUSED;) {
+        ph_sockets_read(sockets);
+        take_events(core, provider);
+        if (!process.pending_signals().empty() && !std::exchange(leaves, true)) {
+            ph_core_finish(core, kLeavingUs, now_us());
+        }
+        Time due = provider.work();
+        if (is_open_ && !leaves && state_ < PH_REFUSED) {
+            due = std::min(due, caller.work(core));
+        }
+        due =
+            std::min(due, std::min(ph_sockets_work(sockets), kNever / kMicrosecond) * kMicrosecond);
+        if (!take_events(core, provider) && input.events() == 0 && state_ < PH_REFUSED) {
+            input.waiters.join();
+            Thread::running->wait(std::max(due, now() + kMicrosecond));
+        }
+    }
+    ph_sockets_close(sockets);
+    return state_ == PH_ENDED ? 0 : 1;
+}
+
+bool Agent::take_events(ph_core* core, Provider& provider) {
+    for (bool any = false;; any = true) {
+        const bool is_undelivered = next_event_is_undelivered(core);
+        ph_event event;
+        if (!ph_core_event(core, &event)) {
+            return any;
+        }
+        if (event.kind == PH_MESSAGE) {
+            provider.take(event.message);
+        } else if (event.kind == PH_STATE) {
+            take_state(event);
+        } else if (event.kind != PH_CHANGED) {
+            caller.take(core, event, is_undelivered);
+        }
+    }
+}
+
+void Agent::take_state(const ph_event& event) {
+    constexpr std::array kLines{
+        "state new", "state registered", "state lost", "end refused", "end taken", "killed"};
+    const Process& process = Process::running();
+    state_ = event.state;
+    if (state_ == PH_REGISTERED && !std::exchange(is_open_, true)) {
+        process.say("open");
+    } else if (event.error == PH_OK || state_ == PH_ENDED) {
+        process.say(kLines.at(state_));
+    } else {
+        process.say(std::string(kLines.at(state_)) + ": " + ph_error_text(event.error));
+    }
+}
+
+}  // namespace posthaste::sim

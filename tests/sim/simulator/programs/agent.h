@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Agent: a program on the C client's core and sockets. It says the lines of
+// tests/history/record.py. SIGTERM makes it leave in order.
+#pragma once
+
+#include "tests/sim/simulator/programs/caller.h"
+#include "tests/sim/simulator/programs/provider.h"
+
+namespace posthaste::sim {
+
+struct AgentSettings {
+    std::string id;
+    std::string routers;
+    std::string key_file;
+    std::string secret_file;
+    std::string capability;  // may be empty
+    Time lease = 0;          // 0: the router's default
+    bool forges = false;
+};
+
+class Agent {
+  public:
+    explicit Agent(AgentSettings settings) : settings_(std::move(settings)) {}
+
+    // Returns the exit status.
+    int run();
+
+    Caller caller;
+
+  private:
+    [[nodiscard]] ph_sockets* open() const;
+    // False: there was none.
+    bool take_events(ph_core* core, Provider& provider);
+    void take_state(const ph_event& event);
+
+    AgentSettings settings_;
+    ph_state state_ = PH_NEW;
+    bool is_open_ = false;
+};
+
+}  // namespace posthaste::sim

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The data of the agents' messages. They begin with the label of tests/history/record.py.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "tests/sim/simulator/kernel/clock.h"
+#include "tools/client/c/posthaste.h"
+
+namespace posthaste::sim {
+
+// The time of a ph_core.
+[[nodiscard]] inline std::uint64_t now_us() noexcept {
+    return now() / kMicrosecond;
+}
+
+[[nodiscard]] inline std::string_view data_of(const ph_message& message) {
+    return {reinterpret_cast<const char*>(message.data), message.bytes};
+}
+
+[[nodiscard]] std::string_view kind_of(std::string_view label);
+// The label, with filling up to the length that it states.
+[[nodiscard]] std::string payload_of(const std::string& label);
+
+}  // namespace posthaste::sim

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tests/sim/simulator/programs/provider.h"
+
+#include <algorithm>
+
+#include "tests/sim/simulator/kernel/process.h"
+
+namespace posthaste::sim {
+
+void Provider::take(ph_message* message) {
+    Process& process = Process::running();
+    const std::string_view data = data_of(*message);
+    const std::string label(data.substr(0, data.find(' ')));
+    process.say(label == "ping"
+                    ? std::string(data)
+                    : "got " + label + (data == payload_of(label) ? " intact" : " damaged"));
+    if (kind_of(label) == "poison") {
+        process.say("killed");
+        process.exit(1);
+    }
+    if (!ph_wants_reply(message)) {
+        ph_free(message);
+        return;
+    }
+    if (forges_) {
+        forge_after(*message);
+    }
+    jobs_.push_back({message, label});
+}
+
+void Provider::forge_after(ph_message seen) {
+    constexpr std::string_view kForged = "forged";
+    constexpr unsigned kNeighbours = 3;
+    const std::uint64_t own = seen.number;
+    for (seen.number = own - kNeighbours; seen.number <= own + kNeighbours; ++seen.number) {
+        if (seen.number != own) {
+            ph_core_reply(core_, &seen, kForged.data(), kForged.size(), false, now_us());
+        }
+    }
+}
+
+bool Provider::advance(Job& job) {
+    if (ph_core_deadline(job.request) <= now_us()) {
+        Process::running().say("dropped " + job.label);
+        return true;
+    }
+    const std::string_view kind = kind_of(job.label);
+    const std::string_view data = data_of(*job.request);
+    const std::size_t part = kind == "paced"                         ? 100
+                             : kind == "stream" || kind == "endless" ? 1'000
+                                                                     : data.size();
+    while (data.size() - job.sent > part) {
+        if (now() < job.due || !ph_core_has_room(core_, job.request) ||
+            ph_core_reply_part(core_, job.request, &data[job.sent], part, nullptr, now_us()) !=
+                PH_OK) {
+            return false;
+        }
+        job.sent += kind == "endless" ? 0 : part;
+        job.due = kind == "paced" ? now() + 100 * kMillisecond : 0;
+    }
+    if (kind != "stuck") {
+        ph_core_reply(core_, job.request, &data[job.sent], data.size() - job.sent, false, now_us());
+    }
+    return kind != "stuck";
+}
+
+Time Provider::work() {
+    Time due = kNever;
+    jobs_.remove_if([&](Job& job) {
+        if (advance(job)) {
+            ph_free(job.request);
+            return true;
+        }
+        due = std::min(due, job.due > now() ? job.due : now() + 100 * kMillisecond);
+        return false;
+    });
+    return due;
+}
+
+}  // namespace posthaste::sim

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Provider: records the messages that an agent gets, and answers requests with their own data.
+//
+// The kind in a request's label says how. A stream is answered in parts, and "paced" in ten parts a
+// second. "endless" gets parts for as long as the caller has room, "stuck" gets no answer, and
+// "poison" ends the process.
+#pragma once
+
+#include <list>
+
+#include "tests/sim/simulator/programs/payload.h"
+
+namespace posthaste::sim {
+
+class Provider {
+  public:
+    // One that forges also answers the requests that its callers might make next.
+    Provider(ph_core* core, bool forges) : core_(core), forges_(forges) {}
+
+    // Takes over the message.
+    void take(ph_message* message);
+    // Returns when to call it again.
+    [[nodiscard]] Time work();
+
+  private:
+    struct Job {
+        ph_message* request;
+        std::string label;
+        std::size_t sent = 0;
+        Time due = 0;
+    };
+
+    // True: it is over.
+    [[nodiscard]] bool advance(Job& job);
+    void forge_after(ph_message seen);
+
+    ph_core* core_;
+    bool forges_;
+    std::list<Job> jobs_;
+};
+
+}  // namespace posthaste::sim

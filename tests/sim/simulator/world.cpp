@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tests/sim/simulator/world.h"
+
+#include <cmath>
+#include <csignal>
+
+#include "tests/sim/simulator/programs/router.h"
+
+namespace posthaste::sim {
+
+namespace {
+
+constexpr int kFirstPid = 100;
+
+Time span_of(double seconds) {
+    return static_cast<Time>(std::llround(seconds * static_cast<double>(kSecond)));
+}
+
+// These two leave the value as it is if the command lacks the key.
+template <typename Value>
+void take(const Json& command, const char* key, Value& value) {
+    value = command.value(key, value);
+}
+
+void take_span(const Json& command, const char* key, Time& span) {
+    span = command.contains(key) ? span_of(command[key]) : span;
+}
+
+sockaddr_in address_of(const Json& command) {
+    return Endpoint{command.at("ip"), command.at("port")}.to_kernel();
+}
+
+}  // namespace
+
+Json World::execute(const Json& command) {
+    static const std::map<std::string, Json (World::*)(const Json&)> kCommands{
+        {"run", &World::run},
+        {"set_switch", &World::set_switch},
+        {"plug", &World::plug},
+        {"set_port", &World::set_port},
+        {"set_interface", &World::set_interface},
+        {"set_host", &World::set_host},
+        {"add_filter", &World::add_filter},
+        {"remove_filter", &World::remove_filter},
+        {"start_router", &World::start_router},
+        {"start_agent", &World::start_agent},
+        {"add_traffic", &World::add_traffic},
+        {"signal", &World::signal},
+        {"ask", &World::ask},
+        {"open_socket", &World::open_socket},
+        {"close_socket", &World::close_socket},
+        {"send", &World::send},
+        {"await_datagram", &World::await_datagram},
+        {"receive", &World::receive}};
+    return (this->*kCommands.at(command.at("do")))(command);
+}
+
+// Returns the digest of all frames.
+Json World::run(const Json& command) {
+    run_clock(now() + span_of(command.at("seconds")));
+    return switch_.digest();
+}
+
+Json World::set_switch(const Json& command) {
+    take_span(command, "latency", switch_.latency);
+    if (command.contains("capture")) {
+        switch_.capture(command["capture"]);
+    }
+    return {};
+}
+
+Json World::plug(const Json& command) {
+    host_of(command).plug(
+        switch_, command.at("interface"), command.at("network"), command.at("port"));
+    return {};
+}
+
+Json World::set_port(const Json& command) {
+    Switch::Port& port = switch_.port(command.at("port"));
+    take(command, "mtu", port.mtu);
+    if (command.contains("network")) {
+        switch_.move(port, command["network"]);
+    }
+    if (command.contains("up")) {
+        Switch::set_carrier(port, command["up"]);
+    }
+    return {};
+}
+
+Json World::set_interface(const Json& command) {
+    Interface& interface = host_of(command).interface(command.at("interface"));
+    take(command, "address", interface.address);
+    take(command, "mask", interface.mask);
+    take(command, "route_mtu", interface.route_mtu);
+    take(command, "nat", interface.is_behind_nat);
+    if (command.contains("mac")) {
+        interface.mac = command["mac"];
+        interface.forget_neighbours();
+    }
+    return {};
+}
+
+// Returns whether a process waits for the host's disk.
+Json World::set_host(const Json& command) {
+    Host& host = host_of(command);
+    take(command, "gateway", host.gateway);
+    take(command, "forwards", host.forwards);
+    take(command, "disk_full", host.disk.is_full);
+    take_span(command, "sync_time", host.disk.sync_time);
+    if (command.contains("forget_translations")) {
+        host.forget_translations();
+    }
+    if (command.contains("power")) {
+        host.set_power(command["power"]);
+        for (Process& process : processes_) {
+            if (&process.host() == &host) {
+                process.signal(SIGKILL);
+            }
+        }
+    }
+    return host.disk.is_syncing();
+}
+
+Json World::add_filter(const Json& command) {
+    Filter& filter = switch_.filters.emplace_back();
+    take(command, "name", filter.name);
+    take(command, "bridges", filter.bridges);
+    take(command, "source", filter.from);
+    take(command, "to", filter.to);
+    take(command, "longer_than", filter.longer_than);
+    take(command, "protocol", filter.protocol);
+    take(command, "code", filter.code);
+    take(command, "port", filter.port);
+    take(command, "loss", filter.loss);
+    take(command, "copies", filter.copies);
+    take_span(command, "delay", filter.delay);
+    take_span(command, "jitter", filter.jitter);
+    return {};
+}
+
+Json World::remove_filter(const Json& command) {
+    const std::string name = command.at("name");
+    return switch_.filters.remove_if([&name](const Filter& each) { return each.name == name; });
+}
+
+Process& World::process_of(const Json& command) {
+    return processes_.at(command.at("pid").get<std::size_t>() - kFirstPid);
+}
+
+Process& World::start(const Json& command, std::function<int()> main) {
+    const int pid = kFirstPid + static_cast<int>(processes_.size());
+    return processes_.emplace_back(host_of(command), command.at("name"), pid, std::move(main));
+}
+
+// These two return the pid.
+Json World::start_router(const Json& command) {
+    return start(command,
+                 [command] {
+                     return run_router(command.at("arguments"), span_of(command.at("tick")));
+                 })
+        .pid();
+}
+
+Json World::start_agent(const Json& command) {
+    const auto agent = std::make_shared<Agent>(AgentSettings{command.at("id"),
+                                                             command.at("routers"),
+                                                             command.at("key_file"),
+                                                             command.at("secret_file"),
+                                                             command.at("capability"),
+                                                             span_of(command.value("lease", 0.0)),
+                                                             command.value("forges", false)});
+    const int pid = start(command, [agent] { return agent->run(); }).pid();
+    agents_[pid] = agent;
+    return pid;
+}
+
+Json World::add_traffic(const Json& command) {
+    agents_.at(command.at("pid"))
+        ->caller.add({.kind = command.at("kind"),
+                      .to = command.at("to"),
+                      .sizes = command.at("sizes"),
+                      .conversations = command.at("conversations"),
+                      .every = span_of(command.at("every")),
+                      .timeout = span_of(command.at("timeout")),
+                      .turns = command.at("turns"),
+                      .burst = command.at("burst"),
+                      .open_max = command.at("open_max")});
+    process_of(command).main_thread().wake();
+    return {};
+}
+
+Json World::signal(const Json& command) {
+    process_of(command).signal(command.at("number"));
+    process_of(command).main_thread().wake();
+    return {};
+}
+
+int World::run_process(const Json& command, std::function<int()> main) {
+    Process& process = start(command, std::move(main));
+    process.stops_clock = true;
+    run_clock(now() + span_of(command.at("seconds")));
+    process.exit(ETIMEDOUT);
+    return *process.status();
+}
+
+// Returns the router's answer, or an errno value.
+Json World::ask(const Json& command) {
+    std::string answer;
+    const int error = run_process(
+        command, [&] { return ask_router(command.at("socket"), command.at("request"), answer); });
+    return error == 0 ? Json(answer) : Json(error);
+}
+
+// Returns its number and its port, which is 0 if it could not be bound.
+Json World::open_socket(const Json& command) {
+    Socket& opened = *sockets_.emplace_back(host_of(command).udp.open());
+    const sockaddr_in own = address_of(command);
+    opened.bind(reinterpret_cast<const sockaddr&>(own));
+    return {sockets_.size() - 1, opened.own_name().second};
+}
+
+Json World::close_socket(const Json& command) {
+    sockets_.at(command.at("socket")).reset();
+    return {};
+}
+
+// Returns what File::send() does.
+Json World::send(const Json& command) {
+    Bytes data = command.at("data");
+    sockaddr_in to = address_of(command);
+    iovec part{data.data(), data.size()};
+    return socket_of(command).send(message_of(part, &to));
+}
+
+// Returns whether one has come.
+Json World::await_datagram(const Json& command) {
+    const auto wait = [&socket = socket_of(command)] {
+        while ((socket.events() & EPOLLIN) == 0) {
+            socket.waiters.join();
+            Thread::running->wait(kNever);
+        }
+        return 0;
+    };
+    return run_process(command, wait) == 0;
+}
+
+// After await_datagram(). Returns the data, and the sender's address and port.
+Json World::receive(const Json& command) {
+    Bytes data(UINT16_MAX);
+    sockaddr_in name{};
+    iovec part{data.data(), data.size()};
+    msghdr message = message_of(part, &name);
+    data.resize(static_cast<std::size_t>(socket_of(command).receive(message, 0)));
+    const Endpoint from = Endpoint::of(reinterpret_cast<const sockaddr&>(name));
+    return {data, from.ip, from.port};
+}
+
+}  // namespace posthaste::sim
