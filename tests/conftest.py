@@ -9,6 +9,7 @@ import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tools"))
+sys.path.append(str(ROOT / "tests/sim"))
 from lab import timing  # noqa: E402
 from lab.namespaces import NeedsRoot  # noqa: E402
 from lab.users import is_only_user  # noqa: E402
@@ -17,6 +18,7 @@ from testing.turns import TURNS  # noqa: E402
 BUILD = pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"))
 MARKERS = ("timed: judges real time, or needs every process to run without a pause",
            "slow: takes long, or needs a program that tools/test does not install or build",
+           "virtual: its fixture lab is simulated, so that waits for timers take no time",
            "root: needs root for more than the namespaces of a laboratory",
            "real_root: needs what the root of a user namespace may not do")
 SLOW_FIXTURES = {"earlier_build", "earlier_clients"}  # they compile an earlier release

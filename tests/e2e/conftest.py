@@ -13,6 +13,7 @@ from lab.laboratory import Laboratory, TwoRouters  # noqa: E402
 from lab.site import Site  # noqa: E402
 from link_ends import laptop_of  # noqa: E402
 from site_echoes import Echoes  # noqa: E402
+from sites.in_tests import virtual_laboratory  # noqa: E402
 from testing import earlier_release  # noqa: E402
 
 OF_A_FILE = {"shared", "tiny"}  # fixtures that the tests of a file have together
@@ -77,7 +78,8 @@ def interrupted(request):
 def laboratory(build, request):
     """A laboratory of one test. Routers that still run at its end must have settled accounts, and
     end with status 0: after the last frame they count their buffers themselves."""
-    with Laboratory(build, idle_sleep_us=IDLE_SLEEP_US) as made:
+    with (virtual_laboratory(build, request.module) if request.node.get_closest_marker("virtual")
+          else Laboratory(build, idle_sleep_us=IDLE_SLEEP_US)) as made:
         yield made
         if interrupted(request):
             return

@@ -51,7 +51,6 @@ def new_id(tenant: str = "a") -> uuid.UUID:
 
 class Site:
     """Up to four routers. `changes` are for all of them."""
-    switch_kind: type[Switch] = Switch
     faults_kind: type[Faults] = Faults
 
     def __init__(self, lab: Laboratory, changes: Changes | None = None, count: int = 3,
@@ -59,7 +58,7 @@ class Site:
         assert not (rack and sockets), "a socket port is no bond"
         self.lab, self.rack, self.sockets = lab, rack, sockets
         self.networks = ("edge", "fabric", "mgmt", *["second"] * rack)
-        self.switch = self.switch_kind(lab, self.networks)
+        self.switch = Switch(lab, self.networks)
         self.faults = self.faults_kind(self)
         self.secret_files = {tenant: self.new_secret(tenant) for tenant in TENANTS}
         self.numbers = range(1, count + 1)
@@ -218,17 +217,14 @@ class Site:
         name, prefix = f"inside{self._subnets}", f"192.168.{self._subnets}"
         space: Namespace = self.lab.namespace(name)
         space.disable_ipv6()
-        self._link_to_gateway(space, name, mtu, f"{prefix}.2" if nat else "")
+        link(space, "eth0", self.gateway, name, mtu)
         space.address("eth0", f"{prefix}.2/24")
         space.ip("route", "add", "default", "via", f"{prefix}.1")
         self.gateway.address(name, f"{prefix}.1/24")
-        return space
-
-    def _link_to_gateway(self, space: Namespace, name: str, mtu: int, translated: str) -> None:
-        link(space, "eth0", self.gateway, name, mtu)
-        if translated:
+        if nat:
             self.gateway.run("nft", f"table ip {name} {{ chain out {{ type nat hook postrouting "
-                             f"priority srcnat; ip saddr {translated} masquerade random; }}; }}")
+                             f"priority srcnat; ip saddr {prefix}.2 masquerade random; }}; }}")
+        return space
 
     def agent(self, *routers: str, host: int | Namespace = 1, tenant: str = "a",
               timeout: float = HANG_SECONDS, **options: Any) -> SiteAgent:

@@ -1,0 +1,169 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The agents of a virtual site, their traffic, and their record."""
+from __future__ import annotations
+
+import dataclasses
+import json
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from history.agents import Agent, Processes, Roster
+from history.faults import Kind
+from history.record import Call, Process, Record
+from lab.site import R1, R2, R3
+from lab.site_faults import Fault
+
+from .laboratory import VirtualLaboratory
+from .simulator import VirtualProcess
+from .virtual_site import VirtualSite
+
+GUEST_HOST = 9
+
+
+@dataclasses.dataclass(frozen=True)
+class Traffic:
+    """Calls of one kind; simulator/programs/provider.h has those beyond history/record.py.
+
+    Each turn draws a destination, and each call its size and conversation. Pings go to all."""
+    kind: str
+    to: Sequence[str]  # names of agents or capabilities
+    every: float = 1.0  # the mean time between two turns
+    sizes: Sequence[int] = (100,)
+    conversations: Sequence[int] = (0,)
+    burst: int = 1  # calls in a turn
+    turns: int = 0  # 0: without end
+    timeout: float = 8.0
+    open_max: int = 1_000  # further calls are left out
+
+
+class VirtualRecord(Record):
+    """It has each line at once, and no files."""
+
+    def __init__(self, lab: VirtualLaboratory, roster: Roster, kinds: Mapping[str, Kind]) -> None:
+        super().__init__(lab.folder, roster, kinds)
+        self.lines = lab.clock.lines
+        self._now = lab.clock.now
+        lab.clock.on_line = self.add_line
+
+    def write(self, word: str, *values: object) -> None:
+        self.lines.append(f"{self._now():.6f} site {word} {json.dumps(values)}")
+        self.add_event(self._now(), word, *values)
+
+    def write_for(self, process: str, word: str) -> None:
+        self.lines.append(f"{self._now():.6f} {process} {word}")
+        self.add_line(process, self._now(), word)
+
+    def read(self) -> VirtualRecord:
+        return self
+
+    def require(self, holds: object, rule: str, text: str) -> None:
+        if not holds:
+            self.write("violation", rule, text)
+
+
+@dataclasses.dataclass
+class Running:
+    """A process of an agent."""
+    owner: VirtualProcesses
+    process: VirtualProcess
+    recorded: Process
+
+    @property
+    def name(self) -> str:
+        return self.recorded.agent.name
+
+    @property
+    def id(self) -> str:
+        return self.owner.roster.id_of(self.name)
+
+    @property
+    def runs(self) -> bool:
+        return self.process.poll() is None
+
+    @property
+    def is_open(self) -> bool:
+        return self.recorded.opened <= self.owner.clock.now()
+
+    @property
+    def calls(self) -> list[Call]:
+        return self.recorded.calls
+
+    def opened(self) -> Running:
+        self.owner.clock.wait_until(lambda: self.is_open, what=f"{self.name} opens", pause=0.05)
+        return self
+
+    def add(self, traffic: Traffic) -> Running:
+        roster = self.owner.roster
+        to = [(name, roster.id_of(name) if name in roster.agents else name) for name in traffic.to]
+        self.owner.clock.do("add_traffic", pid=self.process.pid, **{**vars(traffic), "to": to})
+        return self
+
+    def call(self, kind: str, to: str, size: int = 100, timeout: float = 8.0) -> Call:
+        """Begins one call. The agent must have no other traffic."""
+        before = len(self.calls)
+        self.opened().add(Traffic(kind, (to,), sizes=(size,), turns=1, timeout=timeout))
+        self.owner.clock.wait_until(lambda: len(self.calls) > before, pause=0.001)
+        return self.calls[before]
+
+    def kill(self) -> None:
+        if self.runs:
+            self.process.kill()
+            self.owner.record.write_for(self.recorded.name, "killed")
+
+
+class VirtualProcesses(Processes):
+    def __init__(self, site: VirtualSite, record: VirtualRecord,
+                 traffic: Mapping[str, Sequence[Traffic]]) -> None:
+        super().__init__(site, record.roster)
+        self.record = record
+        self.clock = site.lab.clock
+        self.running: dict[str, Running] = {}  # the newest process of each agent
+        self._traffic = traffic
+
+    def launch(self, name: str, **settings: object) -> Running:
+        """Starts a further process. `settings` replace those of simulator/programs/agent.h."""
+        agent, process = self.roster.agents[name], f"{name}.{next(self._numbers)}"
+        pid = self.clock.do("start_agent", **{
+            "name": process, "host": self.space_of(self.hosts[name]).name,
+            "id": self.roster.id_of(name), "routers": self.routers_of(agent),
+            "key_file": self.key_file(name), "secret_file": self._site.secret_files[agent.tenant],
+            "capability": agent.capability, **settings})
+        self.running[name] = Running(self, VirtualProcess(self.clock, pid),
+                                     self.record.process_named(process))
+        for traffic in self._traffic.get(name, ()):
+            self.running[name].add(traffic)
+        return self.running[name]
+
+    def guest(self, role: str, *routers: str, capability: str = "", tenant: str = "a",
+              host: int = GUEST_HOST, **settings: Any) -> Running:
+        """Starts a new agent. Without `routers` it has all, in any order."""
+        name = f"{role}{len(self.roster.agents)}"
+        routers = routers or tuple(self._site.lab.dice.sample((R1, R2, R3), 3))
+        self.roster.agents[name] = Agent(name, routers, host, capability, tenant, is_guest=True)
+        self.hosts[name] = host
+        return self.launch(name, **settings)
+
+    def new_capability(self, tenant: str = "a") -> str:
+        return f"{tenant}/guests{len(self.roster.agents)}"
+
+    def start(self, name: str) -> None:
+        self.launch(name)
+
+    def runs(self, name: str) -> bool:
+        return name in self.running and self.running[name].runs
+
+    def kill(self, name: str) -> None:
+        self.running[name].kill()
+
+    def expect(self, rule: str, seconds: float, condition: Callable[[], object],
+               what: str | Callable[[], str]) -> None:
+        """Waits for a condition. It violates the rule if that takes longer."""
+        try:
+            self.clock.wait_until(condition, seconds, what, min(seconds / 10, 0.5))
+        except TimeoutError as error:
+            self.record.write("violation", rule, str(error))
+
+
+def ending(*guests: Running) -> Fault:
+    """The repair kills them."""
+    return Fault(*(guest.kill for guest in guests))

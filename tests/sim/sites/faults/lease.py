@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""An agent stands still. It keeps its lease to the end, no longer, and then registers again."""
+from __future__ import annotations
+
+import signal
+from collections.abc import Iterator
+
+from history.faults import GAP_SECONDS, Kind
+from history.ways import ROUTERS
+from lab.site_faults import Fault
+
+from ..agents import VirtualProcesses, ending
+from ..scenario import Scenario
+from ..virtual_site import VirtualSite
+
+LEASE_SECONDS, HEARTBEAT_SECONDS, SLACK_SECONDS = 10.0, 1.0, 1.0
+
+
+def outsleep(site: VirtualSite, agents: VirtualProcesses) -> Fault:
+    def known_to() -> int:
+        return sum(router.command("lookup", guest.id)["forwarded"]
+                   for router in site.routers.values())
+    guest = agents.guest("sleeper", lease=LEASE_SECONDS).opened()
+    agents.clock.let_pass(site.lab.dice.uniform(3.0, 5.0))
+    guest.process.send_signal(signal.SIGSTOP)
+    agents.clock.let_pass(LEASE_SECONDS - HEARTBEAT_SECONDS - 0.1)
+    agents.record.require(known_to() == len(ROUTERS), "lease", f"{guest.name} is removed too early")
+    agents.expect("lease", HEARTBEAT_SECONDS + SLACK_SECONDS, lambda: not known_to(),
+                  f"all routers forget {guest.name}")
+    guest.process.send_signal(signal.SIGCONT)
+    agents.expect("lease", GAP_SECONDS, lambda: known_to() == len(ROUTERS), f"{guest.name} is back")
+    return ending(guest)
+
+
+def kinds(_: Scenario) -> Iterator[Kind]:
+    yield Kind("agent pauses beyond its lease", outsleep, seconds=0.0, pairs=False)

@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A reload takes a right away while a stream uses it. The right is gone within 3 s."""
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+
+from history.faults import Kind
+from history.ways import ROUTERS
+from lab.site_faults import Fault
+
+from ..agents import VirtualProcesses
+from ..scenario import Scenario
+from ..virtual_site import VirtualSite
+
+REVOCATION_SECONDS = 3.0
+
+
+def revoke(right: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
+    secret = site.secret_files["d"] = site.new_secret("d")
+    tenant = site.faults.reconfigure(
+        {"tenant d": {"secret_file": secret, "ids": "d111*", "accept_from": "a"}}, *ROUTERS)
+    provider, caller = agents.guest("revoked", tenant="d").opened(), agents.guest("caller")
+    stream = caller.call("paced", provider.name, 20_000, 30.0)
+    agents.clock.let_pass(1.0)
+    agents.record.require(stream.arrivals and not stream.outcome, "timeout",
+                          f"{stream.label} does not run")
+    keys = {"secret": {"secret_file": site.new_secret("d2")}, "tenant": None,
+            "access": {"accept_from": "b"}}[right]
+    change = site.faults.reconfigure({"tenant d": keys}, *ROUTERS)
+    agents.expect("revoked", REVOCATION_SECONDS, lambda: stream.outcome, f"{stream.label} ends")
+    late = caller.call("request", provider.name, timeout=1.0)
+    agents.clock.let_pass(1.0)
+    agents.record.require(not late.arrivals, "revoked", f"{late.label} has arrived")
+    return Fault(caller.kill, provider.kill, change.undo, tenant.undo)
+
+
+def kinds(_: Scenario) -> Iterator[Kind]:
+    for right in ("secret", "tenant", "access"):
+        yield Kind(f"reload removes the {right}", partial(revoke, right), seconds=0.0, pairs=False)

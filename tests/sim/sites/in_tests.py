@@ -1,0 +1,35 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Runs an end-to-end test in virtual time, with the words that it has for real processes."""
+from __future__ import annotations
+
+import contextlib
+import pathlib
+import types
+import uuid
+from collections.abc import Iterator
+from unittest import mock
+
+from lab import timing
+from lab.clock import REAL_CLOCK
+from lab.laboratory import client
+
+from .host import VirtualSocket
+from .laboratory import CARD_TICK, VirtualLaboratory
+
+
+def wait_for(sockets: list[VirtualSocket], _events: int, timeout: float | None) -> bool:
+    only, = sockets
+    return only.has_datagram(timing.HANG_SECONDS if timeout is None else timeout)
+
+
+@contextlib.contextmanager
+def virtual_laboratory(build: pathlib.Path, test: types.ModuleType) -> Iterator[VirtualLaboratory]:
+    """Meanwhile wait_until(), posthaste_client.py and the test's module have its time."""
+    with VirtualLaboratory(build, 1, CARD_TICK) as lab:
+        time = types.SimpleNamespace(monotonic=lab.clock.now)
+        with (mock.patch.multiple(REAL_CLOCK, now=lab.clock.now, let_pass=lab.clock.let_pass),
+              mock.patch.multiple(client, time=time, wait_for=wait_for),
+              mock.patch.object(test, "time", time, create=True),
+              mock.patch.object(timing, "limits_allowed", True),
+              mock.patch("uuid.uuid4", lambda: uuid.UUID(bytes=lab.dice.randbytes(16), version=4))):
+            yield lab

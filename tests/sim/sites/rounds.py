@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The rounds of the history check on a virtual site. Each ends with a comparison of the tables."""
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from typing import Any
+
+from history.record import LINGERING
+from history.rounds import Rounds
+from history.rules_health import OUTAGE_SECONDS
+from lab.router import AdminError
+
+from .agents import VirtualProcesses
+from .laboratory import VirtualRouter
+from .virtual_site import VirtualSite
+
+AGREEMENT_SECONDS = 5.0
+# A check takes as long as a tenth of a second of the site. So it runs each second only in an outage.
+CHECK_SECONDS = 10.0
+
+
+def rows_of(router: VirtualRouter, table: str) -> Iterator[dict[str, Any]]:
+    page = router.command("show", table, limit=1_000)
+    assert page["next"] is None, f"{router.name} has over 1000 {table}"
+    yield from page[table]
+
+
+class VirtualRounds(Rounds):
+    _site: VirtualSite
+    _agents: VirtualProcesses
+
+    def __init__(self, site: VirtualSite, agents: VirtualProcesses) -> None:
+        super().__init__(site, agents, agents.record)
+        self._checked_at = self._clock.now()
+        site.lab.clock.watch = self._watch
+
+    def end(self) -> None:
+        self._site.lab.clock.watch = lambda: math.inf
+        super().end()
+
+    def _watch(self) -> float:
+        now = self._clock.now()
+        if now >= self._checked_at + CHECK_SECONDS or now >= self._checked_at + 1.0 and any(
+                OUTAGE_SECONDS - 2.0 < now - pings[-1] for pings in self._record.pings.values()
+                if pings):
+            self._check_health()
+        return now + 1.0
+
+    def _check_health(self) -> None:
+        self._checked_at = self._clock.now()
+        for router in self._site.routers.values():
+            begin, problems = self._clock.now(), {"check": "no answer"}
+            try:
+                if router.answers:
+                    answer = router.command("check")
+                    problems = {each["code"]: each["text"] for each in answer["findings"]}
+                    problems |= {} if answer["ready"] else {"/readyz": answer["summary"]}
+            except (OSError, AdminError) as error:
+                problems = {"check": str(error)}
+            self._record.write("health", begin, router.name, problems)
+
+    def _green(self) -> bool:
+        if self._clock.now() >= self._checked_at + 1.0:
+            self._check_health()
+        return super()._green()
+
+    def _recover(self) -> None:
+        super()._recover()
+        self._agents.expect("tables", AGREEMENT_SECONDS, lambda: not any(self._differences()),
+                            lambda: f"agreement ({next(self._differences(), 'it came too late')})")
+
+    def _differences(self) -> Iterator[str]:
+        """One router has each living agent, and the others have routes to that router."""
+        site, routers = self._site, [*self._site.routers.values()]
+        views = {router.name: {row["agent"]: row.get("router", router.name)
+                               for table in ("agents", "routes") for row in rows_of(router, table)
+                               if row.get("in_use", True)} for router in routers}
+        for agent in filter(lambda each: each.runs, self._agents.running.values()):
+            key = agent.id
+            places = {name: view.get(key) for name, view in views.items()}
+            if len({*places.values()}) != 1 or None in places.values():
+                yield f"the routers have {agent.name} at {places}"
+        if (masters := site.masters()) != site.expected_masters():
+            yield f"the masters of the shared address are {masters}"
+        compared = routers[0].command("cluster", "check")
+        if (compared["result"] != "equal" and any(peer["answer"] != "equal"
+                                                  for peer in compared["peers"])
+                or compared["routers"] != len(routers) or compared["inconsistencies"]
+                or any(each["code"] not in LINGERING for each in compared["findings"])):
+            yield f"cluster check says {compared}"

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What a seed decides before the run: the site, its features, its agents and their traffic."""
+from __future__ import annotations
+
+import dataclasses
+import itertools
+import random
+from typing import Any
+
+from history.agents import ACCEPTED, MOVING_HOSTS, NAT, RATE_LIMITS, Agent, Roster, add_rules
+from history.ways import ROUTERS
+from lab.site import R1, R2, R3, SHARED
+
+from .agents import Traffic
+from .laboratory import CARD_TICK, KERNEL_TICK, VirtualLaboratory
+from .virtual_site import VirtualSite
+
+WORK = "a/work"
+# Each pings the next one. Their order makes pings pass between each two routers, in both
+# directions. No ping goes from b to c.
+RING = (Agent("worker1", (SHARED,), 1, WORK), Agent("worker2", (R2, R3, R1), 1, WORK),
+        Agent("worker3", (R3, R1, R2), 2, WORK), Agent("guarded", (SHARED,), NAT, tenant="c"),
+        Agent("moving", (R1, R2, R3), MOVING_HOSTS[0]), Agent("third", (R3, R2, R1), 2),
+        Agent("hidden", (R2, R1, R3), NAT, tenant="b"), Agent("sharing", (SHARED,), 2, tenant="b"))
+PEERS_MAX = 12
+SIZES = (60, 100, 100, 100, 100, 300, 700, 1_300, 5_000, 20_000)
+
+
+@dataclasses.dataclass(frozen=True)
+class Scenario:
+    """The defaults are the site of the history check."""
+    agents: int = 20
+    sockets: tuple[int, ...] = ()
+    rack: bool = False
+    workers: int = 1
+    tick: float = KERNEL_TICK
+    latency: float = 0.000_05
+    store: bool = True
+    tags: bool = True
+    policy: bool = True
+    rules: bool = True  # access rules and rate limits
+    route_table: bool = True
+    calls_per_second: float = 20.0  # of the whole site, beside the pings
+
+    @classmethod
+    def of(cls, seed: int) -> Scenario:
+        dice = random.Random(f"site {seed}")
+        sockets = dice.choice(((), (), (), (), (1, 2), ROUTERS))
+        return cls(agents=300 if dice.random() < 0.02 else dice.randint(len(RING), 30),
+                   sockets=sockets, rack=not sockets and dice.random() < 0.2,
+                   workers=2 if dice.random() < 0.2 else 1,
+                   tick=CARD_TICK if dice.random() < 0.05 else KERNEL_TICK,
+                   latency=dice.choice((0.000_01, 0.000_05, 0.000_3, 0.002)),
+                   store=dice.random() < 0.8, tags=dice.random() < 0.7, policy=dice.random() < 0.7,
+                   rules=dice.random() < 0.7, route_table=dice.random() < 0.85,
+                   calls_per_second=dice.choice((10.0, 20.0, 30.0)))
+
+    def __str__(self) -> str:
+        return ", ".join(f"{key.replace('_', ' ')} {value or 'no'}".removesuffix(" True")
+                         for key, value in vars(self).items())
+
+    def site(self, lab: VirtualLaboratory) -> VirtualSite:
+        lab.clock.do("set_switch", latency=self.latency)
+        site = VirtualSite(lab, rack=self.rack, sockets=self.sockets)
+        add_rules(site)
+        changes: dict[str, Any] = {
+            "dataplane": {"workers": self.workers}, "lookup": {"table": self.route_table},
+            "cluster": {"routers_max": 8},
+            "port edge": {"queues": self.workers, "source_check": "tag" if self.tags else None}}
+        changes |= {} if self.store else {"store": None}
+        changes |= {} if self.policy else {"policy passwords": None}
+        changes |= {f"tenant {tenant}": dict.fromkeys(("accept_from", *RATE_LIMITS))
+                    for tenant in ACCEPTED if not self.rules}
+        for number in site.numbers:
+            site.configure(number, changes)
+        return site
+
+    def roster(self, dice: random.Random) -> Roster:
+        lists = [(SHARED,), (SHARED,), *itertools.permutations((R1, R2, R3))]
+        agents = [*RING, *(Agent(f"agent{number}", dice.choice(lists), dice.choice((NAT, 1, 2, 5)),
+                                 tenant=dice.choice("aabc"))
+                           for number in range(len(RING), self.agents))]
+        pairs = [(one.name, other.name) for one, other in itertools.pairwise((*RING, RING[0]))]
+        return Roster({agent.name: agent for agent in agents}, pairs, "worker3", "moving",
+                      ("sharing", "guarded"), ACCEPTED if self.rules else {})
+
+    def traffic(self, dice: random.Random, roster: Roster) -> dict[str, list[Traffic]]:
+        def every(percent: int, burst: int = 1) -> float:
+            return self.agents * burst * 100 / percent / self.calls_per_second
+
+        def of(name: str) -> list[Traffic]:
+            others = [other for other in roster.agents if other != name]
+            peers = dice.sample(others, min(len(others), PEERS_MAX))
+            made = [Traffic("request", peers, every(25), SIZES),
+                    Traffic("request", (WORK,), every(25), SIZES, (0, 0, 1, 2, 3)),
+                    Traffic("send", peers[:3], every(15, 3), SIZES, (7,), 3),
+                    Traffic("send", (WORK,), every(12, 6), SIZES[:6], (0, 0, 4), 6),
+                    Traffic("all", (WORK,), every(12, 6), SIZES, burst=6),
+                    Traffic("stream", (*peers, WORK), every(6), (2_500, 5_000)),
+                    Traffic("paced", (*peers, WORK), every(1), (2_000,), timeout=30.0)]
+            made += [Traffic(kind, (*peers, WORK), every(2), SIZES)
+                     for kind in ("forbidden", "forbidden-send") if self.policy]
+            return made + [Traffic("ping", (to,), 0.1) for one, to in roster.pinged_pairs
+                           if one == name]
+        return {name: of(name) for name in roster.agents}

@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Many seeds, one on each processor at a time."""
+from __future__ import annotations
+
+import collections
+import multiprocessing
+import pathlib
+import signal
+import time
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from history.report import table
+from history.schedule import AND
+
+from .run import run
+
+
+class Tried(NamedTuple):
+    seed: int
+    seconds: float
+    rounds: int
+    gaps: list[tuple[str, float]]  # the longest of each round with one fault
+    violations: list[str]  # the first of each rule in each round
+
+
+def try_seed(build: pathlib.Path, faults: Sequence[str] | None, seconds: float, seed: int) -> Tried:
+    try:
+        result = run(build, seed, faults, seconds)
+    except ValueError:
+        if not faults:
+            raise
+        return Tried(seed, 0.0, 0, [], [])  # its site cannot have these faults
+    names = ["the start", *result.faults]
+    firsts = {(number, each.rule): each for number, found in sorted(result.by_round.items())
+              for each in reversed(found)}
+    return Tried(seed, result.seconds, len(result.faults),
+                 [(names[number], span.seconds) for number, span in result.longest.items()
+                  if AND not in names[number]],
+                 [f"round {number} ({names[number]}): {rule}: {each.text.splitlines()[0]}"
+                  for (number, rule), each in firsts.items()])
+
+
+def tries(job: partial[Tried], seed: int, jobs: int) -> Iterator[Tried]:
+    """From this seed on, in order. SIGTERM ends a worker by an exception, so that it cleans up."""
+    with multiprocessing.Pool(jobs, signal.signal, (signal.SIGTERM, lambda *_: exit())) as pool:
+        ahead = collections.deque(pool.apply_async(job, (seed + n,)) for n in range(8 * jobs))
+        while True:
+            ahead.append(pool.apply_async(job, (seed + len(ahead),)))
+            seed += 1
+            yield ahead.popleft().get()
+
+
+def search(job: partial[Tried], first: int, hours: float, minutes: float, jobs: int) -> bool:
+    """Prints each violation, and at the end the longest gaps. True: all rules have held."""
+    begin, seconds, rounds, failed = time.monotonic(), 0.0, 0, 0
+    longest: dict[str, tuple[float, int]] = {}
+    for tried in tries(job, first, jobs):
+        seconds, rounds = seconds + tried.seconds, rounds + tried.rounds
+        failed += bool(tried.violations)
+        for text in tried.violations:
+            print(f"seed {tried.seed}, {text}", flush=True)
+        for name, gap in tried.gaps:
+            longest[name] = max(longest.get(name, (0.0, 0)), (gap, tried.seed))
+        if seconds >= 3_600 * hours or time.monotonic() >= begin + 60 * minutes:
+            break
+    print(table(("fault", "longest gap, s", "seed"),
+                ((name, f"{gap:.2f}", seed) for name, (gap, seed) in sorted(longest.items()))))
+    print(f"\nseeds {first} to {tried.seed}: {seconds / 3_600:.1f} hours of site time and {rounds} "
+          f"rounds in {time.monotonic() - begin:.0f} s; {failed} seeds violate a rule")
+    return rounds > 0 and not failed
