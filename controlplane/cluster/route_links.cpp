@@ -357,6 +357,14 @@ void RouteLinks::hang_up(RouterId router, std::uint64_t now_ms) {
     }
 }
 
+void RouteLinks::call_anew(RouterId router, std::uint64_t now_ms) {
+    const auto found = by_router_.find(router);
+    if (found != by_router_.end() && links_.at(found->second).tcp.connecting()) {
+        end(found->second, End::lost, now_ms);
+    }
+    calls_.erase(router);
+}
+
 void RouteLinks::end(ConnectionId number, End how, std::uint64_t now_ms) {
     const auto found = links_.find(number);
     const Link& link = found->second;

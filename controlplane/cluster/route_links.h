@@ -79,8 +79,10 @@ class RouteLinks {
     // Sends data of the plane, on the links that have some. True: the budget of the turn ended
     // before the work.
     bool send(const TurnBudget& budget, std::uint64_t now_ms);
-    // Ends the connection to a router that was removed from the cluster.
+    // Ends the connection to a router that has failed, or was removed from the cluster.
     void hang_up(gossip::claims::RouterId router, std::uint64_t now_ms);
+    // A router is back. A call that still waits for it begins again, without a pause.
+    void call_anew(gossip::claims::RouterId router, std::uint64_t now_ms);
 
     // At the end: the route plane is not told.
     void close_all() noexcept { links_.clear(); }

@@ -282,6 +282,13 @@ void Cluster::Transport::note_members(std::uint64_t now_ms) {
             }
             apply(*changed, now_ms);
         }
+        // TCP doubles its pauses during an outage. A connection that outlasts one would stay silent
+        // for about as long again, while it counts as working.
+        if (router && event.kind == MemberEventKind::failed) {
+            links.hang_up(router->id, claims_ms(now_ms));
+        } else if (router && event.kind == MemberEventKind::joined) {
+            links.call_anew(router->id, claims_ms(now_ms));
+        }
     }
     append(member_events, events, events_lost_);
 }
