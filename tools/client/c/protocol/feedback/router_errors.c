@@ -123,6 +123,7 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
         path->lapsed = is_direct(delivery) && was_silent(core, path);
     }
     path->code = code;
+    path->code_at = core->now;
     path->unreachable = (frame->flags & UNREACHABLE) != 0;
     if ((frame->flags & (UNREACHABLE | UNSETTLED)) != 0 ||
         (!extended && is_unsettled(core, core->now))) {

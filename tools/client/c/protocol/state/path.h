@@ -97,6 +97,7 @@ struct path {
     uint64_t retry_wait;
     uint64_t denied_at; /* since when they say that it does not exist */
     ph_error code;      /* of their last error, until a report comes */
+    uint64_t code_at;
     bool unreachable;
     bool gone;   /* the agent, until a frame of it comes */
     bool lapsed; /* it had been silent when routers forgot it: its lease has ended, but it may live

@@ -164,8 +164,8 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
     frame.data = delivery->data + first;
     output_frame(core, &frame);
     const size_t size = header_length(core, tlv_bytes) + frame.bytes;
-    if (repeated && size > DATAGRAM_MIN && delivery->path->code == PH_OK &&
-        delivery->state != EARLY && !throttle_is_recent(core, now)) {
+    if (repeated && size > DATAGRAM_MIN && delivery->state != EARLY &&
+        !throttle_is_recent(core, now)) {
         size_repeated(core, delivery, size);
     }
 }

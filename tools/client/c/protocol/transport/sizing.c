@@ -132,9 +132,15 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
 
 /* A receiver that has reported since then is slow, not out of reach. */
 static const uint64_t kHeard = 1000 * MS;
+/* For so long a router's error explains a repetition. No report ends it if the path is too narrow.
+ */
+static const uint64_t kRefused = 2000 * MS;
 
 void size_repeated(ph_core* core, const struct delivery* delivery, size_t size) {
     struct sizing* const sizing = &delivery->path->sizing;
+    if (delivery->path->code != PH_OK && core->now < delivery->path->code_at + kRefused) {
+        return;
+    }
     if (size > size_of(core, delivery->path)) {
         path_refit(core, delivery->path);
     }
