@@ -197,16 +197,18 @@ bool Neighbours::refuse_conflict(std::uint16_t port,
         return true;  // another router of the site
     }
     ++counters_.conflicts;
+    // VRRP settles which router serves a shared address, and its master announces it. A router that
+    // is about to yield would only draw the hosts back to its own MAC address.
+    if (ports_[port].is_served(ip)) {
+        return true;
+    }
     Port& state = ports_[port];
     if (!state.defended || now_ms >= state.defended_at_ms + kDefendIntervalMs) {
         state.defended = true;
         state.defended_at_ms = now_ms;
         send(port, make_announcement(ports_[port].side_of(ip), ip));
         ++counters_.announcements;
-        // VRRP settles which router serves a shared address.
-        if (!ports_[port].is_served(ip)) {
-            output_.conflicts.push_back({port, ip, other});
-        }
+        output_.conflicts.push_back({port, ip, other});
     }
     return true;
 }
