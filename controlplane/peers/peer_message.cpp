@@ -30,6 +30,13 @@ Json object_of(const PeerReport& report) {
                    {"access", report.tenants.access},
                    {"served", report.served}};
     if (!report.findings) {
+        for (const routing::IpAddress& master : report.polled) {
+            Json longer = object;
+            longer["polled"].push_back(master.to_text());
+            if (fits_a_datagram(longer)) {
+                object = std::move(longer);
+            }
+        }
         return object;
     }
     RouterFindings findings = *report.findings;
@@ -84,6 +91,12 @@ std::optional<PeerMessage> report_of(Json& object) {
         object["access"].get_to(report.tenants.access);
     }
     object["served"].get_to(report.served);
+    for (const Json& text : object["polled"]) {
+        if (const auto master =
+                routing::IpAddress::from_text(text.is_string() ? text.get<std::string>() : "")) {
+            report.polled.push_back(*master);
+        }
+    }
     if (!object["findings"].is_array()) {
         return report;
     }

@@ -12,6 +12,7 @@
 
 #include "controlplane/cluster/member_health.h"
 #include "controlplane/peers/tenant_digest.h"
+#include "routing/base/address.h"
 #include "routing/base/agent_id.h"
 
 namespace posthaste::controlplane {
@@ -30,6 +31,7 @@ struct PeerReport {
     TenantDigest tenants{};
     std::vector<std::uint64_t> served{};  // see group_number()
     std::optional<RouterFindings> findings{};
+    std::vector<routing::IpAddress> polled{};  // VRRP masters, as far as they fit
 };
 
 struct NameQuestion {

@@ -195,6 +195,9 @@ void PeersModule::take(const std::string& router,
     } else if (const auto* const report = std::get_if<PeerReport>(&message)) {
         if (reports_.take(router, *report, now_ms)) {
             rival_masters_.note_report(router, report->served, now_ms);
+            for (const routing::IpAddress& master : report->polled) {
+                parts_.shared_addresses.note_polled(master, now_ms);
+            }
         }
     } else if (const auto* const wanted = std::get_if<NameQuestion>(&message)) {
         const routing::AgentRecord* const agent = parts_.rib.find_agent(wanted->agent);
@@ -237,7 +240,9 @@ std::vector<RivalMasters::Served> PeersModule::served() const {
 }
 
 PeerReport PeersModule::own_report(std::uint64_t asked_ms) const {
-    PeerReport report{.asked_ms = asked_ms, .tenants = tenants_};
+    PeerReport report{.asked_ms = asked_ms,
+                      .tenants = tenants_,
+                      .polled = parts_.shared_addresses.polled_masters()};
     for (const RivalMasters::Served& address : served()) {
         report.served.push_back(address.group);
     }

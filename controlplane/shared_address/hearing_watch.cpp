@@ -37,8 +37,8 @@ void HearingWatch::advance(const Seen& seen, std::uint64_t now_ms) noexcept {
     if (!seen.may_give_up || (!seen.is_master && !is_deaf_)) {
         polled_ms_.reset();
     }
-    is_deaf_ = polled_ms_ && *polled_ms_ + polls_ms >= heard_ms_ &&
-               silent_ms_ >= std::max(kSilenceMs, polls_ms);
+    expects_polls_ = polled_ms_ && *polled_ms_ + polls_ms >= heard_ms_;
+    is_deaf_ = expects_polls_ && silent_ms_ >= std::max(kSilenceMs, polls_ms);
 }
 
 }  // namespace posthaste::controlplane

@@ -5,6 +5,7 @@
 // a poll: a probe for the shared address (RFC 5227, RFC 4862), sent to the master alone. A master
 // whose polls have stopped together with all other frames is deaf. It waits for longer than the
 // interval of heartbeats, so that one agent is enough to show that only the backups have gone.
+// A master that is deaf from its start gets no poll. It learns of them over the management network.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +37,14 @@ class HearingWatch {
 
     void note_poll(std::uint64_t now_ms) noexcept { polled_ms_ = now_ms; }
 
+    // A backup says that it polls. Its first poll may still be on the way.
+    void note_reported_poll(std::uint64_t now_ms) noexcept {
+        if (!expects_polls_) {
+            polled_ms_ = now_ms;
+            silent_ms_ = 0;
+        }
+    }
+
     void advance(const Seen& seen, std::uint64_t now_ms) noexcept;
 
     // It lasts until the next frame, or until no other router is left.
@@ -47,6 +56,7 @@ class HearingWatch {
     std::uint64_t heard_ms_ = 0;
     std::uint64_t advanced_ms_ = 0;
     std::uint64_t silent_ms_ = 0;
+    bool expects_polls_ = false;
     bool is_deaf_ = false;
 };
 

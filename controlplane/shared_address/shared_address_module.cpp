@@ -182,6 +182,20 @@ void SharedAddressModule::set_fitness(Fitness fitness, bool reaches_router, std:
     }
 }
 
+void SharedAddressModule::note_polled(const routing::IpAddress& master, std::uint64_t now_ms) {
+    for (SharedAddresses& addresses : families_) {
+        addresses.note_polled(master, now_ms);
+    }
+}
+
+std::vector<routing::IpAddress> SharedAddressModule::polled_masters() const {
+    std::vector<routing::IpAddress> masters;
+    for (const SharedAddresses& addresses : families_) {
+        addresses.add_polled_masters(masters);
+    }
+    return masters;
+}
+
 bool SharedAddressModule::hears_able_master() const {
     return std::ranges::any_of(families_, &SharedAddresses::hears_able_master);
 }

@@ -54,6 +54,8 @@ class SharedAddressModule final : public Module {
     // As those of SharedAddresses, for both families.
     void set_fitness(Fitness fitness, bool reaches_router, std::uint64_t now_ms);
     [[nodiscard]] bool hears_able_master() const;
+    void note_polled(const routing::IpAddress& master, std::uint64_t now_ms);
+    [[nodiscard]] std::vector<routing::IpAddress> polled_masters() const;
 
     // [{port, address, id, state: "initialize"|"backup"|"master", priority: as configured,
     // advertised_priority, served_by: address of a router, string|null, times_served,

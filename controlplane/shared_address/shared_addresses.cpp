@@ -199,6 +199,22 @@ bool SharedAddresses::receive_poll(std::uint16_t port,
     return true;
 }
 
+void SharedAddresses::note_polled(const IpAddress& master, std::uint64_t now_ms) {
+    for (Port& port : ports_) {
+        if (port.router && port.router->options().own == master) {
+            port.hearing.note_reported_poll(now_ms);
+        }
+    }
+}
+
+void SharedAddresses::add_polled_masters(std::vector<IpAddress>& masters) const {
+    for (std::size_t port = 0; reaches_router_ && port < ports_.size(); ++port) {
+        if (const auto master = server(port); master && !served(port)) {
+            masters.push_back(*master);
+        }
+    }
+}
+
 void SharedAddresses::advance(std::uint64_t now_ms) {
     for (Port& port : ports_) {
         if (!port.router) {

@@ -77,6 +77,8 @@ class SharedAddresses {
     [[nodiscard]] bool receive_poll(std::uint16_t port,
                                     std::span<const std::uint8_t> frame,
                                     std::uint64_t now_ms);
+    // Another router says that it polls this master.
+    void note_polled(const routing::IpAddress& master, std::uint64_t now_ms);
     void advance(std::uint64_t now_ms);
 
     [[nodiscard]] std::vector<SharedAddressOrder> take_orders();
@@ -94,6 +96,8 @@ class SharedAddresses {
     [[nodiscard]] bool has_foreign_group(std::size_t port) const noexcept;
     // Whether this router has given the address up because the port receives nothing.
     [[nodiscard]] bool is_deaf(std::size_t port) const noexcept;
+    // Adds the own addresses of the masters that this router polls.
+    void add_polled_masters(std::vector<routing::IpAddress>& masters) const;
     // Whether a router that is no last resort serves one of the addresses.
     [[nodiscard]] bool hears_able_master() const noexcept;
     [[nodiscard]] const SharedAddressCounters& counters(std::size_t port) const noexcept;
