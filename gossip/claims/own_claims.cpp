@@ -296,14 +296,14 @@ bool OwnClaims::has_left(const routing::AgentId& agent, const Superseded& sessio
 
 // A move raises both the count and the time, if the router knows the last claim. So a session that
 // is newer than the winning claim but has fewer moves began at a router that did not know it. So
-// did the first session of a new process that has the key, but not the epoch. True: the move is
+// did a session of a new process that has the key, but not the epoch. True: the move is
 // counted now, and our claim wins.
 bool OwnClaims::claim_again(const routing::AgentId& agent, std::uint64_t now_ms) {
     const auto own = store_.own(agent);
     const auto best = store_.best(agent);
     const Precedence decided = decides({store_.self(), own->body}, {best->router, best->body});
-    const bool is_new_process = decided == Precedence::epoch && own->body.epoch == 0 &&
-                                !own->body.owner.is_none() && own->body.owner == best->body.owner;
+    const bool is_new_process = decided == Precedence::epoch && !own->body.owner.is_none() &&
+                                own->body.owner == best->body.owner;
     if (own->body.since <= best->body.since ||
         best->body.mobility == std::numeric_limits<std::uint32_t>::max() ||
         (decided != Precedence::mobility && !is_new_process)) {
