@@ -124,6 +124,18 @@ bool is_on_way_back(const Burst& burst, unsigned lane, const ForwardingState& fo
     return takes(ways.namer().from_agent(header.source, header.destination));
 }
 
+// Without claims, the caller's router does not learn that a provider has moved here. So no ping
+// comes that would open the way. That router still has its own way, and judges the answer by it.
+bool is_left_to_callers_router(const Burst& burst,
+                               unsigned lane,
+                               const ForwardingState& forwarding) noexcept {
+    return forwarding.condition == routing::RouterCondition::no_moves &&
+           burst.dst_route[lane]->kind == routing::RouteKind::remote &&
+           routing::way_back::serves_request(header_in(burst, lane)) &&
+           !comes_over_fabric(burst, forwarding) &&
+           !lacks_right_to_call(burst, lane, *forwarding.access);
+}
+
 // For a lane whose receiver's rule does not accept the sender.
 void disallow(Burst& burst, unsigned lane, Drop why, const ForwardingState& forwarding) noexcept {
     const AccessTable& access = *forwarding.access;
@@ -167,7 +179,8 @@ void judge_for_agent(Burst& burst, unsigned lane, const ForwardingState& forward
         note.outcome = AccessOutcome::allowed;
     } else if (routing::has_tlv(header, routing::Tlv::capability_name)) {
         disallow(burst, lane, Drop::access, forwarding);
-    } else if (is_on_way_back(burst, lane, forwarding)) {
+    } else if (is_on_way_back(burst, lane, forwarding) ||
+               is_left_to_callers_router(burst, lane, forwarding)) {
         note.outcome = AccessOutcome::way_back;
     } else {
         // After a move or a restart, the next frame of the caller opens the way again.
