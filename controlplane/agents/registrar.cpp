@@ -65,19 +65,6 @@ void add_condition(std::vector<std::uint8_t>& tlvs,
     }
 }
 
-// The text comes first, and the time only if there is room left.
-std::vector<std::uint8_t> error_payload(const RibError& refusal,
-                                        std::optional<std::uint32_t> wait_ms,
-                                        std::size_t room) {
-    std::vector<std::uint8_t> tlvs = routing::error_tlv(refusal.code, refusal.detail, room);
-    const std::size_t text_bytes = tlvs.size();
-    if (wait_ms && text_bytes + routing::kTlvHeadBytes + sizeof *wait_ms <= room) {
-        tlvs.resize(text_bytes + routing::kTlvHeadBytes + sizeof *wait_ms);
-        routing::TlvWriter(std::span(tlvs).subspan(text_bytes)).put_u32(Tlv::retry_ms, *wait_ms);
-    }
-    return tlvs;
-}
-
 // A worker has checked the source of a message. Other frames may only claim an agent's id.
 routing::ShareUser share_user_of(routing::Rib& rib,
                                  routing::ByteView frame,
@@ -483,13 +470,17 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
         (is_query || routing::is_about_destination(refusal.code) ? unsettled_flag() : 0) |
         (refusal.is_taken ? answer_flag::taken : 0) |
         (refusal.holder_is_down ? answer_flag::unreachable : 0);
-    outcome.answer_bytes = routing::answer_in_place(
-        frame,
-        view,
-        Type::error,
-        refusal.code,
-        error_payload(refusal, can_wait ? wait_ms : std::nullopt, answer_room(view)),
-        reasons);
+    outcome.answer_bytes =
+        routing::answer_in_place(frame,
+                                 view,
+                                 Type::error,
+                                 refusal.code,
+                                 error_with_time(refusal.code,
+                                                 refusal.detail,
+                                                 Tlv::retry_ms,
+                                                 can_wait ? wait_ms : std::nullopt,
+                                                 answer_room(view)),
+                                 reasons);
     return outcome;
 }
 

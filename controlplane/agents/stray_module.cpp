@@ -110,13 +110,16 @@ void StrayModule::answer(StrayHeartbeat& heartbeat, StrayVerdict verdict, std::u
     const auto [code, text] = error_for(verdict);
     const bool is_taken =
         verdict == StrayVerdict::taken_here || verdict == StrayVerdict::taken_elsewhere;
-    const std::size_t bytes =
-        routing::answer_in_place(frame,
-                                 view,
-                                 routing::Type::error,
-                                 code,
-                                 routing::error_tlv(code, text, answer_room(view)),
-                                 is_taken ? routing::answer_flag::taken : 0);
+    const auto age_ms = is_taken && heartbeat.holder_age_ms != 0
+                            ? std::optional(heartbeat.holder_age_ms)
+                            : std::nullopt;
+    const std::size_t bytes = routing::answer_in_place(
+        frame,
+        view,
+        routing::Type::error,
+        code,
+        error_with_time(code, text, routing::Tlv::age_ms, age_ms, answer_room(view)),
+        is_taken ? routing::answer_flag::taken : 0);
     parts_.io.originate(ingress, frame.first(bytes));
 }
 

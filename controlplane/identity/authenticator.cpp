@@ -310,6 +310,7 @@ tl::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest&
         holders.here->registration.credentials.secret != credentials.secret) {
         changed_secrets_.push_back(wanted.agent);
     }
+    ownership_.note_age(request, now_ms);
     return make_session_key(request, credentials.session, now_ms).map([] { return true; });
 }
 

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "routing/base/mix.h"
+#include "routing/frame/own_frame.h"
 
 namespace posthaste::controlplane {
 
@@ -25,6 +26,20 @@ constexpr std::array<ProofField, 5> kProofFields = {{
 }};
 
 }  // namespace
+
+std::vector<std::uint8_t> error_with_time(routing::ErrorCode code,
+                                          std::string_view text,
+                                          routing::Tlv type,
+                                          std::optional<std::uint32_t> ms,
+                                          std::size_t room) {
+    std::vector<std::uint8_t> tlvs = routing::error_tlv(code, text, room);
+    const std::size_t text_bytes = tlvs.size();
+    if (ms && text_bytes + routing::kTlvHeadBytes + sizeof *ms <= room) {
+        tlvs.resize(text_bytes + routing::kTlvHeadBytes + sizeof *ms);
+        routing::TlvWriter(std::span(tlvs).subspan(text_bytes)).put_u32(type, *ms);
+    }
+    return tlvs;
+}
 
 routing::Requester requester_of(const routing::Rib& rib,
                                 const routing::AgentId& agent,

@@ -26,6 +26,13 @@ inline constexpr std::size_t kCookieBytes = 24;
     return view.header_bytes - routing::kHeaderBytesMin + view.payload_bytes;
 }
 
+// The payload of an error. The text comes first, and the time only if there is room left.
+[[nodiscard]] std::vector<std::uint8_t> error_with_time(routing::ErrorCode code,
+                                                        std::string_view text,
+                                                        routing::Tlv type,
+                                                        std::optional<std::uint32_t> ms,
+                                                        std::size_t room);
+
 // What another thread has computed for a request. nullopt: it was not asked for.
 struct KeyResults {
     std::optional<bool> signature_holds{};

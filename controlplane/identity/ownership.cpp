@@ -46,7 +46,8 @@ Ownership::Ownership(routing::Rib& rib, const Config& config, Observers observer
       config_(config),
       observers_(std::move(observers)),
       released_(kIdsKept, routing::KeyHash::random_key()),
-      last_conflicts_(kIdsKept, routing::KeyHash::random_key()) {}
+      last_conflicts_(kIdsKept, routing::KeyHash::random_key()),
+      ages_(kIdsKept, routing::KeyHash::random_key()) {}
 
 IdHolders Ownership::holders_of(const routing::AgentId& agent) const {
     const routing::AgentRecord* const here = rib_.find_agent(agent);
@@ -263,6 +264,26 @@ void Ownership::release(const routing::AgentId& agent, std::uint64_t now_ms) {
 bool Ownership::is_released(const IdHolders& holders, const routing::AgentId& agent) {
     const Released* const released = released_.find(agent);
     return released != nullptr && releasable(holders) == *released;
+}
+
+void Ownership::note_age(const ControlRequest& request, std::uint64_t now_ms) {
+    for (routing::TlvReader tlvs(request.payload()); tlvs.next();) {
+        if (tlvs.type() == static_cast<std::uint8_t>(routing::Tlv::age_ms) &&
+            tlvs.value().size() == 4) {
+            ages_.put(request.header.source,
+                      {request.header.conversation, now_ms - routing::read_u32(tlvs.value())},
+                      now_ms);
+            return;
+        }
+    }
+}
+
+std::uint32_t Ownership::age_ms_of(const routing::AgentRecord& holder, std::uint64_t now_ms) const {
+    const Age* const age = ages_.find(holder.registration.agent);
+    if (age == nullptr || age->process != holder.registration.credentials.process) {
+        return 0;
+    }
+    return static_cast<std::uint32_t>(std::min<std::uint64_t>(now_ms - age->began_ms, UINT32_MAX));
 }
 
 void Ownership::note_accepted(const routing::AgentId& agent) {

@@ -75,7 +75,7 @@ class Ownership {
     static constexpr std::uint64_t kAnswerMs = 1'000;     // for another router
     static constexpr std::uint64_t kAnswerWithoutPathMs = 400;
     static constexpr std::uint64_t kReleaseMs = 600'000;
-    static constexpr std::size_t kIdsKept = 4'096;  // released ones, and those with a conflict
+    static constexpr std::size_t kIdsKept = 4'096;  // each of releases, conflicts and ages
 
     // What the workers know.
     struct Observers {
@@ -109,6 +109,11 @@ class Ownership {
                                                               std::uint64_t now_ms);
     // Call it when a request was accepted.
     void note_accepted(const routing::AgentId& agent);
+    // Keeps the age of the process, if an admitted register tells it.
+    void note_age(const ControlRequest& request, std::uint64_t now_ms);
+    // Never too high. 0: not known.
+    [[nodiscard]] std::uint32_t age_ms_of(const routing::AgentRecord& holder,
+                                          std::uint64_t now_ms) const;
 
     // The present holder yields to the next agent that wants the id. It must be here, or at a
     // router that is down.
@@ -132,6 +137,11 @@ class Ownership {
     [[nodiscard]] std::uint64_t conflicts() const noexcept { return conflicts_; }
 
   private:
+    struct Age {
+        std::uint64_t process = 0;
+        std::uint64_t began_ms = 0;  // modulo 2^64, since it may be older than this router
+    };
+
     static constexpr std::uint16_t kAtOtherRouter = kPortsMax;  // as a port
 
     // An agent that wants an id.
@@ -226,6 +236,7 @@ class Ownership {
     std::set<std::pair<std::uint16_t, routing::IpAddress>> hosts_;  // answered since the last turn
     routing::AgingIds<Released> released_;
     routing::AgingIds<IdConflict> last_conflicts_;
+    routing::AgingIds<Age> ages_;
     OwnershipOutput output_;
     std::uint64_t next_turn_ms_ = 0;
     std::uint64_t questions_ = 0;

@@ -2,6 +2,7 @@
 #include "controlplane/identity/stray_heartbeats.h"
 
 #include <algorithm>
+#include <charconv>
 #include <iterator>
 
 #include "controlplane/config/port_addresses.h"
@@ -42,6 +43,7 @@ std::optional<StrayVerdict> StrayHeartbeats::open(Case stray, std::uint64_t now_
 // A case is judged against the holders of that moment.
 std::optional<StrayVerdict> StrayHeartbeats::advance(Case& stray, std::uint64_t now_ms) {
     const IdHolders holders = ownership_.holders_of(stray.heartbeat.agent);
+    stray.heartbeat.holder_age_ms = 0;
     const auto unless_rival = [](std::optional<bool> rival, StrayVerdict taken) {
         return rival ? std::optional(*rival ? taken : StrayVerdict::register_again) : std::nullopt;
     };
@@ -50,6 +52,7 @@ std::optional<StrayVerdict> StrayHeartbeats::advance(Case& stray, std::uint64_t 
             stray.answer.reset();
             stray.number = kQuestionBit | ++questions_;
         }
+        stray.heartbeat.holder_age_ms = ownership_.age_ms_of(*holders.here, now_ms);
         return unless_rival(is_rival(*holders.here, stray, now_ms), StrayVerdict::taken_here);
     }
     const auto reached = std::ranges::find_if(holders.elsewhere, [](const RemoteHolder& holder) {
@@ -138,11 +141,13 @@ std::optional<bool> StrayHeartbeats::is_rival(const RemoteHolder& holder,
         return !(shared_address_of(port, from.ip.family) && from.source == 0) &&
                !has_service_address(port, from.ip.family);
     }
-    if (stray.answer == HolderVerdict::unsure) {
+    if (stray.answer && stray.answer->verdict == HolderVerdict::unsure) {
         stray.answer.reset();
         stray.asked = false;
     } else if (stray.answer) {
-        return stray.answer == HolderVerdict::lives;
+        const std::string& age = stray.answer->endpoint;
+        std::from_chars(age.data(), age.data() + age.size(), stray.heartbeat.holder_age_ms);
+        return stray.answer->verdict == HolderVerdict::lives;
     }
     if (!std::exchange(stray.asked, true)) {
         cluster_->send({holder.router,
@@ -172,7 +177,7 @@ bool StrayHeartbeats::take(const gossip::claims::HolderMessage& message, std::ui
              at != cases_.end() && at->second.heartbeat.agent == answer->agent;
              ++at) {
             if (at->second.asked && at->second.number == answer->number) {
-                at->second.answer = answer->verdict;
+                at->second.answer = *answer;
             }
         }
         return (answer->number & kQuestionBit) != 0;
@@ -196,10 +201,11 @@ void StrayHeartbeats::answer_router(const Case& stray, StrayVerdict verdict) {
     const HolderVerdict unless_taken =
         verdict == StrayVerdict::not_known_yet ? HolderVerdict::unsure : HolderVerdict::yields;
     const bool taken = verdict == StrayVerdict::taken_here;
-    cluster_->send(
-        {stray.asker.second,
-         HolderAnswer{
-             stray.number, stray.heartbeat.agent, taken ? HolderVerdict::lives : unless_taken}});
+    cluster_->send({stray.asker.second,
+                    HolderAnswer{stray.number,
+                                 stray.heartbeat.agent,
+                                 taken ? HolderVerdict::lives : unless_taken,
+                                 std::to_string(stray.heartbeat.holder_age_ms)}});
 }
 
 StrayOutput StrayHeartbeats::turn(std::uint64_t now_ms) {

@@ -34,6 +34,7 @@ struct StrayHeartbeat {
     routing::Endpoint from;
     std::uint64_t process = 0;  // its conversation id
     std::vector<std::uint8_t> frame{};
+    std::uint32_t holder_age_ms = 0;  // set with the verdict; 0: not known
 };
 
 struct StrayOutput {
@@ -103,7 +104,7 @@ class StrayHeartbeats {
         std::optional<Probe> probe{};
         unsigned repetitions = 0;
         bool asked = false;
-        std::optional<HolderVerdict> answer{};
+        std::optional<gossip::claims::HolderAnswer> answer{};
     };
 
     [[nodiscard]] std::optional<StrayVerdict> advance(Case& stray, std::uint64_t now_ms);

@@ -40,7 +40,9 @@ struct HolderAnswer {
     std::uint64_t number = 0;
     routing::AgentId agent;
     HolderVerdict verdict = HolderVerdict::unsure;
-    std::string endpoint{};  // of the holder, for people; at most 255 bytes
+    // Of the holder, for people; at most 255 bytes. For a question with `process` it has the
+    // holder's age instead, in decimal ms; 0 or empty: not known.
+    std::string endpoint{};
 };
 
 struct HolderMessage {

@@ -174,6 +174,7 @@ enum class Tlv : std::uint8_t {
     router_condition = 49,  // u8: RouterCondition
     heartbeat_ms = 50,      // u32, in an ack: the interval that is enough for an idle agent
     retry_ms = 51,          // u32, in an error: when the sender should ask again
+    age_ms = 52,            // u32: of a process with a key; in an error, of the id's holder
     left_out = 75,          // empty, in an error: not all listeners have got the message to all
     removed = 255,          // skipped; replaces a TLV that is no longer valid
 };

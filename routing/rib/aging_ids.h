@@ -45,6 +45,10 @@ class AgingIds {
     }
 
     // Null: not there. Valid until the map changes.
+    [[nodiscard]] const Value* find(const AgentId& id) const {
+        return const_cast<AgingIds*>(this)->find(id);
+    }
+
     [[nodiscard]] Value* find(const AgentId& id) {
         const auto place = places_.find(id);
         return place == places_.end() ? nullptr : &place->second->value;

@@ -70,7 +70,7 @@ Answer come_back_in(std::uint32_t ms) {
     return {.type = Type::error, .code = ErrorCode::overloaded, .numbers = {{Tlv::retry_ms, ms}}};
 }
 
-// Checks the proofs and tags of one agent, and blanks what follows from its keys.
+// Checks the proofs and tags of one agent, and blanks its age and what follows from its keys.
 class Verifier {
   public:
     explicit Verifier(const routing::KeyExchange& router) : router_(router) {}
@@ -87,7 +87,8 @@ class Verifier {
         if (find_tlv(payload, Tlv::cookie)) {
             check_proofs(whole, payload);
         }
-        for (const Tlv type : {Tlv::public_key, Tlv::key_share, Tlv::token, Tlv::signature}) {
+        for (const Tlv type :
+             {Tlv::public_key, Tlv::key_share, Tlv::token, Tlv::signature, Tlv::age_ms}) {
             if (const auto value = find_tlv(payload, type)) {
                 std::fill_n(datagram.begin() + (value->data() - whole.data()), value->size(), 0);
             }

@@ -156,6 +156,9 @@ void Datagrams::write_registration(std::uint32_t index,
     if (agent.offered_tags == Tags::all) {
         tlvs.put(Tlv::key_share, exchange_.public_key());
     }
+    if (agent.state != State::starting) {
+        tlvs.put_u32(Tlv::age_ms, 0);  // the value matters only if another process has the key
+    }
     tlvs.put(Tlv::agent_name, Roster::name(index));
     for (unsigned place = 0; place < roster_.capabilities(); ++place) {
         const std::string& name = roster_.capability(index, place).name;

@@ -60,6 +60,7 @@ ph_core* ph_core_new_with(const ph_options* options,
     feeds_open(core);
     core->deliveries.datagram_bytes = mtu - IP_UDP;
     core->registration.routers = routers != 0 ? routers : 1;
+    core->registration.opened_at = now;
     core->registration.conversation = random_id(core);
     write64(write64(core->conversation_secret.bytes, random_id(core)), random_id(core));
     if (mtu < MTU_MIN || mtu > MTU_MAX || !set_options(core, options)) {

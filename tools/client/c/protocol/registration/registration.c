@@ -5,6 +5,7 @@
 #include "protocol/common/common.h"
 
 enum {
+    TLV_AGE = 52,
     COOKIES_MAX = 12, /* for one request; each repetition may get one */
     DELAYS_MAX = 4,   /* refusals for a while in a row; then the next router is asked */
     NARROW_BYTES = DATAGRAM_MIN - HEADER, /* of a payload that fits any path */
@@ -82,11 +83,27 @@ static void try_again(ph_core* core, uint64_t now) {
     r->next_at = pace_plan_try(core, ++r->tries, may_be_held(core), now);
 }
 
+static uint8_t* write_age(struct registration* r, uint64_t now) {
+    const uint64_t age_ms = (now - earlier(now, r->opened_at)) / MS;
+    return write32(begin_tlv(r->tlvs, TLV_AGE, 4), (uint32_t)earlier(age_ms, UINT32_MAX));
+}
+
+/* Whether the id's holder has only taken it back, as it does after its router was silent. The
+ * margin is for rounding, and for clocks that run at different rates. */
+static bool is_holder_older(const struct registration* r, const struct frame* error, uint64_t now) {
+    const uint64_t own = now - r->opened_at;
+    uint64_t other;
+    return time_in(error, TLV_AGE, &other) && other > own + own / 1024 + 10 * MS;
+}
+
 /* Makes the payload of the request, for a new message id. */
 static void encode_request(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     r->pace.asked_at = now;
     ++r->number;
+    if (r->tlv_bytes != 0 && r->tlvs[0] == TLV_AGE) {
+        write_age(r, now);
+    }
     const struct frame frame = {.from = core->id,
                                 .conversation = r->conversation,
                                 .number = r->number,
@@ -141,7 +158,8 @@ void registration_start(ph_core* core, uint64_t now) {
     end_trial(r);
     if (!retry_after_holds_back(&r->retry_after, r->router, now)) {
         r->offered = 0;
-        ask_offers(core, write_settings(core, r->tlvs), now);
+        const bool tells_age = r->state != PH_NEW && has_key(&core->identity);
+        ask_offers(core, write_settings(core, tells_age ? write_age(r, now) : r->tlvs), now);
     } else if (r->asked == TYPE_REGISTER || !may_beat(r)) {
         r->asked = 0;
         r->next_at = r->retry_after.at;
@@ -399,7 +417,8 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
     struct registration* const r = &core->registration;
     const bool taken = is_taken(frame);
     const ph_error error = taken ? PH_ID_IN_USE : frame->performative;
-    if (asked == TYPE_HEARTBEAT && (error == SUPERSEDED || taken)) {
+    if (asked == TYPE_HEARTBEAT && (error == SUPERSEDED || taken) &&
+        !is_holder_older(r, frame, now)) {
         tell_reason(core, PH_CLOSED, frame);
         changed(core, PH_TAKEN, PH_CLOSED);
     } else if (asked == TYPE_HEARTBEAT) {

@@ -78,6 +78,7 @@ struct registration {
     uint64_t next_at;
     struct retry_after retry_after;
     struct pace pace;
+    uint64_t opened_at;
     uint64_t registered_at; /* of the last ack of a register */
     uint64_t joined_at;     /* of the last one after a router had lost the agent, or a move */
     bool returning;         /* the next one is such */
