@@ -33,7 +33,6 @@ class Kind:
     needs: tuple[object, ...] = ()  # routers and roles whose processes no other fault may touch
     pairs: bool = True
     only_in_rack: bool = False
-    copies: bool = False  # frames
 
     def goes_with(self, other: Kind) -> bool:
         return self != other and self.pairs and other.pairs and not {*self.needs} & {*other.needs}

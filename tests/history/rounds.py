@@ -53,7 +53,7 @@ class Rounds:
         damages = [kind.damage for kind in plan.kinds]
         if any(damage.no_management for damage in damages):
             # A move that the previous round still causes would be a second fault.
-            self._await(lambda: all(link.has_returned() for link in self._links), RETURN_SECONDS)
+            self._await(self._have_returned, RETURN_SECONDS)
         self._record.write("round", plan.number, plan.name)
         faults = []
         for place, kind in enumerate(plan.kinds):
@@ -83,6 +83,9 @@ class Rounds:
                   for name, status in self._site.lab.stop().items() if status]
         for text in wrong:
             self._record.write("router", text)
+
+    def _have_returned(self) -> bool:
+        return all(link.has_returned() for link in self._links)
 
     def _recover(self) -> None:
         """Does what a supervisor and an operator would do, and waits until all is well."""

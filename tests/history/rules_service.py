@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from .record import Record, Round, Span
-from .violation import Violation, damages, without_way_by_name
+from .violation import Violation, damages, with_hidden_agents, without_way_by_name
 
 DEAF_SECONDS = 10.0
 SILENCE_SECONDS_MIN = 0.3  # pings come every 0.1 s
@@ -86,10 +86,10 @@ def ended(record: Record) -> Iterator[Violation]:
 
 
 def still_streams(record: Record) -> Iterator[Violation]:
-    wayless = without_way_by_name(record)
+    wayless, hidden = without_way_by_name(record), with_hidden_agents(record)
     for span, call in record.pauses:
         ends = (call.sender.agent.name, call.arrivals[-1].process.agent.name)
-        for part in span.without(wayless[ends[0]] + wayless[ends[1]]):
+        for part in span.without(wayless[ends[0]] + wayless[ends[1]] + hidden):
             if part.seconds > DEAF_SECONDS and not call.sender.agent.is_guest:
                 yield Violation("deaf", part, ends,
                                 f"{call.label} stood still for {part.seconds:.2f} s")

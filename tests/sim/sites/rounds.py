@@ -10,6 +10,7 @@ from history.record import LINGERING
 from history.rounds import Rounds
 from history.rules_health import OUTAGE_SECONDS
 from lab.router import AdminError
+from lab.site import R1, R2, R3
 
 from .agents import VirtualProcesses
 from .laboratory import VirtualRouter
@@ -41,10 +42,13 @@ class VirtualRounds(Rounds):
 
     def _watch(self) -> float:
         now = self._clock.now()
-        if now >= self._checked_at + CHECK_SECONDS or now >= self._checked_at + 1.0 and any(
-                OUTAGE_SECONDS - 2.0 < now - pings[-1] for pings in self._record.pings.values()
-                if pings):
+        silence = now - min((pings[-1] for pings in self._record.pings.values() if pings),
+                            default=now)
+        if now >= self._checked_at + (1.0 if silence > OUTAGE_SECONDS - 2.0 else CHECK_SECONDS):
             self._check_health()
+            if silence > OUTAGE_SECONDS and not any(
+                    each.red for each in self._record.health[-len(self._site.routers):]):
+                self._record.write("health", now, "r1", self._cluster_check())
         return now + 1.0
 
     def _check_health(self) -> None:
@@ -59,6 +63,14 @@ class VirtualRounds(Rounds):
             except (OSError, AdminError) as error:
                 problems = {"check": str(error)}
             self._record.write("health", begin, router.name, problems)
+
+    def _have_returned(self) -> bool:
+        """Whether each agent with a list of routers is at the first one."""
+        roster = self._agents.roster
+        return all({roster.id_of(name) for name in roster.names
+                    if roster.agents[name].routers[0] == address}
+                   <= {row["agent"] for row in rows_of(router, "agents")}
+                   for address, router in zip((R1, R2, R3), self._site.routers.values()))
 
     def _green(self) -> bool:
         if self._clock.now() >= self._checked_at + 1.0:
@@ -83,9 +95,11 @@ class VirtualRounds(Rounds):
                 yield f"the routers have {agent.name} at {places}"
         if (masters := site.masters()) != site.expected_masters():
             yield f"the masters of the shared address are {masters}"
-        compared = routers[0].command("cluster", "check")
-        if (compared["result"] != "equal" and any(peer["answer"] != "equal"
-                                                  for peer in compared["peers"])
-                or compared["routers"] != len(routers) or compared["inconsistencies"]
-                or any(each["code"] not in LINGERING for each in compared["findings"])):
-            yield f"cluster check says {compared}"
+        yield from self._cluster_check().values()
+
+    def _cluster_check(self) -> dict[str, str]:
+        said = self._site.routers[1].command("cluster", "check")
+        fails = (any(peer["answer"] != "equal" for peer in said["peers"]) or said["inconsistencies"]
+                 or said["routers"] != len(self._site.routers)
+                 or any(each["code"] not in LINGERING for each in said["findings"]))
+        return {"cluster check": f"cluster check says {said}"} if fails else {}

@@ -53,7 +53,9 @@ ssize_t Disk::write(int fd, ByteView data, off_t offset) {
         end = std::min(at + kSectorBytes - (offset + at) % kSectorBytes, std::ssize(data));
         file.sectors.push_back({offset + at, Bytes(before.begin() + at, before.begin() + end)});
     }
-    return real_call<ssize_t>(SYS_pwrite64, fd, data.data(), data.size(), offset);
+    const auto written = real_call<ssize_t>(SYS_pwrite64, fd, data.data(), data.size(), offset);
+    futimes(fd, std::array{wall_time_of(now()), wall_time_of(now())}.data());
+    return written;
 }
 
 int Disk::sync(int fd) {

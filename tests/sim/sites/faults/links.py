@@ -27,4 +27,4 @@ def impair(link: str, verb: str, site: VirtualSite, _: VirtualProcesses) -> Faul
 def kinds(_: Scenario) -> Iterator[Kind]:
     for link in PORTS:
         for verb in EFFECTS:
-            yield Kind(f"{link} link {verb}", partial(impair, link, verb), copies=verb == "copies")
+            yield Kind(f"{link} link {verb}", partial(impair, link, verb))

@@ -13,6 +13,7 @@ from lab.site_faults import Fault
 from ..agents import VirtualProcesses
 from ..scenario import Scenario
 from ..virtual_site import VirtualSite
+from .failed_member import DETECTION_SECONDS
 
 
 def move(lacks_management: bool, site: VirtualSite, agents: VirtualProcesses) -> Fault:
@@ -22,8 +23,8 @@ def move(lacks_management: bool, site: VirtualSite, agents: VirtualProcesses) ->
     agents.clock.let_pass(1.0)
     cut = site.faults.drop('iifname "m*"') if lacks_management else Fault()
     crash = site.faults.kill(2)
-    agents.expect("deaf", 4.0 + 2 * GAP_SECONDS, lambda: stream.outcome == "ok",
-                  f"{stream.label} is complete")
+    seconds = 4.0 + 2 * GAP_SECONDS + lacks_management * DETECTION_SECONDS
+    agents.expect("deaf", seconds, lambda: stream.outcome == "ok", f"{stream.label} is complete")
     return Fault(caller.kill, provider.kill, cut.undo, crash.undo)
 
 
