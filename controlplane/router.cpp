@@ -401,6 +401,7 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                        cluster == nullptr ? nullptr : &cluster->commands()});
     add<LimitsModule>({config_, modules_});
     add<PeersModule>({clock_,
+                      *publisher_,
                       tables.rib(),
                       routes.router_table(),
                       get<SharedAddressModule>(),

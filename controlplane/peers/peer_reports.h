@@ -30,6 +30,8 @@ class PeerReports {
     // False: the report was not asked for, or is older than the last one.
     bool take(const std::string& router, const PeerReport& report, std::uint64_t now_ms);
 
+    // Whether the router has answered before, but not the last two questions.
+    [[nodiscard]] bool has_fallen_silent(const std::string& router, std::uint64_t now_ms) const;
     // The routers whose last report still counts, with their tenants.
     [[nodiscard]] std::vector<std::pair<std::string, TenantDigest>> tenants(
         std::uint64_t now_ms) const;

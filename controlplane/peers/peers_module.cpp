@@ -113,10 +113,15 @@ bool PeersModule::poll(Phase phase, std::uint64_t now_ms) {
         rival_masters_.note_own(served(), now_ms);
         names_.forget_unused(now_ms);
         ask_all(false);
+        find_silent_members(now_ms);
     } else if (phase == Phase::upkeep && parts_.cluster != nullptr) {
         exchange_messages(now_ms);
     }
     return false;
+}
+
+void PeersModule::contribute(dataplane::ForwardingState& state) const {
+    state.silent_members = silent_members_;
 }
 
 void PeersModule::report(Json& snapshot) {
@@ -166,6 +171,22 @@ void PeersModule::ask_all(bool for_findings) {
         }
     }
     reports_.ask(routers, for_findings);
+}
+
+void PeersModule::find_silent_members(std::uint64_t now_ms) {
+    if (parts_.cluster == nullptr || parts_.publisher.state().access == nullptr) {
+        return;
+    }
+    std::vector<std::uint16_t> silent;
+    for (const RouterMember& router : parts_.cluster->cluster().routers()) {
+        const auto slot = parts_.router_table.find_router(router.name);
+        if (slot && router.enforces_access &&
+            (router.membership != gossip::claims::Membership::alive ||
+             reports_.has_fallen_silent(router.name, now_ms))) {
+            silent.push_back(*slot);
+        }
+    }
+    parts_.publisher.invalidate_if(std::exchange(silent_members_, silent) != silent);
 }
 
 void PeersModule::exchange_messages(std::uint64_t now_ms) {

@@ -13,6 +13,7 @@
 
 #include "controlplane/cluster/cluster_module.h"
 #include "controlplane/cluster/member_health.h"
+#include "controlplane/core/publisher.h"
 #include "controlplane/monitoring/monitoring_module.h"
 #include "controlplane/peers/peer_reports.h"
 #include "controlplane/peers/remote_names.h"
@@ -26,6 +27,7 @@ class PeersModule final : public Module, public MemberHealth {
   public:
     struct Parts {
         const ControlClock& clock;
+        Publisher& publisher;
         const routing::Rib& rib;
         const RouterTable& router_table;
         SharedAddressModule& shared_addresses;
@@ -42,6 +44,7 @@ class PeersModule final : public Module, public MemberHealth {
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
                                                             std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+    void contribute(dataplane::ForwardingState& state) const override;
     void report(Json& snapshot) override;
 
     void ask_for_findings() override { ask_all(true); }
@@ -55,6 +58,7 @@ class PeersModule final : public Module, public MemberHealth {
 
   private:
     void ask_all(bool for_findings);
+    void find_silent_members(std::uint64_t now_ms);
     void exchange_messages(std::uint64_t now_ms);
     void take(const std::string& router, const PeerMessage& message, std::uint64_t now_ms);
     void tell_findings(std::uint64_t now_ms);
@@ -68,6 +72,7 @@ class PeersModule final : public Module, public MemberHealth {
     TenantDigest tenants_;
     std::string new_rules_;  // the kinds in use that older routers do not enforce
     PeerReports reports_;
+    std::vector<std::uint16_t> silent_members_;
     RivalMasters rival_masters_;
     RemoteNames names_;
     // The routers that wait for this router's findings, with the time of their question.

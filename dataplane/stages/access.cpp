@@ -129,8 +129,9 @@ bool is_on_way_back(const Burst& burst, unsigned lane, const ForwardingState& fo
 bool is_left_to_callers_router(const Burst& burst,
                                unsigned lane,
                                const ForwardingState& forwarding) noexcept {
-    return forwarding.condition == routing::RouterCondition::no_moves &&
-           burst.dst_route[lane]->kind == routing::RouteKind::remote &&
+    const FibEntry& caller = *burst.dst_route[lane];
+    return caller.kind == routing::RouteKind::remote &&
+           std::ranges::count(forwarding.silent_members, caller.router) != 0 &&
            routing::way_back::serves_request(header_in(burst, lane)) &&
            !comes_over_fabric(burst, forwarding) &&
            !lacks_right_to_call(burst, lane, *forwarding.access);
