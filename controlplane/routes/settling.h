@@ -16,6 +16,7 @@ class Settling {
     static constexpr std::uint64_t kSettleMs = 2'500;
     // A router whose seeds do not answer works alone after this time.
     static constexpr std::uint64_t kFirstClaimsMs = 10'000;
+    static constexpr std::uint64_t kPauseMs = 1'000;
 
     // The router has seeds, so other routers will tell it of their agents.
     void expect_claims() noexcept { awaits_claims_ = true; }
@@ -57,6 +58,15 @@ class Settling {
         }
     }
 
+    // The control thread runs. If it has stood still, agents may have left for other routers.
+    void note_cycle(std::uint64_t now_ms) noexcept {
+        if (cycle_ms_ && now_ms >= *cycle_ms_ + kPauseMs) {
+            knows_moves_at_ms_ = now_ms + kSettleMs;
+            note_router(now_ms);
+        }
+        cycle_ms_ = now_ms;
+    }
+
     [[nodiscard]] bool may_have_missed_moves(std::uint64_t now_ms) const noexcept {
         return now_ms < knows_moves_at_ms_;
     }
@@ -68,6 +78,7 @@ class Settling {
 
   private:
     std::optional<std::uint64_t> began_ms_;
+    std::optional<std::uint64_t> cycle_ms_;
     std::optional<std::size_t> agents_;  // when they last counted as many more
     std::uint64_t settled_at_ms_ = 0;
     std::uint64_t knows_moves_at_ms_ = 0;

@@ -13,6 +13,9 @@ bool SettlingModule::poll(Phase phase, std::uint64_t now_ms) {
         settling_.note_agents(parts_.rib.agents().size(), kManyAgents, now_ms);
     } else if (phase == Phase::next_hops) {
         watch_routers(now_ms);
+        if (!in_use_.empty()) {
+            settling_.note_cycle(now_ms);
+        }
         const dataplane::ForwardingState& state = parts_.publisher.state();
         settling_.note_service(
             state.gives_agents_away, state.condition == routing::RouterCondition::no_moves, now_ms);

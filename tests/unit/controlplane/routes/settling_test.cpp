@@ -53,6 +53,17 @@ TEST(settling, a_router_that_gave_agents_away_misses_moves_until_it_has_the_clai
     EXPECT_FALSE(state.may_have_missed_moves(32'500) || state.is_unsettled(32'500));
 }
 
+TEST(settling, a_router_that_has_stood_still_may_have_missed_moves) {
+    Settling state;
+    state.note_serving(0);
+    state.note_cycle(10'000);
+    state.note_cycle(10'999);
+    EXPECT_FALSE(state.may_have_missed_moves(10'999) || state.is_unsettled(10'999));
+    state.note_cycle(12'000);
+    EXPECT_TRUE(state.may_have_missed_moves(14'499) && state.is_unsettled(14'499));
+    EXPECT_FALSE(state.may_have_missed_moves(14'500) || state.is_unsettled(14'500));
+}
+
 }  // namespace posthaste::controlplane
 
 TEST(settling, lasts_while_many_agents_return_and_does_not_begin_again_for_them) {
