@@ -224,6 +224,13 @@ void SharedAddresses::advance(std::uint64_t now_ms) {
             port.foreign_until_ms = 0;
             port.router->announce_again(now_ms);
         }
+        // With the ports' own MAC addresses, hosts keep that of a master which this one never
+        // heard.
+        if (port.foreign_until_ms != 0 && now_ms >= port.announce_at_ms) {
+            constexpr std::uint64_t kAnnounceMs = 500;
+            port.announce_at_ms = now_ms + kAnnounceMs;
+            port.router->announce_again(now_ms);
+        }
         watch_hearing(port, now_ms);
         port.router->advance(now_ms);
     }

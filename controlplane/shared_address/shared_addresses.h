@@ -117,6 +117,7 @@ class SharedAddresses {
         PortFacts facts;
         HearingWatch hearing;
         std::uint64_t foreign_until_ms = 0;  // 0: there is no foreign group
+        std::uint64_t announce_at_ms = 0;    // while there is one
         bool wants_poll = false;
         VirtualRouterState told_state = VirtualRouterState::initialize;
         std::optional<routing::IpAddress> told_server;
