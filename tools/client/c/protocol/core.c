@@ -202,7 +202,11 @@ static bool take_from_router(ph_core* core, const struct frame* frame) {
         registration_conflict(core, frame, now);
     } else if (frame->conversation == core->registration.conversation) {
         const ph_state before = core->registration.state;
+        const uint64_t joins = core->registration.joins;
         registration_answer(core, frame, now);
+        if (core->registration.joins != joins) {
+            report_chosen_again(core);
+        }
         follow_registration(core, before);
     } else if (frame->type == TYPE_ERROR) {
         repairs_error(core, frame);

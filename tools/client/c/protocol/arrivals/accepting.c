@@ -36,6 +36,27 @@ void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait) {
     }
 }
 
+static void note_chosen(ph_core* core, const struct frame* frame) {
+    struct arrivals* const all = &core->arrivals;
+    if ((frame->flags & EXTENDED) != 0 && !same_id(&frame->to, &core->id)) {
+        all->chosen[all->chosen_count++ % CHOSEN_MAX] = (struct chosen){
+            {frame->from, frame->conversation, frame->number}, core->now + 2000 * MS};
+    }
+}
+
+void report_chosen_again(ph_core* core) {
+    for (unsigned i = 0; i < CHOSEN_MAX && !core->closing; ++i) {
+        const struct chosen* const each = &core->arrivals.chosen[i];
+        const struct frame frame = {.from = each->key.from,
+                                    .conversation = each->key.conversation,
+                                    .number = each->key.number,
+                                    .flags = EXTENDED};
+        if (core->now < each->until) {
+            report(core, &frame, TAKEN, NULL, 0, 0);
+        }
+    }
+}
+
 /* A basic sender gives up after any refusal, and tries again after silence. */
 void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code) {
     const uint8_t detail = (uint8_t)code;
@@ -118,5 +139,6 @@ void arrival_complete(ph_core* core, struct arrival* arrival) {
         soon = false;
         order_release(core, arrival->order);
     }
+    note_chosen(core, frame);
     report_taken(core, arrival, soon ? kReportWait : 0);
 }

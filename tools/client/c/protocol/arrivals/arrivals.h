@@ -52,6 +52,8 @@ bool inbox_accept(ph_core* core, struct arrival* arrival);
 /* Whether the message has come before. */
 bool arrival_is_known(ph_core* core, const struct frame* frame, uint64_t hash);
 void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait);
+/* After a move. The first reports may be lost, and repetitions now go to other providers. */
+void report_chosen_again(ph_core* core);
 /* Whether a new message is taken. If not, the sender is told why. */
 bool arrival_admit(ph_core* core, struct arrival* arrival);
 void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code);

@@ -39,6 +39,7 @@ static void probe(ph_core* core, struct arrival* arrival) {
             arrival_refuse(core, frame, DRAINING);
             return;
         }
+        fail_given_up(core, &frame->from);
     } else if (frame->data[0] == ASK || frame->data[0] == CANCEL) {
         const struct frame about = {.from = frame->from,
                                     .conversation = frame->conversation,

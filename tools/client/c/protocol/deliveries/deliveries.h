@@ -117,6 +117,8 @@ void job_fail(
     ph_core* core, struct job* job, const char* text, const ph_header* headers, unsigned attempt);
 /* Fails a caller's unanswered jobs that have come before a time, since no answer would arrive. */
 void fail_jobs(ph_core* core, struct sender* caller, uint64_t before, ph_error cause);
+/* The caller pings, so it may still wait for answers that were given up while it was away. */
+void fail_given_up(ph_core* core, const ph_id* caller);
 /* Ends all, since the agent is closed. */
 void deliveries_end(ph_core* core);
 

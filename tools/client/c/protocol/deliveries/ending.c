@@ -103,6 +103,29 @@ void fail_jobs(ph_core* core, struct sender* caller, uint64_t before, ph_error c
     }
 }
 
+void fail_given_up(ph_core* core, const ph_id* caller) {
+    struct callers* const all = &core->callers;
+    for (unsigned i = 0; i < earlier(all->given_up_count, GIVEN_UP_MAX); ++i) {
+        if (same_id(&all->given_up[i].from, caller)) {
+            struct job ended = {
+                .key = all->given_up[i], .deadline = NEVER, .abandoned = true, .extended = true};
+            all->given_up[i].from = (ph_id){{0}};
+            tell_blocked(core, &ended, PH_UNKNOWN_AGENT, 0);
+        }
+    }
+}
+
+static void note_given_up(ph_core* core, const struct delivery* answer, ph_error error) {
+    struct callers* const all = &core->callers;
+    const bool is_away = error == PH_UNKNOWN_AGENT || error == PH_NO_PROVIDER || error == PH_GONE ||
+                         (error == PH_NO_ANSWER && answer->patience != 0);
+    if (is_away && (answer->job == NULL || !answer->job->abandoned)) {
+        all->given_up[all->given_up_count++ % GIVEN_UP_MAX] =
+            answer->job != NULL ? answer->job->key
+                                : (struct key){answer->to.id, answer->conversation, answer->number};
+    }
+}
+
 static void ping_ended(ph_core* core, const struct delivery* ping, ph_error error) {
     struct path* const peer = ping->origin;
     peer->ping = NULL;
@@ -139,6 +162,7 @@ static void answer_ended(ph_core* core, const struct delivery* answer, ph_error 
         tell_blocked(
             core, job, answer->code, answer->role == AN_ANSWER ? answer->copies.attempt : 0);
     }
+    note_given_up(core, answer, error);
     if (job != NULL && answer->role == AN_ANSWER) {
         job_forget(core, job);
     } else if (job != NULL) {

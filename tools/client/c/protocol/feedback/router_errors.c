@@ -127,6 +127,7 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     path->unreachable = (frame->flags & UNREACHABLE) != 0;
     if ((frame->flags & (UNREACHABLE | UNSETTLED)) != 0 ||
         (!extended && is_unsettled(core, core->now))) {
+        path->lapsed |= is_direct(delivery) && code == PH_UNKNOWN_AGENT;
         path->denied_at = NEVER;
         return;
     }

@@ -57,6 +57,14 @@ struct seen {
     uint64_t since;
 };
 
+/* A message for which a router has chosen this provider. */
+struct chosen {
+    struct key key;
+    uint64_t until; /* later, a sender without its report asks all providers */
+};
+
+enum { CHOSEN_MAX = 64 };
+
 struct arrivals {
     struct seen seen[2]; /* now, and before */
     struct table transfers, orders, early, jobs;
@@ -70,6 +78,8 @@ struct arrivals {
     uint64_t check_at;             /* nothing is due before, but for reports */
     struct link reporting, urgent; /* paths */
     uint64_t report_at;            /* then all reports leave */
+    unsigned chosen_count;
+    struct chosen chosen[CHOSEN_MAX]; /* a ring of the last ones */
 };
 
 enum { STALLED_MS = 2000 }; /* of silence, after which a message may lose its room */

@@ -99,9 +99,9 @@ struct path {
     ph_error code;      /* of their last error, until a report comes */
     uint64_t code_at;
     bool unreachable;
-    bool gone;   /* the agent, until a frame of it comes */
-    bool lapsed; /* it had been silent when routers forgot it: its lease has ended, but it may live
-                  */
+    bool gone; /* the agent, until a frame of it comes */
+    /* Routers have forgotten it, but it may live: its lease has ended, or its router has failed. */
+    bool lapsed;
     struct listed* listed; /* providers, sorted by id */
     size_t listed_count;
     uint64_t listed_at;

@@ -42,6 +42,8 @@ struct tenant {
     char name[PH_TENANT_BYTES]; /* empty: the agents without a tenant */
 };
 
+enum { GIVEN_UP_MAX = 64 };
+
 enum { LAST_SEEN = 32 };
 
 /* A part of each path. */
@@ -106,4 +108,7 @@ struct callers {
     struct link blocked; /* jobs whose handlers wait for room */
     uint64_t look_at, blocked_look_at;
     bool has_returned; /* a request */
+    /* A ring of the requests whose answers were given up, since their callers were away. */
+    struct key given_up[GIVEN_UP_MAX];
+    unsigned given_up_count;
 };
