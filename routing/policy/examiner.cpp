@@ -48,6 +48,11 @@ bool is_paced(const Fragment& fragment) noexcept {
            ((fragment.flags & flag::acknowledge) != 0 && fragment.count > kFirstFragments);
 }
 
+// A sender that repeats such a fragment may send no other one before its report.
+bool awaits_first_report(const Fragment& fragment) noexcept {
+    return fragment.index == 0 && sender_can_resend(fragment.flags);
+}
+
 // For a fragment that came again, while the message has not moved on. If that keeps happening, the
 // receiver does not ask for the missing ones: it has none of them, or only the router lacks them.
 // An extended sender repeats sooner, so it gets more tries.
@@ -195,10 +200,17 @@ FragmentDecision Examiner::decide(LongMessage& message,
                                   Arrival arrival) noexcept {
     if (arrival.is_recorded) {
         const bool is_unsearched = message.is_searching && fragment.index >= message.searched;
-        arrival.is_suspect =
-            is_unsearched && (arrival.is_new || message.is_enforced) &&
-            search_.search_early(message, fragment.index, fragment.frame.payload());
+        const PolicyMask suspected =
+            is_unsearched && (arrival.is_new || message.is_enforced)
+                ? search_.search_early(message, fragment.index, fragment.frame.payload())
+                : 0;
+        arrival.is_suspect = suspected != 0;
         judge(message);
+        // The rest may never come. After the refusal, each record comes alone for its own verdict.
+        if (arrival.is_suspect && !arrival.is_new && awaits_first_report(fragment) &&
+            message.form == flag::packed && !acts(message, actions_.stopping())) {
+            give_verdict(message, static_cast<unsigned>(std::countr_zero(suspected)));
+        }
     }
     FragmentDecision decision;
     if (acts(message, actions_.drop | (message.follows_redirects ? actions_.redirect : 0))) {
@@ -398,7 +410,9 @@ Fate Examiner::put_aside(LongMessage& message, const Fragment& fragment, bool is
             const PolicyMask rivals = message.among & actions_.mirror & (leading(message) - 1);
             fate = rivals == 0 ? Fate::stand_in : Fate::wait;
         }
-        return is_last(fragment) ? after_stall(message, fragment, fate) : Fate::wait;
+        return is_last(fragment) || awaits_first_report(fragment)
+                   ? after_stall(message, fragment, fate)
+                   : Fate::wait;
     }
     if (!messages_.make_room(message,
                              message.waiting.chunks_for(pool, fragment.index, fragment.frame))) {

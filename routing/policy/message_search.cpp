@@ -164,9 +164,9 @@ RuleScanner::Bytes FragmentSearch::headers_of_next(const LongMessage& message) n
     return texts_of_headers({pack_.begin(), end});
 }
 
-bool FragmentSearch::search_early(LongMessage& message,
-                                  std::uint16_t index,
-                                  RuleScanner::Bytes payload) noexcept {
+PolicyMask FragmentSearch::search_early(LongMessage& message,
+                                        std::uint16_t index,
+                                        RuleScanner::Bytes payload) noexcept {
     const bool has_headers = has_library_headers(message.form);
     const bool begins_pack = message.form == flag::packed && index == 0;
     scanner_.begin();
@@ -196,7 +196,7 @@ bool FragmentSearch::search_early(LongMessage& message,
         matched |=
             scanner_.search_headers(message.among, payload, {.headers_at = 0, .is_fragment = true});
     }
-    return (matched & actions_.stopping()) != 0 || scanner_.failed();
+    return (scanner_.failed() ? message.among : matched) & actions_.stopping();
 }
 
 void FragmentSearch::search_next(LongMessage& message,

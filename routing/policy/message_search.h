@@ -37,10 +37,10 @@ class FragmentSearch {
     void add(LongMessage& message, std::uint16_t index, RuleScanner::Bytes payload) noexcept;
 
     // Searches a fragment by itself, before its turn. Notes the matches that the whole message is
-    // sure to have. True: a policy that drops or redirects may match it.
-    [[nodiscard]] bool search_early(LongMessage& message,
-                                    std::uint16_t index,
-                                    RuleScanner::Bytes payload) noexcept;
+    // sure to have. Returns the policies that may drop or redirect it.
+    [[nodiscard]] PolicyMask search_early(LongMessage& message,
+                                          std::uint16_t index,
+                                          RuleScanner::Bytes payload) noexcept;
 
     // Searches the fragment whose turn it is, and does nothing else. `headers`: as in
     // Streams::Piece.
