@@ -87,6 +87,10 @@ void ClusterRoutes::claim(const AgentRecord& session) {
     if (!session.offers.empty()) {
         load_is_due(agent);
     }
+    // It has closed its old socket. While its new router is masked, it would count as stopped.
+    if (session.unreachable && parts_.plane.own().is_over(agent)) {
+        to_close_.push_front(agent);
+    }
     if (attachment.restored) {
         parts_.rib.set_claimed(agent, registration.moves, registration.since);  // as in the store
     } else {
