@@ -8,11 +8,12 @@ from lab.hosts import CLIENT
 from testing import earlier_release
 
 sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance")]
-from clients import c_core, released_core  # noqa: E402
+from clients import c_core, released_core, routers  # noqa: E402
 
 
 @pytest.fixture(name="core", scope="session")
 def class_of_the_cores(build):
+    routers.Cluster.build = build
     return c_core.core_of(build / "tests/sim/libclient-simulation.so")
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from clients.calls import data_of
 from clients.network import Link
-from clients.routers import DRAINING
+from clients.wire import DRAINING
 from test_client_simulation import Scene
 
 

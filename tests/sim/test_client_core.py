@@ -7,7 +7,7 @@ import time
 import pytest
 
 from clients.calls import Call
-from clients.routers import EXTENDED, HEADER, MESSAGE
+from clients.wire import EXTENDED, HEADER, MESSAGE
 
 RECEIVER = bytes(15) + b"r"
 MIB = 2**20

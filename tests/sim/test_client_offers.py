@@ -5,10 +5,11 @@ import struct
 import uuid
 
 import pytest
+from harness import NAMESPACE
 
 from clients.c_core import ANSWER, Event
-from clients.routers import (
-    ACK, ERROR, EXTENDED, HEADER, MESSAGE, NAMESPACE, QUERY, QUERY_REPLY, REGISTER, ROUTER,
+from clients.wire import (
+    ACK, ERROR, EXTENDED, HEADER, MESSAGE, QUERY, QUERY_REPLY, REGISTER, ROUTER,
     UNAUTHORISED, UNKNOWN_CAPABILITY, read_tlvs)
 
 AGENT, OTHER = bytes(15) + b"a", bytes(15) + b"o"

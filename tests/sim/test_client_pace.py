@@ -6,7 +6,8 @@ import pytest
 
 from clients.calls import Call
 from clients.processes import World
-from clients.routers import DEREGISTER, HEARTBEAT, HELLO, REGISTER
+from clients.routers import SETTLE_SECONDS
+from clients.wire import DEREGISTER, HEARTBEAT, HELLO, REGISTER
 
 TLV_LOAD, TLV_SESSION = 35, 41
 
@@ -15,8 +16,8 @@ class Site(World):
     """Routers with the default lease, and their agents."""
 
     def __init__(self, core, routers, told, lease):
-        super().__init__(1, {"": core}, routers=routers)
-        self.cluster.lease, self.cluster.idle_seconds, self.cluster.greets = lease, told, True
+        super().__init__(1, {"": core}, routers=routers, lease=lease)
+        self.script.idle_seconds = told
 
     def add(self, *offers):
         return self.start("", offers)
@@ -83,7 +84,7 @@ def test_an_idle_agent_keeps_the_told_interval_within_its_limits(sites, told, le
 def test_heartbeats_come_every_second_again_when_the_router_tells_nothing(sites):
     site = sites(1, 10)
     idle_agent(site)
-    site.cluster.idle_seconds = 0
+    site.script.idle_seconds = 0
     site.next_request(HEARTBEAT)
     assert len(site.requests(10)) in (10, 11)
 
@@ -93,10 +94,10 @@ def test_idle_agents_spread_over_an_interval_that_changes(sites):
     for _ in range(200):
         site.add()
     site.clock.run(3)
-    site.cluster.idle_seconds = 9
+    site.script.idle_seconds = 9
     site.clock.run(12)
     for step in range(50):
-        site.clock.after(step, setattr, site.cluster, "idle_seconds", 9 + step % 7 / 100)
+        site.clock.after(step, setattr, site.script, "idle_seconds", 9 + step % 7 / 100)
     beats = site.requests(45)
     assert 950 < len(beats) < 1_050 and most_in_a_second(beats) < 40
 
@@ -183,7 +184,7 @@ def test_work_ends_the_long_wait_at_a_silent_router(sites):
 def test_only_agents_with_work_hurry_at_a_crowded_router_that_shuts_down(sites):
     site = sites(1, 10)
     agent = idle_agent(site)
-    site.cluster.leaving.add(0)
+    site.script.leaving.add(0)
     assert len(site.requests(25)) == 2
     agent.call(Call("job", is_request=False, once=True))
     assert len(site.requests(1)) >= 9
@@ -193,18 +194,18 @@ def test_only_agents_with_work_hurry_at_a_crowded_router_that_shuts_down(sites):
     (0, 0.02, 0.024), (0.4, 0.4, 0.451), (20, 20, 20.251), (4e6, 30, 30.251)])
 def test_a_register_comes_back_at_the_named_time(sites, named, least, most):
     site = sites()
-    site.cluster.waits[0, REGISTER] = named
+    site.script.waits[0, REGISTER] = named
     agent = site.add()
     waits = gaps(site.requests(10 * most))
     assert len(waits) >= 9 and least <= min(waits) < max(waits) <= most
-    site.cluster.waits.clear()
+    site.script.waits.clear()
     assert site.clock.run(most, lambda: site.router_of(agent) == 0)
 
 
 def forgotten_agent(site, named):
     """It is idle, and its router is full."""
     agent = idle_agent(site)
-    site.cluster.waits[0, REGISTER] = named
+    site.script.waits[0, REGISTER] = named
     site.cluster.restart(0)
     return agent
 
@@ -238,10 +239,10 @@ def test_an_agent_that_gets_work_does_not_wait_long_for_its_router(sites):
 def test_an_agent_works_and_beats_while_a_change_waits(sites):
     site = sites(2, 0, 3)
     caller, provider = site.add(), idle_agent(site, "job")
-    site.cluster.waits[0, REGISTER] = 10
+    site.script.waits[0, REGISTER] = 10
     provider.later(0, lambda: provider.core.drain(site.clock.now))
     named_at = site.next_request(REGISTER).at
-    site.cluster.waits.clear()
+    site.script.waits.clear()
     provider.later(2, lambda: provider.core.drain(site.clock.now))  # a further change waits too
     calls = [Call("job") for _ in range(9)]
     for second, call in enumerate(calls):
@@ -255,7 +256,7 @@ def test_an_agent_works_and_beats_while_a_change_waits(sites):
 def test_a_router_that_dies_while_a_change_waits_is_left_as_soon_as_ever(sites):
     site = sites(2)
     agent = idle_agent(site, "job")
-    site.cluster.waits[0, REGISTER] = 20
+    site.script.waits[0, REGISTER] = 20
     agent.later(0, lambda: agent.core.drain(site.clock.now))
     site.clock.run(3)
     site.cluster.crash(0)
@@ -267,7 +268,7 @@ def test_a_router_that_dies_while_a_change_waits_is_left_as_soon_as_ever(sites):
     ((5, 2, 9), [0, 1, 1], 2)])
 def test_a_new_agent_asks_its_other_routers_before_a_long_wait(sites, waits, routers, seconds):
     site = sites(3)
-    site.cluster.waits = {(router, REGISTER): wait for router, wait in enumerate(waits) if wait}
+    site.script.waits = {(router, REGISTER): wait for router, wait in enumerate(waits) if wait}
     site.add()
     asked = site.requests(seconds + 0.3, REGISTER)
     assert [each.router for each in asked] == routers and asked[-1].at >= asked[0].at + seconds
@@ -277,7 +278,7 @@ def test_a_new_agent_asks_its_other_routers_before_a_long_wait(sites, waits, rou
 def test_a_deregister_waits_only_for_a_short_time(sites, named, count):
     site = sites()
     agent = idle_agent(site)
-    site.cluster.waits[0, DEREGISTER] = named
+    site.script.waits[0, DEREGISTER] = named
     agent.later(0, lambda: agent.core.end(site.clock.now))
     asked = site.requests(20)
     assert [each.kind for each in asked] == [DEREGISTER] * count
@@ -290,6 +291,7 @@ def at_the_second_router(site, count):
     site.clock.run(30)
     assert {site.router_of(agent) for agent in agents} == {1}
     site.cluster.restart(0)
+    site.clock.run(SETTLE_SECONDS)  # until then, it asks them to stay away
     return agents
 
 
@@ -297,13 +299,13 @@ def at_the_second_router(site, count):
 def test_a_trial_keeps_to_the_named_time_and_costs_no_register_at_home(sites, kind):
     site = sites(2)
     agent, = at_the_second_router(site, 1)
-    site.cluster.waits[0, kind] = 8
+    site.script.waits[0, kind] = 8
     asked = site.requests(40)
     waits = gaps([each for each in asked if each.kind == HELLO])
     assert len(waits) >= 3 and 8 <= min(waits) and max(waits) < 9.3
     assert {each.kind for each in asked if each.router == 1} == {HEARTBEAT}
     assert len({each.tlvs[TLV_SESSION] for each in asked if each.kind == REGISTER}) <= 1
-    site.cluster.waits.clear()
+    site.script.waits.clear()
     assert site.clock.run(9.3, lambda: site.router_of(agent) == 0)
 
 

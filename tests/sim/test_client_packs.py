@@ -6,9 +6,8 @@ import pytest
 
 from clients.history import History
 from clients.mixes import HISTORIES, PAIRS, seeds_in_parts
+from clients.wire import PACKED, flags_of
 from test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
-
-PACKED = 32
 
 
 def stream(scene, count, pause=0.000_02, **options):
@@ -42,10 +41,6 @@ def frames_to(process, change=lambda datagram: datagram):
             carry(router, datagram)
     process.carry_down = note
     return frames
-
-
-def flags_of(datagram):
-    return int.from_bytes(datagram[8:10], "big")
 
 
 def without(flag):
@@ -84,12 +79,14 @@ def test_a_conversation_is_packed_and_keeps_its_order_at_one_provider(scenes):
 @pytest.mark.parametrize("fault", ["policy", "old router"])
 def test_a_refused_pack_goes_again_message_by_message(scenes, fault, conversation):
     scene = scenes(loss=0.03)
-    scene.cluster.knows_packs = fault != "old router"
-    scene.cluster.forbidden = b"0000650:" if fault == "policy" else None
+    scene.script.is_old = fault == "old router"
+    if forbidden := b"0000650:" * (fault == "policy"):
+        scene.script.struck_max = 0
+        scene.cluster.forbid(forbidden)
     for number in range(900):
         scene.ask("job", 8, is_request=False, conversation=conversation)
     scene.settle()
-    passing = [call for call in scene.calls if call.data != scene.cluster.forbidden]
+    passing = [call for call in scene.calls if call.data != forbidden]
     received = scene.providers[0].received
     assert (received if conversation else sorted(received, key=lambda call: call.number)) == passing
     if scene.caller.core.tells_each_outcome:
@@ -101,7 +98,7 @@ def test_a_pack_that_has_arrived_and_is_then_refused_arrives_once(scenes):
 
     def refuse_from_now_on(frame):
         if flags_of(frame) & PACKED:
-            scene.cluster.knows_packs, scene.caller.down.cut = False, True
+            scene.script.is_old, scene.caller.down.cut = True, True
             scene.clock.after(0.005, setattr, scene.caller.down, "cut", False)
         return frame
     arrive_once(scene, stream(scene, 100, 0, conversation=5))

@@ -19,7 +19,7 @@ def caller_and_provider(cores):
 
 def greedy(scene, count, tenant=b"", **link):
     agents = [scene.start("c", **link) for _ in range(count)]
-    scene.cluster.tenants.update((each.id, tenant) for each in agents)
+    scene.script.tenants.update((each.id, tenant) for each in agents)
     scene.clock.run(1)
     return agents
 
@@ -112,7 +112,7 @@ def test_a_conversation_stays_in_order_when_others_fill_the_table(scene):
     ({}, 3), ({"conversation": 1}, 3), ({"repeat": "if-silent"}, 3), ({"repeats_max": 4}, 5),
     ({"repeats_max": 0}, 1)])
 def test_a_request_ends_few_providers(scene, crashes_after, options, deaths):
-    scene.cluster.lease = 30
+    scene.cluster.set_lease(30)
     for _ in range(6):
         scene.join()
     scene.clock.run(5)

@@ -123,7 +123,7 @@ def test_a_conversation_does_not_wait_for_another(scenes):
 @pytest.mark.parametrize("size", [1_300, 1_500, 3_000, 50_000])
 def test_fragments_of_two_sizes_are_not_mixed(scenes, size):
     scene = scenes()
-    scene.cluster.datagram_bytes = 1_300
+    scene.script.datagram_bytes = 1_300
     assert scene.seconds("job", size, answer_size=size) < 0.1
 
 
@@ -155,7 +155,7 @@ def test_requests_stay_with_a_provider_that_drains_before_it_reports(scenes):
     first.up.cut = True
     calls = [scene.ask(work=1) for _ in range(30)]
     scene.clock.run(0.001)
-    scene.cluster.sessions[first.id].state = 2
+    scene.cluster.command("drain", first)
     scene.clock.after(0.5, setattr, first.up, "cut", False)
     scene.settle()
     assert first.received and all(len(call.begun) == 1 and call.outcome == "ok" for call in calls)
@@ -230,7 +230,7 @@ def test_a_lease_that_ends_while_its_provider_is_asked_frees_no_request(scenes):
     newcomer = scene.join()
     assert scene.clock.run(1.2, lambda: any(
         datagram[16:32] == first.id for datagram, _ in first.socket[-1:]))
-    del cluster.sessions[first.id]
+    cluster.command("remove", first)
     scene.settle()
     assert first.received == calls and not newcomer.received
     assert {(call.outcome, call.delivered) for call in calls} == {("NoAnswer", None)}
@@ -252,7 +252,7 @@ def test_a_caller_that_stands_still_learns_that_its_unrepeatable_request_is_gone
     provider = scene.await_begun(call)
     scene.caller.stall(2)
     provider.kill()
-    del scene.cluster.sessions[provider.id]
+    scene.cluster.command("remove", provider)
     scene.settle(2.5)
     assert call.outcome == "Gone"
 
@@ -314,7 +314,7 @@ def test_a_running_handler_sees_that_its_caller_has_left(scenes):
 @pytest.mark.parametrize("parts", [0, 9])
 def test_a_caller_learns_that_a_policy_drops_its_answer(scenes, parts):
     scene = scenes()
-    scene.cluster.forbidden = data_of(5 if parts else 0, 100)
+    scene.cluster.forbid(data_of(5 if parts else 0, 100))
     call = scene.ask(answer_size=100, parts=parts)
     scene.settle(0.1)
     assert call.outcome == "Failed" and call.parts_taken <= 5
@@ -322,7 +322,7 @@ def test_a_caller_learns_that_a_policy_drops_its_answer(scenes, parts):
 
 def test_the_failure_for_a_dropped_answer_is_repeated_only_until_the_deadline(scenes):
     scene = scenes()
-    scene.cluster.forbidden = data_of(0, 100)
+    scene.cluster.forbid(data_of(0, 100))
     scene.caller.down.cut = True
     scene.ask(scene.providers[0].id, answer_size=100, timeout=0.5)
     scene.clock.run(0.4)
@@ -337,7 +337,7 @@ def test_conversations_leave_a_provider_at_once_that_is_known_to_be_gone(scenes)
         scene.seconds(conversation=conversation)
     scene.join()
     scene.clock.run(1)
-    del scene.cluster.sessions[scene.providers[0].id]
+    scene.cluster.command("remove", scene.providers[0])
     scene.providers[0].kill()
     first, *others = (scene.seconds(conversation=conversation) for conversation in range(1, 4))
     assert max(others) < 0.01 < first

@@ -74,7 +74,7 @@ def test_an_outage_and_loss_leave_the_size_as_it_is(scenes):
 @pytest.mark.parametrize("tells_limit, least, seconds", [(True, 950, 0.05), (False, 500, 0.6)])
 def test_a_router_s_limit_is_followed(scenes, tells_limit, least, seconds):
     scene = scenes()
-    scene.cluster.datagram_bytes, scene.cluster.tells_limit = 1_000, tells_limit
+    scene.script.datagram_bytes, scene.script.tells_limit = 1_000, tells_limit
     to = scene.providers[0].id
     assert scene.seconds(to, 5_000) < seconds
     assert least < scene.providers[0].down.longest <= 1_000
@@ -95,7 +95,7 @@ def test_a_message_that_is_sent_once_passes_and_so_do_packs(scenes):
 
 def test_messages_that_are_sent_once_to_a_capability_follow_a_router_s_error(scenes):
     scene = scenes()
-    scene.cluster.datagram_bytes = 1_372
+    scene.script.datagram_bytes = 1_372
     for _ in range(2):
         last = scene.ask("job", 1_340, is_request=False, once=True)
         scene.clock.run(0.1)

@@ -4,9 +4,9 @@ import struct
 
 import pytest
 
-from clients.feeds import (
-    FRAGMENT, HEADER, NAME, PROBE, REPORT, TO_ALL, TO_PROVIDER, Audience, number_of, payload_of)
-from clients.routers import EXTENDED, MESSAGE
+from clients.feeds import NAME, Audience, number_of
+from clients.wire import (
+    EXTENDED, FRAGMENT, HEADER, MESSAGE, PROBE, REPORT, TO_ALL, TO_PROVIDER, payload_of)
 
 PART, OTHER = 32768, b"o" * 16
 
@@ -15,7 +15,7 @@ PART, OTHER = 32768, b"o" * 16
 def sender_and_two_listeners(cores):
     world = Audience(1, cores, "c", ["c"]).begin(2)
     world.carried = []
-    world.cluster.lose = world.carried.append
+    world.script.lose = world.carried.append
     world.sender.send([1_000] * 100)
     world.clock.run(1)
     world.feed = HEADER.unpack_from(world.carried[0])[13]
@@ -42,7 +42,7 @@ def report_all_missing(world, source, room, times):
 
 
 def lose_one_of_a_burst(world):
-    world.cluster.lose = lambda frame: frame[5] == TO_ALL and number_of(payload_of(frame)) == 100
+    world.script.lose = lambda frame: frame[5] == TO_ALL and number_of(payload_of(frame)) == 100
     world.sender.send([1_000] * 20)
 
 
@@ -93,7 +93,7 @@ def test_the_sender_that_holds_most_frames_loses_them(world):
         give(world.listeners[0], OTHER, number, 0, {1: NAME.encode()}, bytes(size))
     lose_one_of_a_burst(world)
     world.seconds_until_all_have_all()
-    assert world.cluster.frames["repeated"] == 2
+    assert world.frames["repeated"] == 2
 
 
 def test_the_sender_with_most_feeds_loses_them(world):
@@ -108,7 +108,7 @@ def test_the_sender_with_most_feeds_loses_them(world):
 @pytest.mark.parametrize("ids, tenant, seconds", [
     (1, b"", 0.3), (256, b"", 1.5), (256, b"greedy", 0.7)])
 def test_long_messages_that_stand_still_give_way(world, ids, tenant, seconds):
-    world.cluster.tenants.update((OTHER[1:] + bytes([each]), tenant) for each in range(ids))
+    world.script.tenants.update((OTHER[1:] + bytes([each]), tenant) for each in range(ids))
     tlvs = {1: NAME.encode(), 2: struct.pack("!HH", 0, 256), 64: struct.pack("!II", 0, 2**18)}
     for feed in range(256):
         give(world.listeners[0], OTHER[1:] + bytes([feed % ids]), feed << 40, FRAGMENT, tlvs,

@@ -8,9 +8,9 @@ import pytest
 from clients.damage import run_damaged
 from clients.feeds import NAME, Audience, Malformed
 from clients.mixes import HISTORIES, KINDS, PAIRS, cores_for, seeds_in_parts
-from clients.policies import (
-    DIVERTED, DROPPED, OVERLOADED, PROBE, SCAN, UNAUTHORISED, PolicedHistory, Policies)
-from test_client_packs import flags_of, frames_to
+from clients.policies import DIVERTED, DROPPED, SCAN, PolicedHistory, Policies
+from clients.wire import FRAGMENT, OVERLOADED, PROBE, UNAUTHORISED, flags_of, read_tlvs
+from test_client_packs import frames_to
 from test_client_simulation import MIB, maker_of_scenes  # noqa: F401  (a fixture)
 
 
@@ -91,7 +91,7 @@ def test_a_lost_copy_leaves_doubt_only_if_the_policy_is_newer(scene, is_new, out
 @pytest.mark.parametrize("struck_max", [63, 1, 0])
 @pytest.mark.parametrize("by, conversation", [("id", None), ("name", 1), ("name", None)])
 def test_only_the_messages_of_a_pack_that_match_are_taken_out(scene, by, conversation, struck_max):
-    to, scene.policies.struck_max = address(scene, by), struck_max
+    to, scene.script.struck_max = address(scene, by), struck_max
     scene.seconds(to)
     before = scene.caller.up.datagrams
     texts = {500: DROPPED, 501: DIVERTED, 503: DROPPED, 600: DIVERTED, 699: DROPPED}
@@ -112,11 +112,12 @@ def test_only_the_messages_of_a_pack_that_match_are_taken_out(scene, by, convers
 
 def test_a_pack_that_has_arrived_before_its_policy_is_not_taken_again(scene):
     scene.seconds(scene.provider.id)
-    scene.policies.active, scene.provider.up.cut = False, True
+    scene.policies.remove()
+    scene.clock.run(0.1)
+    scene.provider.up.cut = True
     calls = [scene.ask(scene.provider.id, 30, is_request=False, text=DROPPED * (number == 5))
              for number in range(10)]
     scene.clock.run(0.002)
-    scene.policies.active = True
     scene.policies.reload()
     assert scene.clock.run(1, lambda: scene.policies.errors)
     scene.provider.up.cut = False
@@ -137,7 +138,7 @@ def test_a_redirected_request_is_answered_and_its_conversation_stays(scene, by, 
 
 
 def test_a_redirect_without_a_provider_fails_only_its_message(scene):
-    del scene.cluster.sessions[scene.scanner.id]
+    scene.cluster.command("remove", scene.scanner)
     scene.scanner.kill()
     slow = scene.ask(scene.provider.id, work=1)
     lost = scene.ask(scene.provider.id, 100, text=DIVERTED)
@@ -158,9 +159,10 @@ def test_a_silent_provider_of_a_redirect_slows_no_other_message(scene):
 
 
 def test_a_redirect_that_has_ended_meanwhile_leaves_the_message_to_its_receiver(scene):
+    scene.caller.down.delay = 0.05
     call = scene.ask("job", 200_000, text=DIVERTED, text_at=100_000, strategy="weighted")
     assert scene.clock.run(1, lambda: scene.policies.errors)
-    scene.policies.active = False
+    scene.policies.remove()
     scene.settle(1)
     assert call.outcome == "ok" and scene.provider.received == [call]
 
@@ -199,21 +201,34 @@ def test_dropped_long_messages_leave_room_for_a_harmless_one(scene):
 
 @pytest.mark.parametrize("text", [b"", DIVERTED])
 def test_a_long_message_begins_again_after_each_reload(scene, text):
-    scene.caller.up.bits_per_second = 1e8
-    call = scene.ask("job", 400_000, text=text)
+    scene.caller.up.bits_per_second = 2e7
+    call, counts = scene.ask("job", 400_000, text=text), set()
+    scene.script.lose = lambda frame: flags_of(frame) & FRAGMENT and counts.add(
+        dict(read_tlvs(frame[64:(frame[2] & 15) * 16]))[2][2:])
     for turn in range(1, 4):
-        scene.clock.after(turn * 0.02, scene.policies.reload)
+        scene.clock.after(turn * 0.1, scene.policies.reload)
     scene.settle()
-    assert scene.policies.errors[OVERLOADED] and len(scene.policies.searches) <= 4
+    assert scene.policies.errors[OVERLOADED] and len(counts) <= 4
     assert call.outcome == "ok"
     assert [taker for _, taker in call.begun] == [scene.scanner if text else scene.provider]
 
 
+def test_a_pack_that_must_be_divided_loses_only_the_message_that_matches(scene):
+    scene.seconds(scene.provider.id)
+    scene.script.datagram_bytes = 1_300
+    calls = [scene.ask(scene.provider.id, 100, is_request=False, text=DROPPED * (number % 9 == 8))
+             for number in range(200)]
+    scene.settle()
+    assert scene.provider.received[1:] == [call for call in calls if not call.text]
+
+
 def test_a_message_that_is_dropped_after_it_has_begun_again_is_not_delivered(scene):
     scene.seconds(scene.provider.id)
-    scene.caller.up.bits_per_second = 1e7
-    call = scene.ask(scene.provider.id, 20_000, text=DROPPED, text_at=20_000)
-    scene.clock.after(0.01, scene.policies.reload)
+    scene.policies.remove()
+    scene.clock.run(1)
+    scene.caller.up.bits_per_second = 1e6
+    call = scene.ask(scene.provider.id, 20_000, text=DROPPED, text_at=2_000)
+    scene.clock.after(0.05, scene.policies.reload)
     scene.settle()
     assert scene.policies.errors[OVERLOADED]
     assert (call.outcome, call.delivered) == ("Refused", False)
@@ -223,6 +238,7 @@ def test_a_message_that_is_dropped_after_it_has_begun_again_is_not_delivered(sce
 def audience_with_policies(request):
     world = Audience(1, cores_for(request.param, request), request.param[0], KINDS).begin(2)
     world.policies = Policies(world.cluster)
+    world.clock.run(0.1)
     yield world
     world.close()
 
@@ -255,6 +271,7 @@ def test_a_redirected_message_to_all_is_taken_once(audience, kind):
 @pytest.mark.parametrize("loss", [0, 0.02])
 def test_a_long_message_to_all_begins_again_after_a_reload(audience, loss):
     audience.listeners[0].down.loss = loss
+    audience.sender.up.bits_per_second = 1e8
     audience.sender.send([100, 2 * MIB, 100])
     assert audience.clock.run(1, lambda: audience.sender.up.bytes > 1.5 * MIB)
     audience.policies.reload()
@@ -282,7 +299,7 @@ FORGERIES = {
 @pytest.mark.parametrize("forgery", FORGERIES)
 def test_a_listener_joins_only_fragments_that_a_router_has_searched_together(audience, forgery):
     frames = []
-    audience.cluster.lose = lambda frame: frames.append(frame) or True
+    audience.script.lose = lambda frame: frames.append(frame) or True
     audience.sender.send([3_000])
     audience.clock.run(0.01)
     first, second, third = (frame for frame in frames if frame[9] & 16)

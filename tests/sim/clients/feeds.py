@@ -1,72 +1,19 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Senders to all providers, their listeners, and routers that copy frames."""
+"""Senders to all providers, and their listeners."""
 import collections
 import contextlib
 import math
 import random
 
+from frames import read_tlvs
 from posthaste_client import Malformed
 
 from .calls import data_of, number_of
 from .processes import Process, World
-from .routers import (
-    EXTENDED, FINAL, HEADER, MESSAGE, TOO_LARGE, UNAUTHORISED, Cluster, read_tlvs)
+from .wire import MESSAGE, PACKED, PROBE, REPORT, TO_ALL, TO_PROVIDER, flags_of
 
 NAME = "news"
-TO_ALL, TO_PROVIDER, MALFORMED = 2, 0x80, 6
-FRAGMENT, PACKED, REPORT, PROBE = 16, 32, 128, 1024
 SOCKET_FRAMES = 184  # of 1 472 bytes, with Linux's default
-
-
-def payload_of(datagram):
-    return datagram[(datagram[2] & 15) * 16:]
-
-
-def messages_in(datagram):
-    payload = payload_of(datagram)
-    if not HEADER.unpack_from(datagram)[7] & PACKED:
-        yield payload
-        return
-    while payload:
-        end = 2 + int.from_bytes(payload[:2], "big")
-        yield payload[2:end]
-        payload = payload[end:]
-
-
-class CopyingCluster(Cluster):
-    def __init__(self, clock):
-        super().__init__(clock, 1)
-        self.lease = 30
-        self.is_old = False  # it takes no packs for a capability, and no repetitions to an id
-        self.diverted = None  # a policy redirects the messages that end so, without an error
-        self.frames = collections.Counter()  # by kind
-        self.lose = lambda datagram: False  # before it is copied
-
-    def _forward(self, sender, header, datagram):
-        addressing, flags = header[4], header[7]
-        messages = [*messages_in(datagram)]
-        self.frames["report" if flags & REPORT else "status" if flags & PROBE else
-                    "to all" if addressing & 15 == TO_ALL else "repeated"] += 1
-        assert bool(addressing & TO_PROVIDER) == bool(
-            flags & PACKED or addressing & 15 != TO_ALL and not flags & (REPORT | PROBE))
-        assert flags & REPORT or dict(read_tlvs(datagram[64:(datagram[2] & 15) * 16]))[1]
-        if self.lose(datagram):
-            return
-        if self.is_old and addressing & TO_PROVIDER:
-            self._refuse(sender.process, sender.router, header, MALFORMED)
-        elif any(self.forbidden and each.endswith(self.forbidden) or flags & PACKED and
-                 self.diverted and each.endswith(self.diverted) for each in messages):
-            self._refuse(sender.process, sender.router, header, UNAUTHORISED, EXTENDED | FINAL)
-        elif self.diverted and datagram.endswith(self.diverted):
-            pass
-        elif len(datagram) > self.datagram_bytes:
-            self._refuse(sender.process, sender.router, header, TOO_LARGE)
-        elif addressing & 15 != TO_ALL:
-            super()._forward(sender, (*header[:4], 0, *header[5:]), datagram)
-        else:
-            for each in self.sessions.values():
-                if header[10] in each.offers and self._available(each) and each is not sender:
-                    each.process.carry_down(each.router, datagram)
 
 
 class Member(Process):
@@ -94,6 +41,16 @@ class Member(Process):
             super()._arrive(bytes(damaged))
         else:
             super()._arrive(datagram)
+
+    def _carry_up(self, router, datagram):
+        if datagram[3] == MESSAGE:
+            flags, is_to_all = flags_of(datagram), datagram[5] & 15 == TO_ALL
+            self.world.frames["report" if flags & REPORT else "status" if flags & PROBE else
+                              "to all" if is_to_all else "repeated"] += 1
+            assert bool(datagram[5] & TO_PROVIDER) == bool(
+                flags & PACKED or not is_to_all and not flags & (REPORT | PROBE))
+            assert flags & REPORT or dict(read_tlvs(datagram[64:(datagram[2] & 15) * 16]))[1]
+        super()._carry_up(router, datagram)
 
     def _input(self, datagram, waited):
         with contextlib.suppress(*[Malformed] * bool(self.damage)):
@@ -132,9 +89,8 @@ class Audience(World):
     """A sender, and listeners that take turns in `kinds`."""
 
     def __init__(self, seed, cores, sender, kinds):
-        super().__init__(seed, cores, Member, 1)
-        self.cluster = CopyingCluster(self.clock)
-        self.processes = self.cluster.processes
+        super().__init__(seed, cores, Member, routers=1, lease=30)
+        self.frames = collections.Counter()  # that were sent, by kind
         self.kinds = kinds
         self.has_pauses = False  # a listener stops offering for a while
         self.sender = self.start(sender)
@@ -166,7 +122,7 @@ def run_history(seed, cores, kinds, damage=0.0):
     pick = random.Random(seed)
     world = Audience(seed, cores, pick.choice(kinds), kinds)
     senders = [world.sender, world.start(pick.choice(kinds))]
-    world.begin(pick.randint(1, 4)).cluster.is_old = seed % 4 == 3
+    world.begin(pick.randint(1, 4)).script.is_old = seed % 4 == 3
     for each in senders:
         each.send([8])
     world.clock.run(1)

@@ -6,7 +6,8 @@ import math
 from .c_core import CCore
 from .calls import Call
 from .processes import LOOK_SECONDS, World
-from .routers import LEASE_SECONDS, REGISTER
+from .routers import LEASE_SECONDS
+from .wire import REGISTER
 
 SECONDS = 6.0  # of calls and faults
 LONG = 25.0  # a timeout that outlasts all faults
@@ -16,8 +17,7 @@ JOB = "job"
 
 class History:
     def __init__(self, seed, cores, process=None, lease=LEASE_SECONDS):
-        self.world = world = World(seed, cores, process)
-        world.cluster.lease = lease
+        self.world = world = World(seed, cores, process, lease=lease)
         self.clock, self.random = world.clock, world.clock.random
         self.kinds = sorted(cores)
         self.callers = [self._start() for _ in range(2)]
@@ -33,12 +33,12 @@ class History:
 
     def crowd(self):
         """Routers tell the longest interval that the lease allows, and are full for a while."""
-        cluster = self.world.cluster
-        cluster.idle_seconds = 15
+        cluster, script = self.world.cluster, self.world.script
+        script.idle_seconds = 15
         for router in range(len(cluster.up)):
-            self.clock.after(self.random.uniform(0, SECONDS / 2), cluster.waits.setdefault,
+            self.clock.after(self.random.uniform(0, SECONDS / 2), script.waits.setdefault,
                              (router, REGISTER), self.random.choice((0.1, 2)))
-        self.clock.after(SECONDS, cluster.waits.clear)
+        self.clock.after(SECONDS, script.waits.clear)
         return self
 
     def without_receipts(self):
@@ -71,7 +71,7 @@ class History:
 
     def _spoil_links(self):
         choice = self.random.choice
-        self.world.cluster.datagram_bytes = choice((1_472, 1_472, 1_472, 1_300))
+        self.world.script.datagram_bytes = choice((1_472, 1_472, 1_472, 1_300))
         loss = choice((0, 0, 0.01, 0.05))
         for process in self.world.processes:
             for link in (process.up, process.down):

@@ -3,13 +3,20 @@
 import dataclasses
 import heapq
 import itertools
+import math
 import random
+
+# A router's datagrams take this part of a link's delay before they enter the link. So the routers'
+# clock may lag by as much, and the simulator gets datagrams in batches.
+LOOKAHEAD = 0.0001
 
 
 class Clock:
     def __init__(self, seed):
         self.now = 1.0
         self.random = random.Random(seed)
+        self.advance_routers = lambda until: math.inf  # returns the time that they have reached
+        self._routers_at = 0.0
         self._events = []
         self._numbers = itertools.count()
 
@@ -21,13 +28,18 @@ class Clock:
 
     def run(self, seconds, until=lambda: False):
         end = self.now + seconds
-        while self._events and self._events[0][0] <= end:
-            self.now, _, action, arguments = heapq.heappop(self._events)
-            action(*arguments)
-            if until():
-                return True
-        self.now = end
-        return False
+        while True:
+            due = self._events[0][0] if self._events else math.inf
+            if min(due, end) > self._routers_at + LOOKAHEAD:
+                self._routers_at = self.advance_routers(min(due, end))
+            elif due > end:
+                self.now = end
+                return False
+            else:
+                self.now, _, action, arguments = heapq.heappop(self._events)
+                action(*arguments)
+                if until():
+                    return True
 
 
 @dataclasses.dataclass
@@ -48,7 +60,7 @@ class Link:
     datagrams: int = 0
     dropped: int = 0  # by the queue
 
-    def carry(self, size, arrive, *arguments):
+    def carry(self, size, arrive, *arguments, passed=0.0):
         clock, chance = self.clock, self.clock.random.random
         self.bytes += size + 28
         self.datagrams += 1
@@ -61,4 +73,4 @@ class Link:
         self.free_at = max(self.free_at, clock.now) + 8 * (size + 42) / self.bits_per_second
         for _ in range(2 if self.copies and chance() < self.copies else 1):
             late = self.jitter * chance() if self.jitter and chance() < 0.1 else 0.0
-            clock.at(self.free_at + self.delay + late, arrive, *arguments)
+            clock.at(self.free_at + self.delay - passed + late, arrive, *arguments)

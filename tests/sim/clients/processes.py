@@ -3,8 +3,8 @@
 import math
 
 from .calls import data_of, number_of
-from .network import Clock, Link
-from .routers import Cluster
+from .network import LOOKAHEAD, Clock, Link
+from .routers import LEASE_SECONDS, Cluster
 
 LOOK_SECONDS = 0.005  # a program that waits for room or for a part looks again
 
@@ -12,10 +12,11 @@ LOOK_SECONDS = 0.005  # a program that waits for room or for a part looks again
 class World:
     """`cores`: classes by the name of their kind."""
 
-    def __init__(self, seed, cores, process=None, routers=2):
+    def __init__(self, seed, cores, process=None, routers=2, lease=LEASE_SECONDS):
         self.process = process or Process
         self.clock = Clock(seed)
-        self.cluster = Cluster(self.clock, routers)
+        self.cluster = Cluster(self.clock, seed, routers, lease)
+        self.script = self.cluster.script
         self.cores = cores
         self.calls = []
         self.processes = self.cluster.processes
@@ -38,6 +39,7 @@ class World:
     def close(self):
         for process in self.processes:
             process.core.close()
+        self.cluster.close()
 
 
 class Process:
@@ -72,14 +74,17 @@ class Process:
         self.stalls.append((self.clock.now, self.stalled_until))
 
     def carry_down(self, router, datagram):
-        self.down.carry(len(datagram), self._arrive, datagram)
+        self.down.carry(len(datagram), self._reach_host, router, datagram, passed=LOOKAHEAD)
+
+    def _reach_host(self, router, datagram):
+        if not self.alive:
+            self.up.carry(56, self.world.cluster.send, self, router, datagram, True)
+        elif datagram:  # with an empty one, a router tests whether the port is open
+            self._arrive(datagram)
 
     def _arrive(self, datagram):
-        if self.alive:
-            self.socket.append((datagram, self.clock.now))
-            self._wake(self.clock.now + 0.000_05)  # datagrams are read in batches
-        else:
-            self.up.carry(56, self.world.cluster.port_unreachable, self)
+        self.socket.append((datagram, self.clock.now))
+        self._wake(self.clock.now + 0.000_05)  # datagrams are read in batches
 
     def _wake(self, at):
         if at < self.wake_at:
@@ -120,9 +125,12 @@ class Process:
         due = self.core.due(self.clock.now)
         for router, datagram in self.core.output():
             assert len(datagram) <= 1_472
-            self.up.carry(len(datagram), self.world.cluster.receive, self, router, datagram)
+            self._carry_up(router, datagram)
         if due is not None:
             self._wake(max(due, self.clock.now + 0.000_002))
+
+    def _carry_up(self, router, datagram):
+        self.up.carry(len(datagram), self.world.cluster.receive, self, router, datagram)
 
     # Its program.
 

@@ -8,7 +8,7 @@ import sys
 import uuid
 
 from .calls import INBOX_BYTES, Received
-from .routers import OVERLOADED
+from .wire import OVERLOADED
 
 DRAINING, FAILURE, INFORM, REQUEST = 9, 0x07, 0x08, 0x13
 

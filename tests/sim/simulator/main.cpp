@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// simulator SEED: executes the commands of world.h, one line of JSON each. It answers each with the
-// line [SECONDS, RESULT, BYTES], and then with so many bytes that the processes have said.
+// simulator SEED: executes the commands of world.h, one line of JSON each. The line "END LOOKAHEAD
+// BYTES" and so many bytes call OutsideSockets::exchange() instead. Each answer is the line "TIME
+// BYTES BYTES", the result, and what the processes have said.
 #include <cxxabi.h>
 #include <dlfcn.h>
 #include <execinfo.h>
@@ -34,6 +35,18 @@ void tell_crash(int number) {
     _exit(128 + number);
 }
 
+std::string execute(World& world, const std::string& line) {
+    if (line.starts_with('{')) {
+        return world.execute(Json::parse(line)).dump();
+    }
+    char* rest = nullptr;
+    const Time end = std::strtoull(line.c_str(), &rest, 10);
+    const Time lookahead = std::strtoull(rest, &rest, 10);
+    std::string datagrams(std::strtoull(rest, &rest, 10), '\0');
+    std::cin.read(datagrams.data(), std::ssize(datagrams));
+    return world.outside.exchange(datagrams, end, lookahead);
+}
+
 }  // namespace
 
 // main() is the router's own.
@@ -51,11 +64,10 @@ extern "C" int __wrap_main(int count, char** arguments) {
     std::ios::sync_with_stdio(false);
     World world;
     for (std::string line; std::getline(std::cin, line);) {
-        const Json result = world.execute(Json::parse(line));
+        const std::string result = execute(world, line);
         const std::string said = take_output();
-        std::cout << Json{static_cast<double>(now()) / kSecond, result, said.size()}.dump() + '\n' +
-                         said
-                  << std::flush;
+        std::cout << now() << ' ' << result.size() << ' ' << said.size() << '\n'
+                  << result + said << std::flush;
     }
     _exit(0);  // processes may still run
 }

@@ -13,6 +13,7 @@ foreach name : [
   'rte_eth_dev_stop',
   'rte_eth_link_get_nowait',
   'rte_eth_rx_queue_setup',
+  'rte_eth_stats_get',
   'rte_free',
   'rte_get_tsc_hz',
   'rte_hash_create',
@@ -57,6 +58,7 @@ simulator = executable(
   [
     '../clients/inspection.c',
     'main.cpp',
+    'outside_sockets.cpp',
     'programs/agent.cpp',
     'programs/caller.cpp',
     'programs/payload.cpp',

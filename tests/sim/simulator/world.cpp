@@ -26,10 +26,6 @@ void take_span(const Json& command, const char* key, Time& span) {
     span = command.contains(key) ? span_of(command[key]) : span;
 }
 
-sockaddr_in address_of(const Json& command) {
-    return Endpoint{command.at("ip"), command.at("port")}.to_kernel();
-}
-
 }  // namespace
 
 Json World::execute(const Json& command) {
@@ -48,10 +44,7 @@ Json World::execute(const Json& command) {
         {"signal", &World::signal},
         {"ask", &World::ask},
         {"open_socket", &World::open_socket},
-        {"close_socket", &World::close_socket},
-        {"send", &World::send},
-        {"await_datagram", &World::await_datagram},
-        {"receive", &World::receive}};
+        {"close_socket", &World::close_socket}};
     return (this->*kCommands.at(command.at("do")))(command);
 }
 
@@ -93,6 +86,11 @@ Json World::set_interface(const Json& command) {
     take(command, "mask", interface.mask);
     take(command, "route_mtu", interface.route_mtu);
     take(command, "nat", interface.is_behind_nat);
+    take(command, "receive_errors", interface.card_faults.receive_errors);
+    take(command, "transmit_errors", interface.card_faults.transmit_errors);
+    take(command, "buffer_failures", interface.card_faults.buffer_failures);
+    take(command, "cannot_transmit", interface.card_faults.cannot_transmit);
+    take(command, "driver_hangs", interface.card_faults.driver_hangs);
     if (command.contains("mac")) {
         interface.mac = command["mac"];
         interface.forget_neighbours();
@@ -105,7 +103,9 @@ Json World::set_host(const Json& command) {
     Host& host = host_of(command);
     take(command, "gateway", host.gateway);
     take(command, "forwards", host.forwards);
+    take(command, "available_kb", host.available_kb);
     take(command, "disk_full", host.disk.is_full);
+    take_span(command, "spare_thread_delay", host.spare_thread_delay);
     take_span(command, "sync_time", host.disk.sync_time);
     if (command.contains("forget_translations")) {
         host.forget_translations();
@@ -195,64 +195,26 @@ Json World::signal(const Json& command) {
     return {};
 }
 
-int World::run_process(const Json& command, std::function<int()> main) {
-    Process& process = start(command, std::move(main));
-    process.stops_clock = true;
-    run_clock(now() + span_of(command.at("seconds")));
-    process.exit(ETIMEDOUT);
-    return *process.status();
-}
-
 // Returns the router's answer, or an errno value.
 Json World::ask(const Json& command) {
     std::string answer;
-    const int error = run_process(
+    Process& process = start(
         command, [&] { return ask_router(command.at("socket"), command.at("request"), answer); });
-    return error == 0 ? Json(answer) : Json(error);
+    process.stops_clock = true;
+    run_clock(now() + span_of(command.at("seconds")));
+    process.exit(ETIMEDOUT);
+    return process.status() == 0 ? Json(answer) : Json(*process.status());
 }
 
-// Returns its number and its port, which is 0 if it could not be bound.
+// Returns its number and its port.
 Json World::open_socket(const Json& command) {
-    Socket& opened = *sockets_.emplace_back(host_of(command).udp.open());
-    const sockaddr_in own = address_of(command);
-    opened.bind(reinterpret_cast<const sockaddr&>(own));
-    return {sockets_.size() - 1, opened.own_name().second};
+    Endpoint own{command.at("ip"), command.at("port")};
+    return {outside.open(host_of(command), own), own.port};
 }
 
 Json World::close_socket(const Json& command) {
-    sockets_.at(command.at("socket")).reset();
+    outside.close(command.at("socket"));
     return {};
-}
-
-// Returns what File::send() does.
-Json World::send(const Json& command) {
-    Bytes data = command.at("data");
-    sockaddr_in to = address_of(command);
-    iovec part{data.data(), data.size()};
-    return socket_of(command).send(message_of(part, &to));
-}
-
-// Returns whether one has come.
-Json World::await_datagram(const Json& command) {
-    const auto wait = [&socket = socket_of(command)] {
-        while ((socket.events() & EPOLLIN) == 0) {
-            socket.waiters.join();
-            Thread::running->wait(kNever);
-        }
-        return 0;
-    };
-    return run_process(command, wait) == 0;
-}
-
-// After await_datagram(). Returns the data, and the sender's address and port.
-Json World::receive(const Json& command) {
-    Bytes data(UINT16_MAX);
-    sockaddr_in name{};
-    iovec part{data.data(), data.size()};
-    msghdr message = message_of(part, &name);
-    data.resize(static_cast<std::size_t>(socket_of(command).receive(message, 0)));
-    const Endpoint from = Endpoint::of(reinterpret_cast<const sockaddr&>(name));
-    return {data, from.ip, from.port};
 }
 
 }  // namespace posthaste::sim

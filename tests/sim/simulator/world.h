@@ -9,6 +9,7 @@
 
 #include "tests/sim/simulator/kernel/process.h"
 #include "tests/sim/simulator/network/host.h"
+#include "tests/sim/simulator/outside_sockets.h"
 #include "tests/sim/simulator/programs/agent.h"
 
 namespace posthaste::sim {
@@ -20,6 +21,8 @@ class World {
     // The member "do" names one of the functions below, and the others are its arguments. Times are
     // in seconds. A wrong command throws.
     [[nodiscard]] Json execute(const Json& command);
+
+    OutsideSockets outside;
 
   private:
     Json run(const Json& command);
@@ -37,25 +40,16 @@ class World {
     Json ask(const Json& command);
     Json open_socket(const Json& command);
     Json close_socket(const Json& command);
-    Json send(const Json& command);
-    Json await_datagram(const Json& command);
-    Json receive(const Json& command);
 
     Host& host_of(const Json& command) { return hosts_[command.at("host")]; }
 
     Process& process_of(const Json& command);
     Process& start(const Json& command, std::function<int()> main);
 
-    // Lets time pass until `main` returns, or for the command's seconds: that gives ETIMEDOUT.
-    int run_process(const Json& command, std::function<int()> main);
-
-    Socket& socket_of(const Json& command) { return *sockets_.at(command.at("socket")); }
-
     Switch switch_;
     std::map<std::string, Host> hosts_;
     std::deque<Process> processes_;
     std::map<int, std::shared_ptr<Agent>> agents_;  // by pid
-    std::vector<std::unique_ptr<Socket>> sockets_;  // of UDP, for agents outside the simulator
 };
 
 }  // namespace posthaste::sim

@@ -5,19 +5,17 @@ It translates the commands of `ip` and `nft` that laboratories use, and refuses 
 from __future__ import annotations
 
 import ipaddress
-import os
 import re
 import socket
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from .simulator import Simulator
+from .outside_sockets import OutsideSockets, VirtualSocket
 
 NFT_MATCH = re.compile(
     r'(iifname "(?P<source>.+?)" ?)?(oifname "(?P<to>.+?)" ?)?(ip length > (?P<longer_than>\d+))?'
     r"(icmp type destination-unreachable( icmp code (?P<code>\d))?)?(tcp dport (?P<port>\d+))?"
     r"(numgen random mod 100 < (?P<percent>\d+))?")
-POLL_SECONDS = 0.000_1  # that a look at a socket takes, so that a loop lets time pass
 
 
 def filter_of(match: str) -> dict[str, Any]:
@@ -29,53 +27,21 @@ def filter_of(match: str) -> dict[str, Any]:
     return {"loss": keys.pop("percent", 100) / 100, "protocol": protocol, **keys}
 
 
-def number_of(address: str) -> int:
-    return int(ipaddress.IPv4Address(address))
-
-
-class VirtualSocket:
-    """A UDP socket for posthaste_client.py, which runs outside the simulator."""
-
-    def __init__(self, simulator: Simulator, host: str, address: str, port: int) -> None:
-        self._do, self._host = simulator.do, host
-        self._number, port = self._do("open_socket", host=host, ip=number_of(address), port=port)
-        assert port, f"{host} cannot bind a socket to {address}"
-        self._name = address, port
-
-    def getsockname(self) -> tuple[str, int]:
-        return self._name
-
-    def setblocking(self, blocks: bool) -> None:
-        assert not blocks, "use has_datagram()"
-
-    def close(self) -> None:
-        self._do("close_socket", socket=self._number)
-
-    def sendto(self, data: bytes, to: tuple[str, int]) -> None:
-        sent = self._do("send", socket=self._number, data=[*data], ip=number_of(to[0]), port=to[1])
-        if sent < 0:
-            raise OSError(-sent, os.strerror(-sent))
-
-    def has_datagram(self, timeout: float) -> bool:
-        return bool(self._do("await_datagram", host=self._host, name="reader", socket=self._number,
-                             seconds=max(timeout, POLL_SECONDS)))
-
-    def recvfrom(self, _most: int) -> tuple[bytes, tuple[str, int]]:
-        data, address, port = self._do("receive", socket=self._number)
-        return bytes(data), (str(ipaddress.IPv4Address(address)), port)
-
-
 class VirtualHost:
     """A cable is a network of two ports. The port of each end has the name INTERFACE@HOST of the
     other end. If one end joins a bridge, the other end's port moves to that network."""
 
-    def __init__(self, simulator: Simulator, name: str, hosts: Mapping[str, VirtualHost]) -> None:
+    def __init__(self, sockets: OutsideSockets, name: str,
+                 hosts: Mapping[str, VirtualHost]) -> None:
         self.name = name
-        self._simulator, self._do, self._hosts = simulator, simulator.do, hosts
+        self._sockets, self._do, self._hosts = sockets, sockets.simulator.do, hosts
         self._ports: dict[str, str] = {}  # by interface
 
     def set(self, **settings: object) -> Any:
         return self._do("set_host", host=self.name, **settings)
+
+    def set_interface(self, interface: str, **settings: object) -> None:
+        self._do("set_interface", host=self.name, interface=interface, **settings)
 
     def is_syncing(self) -> bool:
         return bool(self.set())
@@ -94,10 +60,10 @@ class VirtualHost:
     def address(self, interface: str, *prefixes: str) -> None:
         """An interface has one address, of IPv4."""
         own, = (ipaddress.IPv4Interface(prefix) for prefix in prefixes if ":" not in prefix)
-        self._set_interface(interface, address=int(own), mask=int(own.netmask))
+        self.set_interface(interface, address=int(own), mask=int(own.netmask))
 
     def udp(self, address: str, port: int = 0) -> VirtualSocket:
-        return VirtualSocket(self._simulator, self.name, address, port)
+        return VirtualSocket(self._sockets, self.name, (address, port))
 
     def set_up(self, interface: str) -> None:
         self._set_link(interface, "up")
@@ -120,9 +86,9 @@ class VirtualHost:
         elif words[:2] == ("link", "set"):
             self._set_link(*(word for word in words[2:] if word != "dev"))
         elif words[:4] == ("route", "add", "default", "via"):
-            self.set(gateway=number_of(words[4]))
+            self.set(gateway=int(ipaddress.IPv4Address(words[4])))
         elif words[:2] == ("route", "replace"):
-            self._set_interface(words[4], route_mtu=words[-1] if "mtu" in words else 1500)
+            self.set_interface(words[4], route_mtu=words[-1] if "mtu" in words else 1500)
         else:
             assert words[:2] == ("link", "add") and "bridge" in words, f"cannot simulate ip {words}"
 
@@ -133,14 +99,11 @@ class VirtualHost:
         assert program == "nft" and table, f"cannot simulate {program} {script}"
         if table[1] == "ip":
             assert "masquerade random" in script, f"cannot simulate {script}"
-            self._set_interface(table[2], nat=True)  # a site names the table after the interface
+            self.set_interface(table[2], nat=True)  # a site names the table after the interface
         elif script.startswith("delete"):
             self.remove_filter(table[2])
         for match in re.findall(r"; (?:add rule \w+ \w+ \w+ )?([^;]+) drop", script):
             self.add_filter(table[2], **filter_of(match))
-
-    def _set_interface(self, interface: str, **settings: object) -> None:
-        self._do("set_interface", host=self.name, interface=interface, **settings)
 
     def _add_cable(self, interface: str, there: VirtualHost, other: str) -> None:
         cable = there._ports[other] = f"{interface}@{self.name}"
@@ -151,7 +114,7 @@ class VirtualHost:
     def _set_link(self, interface: str, what: str, value: Any = None) -> None:
         far = f"{interface}@{self.name}"
         if what == "address":
-            self._set_interface(interface, mac=[*bytes.fromhex(value.replace(":", ""))])
+            self.set_interface(interface, mac=[*bytes.fromhex(value.replace(":", ""))])
         elif what in ("master", "nomaster"):
             self._do("set_port", port=far, network=f"{self.name}:{value or far}")
         else:

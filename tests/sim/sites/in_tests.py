@@ -13,8 +13,8 @@ from lab import timing
 from lab.clock import REAL_CLOCK
 from lab.laboratory import client
 
-from .host import VirtualSocket
 from .laboratory import CARD_TICK, VirtualLaboratory
+from .outside_sockets import VirtualSocket
 
 
 def wait_for(sockets: list[VirtualSocket], _events: int, timeout: float | None) -> bool:

@@ -13,6 +13,7 @@ from lab.router import Router
 from lab.timing import HANG_SECONDS
 
 from .host import VirtualHost
+from .outside_sockets import OutsideSockets
 from .simulator import Simulator, VirtualProcess
 
 # A router on cards makes a cycle in each millisecond, and one on kernel interfaces every 10 ms.
@@ -73,9 +74,10 @@ class VirtualLaboratory(Laboratory):
         self.tick = tick
         self.dice = random.Random(seed)
         self.clock = Simulator(self.build, self.folder, seed)
+        self.sockets = OutsideSockets(self.clock)
 
     def namespace(self, name: str) -> VirtualHost:
-        made = self.namespaces[name] = VirtualHost(self.clock, name, self.namespaces)
+        made = self.namespaces[name] = VirtualHost(self.sockets, name, self.namespaces)
         return made
 
     def router(self, name: str, sections: Any, namespace: Any = None, **_: Any) -> VirtualRouter:

@@ -34,9 +34,9 @@ class Simulator(Clock):
         self._folder = str(folder)
         self._errors = folder / "simulator.txt"
         with self._errors.open("wb") as errors:
-            self._process = subprocess.Popen([build / PROGRAM, str(seed)], cwd=folder, env={},
+            self._process = subprocess.Popen([build / PROGRAM, str(seed)], cwd=folder,
                                              stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                             stderr=errors, process_group=0)
+                                             stderr=errors, env={"TZ": "UTC0"}, process_group=0)
         self._now = 0.0
         self.frames_digest = self.do("run", seconds=0)
 
@@ -50,11 +50,17 @@ class Simulator(Clock):
 
     def do(self, command: str, **arguments: object) -> Any:
         """Executes a command of simulator/world.h, and returns its result."""
+        text = self.with_fixed_paths(json.dumps({"do": command, **arguments}, default=str))
+        return json.loads(self._ask(text.encode() + b"\n"))
+
+    def exchange(self, datagrams: bytes, end: float, lookahead: float) -> bytes:
+        return self._ask(b"%d %d %d\n%b" % (end * 1e9, lookahead * 1e9, len(datagrams), datagrams))
+
+    def _ask(self, command: bytes) -> bytes:
         commands, answers = self._process.stdin, self._process.stdout
         assert commands is not None and answers is not None
-        text = self.with_fixed_paths(json.dumps({"do": command, **arguments}, default=str))
         with contextlib.suppress(BrokenPipeError):
-            commands.write(text.encode() + b"\n")
+            commands.write(command)
             commands.flush()
         if not select.select([answers], [], [], HANG_SECONDS)[0]:
             self._process.kill()
@@ -62,8 +68,9 @@ class Simulator(Clock):
         if not (head := answers.readline()):
             raise Crashed(f"the simulator has ended with status {self._process.wait()}: "
                           + self._errors.read_text(errors="replace")[-1_000:].strip())
-        self._now, result, size = json.loads(head)
-        self._take(answers.read(size).decode(errors="replace").splitlines())
+        now, result_bytes, said_bytes = map(int, head.split())
+        self._now, result = now / 1e9, answers.read(result_bytes)
+        self._take(answers.read(said_bytes).decode(errors="replace").splitlines())
         return result
 
     def _take(self, lines: list[str]) -> None:

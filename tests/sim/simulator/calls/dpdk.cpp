@@ -8,12 +8,14 @@
 #include <rte_hash.h>
 #include <rte_malloc.h>
 #include <rte_mempool.h>
+#include <sys/mman.h>
 
 #include <filesystem>
 
 #include "controlplane/small_process.h"
 #include "routing/base/check.h"
 #include "tests/sim/simulator/kernel/process.h"
+#include "tests/sim/simulator/kernel/real_call.h"
 #include "tests/sim/simulator/network/card.h"
 #include "tests/sim/simulator/network/host.h"
 
@@ -34,6 +36,7 @@ decltype(rte_eth_rx_queue_setup) __real_rte_eth_rx_queue_setup;
 decltype(rte_eth_dev_start) __real_rte_eth_dev_start;
 decltype(rte_eth_dev_stop) __real_rte_eth_dev_stop;
 decltype(rte_eth_link_get_nowait) __real_rte_eth_link_get_nowait;
+decltype(rte_eth_stats_get) __real_rte_eth_stats_get;
 }
 
 namespace {
@@ -96,6 +99,10 @@ void posthaste::sim::start_dpdk() {
                                 "--lcores=0@0",
                                 "-m2048"};
     CHECK(__real_rte_eal_init(arguments.size(), const_cast<char**>(arguments.data())) >= 0);
+    const auto use_huge_pages = [](const rte_memseg_list* list, void* /*nothing*/) {
+        return madvise(list->base_va, list->len, MADV_HUGEPAGE);
+    };
+    rte_memseg_list_walk(use_huge_pages, nullptr);
 }
 
 extern "C" {
@@ -119,6 +126,11 @@ std::uint64_t __wrap_rte_get_tsc_hz() {
 }
 
 // --- memory ---
+
+// Without its file, EAL takes anonymous memory. That can have transparent hugepages.
+int memfd_create(const char* name, unsigned flags) noexcept {
+    return name == std::string_view("nohuge") ? -1 : real_call(SYS_memfd_create, name, flags);
+}
 
 void* __wrap_rte_zmalloc_socket(const char* type, std::size_t bytes, unsigned alignment, int node) {
     return owned(__real_rte_zmalloc_socket(type, bytes, alignment, node), __real_rte_free);
@@ -202,6 +214,17 @@ int __wrap_rte_eth_link_get_nowait(std::uint16_t ethdev, rte_eth_link* link) {
     const int result = __real_rte_eth_link_get_nowait(ethdev, link);
     if (const auto& card = devices[ethdev].card; card != nullptr && !card->has_carrier()) {
         link->link_status = RTE_ETH_LINK_DOWN;
+    }
+    return result;
+}
+
+int __wrap_rte_eth_stats_get(std::uint16_t ethdev, rte_eth_stats* stats) {
+    const int result = __real_rte_eth_stats_get(ethdev, stats);
+    if (const auto& card = devices[ethdev].card; card != nullptr) {
+        stats->ierrors = card->faults().receive_errors;
+        stats->oerrors = card->faults().transmit_errors;
+        stats->rx_nombuf = card->faults().buffer_failures;
+        stats->imissed = card->faults().missed_frames;
     }
     return result;
 }

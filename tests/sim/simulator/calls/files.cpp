@@ -53,6 +53,10 @@ std::FILE* fopen64(const char* path, const char* mode) {
         static const auto real = reinterpret_cast<decltype(&fopen64)>(dlsym(RTLD_NEXT, "fopen64"));
         return real(path, mode);
     }
+    const std::uint64_t available = Process::running().host().available_kb;
+    if (std::string_view(path) == "/proc/meminfo" && available != 0) {
+        return stream_of("MemAvailable: " + std::to_string(available) + " kB\n");
+    }
     errno = ENOENT;
     return std::string_view(path) == "/proc/locks" ? stream_of(own_disk().list_locks()) : nullptr;
 }
@@ -111,6 +115,12 @@ ssize_t write(int fd, const void* data, std::size_t bytes) {
     }
     const ssize_t written = pwrite64(fd, data, bytes, lseek(fd, 0, SEEK_CUR));
     return written < 0 || lseek(fd, written, SEEK_CUR) < 0 ? -1 : written;
+}
+
+int ftruncate64(int fd, off64_t bytes) noexcept {
+    const int result = real_call(SYS_ftruncate, fd, bytes);
+    Disk::touch(fd);
+    return result;
 }
 
 int fsync(int fd) {

@@ -104,8 +104,9 @@ int pthread_create(pthread_t* thread,
         return reinterpret_cast<decltype(&pthread_create)>(dlsym(RTLD_NEXT, "pthread_create"))(
             thread, attributes, body, argument);
     }
-    *thread =
-        reinterpret_cast<pthread_t>(&Process::running().start_thread([=] { body(argument); }));
+    Thread& made = Process::running().start_thread([=] { body(argument); });
+    made.is_spare = true;
+    *thread = reinterpret_cast<pthread_t>(&made);
     return 0;
 }
 

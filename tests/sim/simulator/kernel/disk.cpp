@@ -54,8 +54,12 @@ ssize_t Disk::write(int fd, ByteView data, off_t offset) {
         file.sectors.push_back({offset + at, Bytes(before.begin() + at, before.begin() + end)});
     }
     const auto written = real_call<ssize_t>(SYS_pwrite64, fd, data.data(), data.size(), offset);
-    futimes(fd, std::array{wall_time_of(now()), wall_time_of(now())}.data());
+    touch(fd);
     return written;
+}
+
+void Disk::touch(int fd) {
+    futimes(fd, std::array{wall_time_of(now()), wall_time_of(now())}.data());
 }
 
 int Disk::sync(int fd) {

@@ -15,6 +15,9 @@ namespace posthaste::sim {
 
 class Disk {
   public:
+    // Gives the file the virtual time as that of its last change.
+    static void touch(int fd);
+
     // These take real descriptors, and return like the C library.
     ssize_t write(int fd, ByteView data, off_t offset);
     int sync(int fd);

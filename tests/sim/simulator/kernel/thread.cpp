@@ -8,6 +8,7 @@
 
 #include "routing/base/check.h"
 #include "tests/sim/simulator/kernel/process.h"
+#include "tests/sim/simulator/network/host.h"
 
 namespace posthaste::sim {
 
@@ -124,7 +125,8 @@ void Thread::note_poll() {
 
 void Thread::wake() {
     if (!has_ended_ && this != running) {
-        timer_.set_at_latest(now() + dice().between(2 * kMicrosecond, 30 * kMicrosecond));
+        timer_.set_at_latest(now() + (is_spare ? process_.host().spare_thread_delay : 0) +
+                             dice().between(2 * kMicrosecond, 30 * kMicrosecond));
     }
 }
 

@@ -49,6 +49,7 @@ class Thread {
     // Ends it without unwinding its stack. It does not return to the running thread.
     void kill();
 
+    bool is_spare = false;        // pthread_create() has made it
     bool polls = false;           // it is woken by each descriptor that it has found empty
     bool is_interrupted = false;  // its epoll_wait() returns as at its timeout
     Time least_timeout = 0;       // of its epoll_wait(), like the timer slack of Linux

@@ -38,6 +38,13 @@ std::uint16_t transmit_burst(std::uint16_t /*ethdev*/,
                              rte_mbuf** frames,
                              std::uint16_t count,
                              void* interface) {
+    const CardFaults& faults = static_cast<Interface*>(interface)->card_faults;
+    while (faults.driver_hangs) {
+        Thread::running->wait_for_whole(kSecond);
+    }
+    if (faults.cannot_transmit) {
+        return 0;
+    }
     for (const rte_mbuf* part : std::span(frames, count)) {
         Bytes frame;
         for (; part != nullptr; part = part->next) {
@@ -61,6 +68,7 @@ Card::Card(std::uint16_t ethdev, Interface& interface, std::vector<Queue> queues
     for (std::uint16_t queue = 0; queue < device.nb_tx_queues; ++queue) {
         CHECK(callbacks_.on_transmit(ethdev, queue, transmit_burst, &interface));
     }
+    interface.card_faults = {};
     interface.driver = [this](Bytes frame) { take(std::move(frame)); };
 }
 
@@ -71,6 +79,8 @@ void Card::take(Bytes frame) {
     if (queue.frames.size() < queue.descriptors) {
         queue.frames.push_back(std::move(frame));
         queue.worker.wake_all();
+    } else {
+        ++interface_.card_faults.missed_frames;
     }
 }
 

@@ -26,6 +26,8 @@ class Card {
 
     [[nodiscard]] bool has_carrier() const noexcept { return interface_.has_carrier(); }
 
+    [[nodiscard]] const CardFaults& faults() const noexcept { return interface_.card_faults; }
+
   private:
     void take(Bytes frame);
 

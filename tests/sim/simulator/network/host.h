@@ -37,6 +37,8 @@ class Host {
 
     Ip gateway = 0;
     bool forwards = false;
+    std::uint64_t available_kb = 0;  // of memory; 0: the host does not tell
+    Time spare_thread_delay = 0;     // of each wake-up, except for main threads and lcores
     Disk disk;
     Udp udp{*this};
     Tcp tcp{*this};

@@ -11,6 +11,15 @@
 
 namespace posthaste::sim {
 
+struct CardFaults {
+    std::uint64_t receive_errors = 0;
+    std::uint64_t transmit_errors = 0;
+    std::uint64_t buffer_failures = 0;
+    std::uint64_t missed_frames = 0;
+    bool cannot_transmit = false;
+    bool driver_hangs = false;  // when it transmits
+};
+
 class Interface {
   public:
     using Receiver = std::function<void(Interface&, const Packet&)>;
@@ -38,6 +47,7 @@ class Interface {
     std::size_t route_mtu = 1'500;      // for packets that the host forwards to this link
     bool is_behind_nat = false;         // the hosts of this link
     std::function<void(Bytes)> driver;  // takes the frames in place of the host
+    CardFaults card_faults;
 
   private:
     struct Neighbour {

@@ -233,6 +233,8 @@ void Udp::receive(const Packet& packet) {
         }
     } else if (UdpSocket* const socket = socket_for(packet.flow)) {
         socket->take_datagram(packet);
+    } else if (const auto receiver = outside.find(packet.flow.to.port); receiver != outside.end()) {
+        receiver->second(packet);
     } else {
         host_.refuse(packet, ICMP_PORT_UNREACH);
     }

@@ -3,6 +3,7 @@
 // has to wait.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 
@@ -19,6 +20,9 @@ class Udp {
     [[nodiscard]] std::unique_ptr<Socket> open();
     // A datagram, or an error about one.
     void receive(const Packet& packet);
+
+    // Receivers outside the simulator, by port.
+    std::map<std::uint16_t, std::function<void(const Packet&)>> outside;
 
   private:
     class UdpSocket;

@@ -20,7 +20,10 @@ ph_sockets* Agent::open() const {
         Process::running().say(std::string("state ") + ph_error_text(what) + ": " + text);
     };
     const ph_identity identity{
-        settings_.key_file.c_str(), settings_.secret_file.c_str(), notify, nullptr};
+        settings_.key_file.c_str(),
+        settings_.secret_file.empty() ? nullptr : settings_.secret_file.c_str(),
+        notify,
+        nullptr};
     return ph_sockets_open(settings_.routers.c_str(), &options, &identity, nullptr);
 }
 
