@@ -12,6 +12,7 @@ from access_port import AccessPort
 from lab import cluster
 from lab.bonded import ENDS, VLANS, BondedRouter, add_host, await_progress, open_agent, traffic
 from lab.laboratory import program
+from lab.metrics import RISES, moving
 from lab.namespaces import link, wait_until
 from lab.open_vswitch import OpenVSwitch
 from lab.router import Router, af_packet
@@ -60,9 +61,13 @@ def test_a_bond_carries_two_vlans_before_and_after_a_failover(lab):
         agents[-1].register()
     assert [router.agents()[str(agent.id)]["port"] for agent in agents] == list(VLANS)
     cluster.exchange(*agents)
-    switch.set_port("s0", "down")
+    with moving(router, "e0", bond_member_up=-1, bond_member_active=-1, bond_member_link=-1,
+                bond_member_failures_total=1):
+        switch.set_port("s0", "down")
     await_states(router, "no_link", "active")
-    cluster.exchange(*agents)
+    with moving(router, "e1", bond_member_received_frames_total=RISES,
+                bond_member_transmitted_frames_total=RISES):
+        cluster.exchange(*agents)
     assert "member e0 has no link" in router.findings()["bond_member_down"]
 
 

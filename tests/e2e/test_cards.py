@@ -6,6 +6,7 @@ import pytest
 from lab.bonded import BondedRouter
 from lab.cluster import exchange
 from lab.laboratory import port
+from lab.metrics import moving
 from lab.namespaces import link, wait_until
 from lab.replay import replay_sections
 from lab.switch import Switch
@@ -120,7 +121,8 @@ def test_a_virtual_function_is_reset_and_served_while_its_host_hangs(lab):
     router, agents = router_with_agents(lab, "iavf_untrusted")
     router.order_card("lose 5")
     await_port(router, "missed", 5)
-    router.order_card("reset")
+    with moving(router, port_reconnects_total=1):
+        router.order_card("reset")
     router.await_logged("the device was reset")
     await_port(router, "up", True)
     router.order_card("host-hangs")

@@ -57,7 +57,7 @@ def test_a_router_fails_joins_again_and_leaves(lab):
     two.await_status(2, "left", [1])
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_agents_of_all_routers_reach_each_other_without_static_routes(five):
     agents = {number: five.agent(number) for number in five.routers}
     for number, agent in agents.items():
@@ -66,7 +66,7 @@ def test_agents_of_all_routers_reach_each_other_without_static_routes(five):
         exchange(agents[one], agents[other])
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_capability_is_found_wherever_it_is_offered(five):
     caller = five.agent(1)
     worker = five.agent(4, capabilities=["mail/sort"])
@@ -77,7 +77,7 @@ def test_a_capability_is_found_wherever_it_is_offered(five):
     assert wait_until(answered, 10, "r1 knows who sorts").payload == b"sort this"
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_the_agents_of_a_killed_router_are_unknown_until_it_is_back(five):
     near, far, victim = five.agent(1), five.agent(2), five.agent(5)
     for agent, number in ((near, 1), (far, 2), (victim, 5)):
@@ -98,7 +98,7 @@ def test_the_agents_of_a_killed_router_are_unknown_until_it_is_back(five):
     assert_in_order(five)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_both_sides_of_a_partition_go_on_and_agree_when_it_heals(five):
     here, there = [1, 2, 3], [4, 5]
     agents = {number: five.agent(number) for number in five.routers}
@@ -128,7 +128,7 @@ def test_both_sides_of_a_partition_go_on_and_agree_when_it_heals(five):
     assert_in_order(five)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_every_message_is_accounted_for_while_an_agent_moves(five):
     sender = five.agent(1)
     roamer = keyed_at(five, 2)

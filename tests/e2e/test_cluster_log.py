@@ -63,7 +63,7 @@ def test_routers_with_different_keys_say_so_once(lab, tmp_path):
         assert router.log_text().count(cause) == 1
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_crash_is_a_warning_and_an_orderly_end_is_not(lab):
     three = Cluster(lab, 3).start()
     watcher = three.routers[1]

@@ -42,7 +42,7 @@ def test_agents_are_followed_to_where_they_are(lab):
     exchange(one, moved, 5)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_multi_homed_agent_is_served_on_each_side_and_by_the_other_when_one_dies(lab):
     cluster = Cluster(lab, 3).start()
     home = {"epoch": 7, "multi": True, "capabilities": ["demo/echo"]}
@@ -122,7 +122,7 @@ def test_messages_follow_an_agent_that_drains_here_and_runs_elsewhere(lab):
     exchange(near, here)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_nobody_is_sent_to_a_router_that_is_dead(lab):
     cluster = Cluster(lab, 3).start()
     one, three = cluster.agent(1), cluster.agent(3, capabilities=["only/three"])
@@ -183,7 +183,7 @@ def test_a_router_with_an_old_view_is_told_by_the_one_it_sends_to(lab):
     assert misrouted() == 1, "they go straight"
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_capability_is_found_where_it_is_before_anybody_was_told_of_it(lab):
     cluster = Cluster(lab, 3, {"digest_ms": 60_000, "push_ms": 1_000}).start()
     sender = cluster.agent(1)
@@ -233,7 +233,7 @@ def test_a_router_that_has_not_heard_a_name_asks_for_it(lab):
     assert nameless() == 1
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_who_asks_for_a_capability_nobody_has_here_has_it_looked_for(lab):
     cluster = Cluster(lab, 3, {"digest_ms": 60_000, "push_ms": 1_000}).start()
     asker = cluster.agent(1)

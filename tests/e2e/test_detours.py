@@ -109,7 +109,7 @@ def test_messages_go_round_a_dead_link_and_return(lab, both_ways):
     assert_in_time(gap, GAP_SECONDS, "the change to the detour")
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_capabilities_errors_and_sizes_on_a_detour(lab):
     cluster = Cluster(lab, 3).start()
     sender = cluster.agent(1)
@@ -162,7 +162,7 @@ def test_a_trace_follows_a_detour(lab, build):
     assert hops[1]["stages"] == {"parse": "forwarded to port fabric, on a detour to router r3"}
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_detour_moves_to_another_router_and_has_only_one_between(lab):
     cluster = Cluster(lab, 4).start()
     first = cluster.routers[1]

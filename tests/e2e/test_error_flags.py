@@ -78,7 +78,7 @@ def test_a_router_is_unsettled_after_its_start(lab, build):
     assert ask(agent, client.QUERY, query).flags == EXTENDED
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_router_whose_seeds_do_not_answer_is_unsettled_for_ten_seconds(lab):
     cluster = Cluster(lab, 2)
     began = time.monotonic()
@@ -128,7 +128,7 @@ def test_extended_frames_pass_unchanged_on_the_fast_path(lab):
         assert [row["share_percent"] for row in shown["ports"] if row["port"] == port] == [100]
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 @pytest.mark.parametrize("end", ["kill", "stop"])
 def test_agents_of_a_router_that_restarts_never_get_a_plain_error(lab, end):
     cluster = Cluster(lab, 3).start()
@@ -163,7 +163,7 @@ def test_agents_of_a_router_that_restarts_never_get_a_plain_error(lab, end):
     await_settled(sender)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 @pytest.mark.parametrize("first", [1, 2])
 def test_a_provider_that_moves_to_a_router_out_of_use_is_listed_as_just_lost(lab, first):
     cluster = Cluster(lab, 3).start()
@@ -181,7 +181,7 @@ def test_a_provider_that_moves_to_a_router_out_of_use_is_listed_as_just_lost(lab
     assert is_listed_since(sender, "ocr", int((time.monotonic() - moved_at + 1) * 1_000))
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_agents_that_are_gone_get_a_plain_error_beside_a_dead_router(lab):
     cluster = Cluster(lab, 3).start()
     sender = cluster.agent(1, lease_ms=LEASE_MS)
@@ -226,7 +226,7 @@ def test_an_agent_behind_a_dead_path_is_unreachable_and_an_unknown_one_is_not(la
     assert error_for(sender, uuid.uuid4()) == (UNKNOWN_AGENT, 0)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_path_that_fails_makes_agents_unreachable_and_its_return_unsettles(lab):
     cluster = Cluster(lab, 2).start()
     sender, receiver = (cluster.agent(number, lease_ms=LEASE_MS) for number in (1, 2))

@@ -7,7 +7,6 @@ import pytest
 
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client
-from lab.stalls import undecided_by_stalls
 from lab.timing import assert_in_time
 from steady_cluster import steady_cluster
 
@@ -39,7 +38,7 @@ def test_messages_take_the_second_path_when_the_first_is_dead(lab):
     cluster.await_path(1, 2, ("up", "up", True))
 
 
-@undecided_by_stalls
+@pytest.mark.virtual
 def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
     cluster = Cluster(lab, 3).start()
     sender = cluster.agent(1)
@@ -95,7 +94,7 @@ def test_messages_go_on_without_the_management_network(lab):
     exchange(sender, receiver, 10)
 
 
-@undecided_by_stalls
+@pytest.mark.virtual
 def test_the_second_fabric_port_takes_over_and_order_is_kept(lab):
     cluster = Cluster(lab, 2, second_fabric=True).start()
     sender, receiver = cluster.agent(1), cluster.agent(2)
@@ -132,7 +131,7 @@ def test_a_smaller_mtu_between_two_routers_is_told(lab):
 
 
 @pytest.mark.parametrize("timeout_ms", [0, 2_000])
-@undecided_by_stalls
+@pytest.mark.virtual
 def test_the_timeout_can_be_changed_and_tests_switched_off(lab, timeout_ms):
     cluster = Cluster(lab, 2).start()
     cluster.await_path(1, 2, UP)

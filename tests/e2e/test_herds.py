@@ -8,6 +8,7 @@ import uuid
 import pytest
 from lab.keyed import COOKIE, HELLO, Prover, keyed, write_secrets
 from lab.laboratory import client
+from lab.metrics import RISES, moving
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
 from test_identity import NEXT_SECRET, SECRET, site
@@ -127,3 +128,16 @@ def test_the_longest_cycle_names_its_module(lab):
     assert shown["longest_us"] == max(row["longest_us"] for row in shown["modules"]) > 0
     assert {row["module"]: row["longest_us"] for row in shown["modules"]}["commands"] > 0
     assert metric(west, 'longest_cycle_seconds{module="commands"}') > 0
+
+
+def test_agents_and_rules_take_memory_and_time(lab):
+    network = site(lab)
+    west = network.west
+    with moving(west, worker_busy_seconds_total=RISES):
+        network.registered("a1")
+    with moving(west, heap_bytes=RISES, resident_bytes=RISES):
+        change(west, ("policy words", {"expression": "secret"}))
+    west.command("show", "cycles", reset=True)
+    with moving(west, longest_cycle_seconds=RISES):
+        change(west, *((f"agent {uuid.uuid4()}", {"port": "edge1", "address": "10.1.1.2"})
+                       for _ in range(500)))

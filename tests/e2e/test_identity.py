@@ -95,7 +95,7 @@ def test_replays_change_nothing(lab, check):
     assert (shown["name"], shown["load_per_mille"]) == ("new", 0)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 @pytest.mark.parametrize("check", ["strict", "tag"])
 def test_a_replayed_heartbeat_renews_no_lease(lab, check):
     agent = keyed(site(lab, source_check=check).agent("a1"), Prover())

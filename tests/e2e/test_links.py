@@ -142,7 +142,7 @@ def test_frames_wait_until_an_agent_is_found(lab, v6):
     assert west.ports()["edge2"]["resubmitted"] == 5
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_frames_for_a_host_that_never_answers_are_dropped_by_reason(lab):
     network = TwoRouters(lab)
     network.west.configure(network.sections("west", extra=[

@@ -17,7 +17,7 @@ def started_with_stores(three):
     return three.start()
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_who_moved_is_not_taken_back_by_a_router_that_returns(lab):
     three = started_with_stores(Cluster(lab, 3))
     probe = three.agent(3)

@@ -93,7 +93,7 @@ def test_an_agent_that_is_heard_again_is_back(network):
     assert wait_until(delivered, what="the agent is back").payload == b"again"
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_the_answer_to_a_first_message_is_not_lost(lab):
     """The other router has not heard of the sender yet: it asks, and the answer waits."""
     two = Cluster(lab, 2, {"push_ms": 1000}).start()
@@ -107,7 +107,7 @@ def test_the_answer_to_a_first_message_is_not_lost(lab):
         assert asker.receive(2.0).payload == b"answer", number
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_an_agent_nobody_has_is_unknown_at_once_in_a_cluster(lab):
     two = Cluster(lab, 2).start()
     caller = two.agent(1)
@@ -120,7 +120,7 @@ def test_an_agent_nobody_has_is_unknown_at_once_in_a_cluster(lab):
     assert sorted(times)[10] < 0.5, times
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_messages_to_an_agent_no_router_has_end_at_the_worker(lab):
     two = Cluster(lab, 2).start()
     caller, nobody, router = two.agent(1), uuid.uuid4(), two.routers[1]

@@ -88,7 +88,7 @@ def test_icmp_that_fits_no_frame_to_an_agent_is_ignored(lab):
     wait_until(lambda: mtu_to(network.west, agent.id) == 1400)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_probes_find_the_mtu_of_the_fabric_and_its_return(lab):
     cluster = Cluster(lab, 2).start()
     sender, receiver = cluster.agent(1), cluster.agent(2)

@@ -182,7 +182,7 @@ def test_sigint_ends_with_status_0(lab, space):
     assert router.wait() == 0
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_router_without_traffic_does_not_use_up_its_drain_time(lab, space):
     router = lab.router("west", [port("edge1", "edge", EDGE), ("system", {"drain_ms": 10_000})],
                         space).start()
@@ -223,7 +223,7 @@ def test_a_reload_while_the_configuration_is_read_does_no_harm(lab):
     router.await_ready()
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_pause_of_the_router_is_not_the_silence_of_its_agents(lab, space):
     router = lab.router("west", [port("edge1", "edge", EDGE)], space).start()
     agent = lab.agent(lab.namespaces["a1"], "10.1.1.2", "10.1.1.1")

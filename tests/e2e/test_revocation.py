@@ -93,7 +93,7 @@ def test_a_restart_does_not_keep_the_agents_of_a_removed_secret(lab, replace):
     assert cause_of_refusal(west, old) == "removed_secret"
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_removed_secret_is_gone_from_the_cluster_in_time_however_often_it_reloads(lab):
     secrets = write_secrets(lab.folder / "secrets", SECRET)
     cluster = steady_cluster(lab, 2, extra=[("tenant billing", {"secret_file": secrets})]).start()

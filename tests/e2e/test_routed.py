@@ -7,6 +7,7 @@ import pytest
 
 from lab.cluster import exchange
 from lab.laboratory import client, port, program
+from lab.metrics import FALLS, moving
 from lab.namespaces import link, wait_until
 from lab.routed import UPLINKS, RoutedRack, stream_through
 from lab.timing import unless_quick
@@ -175,8 +176,9 @@ def test_tests_find_a_dead_member_of_a_group_and_messages_avoid_it(lab):
     for sender in senders:
         exchange(sender, receiver, 5)
 
-    rack.mend(0)
-    wait_until(lambda: rack.paths(1, 2)[0]["state"] == "up", 20.0, "a whole path")
+    with moving(first, path_partial=FALLS):
+        rack.mend(0)
+        wait_until(lambda: rack.paths(1, 2)[0]["state"] == "up", 20.0, "a whole path")
 
 
 @pytest.mark.timed

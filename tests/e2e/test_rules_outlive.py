@@ -128,7 +128,7 @@ def test_rules_hold_from_the_first_upgraded_router_on(lab, earlier_build):
         teams.check_rules(far_colleague)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_sender_whose_tenant_is_not_known_yet_is_not_refused_for_good(lab):
     """Router 1 starts while it cannot get the claims of router 2, which still relays to it."""
     teams = Teams(lab, [lab.build, lab.build])

@@ -4,6 +4,7 @@ router when one fails. Debian's keepalived is the other router, too."""
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -13,6 +14,7 @@ import pytest
 
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client, port
+from lab.metrics import moving
 from lab.namespaces import link, wait_until
 from lab.timing import HANG_SECONDS, unless_quick
 
@@ -152,6 +154,18 @@ def test_a_router_and_keepalived_take_over_from_each_other(lab):
                   if any(word in line for word in ("nvalid", "mismatch", "expected", "wrong"))]
     assert not complaints
     assert shared(weak)["advertisements_refused"] == 0
+
+
+def test_an_advertisement_of_version_2_is_refused(lab):
+    lan = Lan(lab)
+    router = lan.router(1, 200)
+    await_state(router, "master")
+    with (moving(router, shared_address_advertisements_refused_total=1), lan.host(50).entered(),
+          socket.socket(socket.AF_INET, socket.SOCK_RAW, 112) as raw):
+        raw.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"eth0")
+        raw.setsockopt(socket.IPPROTO_IP, socket.IP_MULTICAST_TTL, 255)
+        raw.sendto(bytes([0x21, shared(router)["id"], 250, 1]) + bytes(16), ("224.0.0.18", 0))
+    assert shared(router)["state"] == "master"
 
 
 def test_agents_hear_from_the_address_that_they_know(lab):

@@ -7,6 +7,7 @@ import socket
 import pytest
 
 from lab.laboratory import client, port
+from lab.metrics import RISES, moving
 from lab.namespaces import link, wait_until
 from lab.routed_site import HOST, SECONDS, SERVICE, SERVICE6, RoutedSite, uplink_ends
 from lab.site import Site
@@ -110,7 +111,7 @@ def test_the_kernel_interface_follows_the_port_and_takes_only_bgp(lab):
     with space.entered():
         servers = [socket.create_server(("0.0.0.0", number)) for number in (179, 22)]
     lab.closing += servers
-    with host.entered():
+    with moving(router, kernel_packets_total=RISES), host.entered():
         socket.create_connection(("10.1.0.1", 179), HANG_SECONDS).close()
         for closed in (("10.1.0.1", 22), (SERVICE, 179)):
             with pytest.raises(TimeoutError):
@@ -123,6 +124,10 @@ def test_the_kernel_interface_follows_the_port_and_takes_only_bgp(lab):
     assert "fe80" not in space.ip("address", "show", "bgp0").stdout
     space.ip("link", "delete", "bgp0")
     wait_until(lambda: "10.255.0.2" in routes_in(space), what="the interface is made again")
+    wait_until(lambda: router.command("show", "service-addresses")[0]["route"] == "offered")
+    with moving(router, "withdrawn", service_route=1):
+        space.ip("link", "set", "dev", "edge", "down")
+    space.set_up("edge")
 
     space.sysctl(net__ipv6__conf__bgp0__disable_ipv6=1)
     router.configure(sections("fd00:1::1/64"))

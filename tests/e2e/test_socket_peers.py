@@ -8,6 +8,7 @@ import pytest
 
 from lab.cluster import exchange
 from lab.laboratory import client
+from lab.metrics import RISES, moving
 from lab.namespaces import link, wait_until
 from lab.socket_routers import socket_port
 from lab.timing import HANG_SECONDS
@@ -80,7 +81,8 @@ def test_vanished_hosts_lose_only_their_own_frames(lab, prefix, hosts, listen):
 def test_a_slow_link_loses_only_its_own_frames_and_only_while_it_is_slow(lab):
     peers = Peers(lab)
     slow, later = (peers.at(peers.hosts[0]) for _ in range(2))
-    with peers.space.throttled("eth0", "16kbit"):
+    with (moving(peers.router, port_stuck_frames_total=RISES),
+          peers.space.throttled("eth0", "16kbit")):
         peers.send_until_stuck([slow])
     exchange(peers.sender, later)
 
