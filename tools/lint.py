@@ -34,6 +34,7 @@ from testing.report import ROOT, Report
 RECORD = ".lint-passed"
 CPP = (".cpp", ".c", ".h")
 JAVASCRIPT = (".js", ".mjs", ".cjs")
+TOOLS_IN_TESTS = ("tests/history/", "tests/sim/sites/")
 ESLINT = ROOT / "tools/testing/eslint"
 # A file takes about ten seconds of a processor. These limits bound the time of tools/test.
 CHANGED_MAX = 150
@@ -507,7 +508,7 @@ def lint(options: argparse.Namespace) -> int:
     javascript = [path for path in scripts if path.endswith(JAVASCRIPT) and (ROOT / path).is_file()]
     print(f"lint: {len(cpp)} C and C++ files {compared}; {len(python)} Python files", flush=True)
     no_tests = [path for path in python
-                if not path.startswith("tests/") or path.startswith("tests/history/")]
+                if not path.startswith("tests/") or path.startswith(TOOLS_IN_TESTS)]
     status = max(report("clang-tidy", clang_tidy, cpp),
                  report("includers", compile_errors, unchanged), report("flake8", flake8, python),
                  report("mypy", mypy, no_tests), report("shellcheck", shellcheck, bash),

@@ -145,6 +145,13 @@ def test_data_arrive_unchanged_and_forbidden_ones_never(story):
     assert story.found() == ["damaged", "damaged", "leaked", "leaked"]
 
 
+@pytest.mark.parametrize("seconds, expected", [(9, []), (11, ["deaf"])])
+def test_a_stream_does_not_stand_still(story, seconds, expected):
+    story.call(21.0, "ok", ("c-list.0", 21.1), kind="stream")
+    story.record.add_line("py-shared.0", 33.0, "paused", f"{[*story.record.calls][-1]} {seconds}")
+    assert story.found() == expected
+
+
 def test_an_access_rule_refuses_one_direction(story):
     story.call(21.0, "undelivered", sender="c-nat", to="py-nat")
     story.call(22.0, "ok", ("c-nat.0", 22.1), sender="py-nat", to="c-nat")

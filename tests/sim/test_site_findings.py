@@ -1,9 +1,51 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Defects that a search of tools/simulate has found. Each test has the faults that showed one."""
 import pytest
-from lab.site import R1, R2
+
+from lab.site import R1, R2, R3, SHARED
+from sites.agents import Traffic
 from sites.run import opened, run
 from sites.scenario import Scenario
+
+# Faults and seeds, for the default site.
+FINDINGS = {
+    "hosts keep the MAC address of a master that nobody heard":
+        (["foreign VRRP group", "edge r1 cut + fabric r1 cannot send"], (2, 4)),
+    "two masters answer each other's ARP":
+        (["foreign VRRP group", "pause r1", "edge r1 cannot send"], (1, 2)),
+    "a master is deaf from its start": (["edge r1 cannot hear + replace r1"], (1, 2, 3)),
+    "a router that stood still takes moved agents for stopped":
+        (["fabric r1 loses carrier + pause r2"], (6, 9, 12)),
+    "a new process loses against its old epoch":
+        (["agent rescheduled after a move", "provider restarts after a move"], (1, 2)),
+    "sessions wait for TCP after an outage": (["mgmt r1 cut", "kill r2"], (1, 2)),
+    "a stream stands still behind an access rule": (["a stream moves without mgmt"], (1, 2, 3)),
+    "two processes with one key end in the wrong order":
+        ([f"pause r2 while a successor starts {at}" for at in ("there", "elsewhere")], (1, 2, 3)),
+    "a request stays with a provider that died with its router":
+        (["a provider dies with r2"], (1, 2, 3)),
+}
+
+
+@pytest.mark.parametrize("name", FINDINGS)
+def test_it_no_longer_happens_that(build, name):
+    faults, seeds = FINDINGS[name]
+    for seed in seeds:
+        run(build, seed, faults, scenario=Scenario()).check()
+
+
+def test_a_provider_that_moves_reports_its_last_messages_again(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        for routers in ((SHARED,), (R2,), (R3,)):
+            agents.guest("provider", *routers, capability="a/work")
+        caller = agents.guest("caller", R3)
+        for _ in range(8):
+            with site.faults.cut(1, "edge"):
+                agents.clock.let_pass(1.5)
+            caller.add(Traffic("send", ["a/work"], 0.1, burst=20, turns=15))
+            agents.clock.let_pass(4)
+        assert {len(call.arrivals) for call in caller.calls} == {1}
 
 
 def test_a_caller_probes_the_path_to_an_agent_that_was_once_unknown(build):
@@ -19,3 +61,31 @@ def test_a_caller_probes_the_path_to_an_agent_that_was_once_unknown(build):
             call = caller.call("request", late.name, 1_250)
             agents.clock.wait_until(lambda: call.outcome, pause=0.1)
         assert call.outcome == "ok"
+
+
+def test_a_caller_that_was_removed_learns_that_its_stream_was_given_up(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        provider, caller = agents.guest("provider", R2).opened(), agents.guest("caller", R1)
+        agents.clock.let_pass(3)
+        stream = caller.call("paced", provider.name, 20_000, 600.0)
+        with site.faults.lack_secret(1):
+            agents.clock.let_pass(10)
+        agents.clock.wait_until(lambda: stream.outcome, pause=0.1)
+        assert stream.outcome == "failed"
+
+
+@pytest.mark.parametrize("seconds", [0.0, 0.3, 0.6])
+def test_an_agent_that_has_moved_to_a_masked_router_does_not_count_as_stopped(build, seconds):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        provider, caller = agents.guest("provider", R1, R3), agents.guest("caller", R1)
+        agents.clock.let_pass(3)
+        stream = caller.call("paced", provider.name, 8_000, 60.0)
+        with site.faults.drop('iifname "e1" oifname "h9"'):
+            agents.clock.wait_until(lambda: provider.id in site.routers[3].agents(), pause=0.05)
+        agents.clock.let_pass(seconds)
+        with site.faults.drop('iifname "f*"'):
+            agents.clock.let_pass(4)
+        agents.clock.wait_until(lambda: stream.outcome, pause=0.1)
+        assert stream.outcome == "ok"

@@ -11,6 +11,7 @@ from __future__ import annotations
 import argparse
 import concurrent.futures
 import pathlib
+import random
 import re
 import signal
 import subprocess
@@ -30,6 +31,7 @@ from testing.suites import (build_earlier_releases, install, run_history, run_pa
                             run_pytest, skip_pytest)
 
 HISTORY_SECONDS = 3600
+SEARCH_MINUTES = 10
 # The tests wait for much of their time, so more of them run than there are processors.
 PYTHON_TESTS = ("-n", str(min(PROCESSORS + 1, 8)), "--dist", "loadgroup",
                 "tests/e2e", "tests/scapy", "tests/sim")
@@ -38,7 +40,7 @@ REST = ("record", "asan", "fuzz", "tsan", "vm", "slow", "timed")
 GROUPS = {"quick": QUICK, "rest": REST}
 # They download a Debian system, so they run only by name.
 APPLIANCE = ("package", "image", "container")
-NAMED = ("release", *APPLIANCE, "numa", "history")
+NAMED = ("release", *APPLIANCE, "numa", "history", "search")
 CHROOT_STEPS = (*FIRST_STEPS, *GROUPS, "package", "image")  # unless others are named
 # The option of tools/bootstrap for each part that needs more than the quick ones.
 PACKAGES = {**dict.fromkeys((*REST, "numa", "history"), "--rest"), "package": "--appliance",
@@ -49,7 +51,7 @@ EPILOG = """\
 quick parts, which run by default:
   sources    format, tidy.py, lint, types, and the tests of these checks
   build      unit, component, property and simulation tests in C++
-  e2e        the quick Python tests: end to end, and the simulations of the clients
+  e2e        the quick Python tests: end to end, and the simulations of clients and sites
 the rest:
   record     clang-tidy on all that the last move of .lint-passed covered
   asan       unit and component tests with AddressSanitizer and UBSan
@@ -57,7 +59,7 @@ the rest:
   tsan       thread tests with ThreadSanitizer
   vm         a virtual machine with emulated network cards
   slow       tests that take long, or need other programs or earlier releases
-  timed      tests that judge real time, and three minutes of the history check
+  timed      tests that judge real time
 only by name:
   release    whether the release compiles
   package    the Debian packages in a container
@@ -65,6 +67,7 @@ only by name:
   container  the container image under Podman
   numa       starts in emulated servers with up to eight NUMA nodes
   history    an hour of faults on a whole site, with goals for the gaps
+  search     ten minutes of new seeds in tools/simulate
   debian12, debian13
              bootstrap, quickstart, tests, packages and image in a chroot
 
@@ -166,10 +169,13 @@ class Plan:
         if OPTIMIZED.name in self.compiled and "timed" in self.parts:
             run_timed_cases(self.report, OPTIMIZED, (*OPTIMIZED.suites, *SLOW_SUITES))
             run_pytest(self.report, "timed Python tests", "timed", ("-m", "timed", *PYTHON_TESTS))
-            run_history(self.report, "--short")
         if OPTIMIZED.name in self.compiled and "history" in self.parts:
             run_history(self.report, f"--seconds={self.options.history_seconds}",
                         f"--seed={self.options.history_seed}")
+        if "search" in self.parts:
+            self.report.run("search", [ROOT / "tools/simulate", f"--minutes={SEARCH_MINUTES}",
+                                       f"--seed={random.randrange(10**9)}"],
+                            OPTIMIZED.folder / "log/search.txt")
 
 
 def skip_rest(report: Report) -> None:
@@ -178,7 +184,7 @@ def skip_rest(report: Report) -> None:
     report.count("rest", Cases(skipped=tuple(
         Skip(name, "they need further builds or programs (run: tools/test --rest)")
         for name in ("sanitizers", "fuzzers", "emulated cards", "benchmarks",
-                     "the largest simulations", "history"))))
+                     "the largest simulations"))))
 
 
 def skip_named_parts(report: Report) -> None:
@@ -189,7 +195,9 @@ def skip_named_parts(report: Report) -> None:
     reason = "it compiles the router again (run: tools/test --only release)"
     report.count("release", Cases(skipped=(Skip("release: compile", reason),)))
     reason = "it takes an hour (run: sudo tools/test --only history)"
-    report.count("history", Cases(skipped=(Skip("history: goals", reason),)))
+    report.count("history", Cases(skipped=(Skip("history", reason),)))
+    reason = "its seeds are new in each run (run: tools/test --only search)"
+    report.count("search", Cases(skipped=(Skip("search", reason),)))
     for release in RELEASES:
         skip_release(report, release, "it builds and tests everything again in a chroot")
 

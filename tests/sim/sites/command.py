@@ -17,6 +17,7 @@ from history.schedule import plan_of
 from testing.builds import OPTIMIZED, PROCESSORS
 from testing.report import ROOT, Report
 
+from .defects import find_all
 from .faults import kinds_for
 from .run import SECONDS, run, shortest
 from .scenario import Scenario
@@ -46,6 +47,7 @@ def parse_arguments() -> argparse.Namespace:
     add("--minutes", type=float, default=math.inf, help="search seeds for so much real time")
     add("--jobs", type=int, default=PROCESSORS, help="of a search (%(default)s)")
     add("--speed", action="store_true", help="measure the site time for a second of one core")
+    add("--defects", action="store_true", help="plant ten defects in a copy, and search for each")
     add("--build", type=pathlib.Path, default=os.environ.get("POSTHASTE_BUILD"),
         help="use this build folder as it is (default: $POSTHASTE_BUILD, or compile in build-test)")
     options = parser.parse_args()
@@ -103,8 +105,10 @@ def main() -> int:
         print(*kinds_for(Scenario.of(options.seed)), sep="\n")
         return KEPT
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    build = options.build or OPTIMIZED.folder
+    build = (options.build or OPTIMIZED.folder).resolve()
     try:
+        if options.defects:
+            return KEPT if find_all(options.seed, options.jobs) else VIOLATED
         if not options.build and not compile_simulator():
             return NOT_RUN
         if options.speed:
@@ -114,7 +118,7 @@ def main() -> int:
         held = (search(job, options.seed, options.hours, options.minutes, options.jobs)
                 if options.searches else run_one(build, options))
         return KEPT if held else VIOLATED
-    except OSError as error:
+    except (OSError, subprocess.CalledProcessError) as error:
         print(f"simulate: {error}", file=sys.stderr)
         return NOT_RUN
     except KeyboardInterrupt:

@@ -17,7 +17,7 @@ from .laboratory import VirtualRouter
 from .virtual_site import VirtualSite
 
 AGREEMENT_SECONDS = 5.0
-# A check takes as long as a tenth of a second of the site. So it runs each second only in an outage.
+# A check costs as much as a tenth of a second of the site. So it is frequent only in an outage.
 CHECK_SECONDS = 10.0
 
 

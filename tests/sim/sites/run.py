@@ -41,6 +41,9 @@ class Result(Report):
         self.digest = hashlib.sha256(self.history.encode()).hexdigest()
         self.seconds = float(record.lines[-1].split()[0]) - float(record.lines[0].split()[0])
 
+    def check(self) -> None:
+        assert not self.violations, "\n".join(self.details())
+
     def _command_for(self, played: Round) -> str:
         faults = (word for name in self.faults[:played.number] for word in ("--fault", name))
         return shlex.join(("tools/simulate", "--seed", str(self.record.seed), *faults))
@@ -87,7 +90,8 @@ def run(build: pathlib.Path, seed: int, faults: Sequence[str] | None = None,
         if capture:
             clock.do("set_switch", capture=capture)
         try:
-            rounds = VirtualRounds(site.start(), agents)
+            site.start()
+            rounds = VirtualRounds(site, agents)
             rounds.begin()
             for number, name in enumerate(names, 1):
                 # The timing of a pair does not depend on its place, so it stays in a shorter list.
@@ -107,7 +111,8 @@ def shorter_lists(faults: Sequence[str]) -> Iterator[list[str]]:
     yield from ([*faults[-count:]] for count in (1, 2, 3, 4) if count < len(faults))
     size = len(faults)
     while size := size // 2:
-        yield from ([*faults[:at], *faults[at + size:]] for at in range(0, len(faults) - size, size))
+        yield from ([*faults[:at], *faults[at + size:]]
+                    for at in range(0, len(faults) - size, size))
     for at, name in enumerate(faults):
         yield from ([*faults[:at], half, *faults[at + 1:]] for half in name.split(AND)
                     if half != name)

@@ -42,9 +42,13 @@ def try_seed(build: pathlib.Path, faults: Sequence[str] | None, seconds: float, 
                   for (number, rule), each in firsts.items()])
 
 
+def end_by_exception(*_: object) -> None:
+    raise SystemExit
+
+
 def tries(job: partial[Tried], seed: int, jobs: int) -> Iterator[Tried]:
     """From this seed on, in order. SIGTERM ends a worker by an exception, so that it cleans up."""
-    with multiprocessing.Pool(jobs, signal.signal, (signal.SIGTERM, lambda *_: exit())) as pool:
+    with multiprocessing.Pool(jobs, signal.signal, (signal.SIGTERM, end_by_exception)) as pool:
         ahead = collections.deque(pool.apply_async(job, (seed + n,)) for n in range(8 * jobs))
         while True:
             ahead.append(pool.apply_async(job, (seed + len(ahead),)))
@@ -56,17 +60,20 @@ def search(job: partial[Tried], first: int, hours: float, minutes: float, jobs: 
     """Prints each violation, and at the end the longest gaps. True: all rules have held."""
     begin, seconds, rounds, failed = time.monotonic(), 0.0, 0, 0
     longest: dict[str, tuple[float, int]] = {}
-    for tried in tries(job, first, jobs):
-        seconds, rounds = seconds + tried.seconds, rounds + tried.rounds
-        failed += bool(tried.violations)
-        for text in tried.violations:
-            print(f"seed {tried.seed}, {text}", flush=True)
-        for name, gap in tried.gaps:
-            longest[name] = max(longest.get(name, (0.0, 0)), (gap, tried.seed))
-        if seconds >= 3_600 * hours or time.monotonic() >= begin + 60 * minutes:
-            break
-    print(table(("fault", "longest gap, s", "seed"),
-                ((name, f"{gap:.2f}", seed) for name, (gap, seed) in sorted(longest.items()))))
-    print(f"\nseeds {first} to {tried.seed}: {seconds / 3_600:.1f} hours of site time and {rounds} "
-          f"rounds in {time.monotonic() - begin:.0f} s; {failed} seeds violate a rule")
+    last = first - 1
+    try:
+        for tried in tries(job, first, jobs):
+            last, seconds, rounds = tried.seed, seconds + tried.seconds, rounds + tried.rounds
+            failed += bool(tried.violations)
+            for text in tried.violations:
+                print(f"seed {last}, {text}", flush=True)
+            for name, gap in tried.gaps:
+                longest[name] = max(longest.get(name, (0.0, 0)), (gap, last))
+            if seconds >= 3_600 * hours or time.monotonic() >= begin + 60 * minutes:
+                break
+    finally:  # also after Ctrl-C
+        print(table(("fault", "longest gap, s", "seed"),
+                    ((name, f"{gap:.2f}", seed) for name, (gap, seed) in sorted(longest.items()))))
+        print(f"\nseeds {first} to {last}: {seconds / 3_600:.1f} hours of site time and {rounds} "
+              f"rounds in {time.monotonic() - begin:.0f} s; {failed} seeds violate a rule")
     return rounds > 0 and not failed

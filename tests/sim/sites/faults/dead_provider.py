@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A provider dies with a request, perhaps together with its router. Another one gets the request."""
+"""A provider dies with a request, perhaps with its router. Another one gets the request."""
 from __future__ import annotations
 
 from collections.abc import Iterator

@@ -20,7 +20,8 @@ def fall_silent(site: VirtualSite, agents: VirtualProcesses) -> Fault:
         return {peer["name"] for peer in site.routers[number].command("show", "peers")["peers"]
                 if peer["status"] != "failed"}
     outage = site.faults.cut_power(2)
-    agents.expect("members", DETECTION_SECONDS, lambda: alive_for(1) == alive_for(3) == {"r1", "r3"},
+    agents.expect("members", DETECTION_SECONDS,
+                  lambda: alive_for(1) == alive_for(3) == {"r1", "r3"},
                   "r1 and r3 find that only r2 has failed")
     return outage
 

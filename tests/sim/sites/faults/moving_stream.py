@@ -13,7 +13,8 @@ from lab.site_faults import Fault
 from ..agents import VirtualProcesses
 from ..scenario import Scenario
 from ..virtual_site import VirtualSite
-from .failed_member import DETECTION_SECONDS
+
+UNHEARD_SECONDS = 3.0  # see routing/access/README.md
 
 
 def move(lacks_management: bool, site: VirtualSite, agents: VirtualProcesses) -> Fault:
@@ -23,9 +24,12 @@ def move(lacks_management: bool, site: VirtualSite, agents: VirtualProcesses) ->
     agents.clock.let_pass(1.0)
     cut = site.faults.drop('iifname "m*"') if lacks_management else Fault()
     crash = site.faults.kill(2)
-    seconds = 4.0 + 2 * GAP_SECONDS + lacks_management * DETECTION_SECONDS
-    agents.expect("deaf", seconds, lambda: stream.outcome == "ok", f"{stream.label} is complete")
-    return Fault(caller.kill, provider.kill, cut.undo, crash.undo)
+    agents.clock.let_pass(GAP_SECONDS + lacks_management * UNHEARD_SECONDS)
+    goes_on = stream.outcome == "ok" or any(call is stream for _, call in agents.record.pauses)
+    agents.record.require(goes_on, "deaf", f"{stream.label} stands still")
+    cut.undo()  # only then can the caller's reports follow the provider
+    agents.expect("deaf", 15.0, lambda: stream.outcome == "ok", f"{stream.label} is complete")
+    return Fault(caller.kill, provider.kill, crash.undo)
 
 
 def kinds(_: Scenario) -> Iterator[Kind]:

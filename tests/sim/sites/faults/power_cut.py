@@ -43,4 +43,5 @@ def kinds(scenario: Scenario) -> Iterator[Kind]:
         yield Kind(f"power cut r{n}", of_site(VirtualFaults.cut_power, n), Damage(down=(n,)),
                    needs=(n,))
     if scenario.store:
-        yield Kind("power cut r2 in a write", cut_while_writing, Damage(down=(2,)), 0.0, pairs=False)
+        yield Kind("power cut r2 in a write", cut_while_writing, Damage(down=(2,)), 0.0,
+                   pairs=False)

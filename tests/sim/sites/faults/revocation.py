@@ -21,14 +21,20 @@ def revoke(right: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
     tenant = site.faults.reconfigure(
         {"tenant d": {"secret_file": secret, "ids": "d111*", "accept_from": "a"}}, *ROUTERS)
     provider, caller = agents.guest("revoked", tenant="d").opened(), agents.guest("caller")
-    stream = caller.call("paced", provider.name, 20_000, 30.0)
+    stream = caller.call("paced", provider.name, 20_000, 7.0)
     agents.clock.let_pass(1.0)
     agents.record.require(stream.arrivals and not stream.outcome, "timeout",
                           f"{stream.label} does not run")
     keys = {"secret": {"secret_file": site.new_secret("d2")}, "tenant": None,
             "access": {"accept_from": "b"}}[right]
     change = site.faults.reconfigure({"tenant d": keys}, *ROUTERS)
-    agents.expect("revoked", REVOCATION_SECONDS, lambda: stream.outcome, f"{stream.label} ends")
+    limit = agents.clock.now() + REVOCATION_SECONDS
+    agents.clock.wait_until(lambda: stream.outcome, what="the end of the stream", pause=0.25)
+    # To its caller, a provider without a secret may look like a host that has gone silent.
+    last_part = min((span.begin for span, call in agents.record.pauses
+                     if call is stream and span.end == stream.end and right != "access"),
+                    default=stream.end)
+    agents.record.require(last_part <= limit, "revoked", f"{stream.label} has gone on")
     late = caller.call("request", provider.name, timeout=1.0)
     agents.clock.let_pass(1.0)
     agents.record.require(not late.arrivals, "revoked", f"{late.label} has arrived")

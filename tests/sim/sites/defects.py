@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Plants defects in a copy of the sources, and searches for each.
+
+The copy is compiled once with all of them. A variable of the environment switches one on."""
+from __future__ import annotations
+
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import time
+from functools import partial
+from typing import NamedTuple
+
+from testing.builds import OPTIMIZED
+from testing.report import ROOT
+
+from .run import SECONDS
+from .search import tries, try_seed
+from .simulator import PROGRAM
+
+SEARCH_SECONDS = 600
+CORE = "tools/client/c/protocol/"
+
+
+class Defect(NamedTuple):
+    name: str
+    file: str
+    right: str  # an expression that the file has once
+    wrong: str
+
+
+DEFECTS = (
+    Defect("gossip: a member refutes no accusation", "gossip/membership/rules.cpp",
+           "raise_incarnation(accused)", "void()"),
+    Defect("gossip: the first claim wins", "gossip/claims/claim_store_best.cpp",
+           "holds_over(claimant, holder)", "false"),
+    Defect("leases: one ends 2 s early", "routing/rib/leases.cpp",
+           "std::clamp(held_ms, record.heard_ms, record.heard_ms + kHeldMaxMs)",
+           "std::max(held_ms, record.heard_ms) - 2'000"),
+    Defect("leases: a router's pause counts against agents", "routing/rib/leases.cpp",
+           "std::max(record.heard_ms, from_ms_)", "record.heard_ms"),
+    Defect("VRRP: a master never yields", "controlplane/shared_address/virtual_router.cpp",
+           "yields_to(other)", "false"),
+    Defect("VRRP: a backup waits too long", "controlplane/shared_address/virtual_router.cpp",
+           "3 * std::uint64_t{master_interval_ms_}", "9 * std::uint64_t{master_interval_ms_}"),
+    Defect("store: a commit is not synced", "controlplane/store/database.cpp",
+           '"PRAGMA synchronous = FULL"', '"PRAGMA synchronous = NORMAL"'),
+    Defect("store: an agent that left stays", "controlplane/store/store_file.cpp",
+           '"DELETE FROM session WHERE id = ?"', '"DELETE FROM session WHERE id = ? AND 0"'),
+    Defect("client: any provider takes a repetition", CORE + "arrivals/accepting.c",
+           "(frame->flags & REPEATED) != 0", "false"),
+    Defect("client: an unsettled router is believed", CORE + "feedback/router_errors.c",
+           "(UNREACHABLE | UNSETTLED)", "UNREACHABLE"),
+)
+
+
+def plant(number: int, text: str) -> str:
+    name, file, right, wrong = DEFECTS[number]
+    assert text.count(right) == 1, f"{name}: {file} must have `{right}` once"
+    return "#include <stdlib.h>\n" + text.replace(
+        right, f'(getenv("DEFECT_{number}") ? {wrong} : {right})')
+
+
+def compile_copy(copy: pathlib.Path) -> pathlib.Path:
+    """The copy must pass a seed while no defect is switched on."""
+    shutil.copytree(ROOT, copy, ignore=shutil.ignore_patterns("build", "build-*", ".*"))
+    for number, defect in enumerate(DEFECTS):
+        (copy / defect.file).write_text(plant(number, (copy / defect.file).read_text()))
+    subprocess.run(["env", "-u", "POSTHASTE_BUILD", str(copy / "tools/simulate")], check=True,
+                   stdout=subprocess.DEVNULL)
+    return copy / OPTIMIZED.name / PROGRAM
+
+
+def search_for(name: str, build: pathlib.Path, seed: int, jobs: int) -> bool:
+    begin = time.monotonic()
+    tried = next(each for each in tries(partial(try_seed, build, None, SECONDS), seed, jobs)
+                 if each.violations or time.monotonic() > begin + SEARCH_SECONDS)
+    verdict = f"seed {tried.seed}, {tried.violations[0]}" if tried.violations else "not found"
+    print(f"{name}: after {time.monotonic() - begin:.0f} s, {verdict}", flush=True)
+    return bool(tried.violations)
+
+
+def find_all(seed: int, jobs: int) -> bool:
+    with tempfile.TemporaryDirectory() as folder:
+        build, found = pathlib.Path(folder), 0
+        simulator, script = compile_copy(build / "copy"), build / PROGRAM
+        script.parent.mkdir(parents=True)
+        script.touch(0o755)
+        script.with_suffix(".real").symlink_to(simulator)
+        for number, defect in enumerate(DEFECTS):
+            script.write_text(f'#!/bin/sh\nDEFECT_{number}=1 exec "$0.real" "$@"\n')
+            found += search_for(defect.name, build, seed, jobs)
+    print(f"{found} of {len(DEFECTS)} defects found")
+    return found == len(DEFECTS)
