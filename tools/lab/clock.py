@@ -19,7 +19,7 @@ class Clock:
     def let_pass(self, seconds: float) -> None:
         select.select([], [], [], seconds)
 
-    def wait_until(self, condition: Callable[[], Any], timeout: float = HANG_SECONDS,
+    def wait_until(self, condition: Callable[..., Any], timeout: float = HANG_SECONDS,
                    what: str | Callable[[], str] = "the condition", pause: float = 0.01) -> Any:
         """Polls where nothing can be awaited; returns the first true value of condition().
 

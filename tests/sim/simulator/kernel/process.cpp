@@ -70,7 +70,8 @@ void Process::exit(int status) {
     if (stops_clock) {
         stop_clock();
     }
-    std::ranges::stable_partition(threads_, [](Thread* each) { return each != Thread::running; });
+    std::stable_partition(
+        threads_.begin(), threads_.end(), [](Thread* each) { return each != Thread::running; });
     std::ranges::for_each(threads_, &Thread::kill);
 }
 
