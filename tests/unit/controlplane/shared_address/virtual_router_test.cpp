@@ -128,6 +128,14 @@ TEST_F(VirtualRouterTest, a_backup_that_was_paused_still_waits_for_the_master) {
     EXPECT_GT(wait_for_advertisement(), 3 * 250);
 }
 
+TEST_F(VirtualRouterTest, a_backup_does_not_wait_for_its_pause_a_second_time) {
+    start(with_priority(100));
+    now_ms += 10'000;
+    router.receive(heard(200), now_ms);
+    router.advance(now_ms);
+    EXPECT_EQ(wait_for_advertisement(), router.master_down_ms());
+}
+
 TEST_F(VirtualRouterTest, a_backup_that_stops_says_nothing) {
     start(with_priority(100));
     router.stop();
