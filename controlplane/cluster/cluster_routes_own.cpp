@@ -36,6 +36,22 @@ RibError error_of(Refusal refusal) {
     }
 }
 
+claims::Attachment attachment_of(const AgentRecord& session, const routing::Rib& rib) {
+    const routing::Registration& registration = session.registration;
+    return {.state = session.state(),
+            .sticky = registration.origin != Origin::registered,
+            .multi = registration.multi,
+            .new_session = session.update != ClaimUpdate::changed,
+            .restored = session.update == ClaimUpdate::restored,
+            .few_at_port = rib.has_few_agents(registration.endpoint.port),
+            .epoch = registration.epoch,
+            .moves = registration.moves,
+            .since = registration.since,
+            .offers = rib.offers_of(session.offers),
+            .owner = registration.credentials.owner,
+            .tenant = registration.credentials.tenant};
+}
+
 }  // namespace
 
 // Sessions of the ini file and the store, some in each turn. Later ones are claimed when the
@@ -67,19 +83,7 @@ void ClusterRoutes::retry_refused() {
 void ClusterRoutes::claim(const AgentRecord& session) {
     const routing::Registration& registration = session.registration;
     const AgentId agent = registration.agent;
-    const claims::Attachment attachment{
-        .state = session.state(),
-        .sticky = registration.origin != Origin::registered,
-        .multi = registration.multi,
-        .new_session = session.update != ClaimUpdate::changed,
-        .restored = session.update == ClaimUpdate::restored,
-        .few_at_port = parts_.rib.has_few_agents(registration.endpoint.port),
-        .epoch = registration.epoch,
-        .moves = registration.moves,
-        .since = registration.since,
-        .offers = parts_.rib.offers_of(session.offers),
-        .owner = registration.credentials.owner,
-        .tenant = registration.credentials.tenant};
+    const claims::Attachment attachment = attachment_of(session, parts_.rib);
     if (!parts_.plane.own().attach(agent, attachment, now_ms_ + claims_ahead_ms_)) {
         parts_.rib.set_refused(agent);
         return;
