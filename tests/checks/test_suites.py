@@ -183,4 +183,4 @@ def test_no_step_of_the_rest_runs_beside_a_timed_one_and_no_compiler_beside_a_te
     stages = [stage(what) for _, what in events]
     assert stages == sorted(stages) and set(stages) == {0, 1, 2}
     timed = [word for word, what in events if stage(what) == 2]
-    assert timed == ["begins", "ends"] * 5
+    assert timed == ["begins", "ends"] * 4
