@@ -106,18 +106,17 @@ void SpareSockets::move_to_emptiest(Host& host, std::uint64_t now_ms) noexcept {
     }
     host.spare = static_cast<std::uint8_t>(emptiest - spares_.begin());
     host.bytes = 0;
+    host.to_several = false;
     host.drained = emptiest->drained;
 }
 
 // From a full spare: if other hosts have filled it, or for a burst to many agents of the host.
-bool SpareSockets::may_move(const Host& host,
-                            std::uint16_t port,
-                            std::uint64_t now_ms) const noexcept {
+bool SpareSockets::may_move(const Host& host, std::uint64_t now_ms) const noexcept {
     if (now_ms - host.empty_at_ms > kLongestBurstMs || host.moves >= kMovesInBurstMax) {
         return false;
     }
     return host.bytes < spares_[host.spare].bytes / 2 ||
-           (port != host.last_port &&
+           (host.to_several &&
             std::ranges::count(spares_, 0U, &Spare::bytes) > std::ssize(spares_) / 2);
 }
 
@@ -137,6 +136,7 @@ int SpareSockets::send(mmsghdr& message, std::uint64_t now_ms) noexcept {
         host = {.ip = to.ip()};
     }
     update(host, now_ms);
+    host.to_several |= std::exchange(host.last_port, to.port()) != to.port();
     if (host.bytes == 0) {
         host.empty_at_ms = now_ms;
         host.moves = 0;
@@ -144,12 +144,11 @@ int SpareSockets::send(mmsghdr& message, std::uint64_t now_ms) noexcept {
     }
     const bool is_stuck = host.bytes >= kStuckBytes && now_ms - host.progress_at_ms > kStuckMs;
     int error = is_stuck ? ENOBUFS : send_for(host, message);
-    if (error == EAGAIN && may_move(host, to.port(), now_ms)) {
+    if (error == EAGAIN && may_move(host, now_ms)) {
         ++host.moves;
         move_to_emptiest(host, now_ms);
         error = send_for(host, message);
     }
-    host.last_port = to.port();
     if (error != EAGAIN && error != ENOBUFS) {
         return error;
     }

@@ -47,6 +47,7 @@ class SpareSockets {
         std::uint8_t spare = 0;
         std::uint8_t moves = 0;  // to another spare, since `empty_at_ms`
         std::uint16_t last_port = 0;
+        bool to_several = false;    // UDP ports, since it has got its spare
         std::uint32_t bytes = 0;    // it has at least these in its spare
         std::uint64_t drained = 0;  // of its spare, when `bytes` was computed
         std::uint64_t empty_at_ms = 0;
@@ -58,9 +59,7 @@ class SpareSockets {
     [[nodiscard]] Host& place_of(const routing::IpAddress& ip) noexcept;
     void update(Host& host, std::uint64_t now_ms) noexcept;
     void move_to_emptiest(Host& host, std::uint64_t now_ms) noexcept;
-    [[nodiscard]] bool may_move(const Host& host,
-                                std::uint16_t port,
-                                std::uint64_t now_ms) const noexcept;
+    [[nodiscard]] bool may_move(const Host& host, std::uint64_t now_ms) const noexcept;
     [[nodiscard]] int send_for(Host& host, mmsghdr& message) noexcept;
 
     std::array<Spare, kCount> places_;

@@ -88,14 +88,18 @@ def test_a_slow_link_loses_only_its_own_frames_and_only_while_it_is_slow(lab):
 
 
 @pytest.mark.timed
-def test_a_burst_of_copies_may_exceed_the_send_buffer(lab):
+@pytest.mark.parametrize("count, messages", [(60, 20), (7, 64), (9, 64), (12, 64)])
+def test_a_burst_of_copies_may_exceed_the_send_buffer(lab, count, messages):
+    """The router reads the messages at once, so several frames for one listener come in a row."""
     peers = Peers(lab)
-    listeners = [peers.at(peers.hosts[0], capabilities=["news"]) for _ in range(60)]
+    listeners = [peers.at(peers.hosts[0], capabilities=["news"]) for _ in range(count)]
     wait_until(lambda: len(peers.sender.query("news")) == len(listeners))
-    payloads = [bytes(1_000 + number) for number in range(20)]
-    with peers.space.throttled("eth0", "100mbit", "20k"):
+    payloads = [bytes(1_000 + number) for number in range(messages)]
+    with peers.space.throttled("eth0", "20mbit", "20k"):
+        peers.router.signal(signal.SIGSTOP)
         for payload in payloads:
             peers.sender.call("news", payload, to_all=True)
+        peers.router.signal(signal.SIGCONT)
         for listener in listeners:
             assert payloads_at(listener, len(payloads)) == payloads
 
