@@ -29,6 +29,18 @@ def finish(scene, process, timeout):
     return scene.clock.now - start
 
 
+@pytest.mark.parametrize("repeat, outcome, begun", [("never", "Gone", 1), ("if-gone", "ok", 2)])
+def test_a_provider_that_has_closed_is_gone_also_if_pings_get_lost(scene, repeat, outcome, begun):
+    call = scene.ask(work=3, repeat=repeat, timeout=30)
+    provider = scene.await_begun(call)
+    scene.clock.run(0.1)
+    scene.caller.up.cut = True
+    finish(scene, provider, 1)
+    scene.clock.after(0.7, setattr, scene.caller.up, "cut", False)
+    scene.settle()
+    assert (call.outcome, len(call.begun)) == (outcome, begun) and seconds_of(call) < 6
+
+
 @pytest.mark.parametrize("by, conversation", [("id", None), ("id", 1), ("name", 1), ("name", None)])
 def test_each_message_of_a_stream_has_its_own_timeout(scene, by, conversation):
     to = "job" if by == "name" else scene.providers[0].id

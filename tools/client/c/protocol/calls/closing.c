@@ -33,9 +33,29 @@ void core_ended(ph_core* core) {
     }
 }
 
+static bool will_deregister(const ph_core* core) {
+    return core->registration.state < PH_REFUSED && core->registration.asked != TYPE_DEREGISTER;
+}
+
+/* Routers report a deregistration like the end of a lease, after which a caller goes on waiting. */
+static void tell_waiting_callers(ph_core* core) {
+    if (core->ended || !will_deregister(core)) {
+        return;
+    }
+    for (struct link* at = core->callers.all.next; at != &core->callers.all; at = at->next) {
+        struct sender* const caller = OWNER(at, struct sender, calling);
+        const struct frame nothing = {.from = path_of(caller)->id, .flags = EXTENDED};
+        const bool waits = !list_is_empty(&caller->unanswered) || !list_is_empty(&caller->owed);
+        if (waits && !path_of(caller)->basic) {
+            report(core, &nothing, RETURNED, NULL, 0, 0);
+        }
+    }
+}
+
 void ph_core_end(ph_core* core, uint64_t now) {
     core->now = now;
-    if (core->registration.state < PH_REFUSED && core->registration.asked != TYPE_DEREGISTER) {
+    tell_waiting_callers(core);
+    if (will_deregister(core)) {
         packs_due(core, NEVER, now);
         feeds_end(core);
         reports_flush(core, now);
@@ -86,6 +106,7 @@ void closing_give_up(ph_core* core, uint64_t now) {
     closing_begin(core);
     core->end.step = GIVEN_UP;
     core->now = core->served_at = now;
+    tell_waiting_callers(core);
     requests_end(core);
     core_ended(core);
     if (core->for_binding) {

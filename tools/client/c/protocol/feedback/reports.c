@@ -37,6 +37,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     }
     peer->previous_incarnation = peer->incarnation;
     peer->incarnation = incarnation;
+    peer->closed = false;
     if (peer->previous_incarnation == 0) {
         return true;
     }
@@ -403,6 +404,7 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
                              read16(report + 20)};
     struct delivery* const delivery = find(core, report, peer, r.state == TAKEN);
     if (delivery == NULL) {
+        peer->closed |= r.state == RETURNED && read64(report) == 0 && read64(report + 8) == 0;
         size_reported(core, report, peer);
         return;
     }

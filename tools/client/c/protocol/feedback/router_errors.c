@@ -136,7 +136,8 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     if (stopped || (!extended && delivery->fragments.count == 1) ||
         (path->retried == delivery &&
          delivery->retry.at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
-        destination_missing(core, path, code, stopped || (extended && !path->lapsed));
+        const bool deregistered = extended && (path->closed || !path->lapsed);
+        destination_missing(core, path, code, stopped || deregistered);
     }
 }
 
