@@ -134,12 +134,13 @@ std::optional<bool> StrayHeartbeats::is_rival(const RemoteHolder& holder,
                                               std::uint64_t now_ms) {
     const StrayHeartbeat& heartbeat = stray.heartbeat;
     const routing::Endpoint& from = heartbeat.from;
+    // An agent comes to another router without a register only with a shared address, which has the
+    // number 0, or with a service address.
+    const PortConfig& port = config_.ports[from.port];
+    const bool may_have_moved = (shared_address_of(port, from.ip.family) && from.source == 0) ||
+                                has_service_address(port, from.ip.family);
     if (!holder.judges_heartbeats) {
-        // An agent comes to another router without a register only with a shared address, which has
-        // the number 0, or with a service address.
-        const PortConfig& port = config_.ports[from.port];
-        return !(shared_address_of(port, from.ip.family) && from.source == 0) &&
-               !has_service_address(port, from.ip.family);
+        return !may_have_moved;
     }
     if (stray.answer && stray.answer->verdict == HolderVerdict::unsure) {
         stray.answer.reset();
@@ -158,7 +159,9 @@ std::optional<bool> StrayHeartbeats::is_rival(const RemoteHolder& holder,
                                        .udp_port = from.udp_port,
                                        .process = heartbeat.process}});
     }
-    return now_ms >= stray.begun_ms + kAnswerMs ? std::optional(false) : std::nullopt;
+    const bool is_crowded = ownership_.heartbeat_ms() > 1'000;
+    const std::uint64_t wait_ms = may_have_moved && !is_crowded ? kAnswerAfterMoveMs : kAnswerMs;
+    return now_ms >= stray.begun_ms + wait_ms ? std::optional(false) : std::nullopt;
 }
 
 std::uint32_t StrayHeartbeats::last_heard(const routing::AgentRecord& holder) const {

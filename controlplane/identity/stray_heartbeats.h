@@ -52,6 +52,9 @@ class StrayHeartbeats {
     // firewall hides a closed one.
     static constexpr std::uint32_t kVouchMs = 5'000;
     static constexpr std::uint64_t kAnswerMs = 2'000;  // for another router
+    // After an address has moved, all its agents wait so long if the connection to that router has
+    // stalled. A holder that lives has sent its next heartbeat by then.
+    static constexpr std::uint64_t kAnswerAfterMoveMs = 1'150;
     // A client repeats a heartbeat three times, the last time after 0.56 to 0.75 s. Without an
     // answer to that one it registers again, and so takes the id back.
     static constexpr unsigned kRepetitions = 3;

@@ -147,6 +147,14 @@ TEST_F(StrayHeartbeatsTest, the_router_of_the_holder_is_asked_and_its_silence_en
     EXPECT_EQ(verdict_within(2'100), StrayVerdict::register_again);
 }
 
+TEST_F(StrayHeartbeatsTest, at_a_shared_address_a_silent_router_gets_the_time_of_one_heartbeat) {
+    hold_elsewhere(true);
+    config_.ports[0].shared_address = routing::IpAddress::from_text("10.0.0.100");
+    ASSERT_EQ(judge(), std::nullopt);
+    EXPECT_EQ(verdict_within(1'100), std::nullopt);
+    EXPECT_EQ(verdict_within(100), StrayVerdict::register_again);
+}
+
 TEST_F(StrayHeartbeatsTest, an_earlier_release_is_not_asked) {
     hold_elsewhere(false);
     EXPECT_EQ(judge(), StrayVerdict::taken_elsewhere);
