@@ -56,6 +56,26 @@ def test_each_message_of_a_stream_has_its_own_timeout(scene, by, conversation):
         assert call.timeout == 9 or seconds_of(call) == pytest.approx(0.5, abs=0.002)
 
 
+@pytest.mark.parametrize("delay", [0.025, 0.035, 0.1])
+def test_lost_fragments_are_repeated_after_the_round_trip_has_outgrown_the_timeout(scene, delay):
+    to, link = scene.providers[0].id, scene.caller.up
+    scene.seconds(to)
+    link.cut, link.delay = True, delay
+    scene.clock.after(0.01, setattr, link, "cut", False)
+    assert scene.seconds(to, 20_000, timeout=8) < 1
+
+
+@pytest.mark.parametrize("outage", [2.0, 2.3, 2.6, 2.9])
+def test_an_answer_after_an_outage_does_not_hold_up_later_repetitions(scene, outage):
+    provider, to = scene.providers[0], scene.providers[0].id
+    provider.up.cut = True
+    scene.clock.after(outage, setattr, provider.up, "cut", False)
+    scene.seconds(to, 5_000)
+    scene.caller.up.cut = True
+    scene.clock.after(0.01, setattr, scene.caller.up, "cut", False)
+    assert scene.seconds(to) < 1.6
+
+
 def test_messages_of_named_conversations_share_frames_and_keep_their_order(scene):
     provider = scene.providers[0]
     scene.seconds(provider.id)

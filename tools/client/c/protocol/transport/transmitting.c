@@ -226,10 +226,16 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     const struct delivery* const delivery = fragment->delivery;
     const bool first = fragment == delivery->fragments.each;
     flight_remove(fragment);
-    path->timeouts = 0;
     path_schedule(core, path);
-    if (fragment->repeated && (first ? news->attempt != delivery->copies.attempt
-                                     : (double)(news->now - fragment->at) < path->trip.least)) {
+    const bool is_of_earlier_copy =
+        fragment->repeated && (first ? news->attempt != delivery->copies.attempt
+                                     : (double)(news->now - fragment->at) < path->trip.least);
+    /* Only the report of the last copy shows that other fragments are lost. So the timeout must
+     * stay long enough for it (Karn's algorithm; RFC 6298, 5). */
+    if (!is_of_earlier_copy || !first || delivery->fragments.in_flight == 0) {
+        path->timeouts = 0;
+    }
+    if (is_of_earlier_copy) {
         if (!first && path->reordering < REORDERING_MAX) { /* the first copy was only late */
             ++path->reordering;
         }
@@ -304,8 +310,9 @@ bool fragments_arrived(ph_core* core,
         take_arrived(core, &delivery->fragments.each[i], &news);
     }
     /* If the report was lost, a late answer tells the time of the handler or of repetitions. */
-    if (news.path != NULL && has == NULL && delay == NEVER && news.path->trip.smoothed > 0) {
-        news.ambiguous |= core->now - news.at > path_timeout(core, news.path);
+    if (news.path != NULL && has == NULL && delay == NEVER) {
+        const uint64_t least = news.path->trip.smoothed > 0 ? 0 : kTimeoutMax;
+        news.ambiguous |= core->now - news.at > latest(least, path_timeout(core, news.path));
     }
     if (news.path != NULL && !news.ambiguous) {
         trip_sample(
