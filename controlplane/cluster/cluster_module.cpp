@@ -449,7 +449,7 @@ bool ClusterModule::serve_cluster(std::uint64_t now_ms) {
 void ClusterModule::note_arrivals(std::span<const gossip::claims::Event> events,
                                   std::uint64_t now_ms) {
     Settling& settling = parts_.settling.settling();
-    const std::uint64_t snapshots = cluster_->routes().counters().snapshots_published;
+    const std::uint64_t snapshots = cluster_->routes().counters().major_snapshots;
     if (std::exchange(snapshots_, snapshots) != snapshots) {
         settling.note_claims(now_ms);
     }

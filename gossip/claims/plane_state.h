@@ -94,6 +94,7 @@ struct PlaneCounters {
     RefusalCounts refused{};
     std::array<std::uint64_t, 3> updates{};  // by UpdateOutcome
     std::uint64_t snapshots_published = 0;
+    std::uint64_t major_snapshots = 0;  // of these: in a new generation, or larger than any delta
     std::uint64_t deltas_applied = 0;
     std::uint64_t pushes_applied = 0;
     std::uint64_t entries_received = 0;

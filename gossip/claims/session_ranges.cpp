@@ -146,6 +146,9 @@ std::optional<Refusal> Session::commit(Pulling& pull,
         ++state_.counters.fingerprint_mismatches;
         return Refusal::fingerprint_mismatch;
     }
+    const auto before = state_.store.row(pull.router);
+    const bool is_major = !before || before->at.generation != pull.generation ||
+                          pull.count > state_.options.delta_entries_max;
     if (const auto good = state_.store.publish(pull.staging, range, now_ms, pull.repair); !good) {
         ++state_.counters.updates[static_cast<std::size_t>(UpdateOutcome::rejected)];
         return good.error();
@@ -153,6 +156,7 @@ std::optional<Refusal> Session::commit(Pulling& pull,
     pull.staging = kNoKeyspace;
     ++state_.counters.updates[static_cast<std::size_t>(UpdateOutcome::applied)];
     ++state_.counters.snapshots_published;
+    state_.counters.major_snapshots += is_major ? 1 : 0;
     if (pull.repair) {
         ++state_.counters.repairs;
         state_.note({.kind = EventKind::repaired, .router = pull.router});

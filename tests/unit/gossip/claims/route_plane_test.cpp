@@ -222,6 +222,7 @@ TEST(route_plane, a_peer_that_missed_more_than_is_remembered_gets_it_all) {
     EXPECT_EQ(winner(group, 2, 1), 0U);
     EXPECT_EQ(winner(group, 2, 2), 1U);
     EXPECT_EQ(group[2].counters().snapshots_published, before + 1);
+    EXPECT_EQ(group[2].counters().major_snapshots, 1U) << "only the first one";
 }
 
 TEST(route_plane, what_a_router_forgets_its_peers_forget_too_while_nothing_changes) {
