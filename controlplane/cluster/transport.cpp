@@ -286,8 +286,6 @@ void Cluster::Transport::note_members(std::uint64_t now_ms) {
         // for about as long again, while it counts as working.
         if (router && event.kind == MemberEventKind::failed) {
             links.hang_up(router->id, claims_ms(now_ms));
-        } else if (router && event.kind == MemberEventKind::joined) {
-            links.call_anew(router->id, claims_ms(now_ms));
         }
     }
     append(member_events, events, events_lost_);
@@ -298,6 +296,8 @@ void Cluster::Transport::apply(const RouterMember& changed, std::uint64_t now_ms
     plane.set_member(changed.id, changed.membership);
     if (changed.membership != gossip::claims::Membership::alive) {
         links.hang_up(changed.id, claims_ms(now_ms));
+    } else {  // it may have restarted before it counted as failed
+        links.call_anew(changed.id, claims_ms(now_ms));
     }
 }
 

@@ -4,6 +4,7 @@ import pytest
 
 from lab.site import R1, R2, R3, SHARED
 from sites.agents import Traffic
+from sites.rounds import rows_of
 from sites.run import opened, run
 from sites.scenario import Scenario
 
@@ -32,6 +33,17 @@ def test_it_no_longer_happens_that(build, name):
     faults, seeds = FINDINGS[name]
     for seed in seeds:
         run(build, seed, faults, scenario=Scenario()).check()
+
+
+@pytest.mark.parametrize("seconds", [1.2, 1.6, 2.4, 3.2])
+def test_a_router_that_restarts_before_it_counts_as_failed_gets_routes_at_once(build, seconds):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        far = agents.guest("far", R3).opened()
+        with site.faults.kill(2):
+            agents.clock.let_pass(seconds)
+        agents.clock.let_pass(0.3)
+        assert far.id in {row["agent"] for row in rows_of(site.routers[2], "routes")}
 
 
 def test_a_provider_that_moves_reports_its_last_messages_again(build):
