@@ -178,7 +178,8 @@ def test_a_provider_that_moves_to_a_router_out_of_use_is_listed_as_just_lost(lab
     cluster.agent(3, provider.id, capabilities=["ocr"], lease_ms=LEASE_MS)
     wait_until(lambda: listed(sender, "ocr", ALL_STATES | UNAVAILABLE_ONLY) == [
         (provider.id, "running")], 20.0)
-    assert is_listed_since(sender, "ocr", int((time.monotonic() - moved_at + 1) * 1_000))
+    # Its first router has given it messages for two more seconds.
+    assert is_listed_since(sender, "ocr", int(max(time.monotonic() - moved_at - 1, 0) * 1_000))
 
 
 @pytest.mark.virtual
