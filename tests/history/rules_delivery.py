@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from .faults import NO_FAULT
 from .record import Arrival, Call, Process, Record, Span
-from .violation import Violation, with_hidden_agents, without_way_by_name
+from .violation import Violation, damages, with_hidden_agents, without_way_by_name
 
 UNREAD_SECONDS = 2.0  # a process that ends may not have read the messages of this time
 KNOWN_SECONDS = 1.0  # all routers know of a new process after this time
@@ -181,6 +181,7 @@ def failed(record: Record) -> Iterator[Violation]:
     """A call to a living agent is tried until its timeout, and succeeds over a working way."""
     hidden = with_hidden_agents(record)
     wayless = without_way_by_name(record)
+    unsettled = [span for span, each in damages(record) if any(one.flapping for one in each)]
     for call in record.calls.values():
         if (not has_failed(call) or call.sender.agent.is_guest or not among_current(record, call)
                 or not steady(record, call.to, call.span)
@@ -191,6 +192,8 @@ def failed(record: Record) -> Iterator[Violation]:
         if call.span.seconds < call.timeout - 0.1:
             yield about(call, "gave up", f"failed after {call.span.seconds:.2f} s, although its "
                         f"destination was alive: {call.error}")
+        elif call.to not in record.roster.agents and any(map(call.span.overlaps, unsettled)):
+            continue  # its sender gets no certain list of providers
         elif not any(call.span.overlaps(span) for name in ends for span in wayless[name]):
             yield about(call, "timeout", f"failed, although a working way existed: {call.error}",
                         explains_timeout(record, call))

@@ -23,6 +23,7 @@ class Damage:
     no_management: tuple[int, ...] = ()
     not_joined: tuple[int, ...] = ()  # started without the management network
     no_secret: tuple[int, ...] = ()
+    flapping: tuple[int, ...] = ()  # return so often that all routers stay unsettled
     restarted: tuple[str, ...] = ()  # roles of agents
 
     def __add__(self, other: Damage) -> Damage:

@@ -14,6 +14,7 @@ from sites.defects import DEFECTS, plant
 from sites.faults import kinds_for
 from sites.run import run, shortest
 from sites.scenario import Scenario
+from sites.stated_gaps import FAULTS_OF_ROWS, row_of, stated_limits
 
 PARTS = 6
 
@@ -63,6 +64,14 @@ def test_a_failure_is_shortened_and_has_a_timeline(build, monkeypatch):
     with pytest.raises(AssertionError, match=r"(?s)seed 1, round 1: untold.*\+\d+\.\d{3} .*"
                                              "again: tools/simulate --seed 1 --fault untold"):
         short.check()
+
+
+def test_each_row_of_the_manual_limits_the_gaps_of_its_faults(build, monkeypatch):
+    assert [*stated_limits()] == [*FAULTS_OF_ROWS]
+    assert {row_of(name) for name in KINDS} == {*FAULTS_OF_ROWS}
+    monkeypatch.setitem(stated_limits(), "a router is paused", 0.5)
+    with pytest.raises(AssertionError, match="the goal is 0.5 s"):
+        run(build, 1, ["pause r2"], scenario=Scenario(agents=8)).check()
 
 
 def test_a_search_sums_its_seeds(build):

@@ -10,6 +10,7 @@ import pkgutil
 from history.faults import KINDS, Kind
 
 from ..scenario import Scenario
+from ..stated_gaps import with_stated_gap
 
 
 def kinds_for(scenario: Scenario) -> dict[str, Kind]:
@@ -18,4 +19,4 @@ def kinds_for(scenario: Scenario) -> dict[str, Kind]:
     for file in pkgutil.iter_modules(__path__):
         module = importlib.import_module(f"{__name__}.{file.name}")
         kinds |= {kind.name: kind for kind in module.kinds(scenario)}
-    return kinds
+    return {name: with_stated_gap(kind) for name, kind in kinds.items()}

@@ -24,8 +24,12 @@ def move(lacks_management: bool, site: VirtualSite, agents: VirtualProcesses) ->
     agents.clock.let_pass(1.0)
     cut = site.faults.drop('iifname "m*"') if lacks_management else Fault()
     crash = site.faults.kill(2)
-    agents.clock.let_pass(GAP_SECONDS + lacks_management * UNHEARD_SECONDS)
-    goes_on = stream.outcome == "ok" or any(call is stream for _, call in agents.record.pauses)
+    agents.clock.let_pass(GAP_SECONDS + lacks_management * (UNHEARD_SECONDS - 1.0))
+    refused = site.routers[3].drops("no_way_back")
+    agents.clock.let_pass(lacks_management * 1.0)
+    # Without reports a provider repeats one part a second, and not always the next one.
+    goes_on = (stream.outcome == "ok" or any(call is stream for _, call in agents.record.pauses)
+               or lacks_management and site.routers[3].drops("no_way_back") == refused)
     agents.record.require(goes_on, "deaf", f"{stream.label} stands still")
     cut.undo()  # only then can the caller's reports follow the provider
     agents.expect("deaf", 15.0, lambda: stream.outcome == "ok", f"{stream.label} is complete")
