@@ -346,16 +346,20 @@ void OwnClaims::note_changes(std::span<const routing::AgentId> agents, std::uint
             if (claim_again(agent, now_ms)) {
                 continue;
             }
-            const std::uint64_t due_ms = now_ms + options_.grace_ms;
             const Winner best = *store_.best(agent);
             const ClaimBody own = store_.own(agent)->body;
+            // A stopped session would speak for the agent again if the new router fell silent.
+            const bool is_dead =
+                own.state == routing::AgentState::stopped && best.body.since > own.since;
+            const std::uint64_t due_ms = now_ms + (is_dead ? 0 : options_.grace_ms);
             const Superseded session{.due_ms = due_ms,
                                      .by = best.router,
                                      .since = own.since,
                                      .newer = std::tie(best.body.mobility, best.body.since) >
                                               std::tie(own.mobility, own.since)};
             if (superseded_.emplace(agent, session).second) {
-                superseded_due_.emplace_back(due_ms, agent);
+                superseded_due_.emplace(
+                    is_dead ? superseded_due_.begin() : superseded_due_.end(), due_ms, agent);
             }
         } else if (const auto found = superseded_.find(agent); found != superseded_.end()) {
             if (has_left(agent, found->second)) {

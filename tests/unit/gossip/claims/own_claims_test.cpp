@@ -135,6 +135,9 @@ TEST(own_claims, a_stopped_session_ends_for_a_later_one_with_its_key) {
     ASSERT_TRUE(own.attach(numbered_id(1), dead, 1'000));
     claim_elsewhere(store, 0, 2'000);
     EXPECT_TRUE(own.is_over(numbered_id(1)));
+    const std::vector agents{numbered_id(1)};
+    own.note_changes(agents, 2'000);
+    EXPECT_EQ(own.take_superseded(2'000), agents) << "without a grace time";
 }
 
 }  // namespace
