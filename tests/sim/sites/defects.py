@@ -69,27 +69,31 @@ def compile_copy(copy: pathlib.Path) -> pathlib.Path:
         (copy / defect.file).write_text(plant(number, (copy / defect.file).read_text()))
     subprocess.run(["env", "-u", "POSTHASTE_BUILD", str(copy / "tools/simulate")], check=True,
                    stdout=subprocess.DEVNULL)
-    return copy / OPTIMIZED.name / PROGRAM
+    return copy / OPTIMIZED.name
 
 
-def search_for(name: str, build: pathlib.Path, seed: int, jobs: int) -> bool:
-    begin = time.monotonic()
-    tried = next(each for each in tries(partial(try_seed, build, None, SECONDS), seed, jobs)
-                 if each.violations or time.monotonic() > begin + SEARCH_SECONDS)
-    verdict = f"seed {tried.seed}, {tried.violations[0]}" if tried.violations else "not found"
-    print(f"{name}: after {time.monotonic() - begin:.0f} s, {verdict}", flush=True)
-    return bool(tried.violations)
+def search_for(name: str, build: pathlib.Path, sound: pathlib.Path, seed: int, jobs: int) -> bool:
+    """A seed counts only if it passes with `sound`, where the defect is off."""
+    begin, found = time.monotonic(), ""
+    for tried in tries(partial(try_seed, build, None, SECONDS), seed, jobs):
+        if time.monotonic() > begin + SEARCH_SECONDS:
+            break
+        if tried.violations and not try_seed(sound, None, SECONDS, tried.seed).violations:
+            found = f"seed {tried.seed}, {tried.violations[0]}"
+            break
+    print(f"{name}: after {time.monotonic() - begin:.0f} s, {found or 'not found'}", flush=True)
+    return bool(found)
 
 
 def find_all(seed: int, jobs: int) -> bool:
     with tempfile.TemporaryDirectory() as folder:
         build, found = pathlib.Path(folder), 0
-        simulator, script = compile_copy(build / "copy"), build / PROGRAM
+        sound, script = compile_copy(build / "copy"), build / PROGRAM
         script.parent.mkdir(parents=True)
         script.touch(0o755)
-        script.with_suffix(".real").symlink_to(simulator)
+        script.with_suffix(".real").symlink_to(sound / PROGRAM)
         for number, defect in enumerate(DEFECTS):
             script.write_text(f'#!/bin/sh\nDEFECT_{number}=1 exec "$0.real" "$@"\n')
-            found += search_for(defect.name, build, seed, jobs)
+            found += search_for(defect.name, build, sound, seed, jobs)
     print(f"{found} of {len(DEFECTS)} defects found")
     return found == len(DEFECTS)

@@ -43,6 +43,7 @@ def try_seed(build: pathlib.Path, faults: Sequence[str] | None, seconds: float, 
 
 
 def end_by_exception(*_: object) -> None:
+    signal.alarm(5)  # ends the process if the exception gets lost, as in a destructor
     raise SystemExit
 
 

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""An agent stands still. It keeps its lease to the end, no longer, and then registers again."""
+"""An agent that stands still keeps its lease to the end. A router's pause does not count."""
 from __future__ import annotations
 
 import signal
 from collections.abc import Iterator
 
 from history.faults import GAP_SECONDS, Kind
-from history.ways import ROUTERS
+from history.ways import ROUTERS, Damage
+from lab.site import R2
 from lab.site_faults import Fault
 
 from ..agents import VirtualProcesses, ending
@@ -32,5 +33,17 @@ def outsleep(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     return ending(guest)
 
 
+def pause_with_router(site: VirtualSite, agents: VirtualProcesses) -> Fault:
+    guest = agents.guest("sleeper", R2, lease=LEASE_SECONDS).opened()
+    guest.process.send_signal(signal.SIGSTOP)
+    with site.faults.pause(2):
+        agents.clock.let_pass(LEASE_SECONDS + SLACK_SECONDS)
+    agents.clock.let_pass(GAP_SECONDS)
+    agents.record.require(guest.id in site.routers[2].agents(), "lease",
+                          f"the pause of r2 has ended the lease of {guest.name}")
+    return ending(guest)
+
+
 def kinds(_: Scenario) -> Iterator[Kind]:
     yield Kind("agent pauses beyond its lease", outsleep, seconds=0.0, pairs=False)
+    yield Kind("agent pauses with r2", pause_with_router, Damage(down=(2,)), 0.0, pairs=False)
