@@ -196,6 +196,11 @@ bool SharedAddresses::receive_poll(std::uint16_t port,
         return false;
     }
     at.hearing.note_poll(now_ms);
+    // While no polls came, a backup may have served the address with its own MAC address.
+    const std::uint64_t silent_ms = now_ms - std::exchange(at.polled_ms, now_ms);
+    if (silent_ms >= HearingWatch::kIntervals * at.router->options().interval_ms) {
+        at.router->announce_again(now_ms);
+    }
     return true;
 }
 

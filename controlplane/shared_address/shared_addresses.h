@@ -118,6 +118,7 @@ class SharedAddresses {
         HearingWatch hearing;
         std::uint64_t foreign_until_ms = 0;  // 0: there is no foreign group
         std::uint64_t announce_at_ms = 0;    // while there is one
+        std::uint64_t polled_ms = 0;
         bool wants_poll = false;
         VirtualRouterState told_state = VirtualRouterState::initialize;
         std::optional<routing::IpAddress> told_server;

@@ -183,6 +183,17 @@ TEST_F(SharedAddressesTest, a_master_without_polls_is_never_deaf) {
     EXPECT_EQ(masters(), "0");
 }
 
+TEST_F(SharedAddressesTest, a_master_announces_its_address_when_polls_begin_again) {
+    const auto announces = [this](bool polled) {
+        routers_[1].set_fitness(Fitness::able, polled, now_ms_);
+        return std::ranges::count(run(2'000)[0], true, &SharedAddressOrder::announce);
+    };
+    announces(true);
+    EXPECT_EQ(announces(true), 0);
+    EXPECT_EQ(announces(false), 0);
+    EXPECT_EQ(announces(true), 1);
+}
+
 TEST_F(SharedAddressesTest, beside_a_foreign_group_the_address_has_the_mac_of_the_port) {
     run(2'000);
     const Advertisement foreign{.source = *IpAddress::from_text("10.0.1.3"),
