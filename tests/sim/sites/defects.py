@@ -47,7 +47,7 @@ DEFECTS = (
     Defect("store: a commit is not synced", "controlplane/store/database.cpp",
            '"PRAGMA synchronous = FULL"', '"PRAGMA synchronous = NORMAL"'),
     Defect("store: an agent that left stays", "controlplane/store/store_file.cpp",
-           '"DELETE FROM session WHERE id = ?"', '"DELETE FROM session WHERE id = ? AND 0"'),
+           '"DELETE FROM agent WHERE id = ?"', '"DELETE FROM agent WHERE id = ? AND 0"'),
     Defect("client: any provider takes a repetition", CORE + "arrivals/accepting.c",
            "(frame->flags & REPEATED) != 0", "false"),
     Defect("client: an unsettled router is believed", CORE + "feedback/router_errors.c",
