@@ -156,8 +156,12 @@ DirectMessages Cluster::take_direct(char topic) {
 }
 
 void Cluster::set_reached(gossip::claims::RouterId router, bool reached, std::uint64_t now_ms) {
+    const RouterMember* const member = transport_->routers.find(router);
+    const bool returns = reached && member != nullptr && !member->reached;
     if (const auto changed = transport_->routers.set_reached(router, reached)) {
         transport_->apply(*changed, now_ms);
+    } else if (returns) {  // the fabric tells of a restart sooner than gossip
+        transport_->update_session(*member, now_ms);
     }
 }
 

@@ -293,6 +293,10 @@ void Cluster::Transport::note_members(std::uint64_t now_ms) {
 
 void Cluster::Transport::apply(const RouterMember& changed, std::uint64_t now_ms) {
     log_router(changed);
+    update_session(changed, now_ms);
+}
+
+void Cluster::Transport::update_session(const RouterMember& changed, std::uint64_t now_ms) {
     plane.set_member(changed.id, changed.membership);
     if (changed.membership != gossip::claims::Membership::alive) {
         links.hang_up(changed.id, claims_ms(now_ms));

@@ -43,6 +43,7 @@ class Cluster::Transport {
     void set_seeds(const ClusterConfig& config, gossip::membership::MembershipOptions options);
     // Passes a router's new membership to the route plane and its connection.
     void apply(const RouterMember& changed, std::uint64_t now_ms);
+    void update_session(const RouterMember& changed, std::uint64_t now_ms);
     [[nodiscard]] ClusterCounters counters() const;
 
     [[nodiscard]] std::uint64_t claims_ms(std::uint64_t now_ms) noexcept {

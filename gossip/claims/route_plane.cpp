@@ -202,6 +202,11 @@ void RoutePlane::set_member(RouterId router, Membership membership) {
         return;
     }
     state_.store.set_eligible(router, membership == Membership::alive);
+    // If its host has restarted, only a message shows that the connection is dead.
+    if (Session* const session = state_.session_of(router);
+        session != nullptr && membership == Membership::alive) {
+        session->send_root();
+    }
 }
 
 void RoutePlane::send_holder_message(const HolderMessage& message) {

@@ -35,14 +35,16 @@ def test_it_no_longer_happens_that(build, name):
         run(build, seed, faults, scenario=Scenario()).check()
 
 
-@pytest.mark.parametrize("seconds", [1.2, 1.6, 2.4, 3.2])
-def test_a_router_that_restarts_before_it_counts_as_failed_gets_routes_at_once(build, seconds):
+@pytest.mark.parametrize("seconds", [0.8, 1.2, 1.6, 2.4, 3.2])
+@pytest.mark.parametrize("end", ["kill", "cut_power"])
+def test_a_router_that_restarts_before_it_counts_as_failed_gets_routes_at_once(build, end, seconds):
     with opened(build, 1, Scenario()) as (site, agents):
         site.start()
         far = agents.guest("far", R3).opened()
-        with site.faults.kill(2):
+        agents.clock.let_pass(1)
+        with getattr(site.faults, end)(2):
             agents.clock.let_pass(seconds)
-        agents.clock.let_pass(0.3)
+        agents.clock.let_pass(0.4)
         assert far.id in {row["agent"] for row in rows_of(site.routers[2], "routes")}
 
 
