@@ -237,6 +237,14 @@ def test_a_gap_counts_from_the_return_of_a_way(after, expected):
     assert story.found() == expected
 
 
+@pytest.mark.parametrize("before, after, expected", [
+    (0.6, 2.4, []), (0.6, 2.6, ["gap"]), (2.6, 0.6, ["gap"])])
+def test_a_gap_that_lasts_into_the_next_fault_counts_for_each(story, before, after, expected):
+    story.record.add_event(REPAIR + 3, "round", 2, "kill r1")
+    story.silence(REPAIR + 3 - before, REPAIR + 3 + after)
+    assert story.found() == expected
+
+
 def test_an_agent_must_not_stay_deaf_while_the_fault_lasts(story):
     story.health(21.0, path_down="r2")
     story.silence(FAULT, REPAIR)

@@ -12,7 +12,7 @@ from . import rules_delivery, rules_health, rules_links, rules_service
 from .faults import GAP_SECONDS, LINK_GAP_SECONDS
 from .record import Record, Round, Span
 from .rules_delivery import among_current, has_failed
-from .rules_service import gaps, goal_of, round_of
+from .rules_service import gaps_in_rounds, goal_of, round_of
 from .violation import Violation
 
 SHOWN_OF_A_RULE = 3  # in each round; violations.txt has all
@@ -44,7 +44,7 @@ class Report:
                       else round_of(record, violation.span))
             self.by_round[played.number if played else 0].append(violation)
         self.longest: dict[int, Span] = {}  # gap, by the number of its round
-        for span, *_ in sorted(gaps(record), key=lambda gap: gap.span.seconds):
+        for span, *_ in sorted(gaps_in_rounds(record), key=lambda gap: gap.span.seconds):
             if played := round_of(record, span):
                 self.longest[played.number] = span
 

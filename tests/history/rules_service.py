@@ -49,6 +49,15 @@ def gaps(record: Record) -> Iterator[Silence]:
             yield Silence(part, sender, receiver)
 
 
+def gaps_in_rounds(record: Record) -> Iterator[Silence]:
+    """A gap that lasts into the next round has a second cause from then on."""
+    for span, sender, receiver in gaps(record):
+        begins = (played.begin for played in record.rounds
+                  if span.begin + ONSET_SECONDS < played.begin < span.end)
+        for begin, end in itertools.pairwise((span.begin, *begins, span.end)):
+            yield Silence(Span(begin, end), sender, receiver)
+
+
 def round_of(record: Record, span: Span) -> Round | None:
     return record.round_at(min(span.begin + ONSET_SECONDS, span.end))
 
@@ -66,7 +75,7 @@ def deaf(record: Record) -> Iterator[Violation]:
 
 
 def long_gaps(record: Record) -> Iterator[Violation]:
-    for gap in gaps(record):
+    for gap in gaps_in_rounds(record):
         goal = goal_of(round_of(record, gap.span))
         if goal is not None and gap.span.seconds > goal:
             yield gap.violation(record, "gap", goal, f"and the goal is {goal} s")
