@@ -8,7 +8,7 @@ enum {
 
 static const uint64_t kFirstTimeout = 100 * MS; /* while no round trip is known */
 /* A longer one comes from an outage, which the estimate of an idle path would never forget. */
-static const uint64_t kLongestTimeout = 1500 * MS;
+static const uint64_t kEstimateMax = 1500 * MS;
 static const double kReportSlack = 10 * MS; /* a report may wait 5 ms, and its timer may be late */
 static const double kBasicWait = 50 * MS;   /* for the answer of an agent that reports nothing */
 static const double kQueueMin = 1 * MS;
@@ -42,7 +42,7 @@ uint64_t trip_timeout(const struct round_trip* trip, uint64_t to_router) {
     }
     const double estimate = larger(trip->basic ? kBasicWait : TIMEOUT_MIN,
                                    trip->smoothed + 4 * trip->variation + kReportSlack);
-    return earlier((uint64_t)estimate, latest(kLongestTimeout, 3 * to_router));
+    return earlier((uint64_t)estimate, latest(kEstimateMax, 3 * to_router));
 }
 
 uint64_t trip_loss_delay(const struct round_trip* trip) {

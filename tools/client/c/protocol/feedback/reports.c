@@ -4,6 +4,9 @@
 #include "protocol/feedback/feedback.h"
 #include "protocol/transport/transport.h"
 
+/* Longer than a new router is unsettled, and shorter than the default lease of a successor. */
+static const uint64_t kClosed = 12000 * MS;
+
 struct report {
     struct path* peer;
     unsigned state, attempt;
@@ -37,7 +40,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     }
     peer->previous_incarnation = peer->incarnation;
     peer->incarnation = incarnation;
-    peer->closed = false;
+    peer->closed_until = 0;
     if (peer->previous_incarnation == 0) {
         return true;
     }
@@ -404,7 +407,9 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
                              read16(report + 20)};
     struct delivery* const delivery = find(core, report, peer, r.state == TAKEN);
     if (delivery == NULL) {
-        peer->closed |= r.state == RETURNED && read64(report) == 0 && read64(report + 8) == 0;
+        if (r.state == RETURNED && read64(report) == 0 && read64(report + 8) == 0) {
+            peer->closed_until = core->now + kClosed;
+        }
         size_reported(core, report, peer);
         return;
     }

@@ -136,7 +136,7 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     if (stopped || (!extended && delivery->fragments.count == 1) ||
         (path->retried == delivery &&
          delivery->retry.at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
-        const bool deregistered = extended && (path->closed || !path->lapsed);
+        const bool deregistered = extended && (core->now < path->closed_until || !path->lapsed);
         destination_missing(core, path, code, stopped || deregistered);
     }
 }

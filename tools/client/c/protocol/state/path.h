@@ -102,7 +102,7 @@ struct path {
     bool gone; /* the agent, until a frame of it comes */
     /* Routers have forgotten it, but it may live: its lease has ended, or its router has failed. */
     bool lapsed;
-    bool closed;           /* this incarnation has said that it deregisters, so it has not lapsed */
+    uint64_t closed_until; /* it has said that it deregisters, so it has not lapsed */
     struct listed* listed; /* providers, sorted by id */
     size_t listed_count;
     uint64_t listed_at;
