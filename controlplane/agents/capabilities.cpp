@@ -164,7 +164,7 @@ std::uint64_t Capabilities::out_for_ms(const routing::Provider& provider,
     const std::optional<std::uint64_t> out_ms =
         provider.router < routers.size() ? routers[provider.router].out_since_ms : std::nullopt;
     // It may have moved there later, with a request in hand. Its earlier router still gives it
-    // messages for the grace time of a superseded session.
+    // messages for the grace time of a superseded session: grace_ms of gossip/claims/own_claims.h.
     constexpr std::uint64_t kOldSessionMs = 2'500;
     const std::uint64_t there_ms =
         access_.changed_ms(provider.agent_slot, static_cast<std::uint32_t>(now_ms));

@@ -41,8 +41,9 @@ class Cluster::Transport {
     void close();
     // `options` are those of `config`. They have the seeds that are addresses.
     void set_seeds(const ClusterConfig& config, gossip::membership::MembershipOptions options);
-    // Passes a router's new membership to the route plane and its connection.
+    // Logs a router's new state, and updates its session.
     void apply(const RouterMember& changed, std::uint64_t now_ms);
+    // Passes a router's membership to the route plane and its connection.
     void update_session(const RouterMember& changed, std::uint64_t now_ms);
     [[nodiscard]] ClusterCounters counters() const;
 

@@ -372,7 +372,7 @@ void OwnClaims::note_changes(std::span<const routing::AgentId> agents, std::uint
     }
 }
 
-// The grace time is the same for all sessions, so they are due in the order of superseded_due_.
+// A session has the whole grace time or none, so all are due in the order of superseded_due_.
 std::vector<routing::AgentId> OwnClaims::take_superseded(std::uint64_t now_ms) {
     std::vector<routing::AgentId> due;
     for (std::size_t seen = 0;

@@ -128,7 +128,8 @@ class Report:
 
         def longest(goal: float) -> str:
             spans = [self.longest[played.number] for played in self.record.rounds
-                     if goal_of(played) == goal and played.number in self.longest]
+                     if (own := goal_of(played)) and played.number in self.longest
+                     and (own > LINK_GAP_SECONDS) == (goal > LINK_GAP_SECONDS)]
             return self._gap_text(max(spans, key=lambda span: span.seconds) if spans else None)
         return table(("", "found", "goal"), (
             ("acknowledged messages lost or given twice", counts["lost"] + counts["twice"], 0),

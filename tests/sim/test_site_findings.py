@@ -20,7 +20,6 @@ FINDINGS = {
     "a new process loses against its old epoch":
         (["agent rescheduled after a move", "provider restarts after a move"], (1, 2)),
     "sessions wait for TCP after an outage": (["mgmt r1 cut", "kill r2"], (1, 2)),
-    "a stream stands still behind an access rule": (["a stream moves without mgmt"], (1, 2, 3)),
     "two processes with one key end in the wrong order":
         ([f"pause r2 while a successor starts {at}" for at in ("there", "elsewhere")], (1, 2, 3)),
     "a request stays with a provider that died with its router":
@@ -46,6 +45,16 @@ def test_a_router_that_restarts_before_it_counts_as_failed_gets_routes_at_once(b
             agents.clock.let_pass(seconds)
         agents.clock.let_pass(0.4)
         assert far.id in {row["agent"] for row in rows_of(site.routers[2], "routes")}
+
+
+def test_parts_pass_an_access_rule_before_the_management_network_is_back(build):
+    pauses = []
+    for seed in (1, 2, 3):
+        result = run(build, seed, ["a stream moves without mgmt"], scenario=Scenario())
+        result.check()
+        pauses.append(next(span.seconds for span, call in result.record.pauses
+                           if call.sender.agent.is_guest))
+    assert sorted(pauses)[1] < 5.5
 
 
 def test_a_provider_that_moves_reports_its_last_messages_again(build):

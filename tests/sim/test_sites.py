@@ -69,9 +69,11 @@ def test_a_failure_is_shortened_and_has_a_timeline(build, monkeypatch):
 def test_each_row_of_the_manual_limits_the_gaps_of_its_faults(build, monkeypatch):
     assert [*stated_limits()] == [*FAULTS_OF_ROWS]
     assert {row_of(name) for name in KINDS} == {*FAULTS_OF_ROWS}
+    play = partial(run, build, 1, ["pause r2"], scenario=Scenario(agents=8))
+    assert re.search(r"a working way exists, s \| [12]\.\d", play().goals_table())
     monkeypatch.setitem(stated_limits(), "a router is paused", 0.5)
     with pytest.raises(AssertionError, match="the goal is 0.5 s"):
-        run(build, 1, ["pause r2"], scenario=Scenario(agents=8)).check()
+        play().check()
 
 
 def test_a_search_sums_its_seeds(build):

@@ -10,7 +10,7 @@ from history.faults import Kind
 from lab.laboratory import ROOT
 
 FAULTS_OF_ROWS = {
-    "the VRRP master stops in order": "stop r.",
+    "a router stops in order, also the VRRP master": "stop r.",
     "one fabric link dies": "fabric link .*|second fabric .*",
     "NAT forgets its ports": "NAT rebinding.*",
     "a router is killed or replaced": "(kill|replace|power cut) r.",
@@ -19,7 +19,7 @@ FAULTS_OF_ROWS = {
     "a router loses its fabric": "fabric r. .*",
     "a router starts without its management network (separate run)": "r. starts without mgmt",
     "a router's edge network fails": "edge r. (cut|cannot .*)",
-    "any other single fault": ".*",
+    "a network flaps, or any other single fault": ".*",
 }
 
 
