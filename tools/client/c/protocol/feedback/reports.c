@@ -66,19 +66,31 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     return true;
 }
 
-static void heard(ph_core* core, struct delivery* delivery, bool progress) {
-    struct path* const path = delivery->path;
+/* Routers find the destination again. `reported`: the message that shows it, or NULL. */
+static void end_absence(ph_core* core, struct path* path, const struct delivery* reported) {
     struct delivery* const retried = path->retried;
-    path->heard_at = core->now;
     path->code = PH_OK;
-    delivery->retry.refusal = 0;
     if (retried != NULL) {
         path->retried = NULL;
         path_schedule(core, path);
-        if (retried != delivery && retried->state != IN_HAND) {
+        if (retried != reported && retried->state != IN_HAND) {
             delivery_resend(core, retried, true);
         }
     }
+}
+
+/* The message that tries for all may be too long for the path, and then only probes arrive. */
+static void probe_reported(ph_core* core, const uint8_t* report, struct path* peer) {
+    struct path* const path = size_reported(core, report, peer);
+    if (path != NULL) {
+        end_absence(core, path, NULL);
+    }
+}
+
+static void heard(ph_core* core, struct delivery* delivery, bool progress) {
+    delivery->path->heard_at = core->now;
+    delivery->retry.refusal = 0;
+    end_absence(core, delivery->path, delivery);
     if (progress && delivery->patience != 0) {
         delivery->deadline = core->now + delivery->patience;
     }
@@ -360,7 +372,7 @@ static void other(ph_core* core, struct delivery* delivery, const struct report*
 static void basic(ph_core* core, struct path* peer, const uint8_t* report) {
     struct delivery* const delivery = find(core, report, peer, false);
     if (delivery == NULL) {
-        size_reported(core, report, peer);
+        probe_reported(core, report, peer);
         return;
     }
     const struct report r = {.peer = peer, .attempt = 1, .delay = NEVER};
@@ -410,7 +422,7 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
         if (r.state == RETURNED && read64(report) == 0 && read64(report + 8) == 0) {
             peer->closed_until = core->now + kClosed;
         }
-        size_reported(core, report, peer);
+        probe_reported(core, report, peer);
         return;
     }
     const bool has_it = r.state == TAKEN || r.state == RETURNED;

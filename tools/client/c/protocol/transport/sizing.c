@@ -132,9 +132,8 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
 
 /* A receiver that has reported since then is slow, not out of reach. */
 static const uint64_t kHeard = 1000 * MS;
-/* For so long a router's error explains a repetition. No report ends it if the path is too narrow.
- */
-static const uint64_t kRefused = 2000 * MS;
+/* For so long a router's error explains a repetition: a little longer than the wait for it. */
+static const uint64_t kRefused = 600 * MS;
 
 void size_repeated(ph_core* core, const struct delivery* delivery, size_t size) {
     struct sizing* const sizing = &delivery->path->sizing;
@@ -192,14 +191,14 @@ static void end_round(ph_core* core, struct path* path) {
     path_refit(core, path);
 }
 
-void size_reported(ph_core* core, const uint8_t* report, struct path* peer) {
+struct path* size_reported(ph_core* core, const uint8_t* report, struct path* peer) {
     const uint64_t number = read64(report + 8);
     const unsigned size = number & 0xffff;
     struct path* const capability = recall(core, read64(report), number - size);
     struct path* const path = capability != NULL ? capability : peer;
     struct sizing* const sizing = &path->sizing;
     if (sizing->secret == 0 || number >> 32 != sizing->secret) {
-        return;
+        return NULL;
     }
     if (size != 0) {
         sizing->longest_probe = (unsigned)latest(sizing->longest_probe, size);
@@ -209,7 +208,9 @@ void size_reported(ph_core* core, const uint8_t* report, struct path* peer) {
         }
     } else if ((number >> 16 & 0xffff) == sizing->round) {
         end_round(core, path);
+        return path;
     }
+    return NULL;
 }
 
 void size_refused(ph_core* core, const struct frame* error, unsigned limit) {

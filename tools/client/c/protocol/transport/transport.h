@@ -97,7 +97,8 @@ void size_divided(ph_core* core, const struct delivery* delivery);
  * without probes, only a router's error can tell. */
 uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation, uint64_t number);
 /* Takes a report, or the error too-large, that is about no open message. */
-void size_reported(ph_core* core, const uint8_t* report, struct path* peer);
+/* Returns the path whose round of probes it ends, or NULL. */
+struct path* size_reported(ph_core* core, const uint8_t* report, struct path* peer);
 void size_refused(ph_core* core, const struct frame* error, unsigned limit);
 
 /* --- framing.c --- */
