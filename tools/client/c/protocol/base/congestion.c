@@ -11,6 +11,7 @@ static const uint64_t kFirstTimeout = 100 * MS; /* while no round trip is known 
 static const uint64_t kEstimateMax = 1500 * MS;
 static const double kReportSlack = 10 * MS; /* a report may wait 5 ms, and its timer may be late */
 static const double kBasicWait = 50 * MS;   /* for the answer of an agent that reports nothing */
+static const double kOutage = 100 * MS;     /* a longer estimate ends with a far shorter sample */
 static const double kQueueMin = 1 * MS;
 static const double kDecrease = 0.7;      /* as in CUBIC (RFC 9438) */
 static const double kIncrease = 0.5;      /* frames in a round trip; as Reno (RFC 9438, 4.3) */
@@ -19,7 +20,8 @@ static const double kLossWeight = 8;      /* kFastIncrease is used up at a loss 
 
 void trip_sample(struct round_trip* trip, double time, double delay) {
     time = trip->latest = time > delay ? time - delay : larger(time, 1);
-    if (trip->smoothed > 0) {
+    trip->late = 0;
+    if (trip->smoothed > 0 && trip->smoothed < larger(kOutage, 8 * time)) {
         const double difference = time - trip->smoothed;
         trip->variation += (larger(difference, -difference) - trip->variation) / 4;
         trip->smoothed += difference / 8;
@@ -33,6 +35,16 @@ void trip_sample(struct round_trip* trip, double time, double delay) {
         trip->recent = trip->block;
         trip->count = 0;
         trip->queued = trip->recent > trip->least + larger(kQueueMin, trip->least / 8);
+    }
+}
+
+void trip_sample_late(struct round_trip* trip, double time, uint64_t now) {
+    if (trip->late <= 0) {
+        trip->late = time;
+        trip->late_at = now;
+    } else if ((double)(now - trip->late_at) >= time) {
+        trip->smoothed = 0;
+        trip_sample(trip, time < trip->late ? time : trip->late, 0);
     }
 }
 

@@ -13,6 +13,8 @@ struct round_trip {
     double latest, least, smoothed, variation;
     double recent; /* the least of the last samples */
     double block;
+    double late;      /* a sample that waits for another one to confirm it; 0: none */
+    uint64_t late_at; /* when it was taken */
     unsigned count;
     bool basic;  /* the last answer was */
     bool queued; /* frames wait in a queue on the way */
@@ -20,6 +22,9 @@ struct round_trip {
 
 /* `delay`: how long the report has waited at the receiver. */
 void trip_sample(struct round_trip* trip, double time, double delay);
+/* Takes a sample beyond the timeout. An outage gives such samples too, since routers hold frames.
+ * So the estimate follows only if a frame that leaves after the first of them is late as well. */
+void trip_sample_late(struct round_trip* trip, double time, uint64_t now);
 /* The time without a report until a frame is repeated (RFC 9002, 6.2.1). */
 uint64_t trip_timeout(const struct round_trip* trip, uint64_t to_router);
 /* The age at which a frame is lost if a later one has arrived (RFC 9002, 6.1.2). */

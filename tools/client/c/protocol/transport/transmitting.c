@@ -19,6 +19,7 @@ static const uint64_t kOverflow = 1000 * MS; /* for so long a loss keeps bursts 
 static const uint64_t kPace = 1 * MS;        /* the shortest pause */
 static const uint64_t kIdle = 10000 * MS;    /* then a window is as small as at first (RFC 7661) */
 static const uint64_t kTimeoutMax = 1000 * MS; /* unless the round trip is longer */
+static const uint64_t kHeld = 200 * MS; /* beyond the timeout: a router may have held the frame */
 static const uint64_t kBackOffFirst = 10 * MS, kBackOffMax = 500 * MS;
 
 static void flight_remove(struct fragment* fragment) {
@@ -239,6 +240,10 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
         if (!first && path->reordering < REORDERING_MAX) { /* the first copy was only late */
             ++path->reordering;
         }
+        if (first && news->attempt == 1 && !path->basic && !path->trip.basic) {
+            trip_sample_late(
+                &path->trip, (double)(news->now - delivery->copies.first_at), news->now);
+        }
         return;
     }
     window_arrived(&path->window, fragment->number, path->next_number, &path->trip);
@@ -292,6 +297,20 @@ static bool take_received(ph_core* core,
     return any;
 }
 
+static void take_sample(const ph_core* core, const struct news* news, bool is_answer) {
+    struct round_trip* const trip = &news->path->trip;
+    const uint64_t time = news->now - news->at, timeout = path_timeout(core, news->path);
+    const uint64_t delay = news->delay != NEVER ? news->delay : 0;
+    if (is_answer && time > latest(trip->smoothed > 0 ? 0 : kTimeoutMax, timeout)) {
+        return; /* if the report was lost, it tells the time of the handler or of repetitions */
+    }
+    if (trip->smoothed > 0 && time > delay + timeout + kHeld) {
+        trip_sample_late(trip, (double)(time - delay), news->now);
+    } else {
+        trip_sample(trip, (double)time, (double)delay);
+    }
+}
+
 bool fragments_arrived(ph_core* core,
                        struct delivery* delivery,
                        const struct received* has,
@@ -309,14 +328,8 @@ bool fragments_arrived(ph_core* core,
          has == NULL && delivery->fragments.in_flight != 0 && i-- != 0;) {
         take_arrived(core, &delivery->fragments.each[i], &news);
     }
-    /* If the report was lost, a late answer tells the time of the handler or of repetitions. */
-    if (news.path != NULL && has == NULL && delay == NEVER) {
-        const uint64_t least = news.path->trip.smoothed > 0 ? 0 : kTimeoutMax;
-        news.ambiguous |= core->now - news.at > latest(least, path_timeout(core, news.path));
-    }
     if (news.path != NULL && !news.ambiguous) {
-        trip_sample(
-            &news.path->trip, (double)(core->now - news.at), delay != NEVER ? (double)delay : 0);
+        take_sample(core, &news, has == NULL && delay == NEVER);
     }
     return any;
 }
