@@ -85,7 +85,7 @@ struct stored_list inbox_take_all(ph_core* core);
 
 /* --- jobs.c --- */
 
-enum { CALLERS_LOOK_MS = 250 };
+enum { CALLERS_LOOK_MS = 100 };
 /* NULL: no memory. */
 struct job* job_add(ph_core* core,
                     struct path* caller,

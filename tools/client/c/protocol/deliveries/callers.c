@@ -5,7 +5,8 @@
 
 enum { LOOKS_MAX = 16 }; /* at jobs, for one that may lose its place */
 
-static const uint64_t kSilent = 1000 * MS;  /* a caller that waits pings twice in this time */
+static const uint64_t kSilent = 1000 * MS; /* a caller that waits pings twice in this time */
+static const uint64_t kPingMissed = 560 * MS;
 static const uint64_t kLapsed = 10000 * MS; /* of silence, for a caller that routers do not know */
 static const uint64_t kHeldUp = 1 * MS;     /* without a batch, while messages wait */
 /* Without progress, for a stream that holds up others; and after its tenant has had such a one. */
@@ -25,8 +26,21 @@ void caller_restarted(ph_core* core, struct sender* caller) {
     fail_jobs(core, caller, caller->confirmed_at, PH_GONE);
 }
 
+static bool needs_ping(const ph_core* core,
+                       const struct sender* caller,
+                       const struct job* job,
+                       uint64_t silence) {
+    const struct path* const path = path_of(caller);
+    if (silence >= kPingMissed && !path->basic && path->pinged_at <= caller->frame_at) {
+        return true;
+    }
+    return core->now >= latest(job->came_at, path->pinged_at) + kSilent &&
+           (silence >= kSilent || job->came_at >= caller->confirmed_at);
+}
+
 /* A ping makes routers find out that the caller's process has ended. It also tells the caller's
- * incarnation, so that a restart is noticed later. */
+ * incarnation, so that a restart is noticed later. And it shows that this agent lives, if the
+ * caller's pings do not arrive. */
 static void watch(ph_core* core, struct sender* caller) {
     struct path* const path = path_of(caller);
     while (!list_is_empty(&caller->unanswered)) {
@@ -40,8 +54,7 @@ static void watch(ph_core* core, struct sender* caller) {
             ((path->code == PH_NO_PROVIDER && path->gone) ||
              (silence >= kLapsed && path->denied_at != NEVER))) {
             fail_jobs(core, caller, NEVER, PH_GONE);
-        } else if (core->now >= latest(job->came_at, path->pinged_at) + kSilent &&
-                   (silence >= kSilent || job->came_at >= caller->confirmed_at)) {
+        } else if (needs_ping(core, caller, job, silence)) {
             caller_ping(core, path);
         }
         return;

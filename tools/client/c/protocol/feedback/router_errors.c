@@ -9,6 +9,9 @@ static const uint64_t kGrace = 150 * MS; /* for the news of a registration to re
 /* The request of a new process may be faster than that news. */
 static const uint64_t kAnswerGrace = 1000 * MS;
 static const uint64_t kStale = 200 * MS; /* errors may come so late after their frames */
+/* Of silence, until a stopped provider with requests counts as gone. A living one has pinged by
+ * then. After such a ping its next frame may take longer, since it backs off. */
+static const uint64_t kStopped = 800 * MS, kStoppedButHeard = 2500 * MS;
 
 enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
 
@@ -97,6 +100,16 @@ static bool was_silent(const ph_core* core, const struct path* path) {
     return silent;
 }
 
+/* Routers stop an agent after "port unreachable", which a firewall or a lost NAT entry may cause.
+ * Returns from when on the caller believes them. */
+static uint64_t believed_stopped_at(const struct path* peer) {
+    if (peer->in_hand == 0 || peer->basic) {
+        return 0;
+    }
+    const uint64_t frame_at = peer->sender.frame_at;
+    return frame_at + (frame_at > peer->denied_at ? kStoppedButHeard : kStopped);
+}
+
 /* The router does not find the destination. One message tries again for all. */
 static void absent(ph_core* core, struct delivery* delivery, const struct frame* frame) {
     struct path* const path = delivery->path;
@@ -133,6 +146,11 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     }
     path->denied_at = earlier(path->denied_at, core->now);
     const bool stopped = code == PH_NO_PROVIDER && is_direct(delivery);
+    if (stopped && core->now < believed_stopped_at(path)) {
+        path->retried->retry.at = earlier(path->retried->retry.at, believed_stopped_at(path));
+        delivery_set_timer(core, path->retried);
+        return;
+    }
     if (stopped || (!extended && delivery->fragments.count == 1) ||
         (path->retried == delivery &&
          delivery->retry.at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
