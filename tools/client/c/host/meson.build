@@ -17,6 +17,7 @@ client_sources += files(
   'system_linux.c',
   'system_posix.c',
   'transport.c',
+  'transport_channels.c',
   'transport_read.c',
   'transport_send.c',
 )

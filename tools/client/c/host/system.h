@@ -41,8 +41,11 @@ struct train_control {
     _Alignas(struct cmsghdr) uint8_t room[32];
 };
 
-/* It does not block, is closed by exec(), and takes trains if it can. -1: see errno. */
+/* It does not block, is closed by exec(), sends no IP fragments (RFC 8085, 3.2), and takes trains
+ * if it can. -1: see errno. */
 int system_socket(int family, int buffer_bytes);
+/* Of the route of a connected socket. 0: not known. */
+unsigned system_mtu(int fd, int family);
 /* Makes `fd` a descriptor of the socket `other`. */
 bool system_replace_socket(int fd, int other);
 /* Both return how many messages they have passed, at least 1. Else -1: see errno. */

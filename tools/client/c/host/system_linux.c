@@ -31,12 +31,23 @@ _Static_assert(sizeof(struct system_message) == sizeof(struct mmsghdr) &&
 int system_socket(int family, int buffer_bytes) {
     const int fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), yes = 1;
     if (fd >= 0) {
+        setsockopt(fd, SOL_IP, IP_MTU_DISCOVER, &(int){IP_PMTUDISC_DO}, sizeof(int));
+        if (family == AF_INET6) {
+            setsockopt(fd, SOL_IPV6, IPV6_MTU_DISCOVER, &(int){IPV6_PMTUDISC_DO}, sizeof(int));
+        }
         setsockopt(fd, SOL_SOCKET, SO_TIMESTAMP, &yes, sizeof yes);
         setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof buffer_bytes);
         setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof buffer_bytes);
         setsockopt(fd, SOL_UDP, UDP_GRO, &yes, sizeof yes);
     }
     return fd;
+}
+
+unsigned system_mtu(int fd, int family) {
+    const bool v6 = family == AF_INET6;
+    int mtu = 0;
+    getsockopt(fd, v6 ? SOL_IPV6 : SOL_IP, v6 ? IPV6_MTU : IP_MTU, &mtu, &(socklen_t){sizeof mtu});
+    return (unsigned)mtu;
 }
 
 bool system_replace_socket(int fd, int other) {

@@ -5,6 +5,7 @@
 #if !SYSTEM_LINUX
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 
 enum { ALARM_MS_MAX = 60000 };
@@ -32,12 +33,25 @@ int system_socket(int family, int buffer_bytes) {
     int fd = socket(family, SOCK_DGRAM, 0);
     if (fd >= 0 && set_flags(fd, O_NONBLOCK)) {
         setsockopt(fd, SOL_SOCKET, SO_TIMESTAMP, &yes, sizeof yes);
+#ifdef IP_DONTFRAG
+        setsockopt(fd, IPPROTO_IP, IP_DONTFRAG, &yes, sizeof yes);
+#endif
+#ifdef IPV6_DONTFRAG
+        setsockopt(fd, IPPROTO_IPV6, IPV6_DONTFRAG, &yes, sizeof yes);
+#endif
         set_buffer(fd, SO_RCVBUF, buffer_bytes);
         set_buffer(fd, SO_SNDBUF, buffer_bytes);
     } else {
         close_fd(&fd);
     }
     return fd;
+}
+
+/* BSD kernels do not tell it, so probes must find the size. */
+unsigned system_mtu(int fd, int family) {
+    (void)fd;
+    (void)family;
+    return 0;
 }
 
 bool system_replace_socket(int fd, int other) {

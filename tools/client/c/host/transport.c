@@ -168,6 +168,7 @@ static void send_early(void* context) {
 }
 
 static void close_descriptors(struct transport* transport) {
+    close_fd(&transport->former_port);
     close_fd(&transport->channel[0].fd);
     if (transport->connected) {
         close_fd(&transport->channel[1].fd);
@@ -204,6 +205,7 @@ bool transport_open(struct transport* transport,
                                     .connected = with_poller,
                                     .channel = {{.fd = -1}, {.fd = -1}},
                                     .moves = ~0U,
+                                    .former_port = -1,
                                     .ipv6_bytes = core->deliveries.datagram_bytes,
                                     .empty_at = now};
     process_buffers_hold();
@@ -216,7 +218,7 @@ bool transport_open(struct transport* transport,
         return false;
     }
     if (!with_poller) { /* until a router has IPv6; the core's buffers cannot grow later */
-        core->deliveries.datagram_bytes += IPV4_SAVES;
+        core->deliveries.datagram_bytes = core->deliveries.datagram_max += IPV4_SAVES;
     }
     core->out.drain = send_early;
     core->out.context = transport;

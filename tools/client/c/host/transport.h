@@ -15,6 +15,7 @@ struct channel {
     int fd; /* the number never changes; without a poller both channels have the same */
     int family;
     struct router_address router; /* it may have left the list */
+    bool has_registered;          /* from its present port */
 };
 
 /* A transport with a poller has two connected sockets, so the kernel finds the way once and not for
@@ -30,20 +31,24 @@ struct transport {
     struct lookup_user* lookups; /* one for each name; NULL if all are numeric */
     int lookup_error;            /* of getaddrinfo(), for the last name that had no address */
     struct channel channel[2];
-    unsigned joined;       /* index of the channel that carries messages */
-    bool moving;           /* the other one carries the registers */
-    unsigned moves, joins; /* as last seen in the registration */
-    struct trains trains;  /* to the router that has the registration */
-    unsigned ipv6_bytes;   /* of the longest datagram over IPv6 */
-    size_t buffer_bytes;   /* that the kernel has granted for receiving */
-    size_t backlog_bytes;  /* of the core's output that the socket has not taken */
-    bool awaits_room;      /* the output is blocked until the socket is writable */
-    bool long_trains;      /* came with the last read */
-    bool drained;          /* the last read has emptied the socket */
-    uint64_t empty_at;     /* when a read last did */
-    uint64_t datagrams;    /* that the core has got */
-    uint64_t foreign;      /* datagrams that came from no router */
-    uint64_t malformed;    /* datagrams that were no frames for an agent */
+    unsigned joined;        /* index of the channel that carries messages */
+    bool moving;            /* the other one carries the registers */
+    unsigned moves, joins;  /* as last seen in the registration */
+    unsigned moves_on_port; /* without a poller: since the last registration, trials aside */
+    int former_port;        /* a socket that holds the port of an earlier registration; -1: none */
+    uint64_t former_until;
+    bool mtu_is_stale;
+    struct trains trains; /* to the router that has the registration */
+    unsigned ipv6_bytes;  /* of the longest datagram over IPv6 */
+    size_t buffer_bytes;  /* that the kernel has granted for receiving */
+    size_t backlog_bytes; /* of the core's output that the socket has not taken */
+    bool awaits_room;     /* the output is blocked until the socket is writable */
+    bool long_trains;     /* came with the last read */
+    bool drained;         /* the last read has emptied the socket */
+    uint64_t empty_at;    /* when a read last did */
+    uint64_t datagrams;   /* that the core has got */
+    uint64_t foreign;     /* datagrams that came from no router */
+    uint64_t malformed;   /* datagrams that were no frames for an agent */
 };
 
 /* `routers` and `port` are those of ph_open(). Without a poller there is one socket, which is not
@@ -92,5 +97,7 @@ void process_buffers_release(void);
 /* --- between the transport's own files --- */
 /* -1: see errno. */
 int transport_socket(int family);
+/* Aims the channels at the routers that the core has chosen, and sets the size of datagrams. */
+void transport_follow(struct transport* transport, uint64_t now);
 void transport_send(struct transport* transport, uint64_t now);
 void receive_buffers_free(void);

@@ -6,67 +6,12 @@
 #include "host/transport.h"
 
 enum {
-    SOCKET_BYTES = 4 << 20,        /* asked for; the system may grant less */
     BATCH = 64,                    /* datagrams or trains of one system call */
     BATCH_BYTES = 8 * TRAIN_BYTES, /* what the socket does not take is tagged again */
     /* What the kernel counts for a datagram of an Ethernet frame, besides its bytes. */
     OVERHEAD_ALONE = 852,
     OVERHEAD_IN_TRAIN = 148,
 };
-
-int transport_socket(int family) {
-    return system_socket(family, (int)setting("POSTHASTE_SOCKET_BUFFER", 1, SOCKET_BYTES));
-}
-
-/* If this fails, the router seems silent, and the next one is asked. */
-static void connect_channel(struct transport* transport, unsigned index) {
-    const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
-    struct channel* const channel = &transport->channel[index];
-    const int family = family_of(&channel->router);
-    connect(channel->fd, &nowhere, sizeof nowhere);
-    if (family != channel->family) {
-        int other = transport_socket(family);
-        poller_remove(&transport->poller, index);
-        const bool replaced = other >= 0 && system_replace_socket(channel->fd, other);
-        close_fd(&other);
-        if (!poller_add(&transport->poller, index, channel->fd) || !replaced) {
-            return;
-        }
-        channel->family = family;
-        wakeup_set(&transport->poller.reader); /* it may be waiting for the previous socket */
-    }
-    const struct socket_address router = socket_address_of(&channel->router, family);
-    connect(channel->fd, &router.any, router.bytes);
-}
-
-static void follow_registration(struct transport* transport) {
-    ph_core* const core = transport->core;
-    const struct registration* const r = &core->registration;
-    if (transport->moving && transport->joins != r->joins) {
-        transport->joined ^= 1;
-        transport->trains = (struct trains){0};
-        if (transport->connected) {
-            wakeup_set(&transport->poller.reader); /* it may be waiting for the other channel */
-        }
-    }
-    transport->joins = r->joins;
-    transport->moving = r->moving;
-    if (transport->moves != r->moves) {
-        const unsigned index = transport->joined ^ transport->moving;
-        transport->moves = r->moves;
-        transport->channel[index].router =
-            *router_list_address(&transport->routers, ph_core_router(core));
-        if (transport->connected) {
-            connect_channel(transport, index);
-        }
-    }
-    if (core->deliveries.datagram_bytes > transport->ipv6_bytes &&
-        family_of(&transport->channel[transport->joined].router) == AF_INET6) {
-        core->deliveries.datagram_bytes = transport->ipv6_bytes;
-    }
-}
-
-/* --- sending --- */
 
 struct batch {
     unsigned count;
@@ -85,7 +30,7 @@ static bool refuses_trains(int error) {
 }
 
 /* Returns how many are done with. If not all are, errno means a full socket or a refused train. */
-static unsigned send_batch(const struct transport* transport,
+static unsigned send_batch(struct transport* transport,
                            unsigned index,
                            const struct train* train,
                            unsigned count) {
@@ -110,6 +55,7 @@ static unsigned send_batch(const struct transport* transport,
     unsigned sent = 0;
     while (sent < count) {
         const int done = system_send(channel->fd, message + sent, count - sent);
+        transport->mtu_is_stale |= done < 0 && errno == EMSGSIZE;
         if (done < 0 && (is_full(errno) || (train[sent].count > 1 && refuses_trains(errno)))) {
             break;
         }
@@ -218,7 +164,7 @@ static void overtake_backlog(struct transport* transport) {
 void transport_send(struct transport* transport, uint64_t now) {
     struct deliveries* const all = &transport->core->deliveries;
     const int before = hold_cancel();
-    follow_registration(transport);
+    transport_follow(transport, now);
     trains_follow(&transport->trains, transport->core, now);
     if (SYSTEM_HAS_TRAINS && trains_want_probe(&transport->trains, transport->core, now)) {
         probe_for_trains(transport, now);

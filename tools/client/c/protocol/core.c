@@ -58,7 +58,7 @@ ph_core* ph_core_new_with(const ph_options* options,
     paths_open(&core->deliveries);
     arrivals_open(&core->arrivals);
     feeds_open(core);
-    core->deliveries.datagram_bytes = mtu - IP_UDP;
+    core->deliveries.datagram_max = core->deliveries.datagram_bytes = mtu - IP_UDP;
     core->registration.routers = routers != 0 ? routers : 1;
     core->registration.opened_at = now;
     core->registration.conversation = random_id(core);

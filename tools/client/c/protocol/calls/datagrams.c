@@ -20,7 +20,7 @@ ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint6
     if (core->ended) {
         return PH_CLOSED;
     }
-    if (bytes > core->deliveries.datagram_bytes - header_length(core, 0)) {
+    if (bytes > core->deliveries.datagram_max - header_length(core, 0)) {
         return PH_TOO_LARGE;
     }
     const struct frame frame = {.to = datagram->peer,

@@ -84,7 +84,7 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
     const bool acknowledge = message->acknowledge;
     struct pack* const pack = &peer->pack[acknowledge];
     const size_t room = pack_room(core, peer, acknowledge);
-    if (pack->bytes == NULL && (pack->bytes = malloc(core->deliveries.datagram_bytes)) == NULL) {
+    if (pack->bytes == NULL && (pack->bytes = malloc(core->deliveries.datagram_max)) == NULL) {
         return PH_NO_MEMORY;
     }
     const bool differs = bytes != pack->last_bytes;

@@ -357,7 +357,8 @@ struct deliveries {
     uint64_t due_at;         /* the first of them, after the last deliveries_due() */
     uint64_t stalled_until;  /* see has_stalled() */
     uint64_t paused_until;   /* see throttle.c; 0: it has never paused */
-    unsigned datagram_bytes; /* that the agent's own network takes */
+    unsigned datagram_max;   /* by the option `mtu` */
+    unsigned datagram_bytes; /* the longest that this host can send to the router now */
     uint64_t busy_timeout;   /* the least for a few frames, while the host is busy; else 0 */
     unsigned burst_frames;   /* long ones that a socket's buffer holds; 0: not known */
     uint64_t timeouts;       /* of all paths */

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The ways to the routers: their source ports, and the MTU of this host on them. */
+#include <unistd.h>
+
+#include "host/addresses.h"
+#include "host/process.h"
+#include "host/transport.h"
+
+enum { SOCKET_BYTES = 4 << 20 }; /* asked for; the system may grant less */
+
+enum { IPV4_UDP = 28, IPV6_UDP = 48 }; /* bytes of the headers */
+
+static const uint64_t kHoldPort = 30000 * MS; /* the default lease */
+
+int transport_socket(int family) {
+    return system_socket(family, (int)setting("POSTHASTE_SOCKET_BUFFER", 1, SOCKET_BYTES));
+}
+
+/* A router that has not learnt of the move would take "port unreachable" for the agent's end. So a
+ * socket that nobody reads takes the port. */
+static void hold_port(struct transport* transport, const struct socket_address* own, uint64_t now) {
+    close_fd(&transport->former_port);
+    const int fd = transport->former_port = system_socket(own->any.sa_family, 1);
+    transport->former_until = now + kHoldPort;
+    /* Without pollers, this would double the descriptors of a process with many agents. */
+    const bool is_scarce = !transport->connected && fd >= sysconf(_SC_OPEN_MAX) / 2;
+    if (fd >= 0 && (is_scarce || bind(fd, &own->any, own->bytes) != 0)) {
+        close_fd(&transport->former_port);
+    }
+}
+
+/* NAT and balancers keep a flow at its router, also at a dead one. Linux gives up a port of its own
+ * choice when a socket is disconnected (__udp_disconnect()), and takes another with the next use.
+ */
+static void change_port(struct transport* transport, struct channel* channel, uint64_t now) {
+    const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
+    struct socket_address own = {.bytes = sizeof own.v6};
+    const bool holds =
+        channel->has_registered && getsockname(channel->fd, &own.any, &own.bytes) == 0;
+    connect(channel->fd, &nowhere, sizeof nowhere);
+    channel->has_registered = false;
+    if (holds) {
+        hold_port(transport, &own, now);
+    }
+}
+
+/* If this fails, the router seems silent, and the next one is asked. */
+static void connect_channel(struct transport* transport, unsigned index) {
+    struct channel* const channel = &transport->channel[index];
+    const int family = family_of(&channel->router);
+    if (family != channel->family) {
+        int other = transport_socket(family);
+        poller_remove(&transport->poller, index);
+        const bool replaced = other >= 0 && system_replace_socket(channel->fd, other);
+        close_fd(&other);
+        if (!poller_add(&transport->poller, index, channel->fd) || !replaced) {
+            return;
+        }
+        channel->family = family;
+        wakeup_set(&transport->poller.reader); /* it may be waiting for the previous socket */
+    }
+    const struct socket_address router = socket_address_of(&channel->router, family);
+    connect(channel->fd, &router.any, router.bytes);
+}
+
+static void take_join(struct transport* transport) {
+    if (transport->moving) {
+        transport->joined ^= 1;
+        transport->trains = (struct trains){0};
+        transport->mtu_is_stale = true;
+        if (transport->connected) {
+            wakeup_set(&transport->poller.reader); /* it may be waiting for the other channel */
+        }
+    }
+    transport->channel[transport->joined].has_registered = true;
+    transport->moves_on_port = 0;
+}
+
+/* A single socket also carries the messages. So it keeps its port until it has tried each router.
+ */
+static void take_move(struct transport* transport, uint64_t now) {
+    const struct registration* const r = &transport->core->registration;
+    const unsigned index = transport->joined ^ transport->moving;
+    transport->channel[index].router = *router_list_address(&transport->routers, r->router);
+    transport->mtu_is_stale |= !transport->moving;
+    if (transport->connected) {
+        change_port(transport, &transport->channel[index], now);
+        connect_channel(transport, index);
+    } else if (r->moves != 0 && !r->on_trial && ++transport->moves_on_port >= r->routers) {
+        change_port(transport, &transport->channel[transport->joined], now);
+        transport->moves_on_port = 0;
+    }
+}
+
+/* Only a connected socket has a route. 0: not known. */
+static unsigned mtu_towards(const struct router_address* router) {
+    const struct socket_address to = socket_address_of(router, family_of(router));
+    int fd = system_socket(to.any.sa_family, 1);
+    const unsigned mtu =
+        fd >= 0 && connect(fd, &to.any, to.bytes) == 0 ? system_mtu(fd, to.any.sa_family) : 0;
+    close_fd(&fd);
+    return mtu;
+}
+
+static void fit_datagrams(struct transport* transport) {
+    struct deliveries* const all = &transport->core->deliveries;
+    const struct router_address* const router = &transport->channel[transport->joined].router;
+    const bool v6 = family_of(router) == AF_INET6;
+    const unsigned headers = v6 ? IPV6_UDP : IPV4_UDP, mtu = mtu_towards(router);
+    all->datagram_bytes =
+        (unsigned)earlier(v6 ? transport->ipv6_bytes : all->datagram_max,
+                          mtu > headers ? latest(mtu - headers, DATAGRAM_MIN) : NEVER);
+    transport->mtu_is_stale = false;
+}
+
+void transport_follow(struct transport* transport, uint64_t now) {
+    const struct registration* const r = &transport->core->registration;
+    if (transport->joins != r->joins) {
+        transport->joins = r->joins;
+        take_join(transport);
+    }
+    transport->moving = r->moving;
+    if (transport->moves != r->moves) {
+        transport->moves = r->moves;
+        take_move(transport, now);
+    }
+    if (transport->mtu_is_stale) {
+        fit_datagrams(transport);
+    }
+    if (transport->former_port >= 0 && now >= transport->former_until) {
+        close_fd(&transport->former_port);
+    }
+}
