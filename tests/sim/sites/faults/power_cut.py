@@ -30,7 +30,7 @@ def cut_while_writing(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     clock.let_pass(dice.uniform(0.1, BRIEF_SECONDS))
     ending(*guests).undo()
     outage.undo()
-    kept = router.agents()
+    kept = {row["agent"] for row in router.command("show", "agents", limit=1_000)["agents"]}
     for guest in guests:
         agents.record.require(guest.id in kept or not guest.is_open, "store",
                               f"r2 has lost {guest.name}, which it had acknowledged")
