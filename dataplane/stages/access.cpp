@@ -130,9 +130,12 @@ bool is_left_to_callers_router(const Burst& burst,
                                unsigned lane,
                                const ForwardingState& forwarding) noexcept {
     const FibEntry& caller = *burst.dst_route[lane];
+    const WireHeader& header = header_in(burst, lane);
+    const bool is_report =
+        (header.flags & routing::flag::report) != 0 && routing::way_back::is_answer(header);
     return caller.kind == routing::RouteKind::remote &&
            std::ranges::count(forwarding.silent_members, caller.router) != 0 &&
-           routing::way_back::serves_request(header_in(burst, lane)) &&
+           (is_report || routing::way_back::serves_request(header)) &&
            !comes_over_fabric(burst, forwarding) &&
            !lacks_right_to_call(burst, lane, *forwarding.access);
 }
