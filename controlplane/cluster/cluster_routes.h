@@ -239,6 +239,8 @@ class ClusterRoutes final : public ClusterAdmission,
 
     std::deque<routing::AgentId> changed_;   // agents whose claims have changed
     std::deque<routing::AgentId> to_close_;  // sessions that another router's claim has ended
+    // Agents that are reached by an earlier session, since the router of their last one is masked.
+    std::set<routing::AgentId> by_earlier_session_;
     bool table_was_full_ = false;
     std::vector<gossip::claims::Winner> found_;  // claims of the agent that is being looked at
     std::vector<routing::Claim> ranked_;         // the same, and its session

@@ -50,6 +50,14 @@ bool has_left(const routing::FibEntry* before,
            });
 }
 
+// Whether the agent has several sessions, and the last one is at a router that is out.
+bool is_newest_masked(std::span<const Winner> found, std::span<const routing::Claim> ranked) {
+    const auto newest =
+        std::ranges::max_element(found, {}, [](const Winner& claim) { return claim.body.since; });
+    return found.size() > 1 &&
+           ranked[static_cast<std::size_t>(newest - found.begin())].reach == Reach::out;
+}
+
 // The config key behind a refusal of Rib::claimed_offers(); empty: it is no limit.
 std::string_view key_of_limit(const routing::RibError& why) {
     if (why.code == routing::ErrorCode::too_large) {
@@ -90,6 +98,11 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     parts_.plane.set_mark(Mark::no_route, agent, false);
     counts_.outranked += decision_.source == RouteSource::static_route && !found_.empty() ? 1 : 0;
     counts_.unreachable += decision_.source == RouteSource::none && !found_.empty() ? 1 : 0;
+    const bool was_by_earlier = by_earlier_session_.erase(agent) != 0;
+    const bool is_masked = decision_.claim && ranked_[*decision_.claim].reach == Reach::out;
+    if (!is_masked && is_newest_masked(found_, ranked_)) {
+        by_earlier_session_.insert(agent);
+    }
     AgentRoute target{.source = decision_.source};
     if (!decision_.claim) {
         parts_.plane.set_mark(Mark::no_capabilities, agent, false);
@@ -100,8 +113,8 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     target.adjacency = routers[target.router].adjacency;
     target.state = claim.body.state;
     target.tenant = claim.body.tenant;
-    target.masked = ranked_[*decision_.claim].reach == Reach::out;
-    target.left = target.masked && !claim.body.multi &&
+    target.masked = is_masked;
+    target.left = target.masked && !claim.body.multi && !was_by_earlier &&
                   has_left(parts_.fib.find(agent), target.router, found_, routers_at_);
     // A new route begins without load.
     const bool has_load = claim.load.per_mille != 0 || claim.load.queue_depth != 0;

@@ -66,7 +66,11 @@ bool OwnClaims::goes_on(const routing::AgentId& agent,
                         const std::optional<Entry>& before,
                         std::uint64_t now_ms) const {
     const bool comes_here = before && before->body.multi && !attachment.multi;
-    return before && !comes_here && !(attachment.new_session && begins_anew(agent, now_ms));
+    // It has raised its epoch for another router, of which this one may not have heard.
+    const bool was_away = before && attachment.new_session && !attachment.restored &&
+                          !attachment.owner.is_none() && attachment.epoch > before->body.epoch;
+    return before && !comes_here && !was_away &&
+           !(attachment.new_session && begins_anew(agent, now_ms));
 }
 
 bool OwnClaims::moves_here(const Winner& other, const Attachment& attachment) const {
