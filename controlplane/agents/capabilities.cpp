@@ -163,13 +163,18 @@ std::uint64_t Capabilities::out_for_ms(const routing::Provider& provider,
     const auto& routers = router_table_.routers();
     const std::optional<std::uint64_t> out_ms =
         provider.router < routers.size() ? routers[provider.router].out_since_ms : std::nullopt;
-    // It may have moved there later, with a request in hand. Its earlier router still gives it
-    // messages for the grace time of a superseded session: grace_ms of gossip/claims/own_claims.h.
+    // It may have moved there later, with a request in hand.
+    return std::min(now_ms - std::min(now_ms, out_ms.value_or(now_ms)),
+                    settled_for_ms(provider, now_ms));
+}
+
+std::uint64_t Capabilities::settled_for_ms(const routing::Provider& provider,
+                                           std::uint64_t now_ms) const {
+    // Its earlier router gives it messages until that has closed the superseded session.
     constexpr std::uint64_t kOldSessionMs = 2'500;
     const std::uint64_t there_ms =
         access_.changed_ms(provider.agent_slot, static_cast<std::uint32_t>(now_ms));
-    return std::min(now_ms - std::min(now_ms, out_ms.value_or(now_ms)),
-                    there_ms - std::min(there_ms, kOldSessionMs));
+    return there_ms - std::min(there_ms, kOldSessionMs);
 }
 
 bool Capabilities::has_lost_router_since(std::uint64_t at_ms) const {

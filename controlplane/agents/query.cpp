@@ -57,11 +57,24 @@ bool is_long_out(const Provider& provider,
 }
 
 // The providers of a router that leaves or fails are passed over, and then register elsewhere. So
-// any provider may have been unavailable in the time that the query asks about.
-std::uint8_t flags_in_effect(const Query& query, const Directory& directory, std::uint64_t now_ms) {
+// any provider may have been unavailable in the time that the query asks about. Routers also choose
+// differently while a provider moves; a large set is not searched for one.
+std::uint8_t flags_in_effect(const Query& query,
+                             const routing::ProviderList& providers,
+                             const Directory& directory,
+                             std::uint64_t now_ms) {
+    constexpr std::size_t kSearchedMax = 64;
+    if ((query.flags & query_flag::unavailable_only) == 0 || !query.since_ms) {
+        return query.flags;
+    }
+    const std::uint64_t since_ms = *query.since_ms;
+    const auto has_moved = [&](const Provider& provider) {
+        return !directory.routers().out(provider.router) &&
+               directory.settled_for_ms(provider, now_ms) < since_ms;
+    };
     const bool widens =
-        (query.flags & query_flag::unavailable_only) != 0 && query.since_ms &&
-        directory.has_lost_router_since(now_ms - std::min<std::uint64_t>(now_ms, *query.since_ms));
+        directory.has_lost_router_since(now_ms - std::min(now_ms, since_ms)) ||
+        (providers.size() <= kSearchedMax && std::ranges::any_of(providers, has_moved));
     return widens ? (query.flags & query_flag::local_only) | query_flag::all_states : query.flags;
 }
 
@@ -180,7 +193,7 @@ std::optional<std::size_t> write_reply(const Query& query,
     const std::size_t end = middle + (second == nullptr ? 0 : second->providers().size());
     std::array<std::uint8_t, kProviderFixedBytes + kRouterNameMax> value{};
     routing::TlvWriter tlvs(room);
-    const std::uint8_t flags = flags_in_effect(query, directory, now_ms);
+    const std::uint8_t flags = flags_in_effect(query, set.providers(), directory, now_ms);
     const auto next = [&](std::size_t from) {
         const std::size_t found = next_wanted(set, from, directory.routers(), flags);
         return found < middle || second == nullptr

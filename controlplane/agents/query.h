@@ -61,8 +61,14 @@ class Directory {
         return false;
     }
 
-    // For how long the provider has been at a router that is out of use. 0: its router is in use,
-    // or the time is not known.
+    // For how long all of the provider's messages have gone to its present router.
+    [[nodiscard]] virtual std::uint64_t settled_for_ms(const routing::Provider& /*provider*/,
+                                                       std::uint64_t /*now_ms*/) const {
+        return UINT64_MAX;
+    }
+
+    // For how much of that time the router has been out of use. 0: it is in use, or the time is not
+    // known.
     [[nodiscard]] virtual std::uint64_t out_for_ms(const routing::Provider& /*provider*/,
                                                    std::uint64_t /*now_ms*/) const {
         return 0;
