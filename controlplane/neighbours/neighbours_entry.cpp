@@ -129,6 +129,13 @@ void Neighbours::fail(Place at, std::uint64_t now_ms) {
     holds_.drop(entry.id, Drop::neighbour_unresolved, output_.dropped);
     update_adjacencies(entry);
     stranded_.insert(stranded_.end(), entry.adjacencies.begin(), entry.adjacencies.end());
+    // A router gets no messages while it does not answer, so none would start the next try.
+    if (std::ranges::any_of(entry.adjacencies, [this](std::uint16_t slot) {
+            return slots_[slot].wanted.udp_port != 0;
+        })) {
+        set_timer(at, now_ms + kFailedBackoffMs);
+        return;
+    }
     set_timer(at, now_ms + std::min(kFailedBackoffMs << doublings, kRetryIntervalMaxMs));
 }
 
