@@ -318,6 +318,7 @@ router_lib = static_library(
     'routes/lookup_module.cpp',
     'routes/host_mtu_module.cpp',
     'routes/path_notes.cpp',
+    'routes/fabric_guard.cpp',
     'routes/path_health.cpp',
     'routes/path_report.cpp',
     'routes/paths_module.cpp',

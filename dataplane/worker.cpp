@@ -373,6 +373,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     const LaneMask unserved = burst_.dropped & burst_.anycast;  // by the fast path
 
     parse(burst_, port);
+    check_routers(burst_, forwarding, tag_hash_, tx_);
     answer_path_tests(burst_, tx_);
     note_path_replies(burst_, forwarding);
     pass_detours(burst_, forwarding, fib_.routers(), tx_);

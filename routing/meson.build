@@ -35,6 +35,7 @@ routing_lib = static_library(
     'frame/path_test.cpp',
     'frame/rewrite.cpp',
     'identity/crypto.cpp',
+    'identity/path_proofs.cpp',
     'identity/session_keys.cpp',
     'identity/tag_batch.cpp',
     'identity/tag_hash.cpp',

@@ -63,6 +63,20 @@ void allow_connections(const ClusterConfig& config) {
     }
 }
 
+void advise_on_members(const std::vector<RouterMember>& routers, Json& advice) {
+    const auto old = std::ranges::find(routers, false, &RouterMember::proves_paths);
+    if (old != routers.end()) {
+        const auto more = std::ranges::count(routers, false, &RouterMember::proves_paths) - 1;
+        advice.push_back(
+            {{"code", "router_without_proof"},
+             {"text",
+              "router " + old->name + (more > 0 ? " (and " + std::to_string(more) + " more)" : "") +
+                  " is of an earlier release: its fabric port takes frames from anybody, and "
+                  "whoever "
+                  "gets its address can get its messages; upgrade it"}});
+    }
+}
+
 Reply run_check(ClusterCommands& cluster, const Arguments& arguments) {
     const std::uint64_t wait_ms = std::uint64_t{arguments.number("wait", 0)} * 1'000;
     const std::uint64_t patience_ms =
@@ -258,7 +272,7 @@ tl::expected<std::unique_ptr<ClusterModule>, std::string> ClusterModule::open(co
     start.fabric_port = cluster_fabric_udp_port(config);
     start.random_seed = routing::KeyHash::random_key().words[0];
     start.wall_ahead_ms = parts.clock.wall_ahead_ms();
-    start.tags = {{kPeerQuestionsTag, "1"}};
+    start.tags = {{kPeerQuestionsTag, "1"}, {kPathProofsTag, "1"}};
     if (std::ranges::none_of(config.ports, is_fabric_without_gso)) {
         start.tags.emplace(kGsoTag, "1");
     }
@@ -306,6 +320,7 @@ ClusterModule::ClusterModule(const Parts& parts, std::unique_ptr<Cluster> cluste
         [this](const routing::AgentId& agent) { cluster_routes_->registered(agent); });
     parts.ownership.join(*cluster_routes_);
     parts.strays.join(*cluster_routes_);
+    share_keys();
     if (!parts.config.cluster.seeds.empty()) {
         parts.settling.settling().expect_claims();
     }
@@ -370,6 +385,7 @@ void ClusterModule::report(Json& snapshot) {
                 {{"router", refused.member.name}, {"why", refused.why}});
         }
     }
+    advise_on_members(cluster_->routers(), snapshot["advice"]);
     cluster["refuses_claims"] = parts_.clock.now_ms() < refuses_until_ms_;
     if (const std::uint64_t agents = cluster_routes_->counts().without_offers; agents > 0) {
         cluster["without_offers"] = {{"agents", agents}, {"key", cluster_routes_->offers_limit()}};
@@ -380,6 +396,13 @@ void ClusterModule::report(Json& snapshot) {
             cluster["without_session"].push_back(router);
         }
     }
+}
+
+void ClusterModule::share_keys() {
+    parts_.paths.set_proofs({applied_.name,
+                             applied_.label,
+                             cluster_->membership().keyring().keys(),
+                             gossip::claims::number(cluster_->self())});
 }
 
 void ClusterModule::note_sessions(std::uint64_t now_ms) {
@@ -464,6 +487,9 @@ void ClusterModule::note_arrivals(std::span<const gossip::claims::Event> events,
 bool ClusterModule::serve_sockets(std::uint64_t now_ms) {
     const bool more = cluster_->turn(now_ms);
     for (const gossip::membership::MemberEvent& event : cluster_->take_member_events()) {
+        if (event.kind == gossip::membership::MemberEventKind::keys_changed) {
+            share_keys();
+        }
         commands_.note(event);
     }
     watch_table(claims_alarm_,

@@ -83,6 +83,7 @@ class ClusterModule final : public Module {
     [[nodiscard]] bool serve_sockets(std::uint64_t now_ms);
     void note_arrivals(std::span<const gossip::claims::Event> events, std::uint64_t now_ms);
     void note_sessions(std::uint64_t now_ms);
+    void share_keys();
     void note_refused_claims(std::uint64_t now_ms);
 
     Parts parts_;

@@ -26,6 +26,7 @@ RouterConfig next_hop_of(const RouterMember& member) {
     router.more_addresses = member.more_fabric;
     router.takes_gso = member.takes_gso;
     router.answers_path_tests = member.answers_path_tests;
+    router.proved_id = member.proves_paths ? claims::number(member.id) : 0;
     return router;
 }
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A router as its member tags describe it: role=posthaste, rid (16 hex digits), rp (port of the
 // route plane), dp (ADDRESS:PORT of the fabric), dp2 (a second address there, optional), gso=1
-// (its fabric takes GSO trains in one piece), pt=1 (it answers path tests), hq=1 (it answers
-// questions about the holder of an id), hb=1 (also those for a stray heartbeat), ar=1 (it
-// enforces access rules, and its claims name the tenants of agents), pq=1 (it answers
-// the questions of controlplane/peers/), http (ADDRESS:PORT of its status page, unless that is off
-// or on loopback), ver (its version; routers of 0.1.0 have no such tag).
+// (its fabric takes GSO trains in one piece), pt=1 (it answers path tests), pp=1 (with a proof),
+// hq=1 (it answers questions about the holder of an id), hb=1 (also those for a stray heartbeat),
+// ar=1 (it enforces access rules, and its claims name the tenants of agents), pq=1 (it answers the
+// questions of controlplane/peers/), http (ADDRESS:PORT of its status page, unless that is off or
+// on loopback), ver (its version; routers of 0.1.0 have no such tag).
 #pragma once
 
 #include <array>
@@ -23,6 +23,7 @@ namespace posthaste::controlplane {
 inline constexpr const char* kVersionTag = "ver";
 inline constexpr const char* kPeerQuestionsTag = "pq";
 inline constexpr const char* kGsoTag = "gso";
+inline constexpr const char* kPathProofsTag = "pp";
 inline constexpr const char* kHttpTag = "http";
 // ADDRESS of a third and a fourth fabric port; optional.
 inline constexpr std::array<const char*, 2> kMoreFabricTags = {"dp3", "dp4"};
@@ -38,6 +39,7 @@ struct RouterMember {
     std::vector<routing::IpAddress> more_fabric{};
     bool takes_gso = false;
     bool answers_path_tests = false;
+    bool proves_paths = false;
     bool answers_holder_questions = false;
     bool answers_peer_questions = false;
     bool judges_heartbeats = false;

@@ -110,6 +110,7 @@ tl::expected<std::optional<RouterMember>, MemberRefusal> router_of(const MemberV
                         .more_fabric = more_fabric_addresses(member.tags),
                         .takes_gso = !tag(member.tags, kGsoTag).empty(),
                         .answers_path_tests = !tag(member.tags, "pt").empty(),
+                        .proves_paths = !tag(member.tags, kPathProofsTag).empty(),
                         .answers_holder_questions = !tag(member.tags, "hq").empty(),
                         .answers_peer_questions = !tag(member.tags, kPeerQuestionsTag).empty(),
                         .judges_heartbeats = !tag(member.tags, "hb").empty(),

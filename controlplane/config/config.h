@@ -263,6 +263,7 @@ struct RouterConfig {  // [router NAME]
     std::vector<routing::IpAddress> more_addresses;    // of its third and fourth
     bool takes_gso = false;           // not a key: only members of the cluster say so
     bool answers_path_tests = false;  // as a member of the cluster says of itself
+    std::uint64_t proved_id = 0;      // of a member whose replies to path tests have a proof
     FileLine line;
 
     friend bool operator==(const RouterConfig&, const RouterConfig&) = default;

@@ -50,14 +50,15 @@ tl::expected<std::uint16_t, std::string> Neighbours::acquire(
     const IpAddress& ip,
     std::uint16_t udp_port,
     std::uint64_t now_ms,
-    const std::optional<IpAddress>& gateway) {
+    const std::optional<IpAddress>& gateway,
+    std::uint64_t router) {
     if (port >= ports_.size()) {
         return tl::unexpected("there is no port " + std::to_string(port));
     }
     if (!ports_[port].can_send_to(ip)) {
         return tl::unexpected(ip.to_text() + " is not the address of another host");
     }
-    const Wanted wanted{port, udp_port, ip, gateway.value_or(IpAddress{})};
+    const Wanted wanted{port, udp_port, ip, gateway.value_or(IpAddress{}), router};
     if (const auto known = slot_of_.find(wanted); known != slot_of_.end()) {
         ++slots_[known->second].users;
         return known->second;

@@ -149,12 +149,14 @@ class Neighbours {
     // with one more reference. An error changes nothing: neighbours_max is reached.
     // `gateway`: the one of the port's gateways to take; such a slot does not count for the limit.
     // Without it, a host behind several gateways is reached through one that answers.
+    // `router`: routers that have had the same address get a slot each, so each has its own tests.
     [[nodiscard]] tl::expected<std::uint16_t, std::string> acquire(
         std::uint16_t port,
         const routing::IpAddress& ip,
         std::uint16_t udp_port,
         std::uint64_t now_ms,
-        const std::optional<routing::IpAddress>& gateway = std::nullopt);
+        const std::optional<routing::IpAddress>& gateway = std::nullopt,
+        std::uint64_t router = 0);
     void release(std::uint16_t adjacency, std::uint64_t now_ms);
 
     // Indexed by adjacency; copied into the ForwardingState.
@@ -264,6 +266,7 @@ class Neighbours {
         std::uint16_t udp_port = 0;
         routing::IpAddress ip;
         routing::IpAddress gateway;  // of no family: any
+        std::uint64_t router = 0;
         friend auto operator<=>(const Wanted&, const Wanted&) = default;
     };
 

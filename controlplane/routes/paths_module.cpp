@@ -77,6 +77,7 @@ bool PathsModule::poll(Phase phase, std::uint64_t now_ms) {
         parts_.publisher.invalidate_if(rebalancing_.advance(now_ms));
     } else if (phase == Phase::every_second) {
         list_probed_paths(now_ms);  // the MTU of a port may have changed
+        guard_.expire();
     }
     return false;
 }
@@ -128,6 +129,7 @@ void PathsModule::spread_over_paths(const RouterSlot& router,
 void PathsModule::contribute(dataplane::ForwardingState& state) const {
     const std::vector<RouterSlot>& routers = parts_.router_table.routers();
     state.path_replies = path_tests_.replies();
+    guard_.contribute(state);
     state.path_generations = rebalancing_.buckets();
     state.detour_labels.assign(routers.size(), routing::kNoDetour);
     for (std::size_t i = 0; i < routers.size(); ++i) {
@@ -219,6 +221,7 @@ void PathsModule::test_paths(std::size_t room, std::uint64_t now_ms) {
     const bool other_paths = std::exchange(path_basis_, basis) != basis;
     if (other_paths) {
         path_tests_.set_paths(table.paths(parts_.config, ports_up), now_ms);
+        guard_.follow_routers();
     }
     for (const PathTests::Test& test : path_tests_.take_due(now_ms, room)) {
         if (!send_test(test.adjacency, {.number = test.number}, test.udp_source)) {
@@ -290,6 +293,11 @@ void PathsModule::probe_mtus(std::size_t room, std::uint64_t now_ms) {
     }
 }
 
+void PathsModule::set_proofs(routing::PathProofs proofs) {
+    guard_.set_proofs(std::move(proofs));
+    parts_.publisher.invalidate();
+}
+
 void PathsModule::check_mtu(std::uint16_t port, const routing::IpAddress& ip) {
     for (const RouterSlot& slot : parts_.router_table.routers()) {
         for (const RouterPath& path : slot.paths.all()) {
@@ -324,6 +332,10 @@ bool PathsModule::send_test(std::uint16_t adjacency,
     if (!to.resolved || own.empty()) {
         return true;
     }
+    if (!guard_.is_published(adjacency, parts_.publisher.state())) {
+        parts_.publisher.invalidate();
+        return false;
+    }
     routing::Hop hop;
     hop.source_mac = port.rules.mac;
     hop.destination_mac = to.mac;
@@ -335,6 +347,7 @@ bool PathsModule::send_test(std::uint16_t adjacency,
     test.keeps_ports = hop.udp_source != 0;
     hop.udp_source = test.keeps_ports ? hop.udp_source : port.rules.udp_port;
     test.session = path_tests_.session();
+    test.proof = guard_.proof_for(adjacency, test);
     return parts_.io.originate(to.port,
                                question == nullptr
                                    ? routing::write_path_test(hop, test)

@@ -18,6 +18,7 @@
 #include "controlplane/neighbours/neighbours.h"
 #include "controlplane/ports/ports.h"
 #include "controlplane/routes/detours.h"
+#include "controlplane/routes/fabric_guard.h"
 #include "controlplane/routes/mtu_probes.h"
 #include "controlplane/routes/path_notes.h"
 #include "controlplane/routes/path_tests.h"
@@ -62,6 +63,8 @@ class PathsModule final : public Module {
     // The observer is called for all routers after any path has changed.
     void on_change(Reached observer) { reached_ = std::move(observer); }
 
+    // Call it in a cluster: at the start, and when its keys change.
+    void set_proofs(routing::PathProofs proofs);
     // ICMP has reported a smaller MTU towards this address. Probes decide whether that is true.
     void check_mtu(std::uint16_t port, const routing::IpAddress& ip);
 
@@ -107,6 +110,7 @@ class PathsModule final : public Module {
     PathNotes notes_;
     PathTests path_tests_{routing::KeyHash::random_key().words[0]};
     Detours detours_{path_tests_.session()};
+    FabricGuard guard_{parts_.config, parts_.router_table, path_tests_};
     MtuProbes mtu_probes_;
     Rebalancing rebalancing_;
     std::optional<PathBasis> path_basis_;  // nullopt: the list must be made anew

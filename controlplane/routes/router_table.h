@@ -59,6 +59,11 @@ struct RouterSlot {
         return is_reached() && detour.has_value();
     }
 
+    // 0: it is known only by its address.
+    [[nodiscard]] std::uint64_t proved_id() const noexcept {
+        return member ? member->proved_id : 0;
+    }
+
     // The next hop of a direct path that is in use.
     [[nodiscard]] std::uint16_t direct_adjacency() const noexcept {
         return paths.direct().adjacency;

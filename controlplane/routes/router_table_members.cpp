@@ -15,8 +15,8 @@ tl::expected<RouterTable::Hop, std::string> RouterTable::acquire(const Config& c
     for (const FabricPath& path : fabric_paths_to(config, router)) {
         const std::uint16_t udp_port =
             router.udp_port != 0 ? router.udp_port : udp_port_of(config, config.ports[path.port]);
-        const auto adjacency =
-            neighbours_.acquire(path.port, path.address, udp_port, now_ms, path.gateway);
+        const auto adjacency = neighbours_.acquire(
+            path.port, path.address, udp_port, now_ms, path.gateway, router.proved_id);
         if (adjacency.has_value()) {
             hop.push_back({path, *adjacency});
         } else if (hop.empty()) {  // without room for a further path, the router has fewer
@@ -100,6 +100,7 @@ tl::expected<std::uint16_t, std::string> RouterTable::join(const RouterConfig& m
     const auto known = find_router(member.name);
     if (known.has_value() && routers_[*known].configured) {
         routers_[*known].member = member;
+        ++changes_;
         return *known;
     }
     const auto hop = acquire(config, member, now_ms);

@@ -22,12 +22,14 @@
 namespace posthaste::routing {
 class AccessTable;
 class NameOwners;
+class PathProofs;
 class PolicySet;
 struct RateLimits;
 }  // namespace posthaste::routing
 
 namespace posthaste::dataplane {
 
+class FabricSources;
 class PathReplies;
 class Recording;
 
@@ -134,6 +136,11 @@ struct ForwardingState {
     // Null, unless conversations wait to move to a new path. Shared like `policies`.
     std::shared_ptr<PathGenerations> path_generations;
     std::shared_ptr<PathReplies> path_replies;  // may be null; shared like `policies`
+    // Both are shared like `policies`.
+    std::shared_ptr<FabricSources> fabric_sources;  // null: fabric ports take frames from anybody
+    std::shared_ptr<const routing::PathProofs> path_proofs;  // null: this router is in no cluster
+    // By adjacency: the id that the replies to its tests must prove; 0: they need no proof.
+    std::vector<std::uint64_t> tested_routers;
 
     [[nodiscard]] std::span<const SpreadPath> paths_of(const Adjacency& router) const noexcept {
         return std::span(spread_paths).subspan(router.first_path, router.path_count);

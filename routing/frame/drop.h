@@ -60,6 +60,7 @@ enum class Drop : std::uint8_t {
     access,
     no_way_back,
     revoked,
+    foreign_router,
     agent_stopped,
     not_here,
     too_large,
@@ -169,6 +170,9 @@ inline constexpr DropReason kDropReasons[] = {
      "asked."},
     {Drop::revoked, "revoked", ErrorCode::unauthorised,
      "The tenant of this answer's sender no longer accepts the caller."},
+    {Drop::foreign_router, "foreign_router", ErrorCode::none,
+     "The sender on a fabric port is neither a router of this cluster nor a configured one, or its "
+     "path test is for another router."},
     {Drop::agent_stopped, "agent_stopped", ErrorCode::no_available_provider,
      "The receiver is in the state stopped."},
     {Drop::not_here, "not_here", ErrorCode::unknown_agent,

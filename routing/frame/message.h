@@ -153,6 +153,7 @@ enum class Tlv : std::uint8_t {
     policy_age = 14,      // u32, in an error: ms since the policies were replaced
     about_agent = 15,     // in a query: the id whose tenant is wanted
     tenant_name = 16,     // in its reply; empty: the agent has none
+    path_proof = 17,      // 8 bytes, first in the payload of a path test or its reply
     agent_name = 32,
     lease_ms = 33,     // u32
     agent_state = 34,  // u8: AgentState

@@ -36,9 +36,12 @@ WireHeader header_of_test(const PathTest& test, PathTestKind kind) {
 
 std::vector<std::uint8_t> write_path_test(const Hop& hop, const PathTest& test) {
     const std::size_t headers = ip_udp_bytes(hop.destination_ip.family) + kHeaderBytesMin;
-    const std::vector<std::uint8_t> padding(std::max<std::size_t>(test.ip_bytes, headers) -
-                                            headers);
-    return write_own_frame(hop, header_of_test(test, PathTestKind::knows_detours), padding);
+    std::vector<std::uint8_t> payload;
+    if (test.proof) {
+        payload.assign(test.proof->begin(), test.proof->end());
+    }
+    payload.resize(std::max<std::size_t>(test.ip_bytes, headers + payload.size()) - headers);
+    return write_own_frame(hop, header_of_test(test, PathTestKind::knows_detours), payload);
 }
 
 std::vector<std::uint8_t> write_detour_question(const Hop& hop,

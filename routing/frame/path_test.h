@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include <array>
 #include "routing/frame/frame.h"
 
 namespace posthaste::routing {
@@ -22,6 +23,9 @@ enum class PathTestKind : std::uint8_t { plain = 0, knows_detours = 1, detour_qu
     return test.performative == static_cast<std::uint8_t>(PathTestKind::detour_question);
 }
 
+// The whole TLV; see routing/identity/path_proofs.h.
+using PathProof = std::array<std::uint8_t, 10>;
+
 struct PathTest {
     std::uint64_t session = 0;  // chosen by the sender; the answer repeats both
     std::uint64_t number = 0;
@@ -29,6 +33,7 @@ struct PathTest {
     // The test has the flag `relayed`, so that its answer keeps both UDP ports. The source port may
     // then be any, but both routers must receive on the same port.
     bool keeps_ports = false;
+    std::optional<PathProof> proof{};
 };
 
 // The router that a detour is to lead to, as the asking router knows it.

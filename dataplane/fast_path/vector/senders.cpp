@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Accepts the senders that source_check() accepts.
+// Accepts the senders that source_check() and check_routers() accept.
+#include "dataplane/burst/fabric_sources.h"
 #include "dataplane/fast_path/vector/steps.h"
 
 namespace posthaste::dataplane::POSTHASTE_WIDTH {
@@ -22,6 +23,34 @@ POSTHASTE_VECTOR_INLINE LaneMask with_reserved_id(const FastBurst& fast, LaneMas
                                 are_equal(id, SamePlace{routing::kRouterId.bytes.data()}));
     }
     return reserved;
+}
+
+// The open lanes that come from no router. Most bursts have frames of few routers.
+POSTHASTE_VECTOR LaneMask from_strangers(const FastBurst& fast,
+                                         const FabricSources& routers) noexcept {
+    LaneMask strangers;
+    LaneMask ipv4 = fast.open - fast.ipv6;
+    for (unsigned round = 0; ipv4.any(); ++round) {
+        const std::uint32_t address = fast.source_ipv4[*ipv4.begin()];
+        LaneMask same = LaneMask::of(*ipv4.begin());
+        for (const Group group : Groups(round < 4 ? ipv4 - same : LaneMask())) {
+            same |= group.lanes(group[fast.source_ipv4] == address) & ipv4;
+        }
+        strangers |= routers.has(FabricSources::key_of_ipv4(address)) ? LaneMask() : same;
+        ipv4 = ipv4 - same;
+    }
+    const std::uint8_t* known = nullptr;
+    for (const unsigned lane : (fast.open & fast.ipv6)) {
+        const std::uint8_t* const address =
+            fast.burst.message[lane] - kIpv6Before + outer::kIpv6Source;
+        if ((known != nullptr && std::memcmp(known, address, 16) == 0) ||
+            routers.has(routers.key_of_ipv6(address))) {
+            known = address;
+        } else {
+            strangers.set(lane);
+        }
+    }
+    return strangers;
 }
 
 // For senders whose addresses do not fit into a next hop.
@@ -65,6 +94,9 @@ POSTHASTE_VECTOR Agreement compare_hosts(const FastBurst& fast, LaneMask lanes) 
 // Heartbeats are checked strictly on every port.
 POSTHASTE_VECTOR void check_senders(FastBurst& fast) noexcept {
     using routing::NextHop;
+    if (fast.port.role == Role::fabric && fast.forwarding.fabric_sources != nullptr) {
+        fast.leave(from_strangers(fast, *fast.forwarding.fabric_sources), SlowReason::sender);
+    }
     const Routes& routes = fast.senders;
     const LaneMask lanes = fast.checks_sources() ? fast.open : fast.open & fast.heartbeats;
     const LaneMask found = lanes & routes.found;
