@@ -268,6 +268,7 @@ router_lib = static_library(
     'agents/agents_module.cpp',
     'agents/capability_commands.cpp',
     'agents/stray_module.cpp',
+    'agents/silence_module.cpp',
     'agents/port_removal.cpp',
     'agents/foreign_offers.cpp',
     'backup/backup_module.cpp',

@@ -10,6 +10,7 @@
 #include "controlplane/agents/agent_commands.h"
 #include "controlplane/agents/agents_module.h"
 #include "controlplane/agents/capability_commands.h"
+#include "controlplane/agents/silence_module.h"
 #include "controlplane/agents/stray_module.h"
 #include "controlplane/backup/backup_module.h"
 #include "controlplane/bonds/bonds_module.h"
@@ -85,6 +86,7 @@ using AllModules = ModuleKinds<Tables,
                                IdentityModule,
                                AgentsModule,
                                StrayModule,
+                               SilenceModule,
                                AgentCommands,
                                CapabilityCommands,
                                RulesModule,
@@ -283,6 +285,13 @@ void Router::add_agents() {
     agents.registrar().ask_tenants(std::bind_front(&AccessModule::tenant_of, &get<AccessModule>()));
     add<StrayModule>(
         {config_, tables, *publisher_, io, neighbours, identity.ownership(), agents.registrar()});
+    add<SilenceModule>({tables,
+                        *publisher_,
+                        io,
+                        get<PortCommands>().rates(),
+                        neighbours,
+                        maintenance,
+                        agents.capabilities()});
     add<AgentCommands>({config_,
                         clock_,
                         tables.fib(),

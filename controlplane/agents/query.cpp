@@ -22,6 +22,7 @@ constexpr std::size_t kRouterNameMax = 32;
 // Providers that one reply passes over at most: hidden ones, and those behind a router that has
 // long been out.
 constexpr std::size_t kPassedPerReply = 2'048;
+constexpr std::size_t kSearchedMax = 64;  // providers whose last change is looked up
 static_assert(routing::kTlvHeadBytes + kProviderFixedBytes + kRouterNameMax + kCursorBytes ==
               kQueryRoom);
 
@@ -56,6 +57,30 @@ bool is_long_out(const Provider& provider,
     return query.since_ms && directory.out_for_ms(provider, now_ms) > *query.since_ms;
 }
 
+// Such a provider cannot have the message that the query is about, and would not answer.
+bool is_long_silent(const Provider& provider,
+                    const Query& query,
+                    const Directory& directory,
+                    std::uint64_t now_ms) {
+    return query.since_ms && provider.state == routing::AgentState::draining &&
+           directory.load(provider) == routing::kSilentLoad &&
+           directory.settled_for_ms(provider, now_ms) > *query.since_ms;
+}
+
+// Whether some provider has run throughout that time, so that no silent one was chosen.
+bool has_steady_provider(const routing::ProviderSet& set,
+                         const Query& query,
+                         const Directory& directory,
+                         std::uint64_t now_ms) {
+    const auto is_steady = [&](const Provider& provider) {
+        return !directory.routers().out(provider.router) &&
+               !directory.hides(provider, query.tenant) &&
+               directory.settled_for_ms(provider, now_ms) > query.since_ms;
+    };
+    return query.since_ms && (std::ranges::any_of(set.local().part(0, kSearchedMax), is_steady) ||
+                              std::ranges::any_of(set.remote().part(0, kSearchedMax), is_steady));
+}
+
 // The providers of a router that leaves or fails are passed over, and then register elsewhere. So
 // any provider may have been unavailable in the time that the query asks about. Routers also choose
 // differently while a provider moves; a large set is not searched for one.
@@ -63,7 +88,6 @@ std::uint8_t flags_in_effect(const Query& query,
                              const routing::ProviderList& providers,
                              const Directory& directory,
                              std::uint64_t now_ms) {
-    constexpr std::size_t kSearchedMax = 64;
     if ((query.flags & query_flag::unavailable_only) == 0 || !query.since_ms) {
         return query.flags;
     }
@@ -202,13 +226,15 @@ std::optional<std::size_t> write_reply(const Query& query,
                          next_wanted(
                              *second, from - std::min(from, middle), directory.routers(), flags);
     };
+    const bool omits_silent = has_steady_provider(set, query, directory, now_ms);
     std::size_t at = next(query.cursor);
     std::size_t passed = 0;
     for (; at < end && passed < kPassedPerReply; at = next(at + 1)) {
         const routing::ProviderSet* const in = at < middle || second == nullptr ? &set : second;
         const Provider& provider = in->providers()[at < middle ? at : at - middle];
         if (listed.repeats(in, provider) || directory.hides(provider, query.tenant) ||
-            is_long_out(provider, query, directory, now_ms)) {
+            is_long_out(provider, query, directory, now_ms) ||
+            (omits_silent && is_long_silent(provider, query, directory, now_ms))) {
             ++passed;
             continue;
         }

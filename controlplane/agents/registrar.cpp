@@ -335,6 +335,7 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
         .state = asked->state,
         .multi = asked->multi,
         .ip_hop_limit = routing::outer_source(request.frame.data(), request.view).hop_limit,
+        .is_extended = (request.header.flags & routing::flag::extended) != 0,
         .epoch = asked->epoch,
         .lease_ms = asked->lease_ms,
         .name = std::move(asked->name),

@@ -84,6 +84,9 @@ void ClusterRoutes::claim(const AgentRecord& session) {
     const routing::Registration& registration = session.registration;
     const AgentId agent = registration.agent;
     const claims::Attachment attachment = attachment_of(session, parts_.rib);
+    if (session.silent) {  // so that the claim has it
+        parts_.plane.own().set_load(agent, routing::kSilentLoad);
+    }
     if (!parts_.plane.own().attach(agent, attachment, now_ms_ + claims_ahead_ms_)) {
         parts_.rib.set_refused(agent);
         return;

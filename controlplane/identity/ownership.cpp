@@ -89,7 +89,8 @@ bool Ownership::yields_at_once(const routing::AgentRecord& holder,
     const bool rerouted = contender.on_link && at.ip == from.ip && at.udp_port == from.udp_port &&
                           has_service_address(config_.ports[at.port], at.ip.family) &&
                           !is_on_link(config_.ports[at.port], at.ip);
-    const bool hands_over = draining_ || holder.state() != routing::AgentState::running;
+    const bool hands_over =
+        draining_ || holder.unreachable || held.state != routing::AgentState::running;
     return routing::same_host(at, from) || same_socket || rerouted || hands_over ||
            (held.multi && contender.multi);
 }

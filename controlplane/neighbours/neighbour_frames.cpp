@@ -8,6 +8,7 @@
 #include "controlplane/neighbours/neighbour_wire.h"
 #include "routing/base/big_endian.h"
 #include "routing/frame/frame.h"
+#include "routing/frame/icmp_errors.h"
 
 namespace posthaste::controlplane {
 
@@ -205,6 +206,9 @@ Parsed parse_ipv4(Bytes packet, NeighbourMessage message) noexcept {
     if (icmp[0] == kUnreachable4 && icmp[1] == kPortUnreachable4) {
         return parse_error(icmp, NeighbourMessageKind::port_unreachable, message);
     }
+    if (routing::is_host_unreachable(true, icmp[0], icmp[1])) {
+        return parse_error(icmp, NeighbourMessageKind::host_unreachable, message);
+    }
     if (icmp[0] == kUnreachable4 && icmp[1] == kFragmentationNeeded4) {
         return parse_error(icmp, NeighbourMessageKind::too_big, message);
     }
@@ -244,6 +248,9 @@ Parsed parse_ipv6(Bytes packet, NeighbourMessage message) noexcept {
         case kAdvertisement:
             return parse_discovery(icmp, packet[7], message);
         case kUnreachable6:
+            if (routing::is_host_unreachable(false, icmp[0], icmp[1])) {
+                return parse_error(icmp, NeighbourMessageKind::host_unreachable, message);
+            }
             return icmp[1] == kPortUnreachable6
                        ? parse_error(icmp, NeighbourMessageKind::port_unreachable, message)
                        : Parsed(message);

@@ -29,6 +29,7 @@ enum class NeighbourMessageKind : std::uint8_t {
     advertisement,  // NA
     echo_request,
     port_unreachable,
+    host_unreachable,
     too_big,  // IPv4's "fragmentation needed", or IPv6's "packet too big"
     ignored,  // valid, but without effect here: RS, RA, redirect, echo reply, other ICMP
 };
@@ -46,7 +47,7 @@ struct NeighbourMessage {
     bool solicited = false;                    // NA only
     bool override_known = false;               // NA only
     std::span<const std::uint8_t> icmp;        // echo only: the ICMP message, into the frame
-    // Port unreachable and too big: the source address of the rejected datagram. `target` is its
+    // Errors: the source address of the rejected datagram. `target` is its
     // destination.
     routing::IpAddress refused_source;
     std::uint16_t refused_port = 0;                 // its destination port

@@ -114,6 +114,7 @@ struct NeighbourOutput {
     std::vector<DroppedFrame> dropped;
     std::vector<TooBig> too_big;
     std::vector<ClosedPort> unreachable;
+    std::vector<routing::Endpoint> lost_hosts;  // sockets whose host cannot be reached
     std::vector<std::pair<std::uint16_t, routing::IpAddress>>
         answered;                      // by ARP or ND, with their port
     bool adjacencies_changed = false;  // publish adjacencies() again

@@ -204,6 +204,9 @@ void NeighboursModule::serve_neighbour_output(std::uint64_t now_ms) {
                    conflict.other.to_text() + ") also has the address " + conflict.ip.to_text() +
                    "; change one of them");
     }
+    for (const routing::Endpoint& socket : output.lost_hosts) {
+        lost_host_(socket);
+    }
     for (const ClosedPort& closed : output.unreachable) {
         unreachable_(closed, now_ms);
     }

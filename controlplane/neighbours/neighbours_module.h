@@ -37,6 +37,7 @@ class NeighboursModule final : public Module {
 
     // A host has reported that no process has the endpoint's UDP port.
     using Unreachable = std::function<void(const ClosedPort& closed, std::uint64_t now_ms)>;
+    using LostHost = std::function<void(const routing::Endpoint& socket)>;
     using TooBigReported = std::function<void(const TooBig& report, std::uint64_t now_ms)>;
     // A host has answered ARP or ND.
     using Answered = std::function<void(std::uint16_t port, const routing::IpAddress& ip)>;
@@ -60,6 +61,8 @@ class NeighboursModule final : public Module {
 
     void on_unreachable(Unreachable observer) { unreachable_ = std::move(observer); }
 
+    void on_lost_host(LostHost observer) { lost_host_ = std::move(observer); }
+
     void on_too_big(TooBigReported observer) { too_big_ = std::move(observer); }
 
     void on_answer(Answered observer) { answered_.push_back(std::move(observer)); }
@@ -81,6 +84,7 @@ class NeighboursModule final : public Module {
     Neighbours neighbours_;
     TableAlarm alarm_;  // of the next hops
     Unreachable unreachable_ = [](const ClosedPort&, std::uint64_t) {};
+    LostHost lost_host_ = [](const routing::Endpoint&) {};
     TooBigReported too_big_ = [](const TooBig&, std::uint64_t) {};
     std::vector<Answered> answered_;
     std::vector<HeldFrame> waiting_frames_;  // wait until the ForwardingState has their next hop

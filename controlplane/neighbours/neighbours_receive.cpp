@@ -22,6 +22,10 @@ void add_report(NeighbourOutput& output, std::uint16_t port, const NeighbourMess
         output.unreachable.push_back({to, error.hop_limit});
         return;
     }
+    if (error.kind == NeighbourMessageKind::host_unreachable) {
+        output.lost_hosts.push_back(to);
+        return;
+    }
     TooBig report{to, error.refused_bytes, error.mtu, std::nullopt};
     if (error.refused_payload.size() >= sizeof(routing::WireHeader)) {
         report.header = routing::WireHeader{};
@@ -67,6 +71,7 @@ Drop Neighbours::receive(std::uint16_t port,
             receive_echo(port, *parsed, now_ms);
             break;
         case NeighbourMessageKind::port_unreachable:
+        case NeighbourMessageKind::host_unreachable:
         case NeighbourMessageKind::too_big:
             receive_error(port, *parsed);
             break;
@@ -172,7 +177,7 @@ void Neighbours::receive_echo(std::uint16_t port,
 }
 
 // Accepts a report only about datagrams sent from this port. That of a closed port must come from
-// the host itself; any router on the way may report a smaller MTU.
+// the host itself; any router on the way may send the others.
 void Neighbours::receive_error(std::uint16_t port, const NeighbourMessage& message) {
     const bool is_closed = message.kind == NeighbourMessageKind::port_unreachable;
     if ((is_closed && message.source != message.target) ||

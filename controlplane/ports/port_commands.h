@@ -40,6 +40,8 @@ class PortCommands final : public Module {
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
     void report(Json& snapshot) override;
 
+    [[nodiscard]] const Rates& rates() const noexcept { return rates_; }
+
     // [{name, index, device: or the members of a bond, parent: string|null, driver, role:
     // "edge"|"fabric", addresses: ["10.0.0.1/24"], gateways: ["10.0.0.254"], mac, vlan:
     // number|null, mtu, up: lcores use the port, link: state of the device, link_mbps: number|null,

@@ -10,6 +10,13 @@ std::uint64_t per_second(std::uint64_t count, std::uint64_t ms) noexcept {
 }
 
 void Rates::add(RateSample sample) {
+    std::uint64_t unread = 0;
+    for (const PortTotals& port : sample.ports) {
+        unread += port.missed + port.drops[static_cast<std::size_t>(routing::Drop::shed)];
+    }
+    if (std::exchange(unread_, unread) < unread) {
+        overloaded_ms_ = sample.at_ms;
+    }
     if (samples_.size() > kSecondsMax) {
         samples_.pop_front();
     }

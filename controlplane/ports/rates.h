@@ -41,6 +41,9 @@ class Rates {
 
     void add(RateSample sample);
 
+    // Of the last sample before which frames were missed or shed; 0: none.
+    [[nodiscard]] std::uint64_t overloaded_ms() const noexcept { return overloaded_ms_; }
+
     // The answer of PortCommands::show_rates(), from the latest sample that is at least `seconds`
     // old, or else from the first one. `names` are those of the ports.
     [[nodiscard]] Json until(const RateSample& now,
@@ -48,6 +51,8 @@ class Rates {
                              const std::vector<std::string>& names) const;
 
   private:
+    std::uint64_t unread_ = 0;  // frames that were missed or shed
+    std::uint64_t overloaded_ms_ = 0;
     std::deque<RateSample> samples_;  // oldest first
 };
 

@@ -131,6 +131,7 @@ void FibMaintenance::take_uses(std::uint64_t now_ms) {
             senders_.add(use.id, use.frames);
             if (const routing::FibEntry* const entry = fib_.entry_of_slot(use.agent_slot)) {
                 receivers_.add(entry->agent, use.frames);
+                used_(*entry);
             }
         }
     }

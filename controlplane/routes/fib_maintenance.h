@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include <functional>
 #include "controlplane/routes/rekeying.h"
 #include "controlplane/routes/route_waits.h"
 #include "controlplane/routes/top_talkers.h"
@@ -82,6 +83,11 @@ class FibMaintenance {
     [[nodiscard]] std::vector<Used> most_used(std::size_t count, std::uint64_t now_ms) const;
     [[nodiscard]] std::vector<routing::AgentId> most_used_agents(std::uint64_t now_ms) const;
 
+    // The observer gets the route of each sampled frame.
+    void on_use(std::function<void(const routing::FibEntry&)> observer) {
+        used_ = std::move(observer);
+    }
+
     [[nodiscard]] const routing::AccessLog& access() const noexcept { return access_; }
 
     [[nodiscard]] const TopTalkers& senders() const noexcept { return senders_; }
@@ -112,6 +118,7 @@ class FibMaintenance {
     TopTalkers receivers_;
     Rekeying rekeying_;
     std::vector<dataplane::Misrouted> misrouted_;
+    std::function<void(const routing::FibEntry&)> used_ = [](const routing::FibEntry&) {};
     std::deque<routing::AgentId> expected_;
     std::unordered_set<routing::AgentId, routing::AgentIdHash>
         awaited_;  // expected agents that have no entry yet

@@ -83,6 +83,9 @@ std::size_t write_refusal_frame(std::uint8_t* frame,
     outer::store(icmp, std::uint64_t{0});
     icmp[0] = four ? 3 : is_closed ? 1 : 2;
     icmp[1] = four ? (is_closed ? 3 : 4) : (is_closed ? 4 : 0);
+    if (refusal.has_no_host) {
+        icmp[1] = four ? 1 : 3;
+    }
     outer::store_be16(icmp + 6, refusal.mtu);
 
     // The socket does not tell the length of the datagram. One that was too big exceeded the MTU.

@@ -31,11 +31,12 @@ void write_datagram_headers(std::uint8_t* frame,
 // A datagram to the peer that did not arrive.
 struct Refusal {
     routing::IpAddress reporter;
-    std::uint16_t mtu = 0;                  // 0: the peer's UDP port is closed
+    std::uint16_t mtu = 0;                  // 0: the peer is unreachable
     std::span<const std::uint8_t> quote{};  // the start of its payload
+    bool has_no_host = false;               // else only its UDP port is closed
 };
 
-// Writes "port unreachable" or "packet too big" in ICMP or ICMPv6. Returns the frame's length.
+// Writes the error in ICMP or ICMPv6. Returns the frame's length.
 [[nodiscard]] std::size_t write_refusal_frame(std::uint8_t* frame,
                                               const Arrival& arrival,
                                               const Refusal& refusal) noexcept;

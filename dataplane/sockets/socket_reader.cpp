@@ -244,16 +244,18 @@ rte_mbuf* SocketReader::frame_of_error(UdpSocket& socket,
     }
     const auto error = value_in<sock_extended_err>(details.error);
     const bool is_too_big = error.ee_errno == EMSGSIZE && error.ee_info != 0;
-    if (!is_too_big && error.ee_errno != ECONNREFUSED) {
+    const bool has_no_host = error.ee_origin != SO_EE_ORIGIN_LOCAL &&
+                             (error.ee_errno == EHOSTUNREACH || error.ee_errno == ENETUNREACH);
+    if (!is_too_big && !has_no_host && error.ee_errno != ECONNREFUSED) {
         return nullptr;
     }
-    Refusal refusal{.reporter = arrival.peer, .quote = quote};
+    Refusal refusal{.reporter = arrival.peer, .quote = quote, .has_no_host = has_no_host};
     refusal.mtu = static_cast<std::uint16_t>(is_too_big ? std::min(error.ee_info, 0xfff0U) : 0);
     if (error.ee_origin == SO_EE_ORIGIN_LOCAL) {
         const std::uint64_t refused = socket.last_refused.load(std::memory_order_relaxed);
         std::memcpy(arrival.peer_mac.bytes.data(), &refused, arrival.peer_mac.bytes.size());
         arrival.peer_port = static_cast<std::uint16_t>(refused >> 48);
-    } else if (!is_too_big) {
+    } else if (!is_too_big && !has_no_host) {
         SocketName offender{};
         std::memcpy(&offender,
                     CMSG_DATA(details.error) + sizeof error,

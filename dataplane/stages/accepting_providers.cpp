@@ -109,7 +109,11 @@ const FibEntry* choose_accepting(const AcceptingAsk& ask,
 
     AcceptingCandidate best;
     AcceptingCandidate second;
+    const FibEntry* silent = nullptr;
     search_providers(ask, [&](const Provider& provider) {
+        if (silent == nullptr && provider.is_silent(tables.fib.loads())) {
+            silent = usable(provider);
+        }
         if (provider.state == AgentState::running && takes_sender(provider.tenant, ask, access)) {
             AcceptingCandidate next = candidate_of(provider, key, ask, tables);
             next.route = next.beats(second) ? usable(provider) : nullptr;
@@ -120,7 +124,7 @@ const FibEntry* choose_accepting(const AcceptingAsk& ask,
         return true;
     });
     if (best.route == nullptr) {
-        return nullptr;
+        return silent;
     }
     const routing::LoadTable& loads = tables.fib.loads();
     if (strategy == Strategy::least_loaded && second.route != nullptr && second.rank == best.rank &&

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 
+#include <bitset>
 #include "dataplane/stages/access.h"
 #include "dataplane/stages/capability.h"
 #include "dataplane/stages/recipient_mark.h"
@@ -44,7 +45,8 @@ const FibEntry* route_of_mark(std::uint32_t mark,
     }
     const Provider* const provider = set == nullptr ? nullptr : set->of_slot(mark);
     return provider != nullptr && provider->local() &&
-                   provider->state == routing::AgentState::running
+                   (provider->state == routing::AgentState::running ||
+                    provider->is_silent(tables.fib.loads()))
                ? route_of(*provider, tables.fib, now_ms)
                : nullptr;
 }
@@ -120,17 +122,46 @@ void Recipients::share_out(unsigned places) noexcept {
     }
 }
 
-void Recipients::add_routers(const Listeners& listeners, const CapabilityTables& tables) noexcept {
+void Recipients::add_silent(const Burst& burst,
+                            unsigned lane,
+                            const Listeners& listeners,
+                            const CapabilityTables& tables) noexcept {
     const ForwardingState& forwarding = tables.forwarding;
     for (const ProviderSet* const set : listeners.sets()) {
         if (set == nullptr) {
             continue;
         }
-        for (const std::uint16_t router : set->routers()) {
-            if (!tables.fib.routers().out(router) &&
-                (set == listeners.providers || !has_router(listeners.providers, router))) {
-                (*routes_)[count_++] =
-                    router < forwarding.routers.size() ? &forwarding.routers[router] : &kNowhere;
+        for (const Provider& row : set->not_running(true)) {
+            const FibEntry* const entry = row.is_silent(tables.fib.loads())
+                                              ? route_of(row, tables.fib, burst.now_ms)
+                                              : nullptr;
+            if (entry != nullptr && count_ < forwarding.fan_out_max &&
+                row.agent != header_in(burst, lane).source && !listeners.repeats(set, row) &&
+                (!burst.judged.has(lane) || may_get_copy(burst, lane, *entry, forwarding))) {
+                (*routes_)[count_++] = entry;
+            }
+        }
+    }
+}
+
+void Recipients::add_routers(const Listeners& listeners, const CapabilityTables& tables) noexcept {
+    const ForwardingState& forwarding = tables.forwarding;
+    std::bitset<routing::RouterMask::kRoutersMax> added;
+    const auto add = [&](std::uint16_t router) {
+        if (!tables.fib.routers().out(router) && !added[router]) {
+            added[router] = true;
+            (*routes_)[count_++] =
+                router < forwarding.routers.size() ? &forwarding.routers[router] : &kNowhere;
+        }
+    };
+    for (const ProviderSet* const set : listeners.sets()) {
+        if (set == nullptr) {
+            continue;
+        }
+        std::ranges::for_each(set->routers(), add);
+        for (const Provider& row : set->not_running(false)) {
+            if (row.is_silent(tables.fib.loads())) {
+                add(row.router);
             }
         }
     }
@@ -153,6 +184,7 @@ Recipients::Found Recipients::find(const Burst& burst,
     }
     count_ = 0;
     const bool has_all = add_local(burst, lane, listeners, tables);
+    add_silent(burst, lane, listeners, tables);
     if (tables.forwarding.ports[burst.ingress].role != Role::fabric) {
         add_routers(listeners, tables);
     }

@@ -5,6 +5,8 @@
 // They are the running local listeners except the sender, and each router that has running
 // listeners. A frame from another router goes to local listeners only. If there are more of those
 // than ForwardingState::fan_out_max, their tenants share that number by max-min fairness.
+// Silent listeners count too, since nobody can take their copies; they get the places that are
+// left.
 #pragma once
 
 #include <array>
@@ -43,6 +45,10 @@ class Recipients {
                                  const routing::Listeners& listeners,
                                  const CapabilityTables& tables) noexcept;
     void share_out(unsigned places) noexcept;
+    void add_silent(const Burst& burst,
+                    unsigned lane,
+                    const routing::Listeners& listeners,
+                    const CapabilityTables& tables) noexcept;
     void add_routers(const routing::Listeners& listeners, const CapabilityTables& tables) noexcept;
 
     std::unique_ptr<Routes> routes_ = std::make_unique_for_overwrite<Routes>();

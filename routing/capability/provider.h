@@ -10,6 +10,7 @@
 
 #include "routing/base/agent_id.h"
 #include "routing/frame/message.h"
+#include "routing/lookup/load_table.h"
 #include "routing/lookup/router_mask.h"
 
 namespace posthaste::routing {
@@ -39,6 +40,10 @@ struct alignas(32) Provider {
     // Whether it may get a conversation that this agent begins.
     [[nodiscard]] bool takes_new(const AgentId& sender, const RouterMask& routers) const noexcept {
         return state == AgentState::running && !routers.out(router) && agent != sender;
+    }
+
+    [[nodiscard]] bool is_silent(const LoadTable& loads) const noexcept {
+        return state == AgentState::draining && loads.get(agent_slot) == kSilentLoad;
     }
 
     friend bool operator==(const Provider&, const Provider&) = default;

@@ -74,6 +74,8 @@ class ProviderChoice {
     [[nodiscard]] const Provider* sticky() noexcept;
     // For all other strategies.
     [[nodiscard]] const Provider* remembered_or_new() noexcept;
+    // If no other provider is left.
+    [[nodiscard]] const Provider* silent() noexcept;
 
   private:
     [[nodiscard]] bool sends(const Provider& provider) const noexcept {
@@ -173,6 +175,25 @@ const Provider* ProviderChoice::sticky() noexcept {
     }
     context_.cacheable = same;
     return provider;
+}
+
+// By rendezvous hashing, so that all frames of a conversation go to the same one.
+const Provider* ProviderChoice::silent() noexcept {
+    const auto score = [this](const Provider& one) {
+        return conversation_key(ask_.key, one.agent);
+    };
+    const Provider* best = nullptr;
+    for (const bool is_local : {true, false}) {
+        for (const Provider& provider : set_.not_running(is_local)) {
+            if (provider.is_silent(context_.loads) && available(provider) &&
+                (is_local || !ask_.local_only) &&
+                (best == nullptr || score(provider) > score(*best))) {
+                best = &provider;
+            }
+        }
+    }
+    context_.cacheable = false;
+    return best;
 }
 
 // The provider stored for the conversation, if it may still be used.
@@ -388,7 +409,9 @@ std::uint32_t ProviderSet::prefetch_choice(std::uint64_t key, bool local_only) c
 const Provider* ProviderSet::choose_with_care(const Ask& ask,
                                               ChoiceContext& context) const noexcept {
     ProviderChoice choice(*this, ask, context);
-    return ask.strategy == Strategy::sticky ? choice.sticky() : choice.remembered_or_new();
+    const Provider* const chosen =
+        ask.strategy == Strategy::sticky ? choice.sticky() : choice.remembered_or_new();
+    return chosen != nullptr ? chosen : choice.silent();
 }
 
 }  // namespace posthaste::routing

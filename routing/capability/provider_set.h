@@ -105,6 +105,13 @@ class alignas(64) ProviderSet {
         return list(totals().local, totals().remote_running);
     }
 
+    // The first kScan of the local or remote providers that do not run.
+    [[nodiscard]] ProviderList not_running(bool is_local) const noexcept {
+        const ProviderTotals& all = totals();
+        const std::uint32_t first = is_local ? local_running_ : all.local + all.remote_running;
+        return list(first, std::min((is_local ? all.local : all.count) - first, kScan));
+    }
+
     [[nodiscard]] const ProviderTotals& totals() const noexcept {
         return layer_ == nullptr ? base_->totals : layer_->totals();
     }

@@ -2,6 +2,7 @@
 // Selects the frames for the control thread: ARP, ICMP, neighbour discovery, VRRP, BGP and BFD.
 #include <algorithm>
 
+#include "routing/frame/icmp_errors.h"
 #include "routing/frame/reading.h"
 
 namespace posthaste::routing {
@@ -10,9 +11,9 @@ using namespace outer;
 
 namespace {
 
-// Whether this is "port unreachable" or "packet too big" (RFC 792, RFC 1191, RFC 4443) for a
-// datagram that a router sent. The ICMP message quotes the datagram after 8 bytes: its IP header
-// and at least 8 more bytes.
+// Whether this is "port unreachable", "host unreachable" or "packet too big" (RFC 792, RFC 1191,
+// RFC 4443) for a datagram that a router sent. The ICMP message quotes the datagram after 8 bytes:
+// its IP header and at least 8 more bytes.
 [[nodiscard]] bool refuses_message(const Reading& in, std::uint32_t payload_bytes) noexcept {
     constexpr std::uint32_t kQuote = 8;
     const bool four = in.view.family == Family::ipv4;
@@ -21,7 +22,8 @@ namespace {
     const std::uint32_t there = std::min(payload_bytes, in.first - in.view.l4);
     const bool closed = icmp[0] == (four ? 3 : 1) && icmp[1] == (four ? 3 : 4);
     const bool too_big = four ? icmp[0] == 3 && icmp[1] == 4 : icmp[0] == 2;
-    if ((!closed && !too_big) || there < kQuote + (four ? kIpv4Bytes : kIpv6Bytes)) {
+    const bool no_host = in.rules.edge && is_host_unreachable(four, icmp[0], icmp[1]);
+    if ((!closed && !too_big && !no_host) || there < kQuote + (four ? kIpv4Bytes : kIpv6Bytes)) {
         return false;
     }
     const std::uint32_t ip_bytes = four ? (ip[0] & 0x0fU) * 4 : kIpv6Bytes;
@@ -67,7 +69,7 @@ Drop parse_arp(Reading& in) noexcept {
     return Drop::none;
 }
 
-// Accepts echo requests, neighbour discovery, "port unreachable" and "packet too big".
+// Accepts echo requests, neighbour discovery, and errors about the router's datagrams.
 Drop parse_icmp(Reading& in,
                 std::uint32_t payload_bytes,
                 std::uint8_t echo_request,

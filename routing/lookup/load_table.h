@@ -21,7 +21,13 @@ inline constexpr std::uint16_t kLoadMax = 1'000;  // per mille
 struct Load {
     std::uint16_t per_mille = 0;    // of the agent's capacity; at most kLoadMax
     std::uint16_t queue_depth = 0;  // waiting messages; 65535: that many or more
+
+    friend bool operator==(const Load&, const Load&) = default;
 };
+
+// A router gives a provider whose heartbeats are missing this load, and the state draining. So
+// routers of all releases pass it over, and claims need no further field.
+inline constexpr Load kSilentLoad{kLoadMax, 0xfffe};
 
 // Parses a load TLV: 16 bits load per mille, 32 bits queue depth. nullopt if it is malformed.
 [[nodiscard]] inline std::optional<Load> load_from_tlv(

@@ -41,7 +41,8 @@ struct Registration {
     AgentState state = AgentState::running;
     bool multi = false;             // the agent may be attached to several routers at once
     std::uint8_t ip_hop_limit = 0;  // that its register had on arrival; 0: not known
-    std::uint32_t epoch = 0;        // session number chosen by the agent; 0: none
+    bool is_extended = false;  // its register had that flag, so it sends a heartbeat each second
+    std::uint32_t epoch = 0;   // session number chosen by the agent; 0: none
     // How often it has moved between routers, and when this session began, as its claim says. 0: it
     // has had no claim.
     std::uint32_t moves = 0;
@@ -73,7 +74,9 @@ struct AgentRecord {
     ClaimUpdate update = ClaimUpdate::none;
     bool refused = false;      // the claim could not be brought up to date
     bool unreachable = false;  // its host reports the UDP port as closed; see set_unreachable()
+    bool silent = false;       // a provider whose heartbeats are missing
     std::uint16_t left_udp_port = 0;  // UDP port on the same host before the last move; 0: none
+    mutable std::uint8_t prompt_looks = 0;  // in a row, at which its last heartbeat was recent
     // Private to the Rib and the FibWriter.
     std::uint32_t slot_ms = 0;  // lease slot when last read, modulo 2^32
     MoveRate rate{};
@@ -81,9 +84,11 @@ struct AgentRecord {
     ListPlace<AgentRecord> neighbour{};  // in the EndpointIndex
     ListPlace<AgentRecord> unclaimed{};  // list of sessions without an up-to-date claim
 
-    // State reported to others. An unreachable agent counts as stopped.
+    // State reported to others. An unreachable agent counts as stopped, a silent one as draining.
     [[nodiscard]] AgentState state() const noexcept {
-        return unreachable ? AgentState::stopped : registration.state;
+        return unreachable ? AgentState::stopped
+               : silent    ? AgentState::draining
+                           : registration.state;
     }
 };
 

@@ -108,7 +108,7 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     keep_source(held, wanted);
     const Endpoint left = held.endpoint;
     const bool moved = held.endpoint != wanted.endpoint;
-    const bool restated = record.state() != wanted.state;
+    const bool restated = record.silent || record.state() != wanted.state;
     const TableUser old_user = user_of(held, tenant_slots_);
     const TableUser user = user_of(wanted, tenant_slots_);
     if (auto full = check_new_tenant(*this, record, old_user, user)) {
@@ -170,6 +170,7 @@ void Rib::replace_registration(AgentRecord& record, Registration&& wanted) {
     endpoints_.remove(record);
     held = std::move(wanted);
     endpoints_.add(record);
+    record.silent = false;
     if (std::exchange(record.unreachable, false)) {
         unreachable_.erase(held.agent);
     }
@@ -249,6 +250,7 @@ tl::expected<void, RibError> Rib::set_state(const AgentId& agent, AgentState sta
     if (held->second.registration.state != state) {
         const Origin origin = held->second.registration.origin;
         held->second.registration.state = state;
+        held->second.silent = false;
         look_again(agent);
         touch(agent, origin, origin);
         note_update(held->second, ClaimUpdate::changed);

@@ -134,6 +134,12 @@ class Rib {
                                 const LastHeard& last_heard,
                                 std::uint8_t ip_hop_limit = 0);
 
+    // For a running agent. A registration or set_state() ends it too.
+    void set_silent(const AgentId& agent, bool silent);
+
+    // Those at this socket. If there are many, the next call returns the others.
+    [[nodiscard]] std::vector<AgentRecord*> agents_at(const Endpoint& at);
+
     [[nodiscard]] bool has_agent_at(const Endpoint& at) { return endpoints_.contains(at); }
 
     // Checks `budget` unreachable agents, in turn. Returns how many are reachable again.

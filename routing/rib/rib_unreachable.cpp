@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The Rib's agents whose host reports their UDP port as closed.
+// The Rib's agents whose host reports their UDP port as closed, and those that are silent.
 #include <algorithm>
 
 #include "routing/rib/rib.h"
@@ -25,10 +25,9 @@ std::size_t Rib::set_unreachable(const Endpoint& at,
                                  std::uint64_t now_ms,
                                  const LastHeard& last_heard,
                                  std::uint8_t ip_hop_limit) {
-    constexpr std::size_t kAgentsPerError = 512;  // the next errors reach the others
     const std::uint64_t missed_ms = heartbeat_ms() + 300;
     std::size_t count = 0;
-    for (AgentRecord* const record : endpoints_.find(at, kAgentsPerError)) {
+    for (AgentRecord* const record : agents_at(at)) {
         if (!may_become_unreachable(*record, now_ms)) {
             continue;
         }
@@ -64,6 +63,18 @@ std::size_t Rib::revive(std::uint64_t now_ms, const LastHeard& last_heard, std::
         }
     }
     return back;
+}
+
+std::vector<AgentRecord*> Rib::agents_at(const Endpoint& at) {
+    constexpr std::size_t kAgentsAtOnce = 512;
+    return endpoints_.find(at, kAgentsAtOnce);
+}
+
+void Rib::set_silent(const AgentId& agent, bool silent) {
+    AgentRecord& record = *session_of(agent);
+    record.silent = silent;
+    look_again(agent);
+    note_update(record, ClaimUpdate::changed);
 }
 
 void Rib::set_reachable(AgentRecord& record, bool reachable) {

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// SilenceModule: keeps new work from providers whose heartbeats are missing. Control thread only.
+//
+// It looks at all agents in turn, and watches those that are late. At a crowded router idle agents
+// are always late. There it watches the receivers of sampled frames, and asks them for a heartbeat.
+#pragma once
+
+#include <map>
+
+#include "controlplane/agents/capabilities.h"
+#include "controlplane/core/frame_io.h"
+#include "controlplane/core/module.h"
+#include "controlplane/core/tables.h"
+#include "controlplane/neighbours/neighbours_module.h"
+#include "controlplane/ports/rates.h"
+#include "controlplane/routes/fib_maintenance.h"
+
+namespace posthaste::controlplane {
+
+class SilenceModule final : public Module {
+  public:
+    struct Parts {
+        Tables& tables;
+        const Publisher& publisher;
+        FrameIo& io;
+        const Rates& rates;
+        NeighboursModule& neighbours;
+        FibMaintenance& maintenance;
+        Capabilities& capabilities;
+    };
+
+    static constexpr std::array kPhases{Phase::timers};
+
+    explicit SilenceModule(const Parts& parts);
+
+    [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+
+  private:
+    struct Watch {
+        std::uint64_t heard_ms = 0;
+        std::uint64_t silent_at_ms = 0;
+        std::uint64_t ask_at_ms = 0;
+        bool has_no_host = false;
+        std::optional<routing::Load> load{};  // its own, once it counts as silent
+    };
+
+    [[nodiscard]] bool is_crowded() const;
+    [[nodiscard]] std::uint64_t heard_ms(const routing::AgentRecord& agent) const;
+    [[nodiscard]] bool has_rivals(const routing::AgentRecord& provider) const;
+    void look_at_next(std::uint64_t passed_ms);
+    void look_at(const routing::AgentRecord& agent);
+    Watch& watch(const routing::AgentRecord& provider);
+    // False: the watch has ended.
+    [[nodiscard]] bool follow(const routing::AgentId& id, Watch& watch);
+    void ask(const routing::Registration& provider);
+
+    Parts parts_;
+    routing::Rib& rib_;
+    std::map<routing::AgentId, Watch> watched_;
+    routing::AgentId followed_;   // last
+    std::uint64_t round_ms_ = 0;  // that have passed of this round over all agents
+    std::size_t bucket_ = 0;
+    std::uint64_t now_ms_ = 0;     // of the last turn
+    std::uint64_t behind_ms_ = 0;  // when this router may last have missed heartbeats
+};
+
+}  // namespace posthaste::controlplane
