@@ -371,6 +371,7 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                         get<SharedAddressModule>(),
                         routes.router_table(),
                         get<PathsModule>().path_tests(),
+                        agents,
                         cluster == nullptr ? nullptr : &cluster->cluster()});
     add<SiteAddressModule>({config_,
                             clock_,

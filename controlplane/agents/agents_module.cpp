@@ -281,11 +281,20 @@ void AgentsModule::note_refusal() {
     registrar_.refuse_changes(parts_.store.refusal_of_requests());
 }
 
+std::string_view AgentsModule::refusal_of_newcomers() const {
+    if (parts_.memory_guard.low()) {
+        return "it is short of memory";
+    }
+    if (!parts_.store.refusal_of_requests().empty()) {
+        return "its store takes no changes";
+    }
+    return rib_.is_full() ? "its table of agents is full" : "";
+}
+
 // An agent that has a router does not come to one that may not keep it.
 routing::RouterCondition AgentsModule::condition_for_newcomers() const {
     const dataplane::ForwardingState& state = parts_.publisher.state();
-    const bool refuses = draining_ || !parts_.memory_guard.refusal().empty() ||
-                         !parts_.store.refusal_of_requests().empty();
+    const bool refuses = draining_ || !refusal_of_newcomers().empty();
     return state.condition == routing::RouterCondition::well && (refuses || state.unsettled)
                ? routing::RouterCondition::no_moves
                : state.condition;

@@ -72,6 +72,9 @@ class AgentsModule final : public Module {
 
     void on_registered(Registered observer) { registered_ = std::move(observer); }
 
+    // Why no new agent can register here; empty: one can.
+    [[nodiscard]] std::string_view refusal_of_newcomers() const;
+
     [[nodiscard]] Capabilities& capabilities() noexcept { return capabilities_; }
 
     [[nodiscard]] const ForeignOffers& foreign_offers() const noexcept { return foreign_offers_; }

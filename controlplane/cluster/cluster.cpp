@@ -209,6 +209,10 @@ SocketAddress Cluster::route_address() const noexcept {
     return transport_->route_address;
 }
 
+ClusterTroubles Cluster::troubles(std::uint64_t now_ms) const {
+    return transport_->troubles(now_ms);
+}
+
 ClusterCounters Cluster::counters() const {
     return transport_->counters();
 }

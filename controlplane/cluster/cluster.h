@@ -49,6 +49,12 @@ struct ClusterCounters {
     std::uint64_t turn_us_max = 0;
 };
 
+// Each is a sentence for the operator; empty: there is no such trouble.
+struct ClusterTroubles {
+    std::string not_joined;
+    std::string name_conflict;
+};
+
 class Cluster {
   public:
     static constexpr std::size_t kEventsMax = 4'096;  // events that wait to be taken
@@ -107,6 +113,7 @@ class Cluster {
     [[nodiscard]] SocketAddress address() const noexcept;
     [[nodiscard]] SocketAddress route_address() const noexcept;
     [[nodiscard]] ClusterCounters counters() const;
+    [[nodiscard]] ClusterTroubles troubles(std::uint64_t now_ms) const;
 
   private:
     class Transport;

@@ -19,6 +19,8 @@ std::string trouble_with(const SocketAddress& peer) {
     return "unreadable " + ip_of(peer).to_text();  // its port may be another each time
 }
 
+}  // namespace
+
 std::string reason_of(Refusal why, bool has_keys) {
     if (why == Refusal::bad_label) {
         return "its cluster has another label; set the same [cluster] label on all routers, or "
@@ -35,8 +37,6 @@ std::string reason_of(Refusal why, bool has_keys) {
                  "its keyring";
 }
 
-}  // namespace
-
 bool ClusterAlarm::is_news(const std::string& trouble, std::uint64_t now_ms) {
     std::erase_if(told_, [now_ms](const auto& told) { return now_ms >= told.second + kAgainMs; });
     return told_.size() < kToldMax && told_.emplace(trouble, now_ms).second;
@@ -45,34 +45,40 @@ bool ClusterAlarm::is_news(const std::string& trouble, std::uint64_t now_ms) {
 std::optional<ClusterAlarm::Line> ClusterAlarm::on_event(const MemberEvent& event,
                                                          std::uint64_t now_ms) {
     const std::string& name = event.member.name;
-    if (event.kind == MemberEventKind::lost_name && is_news("lost name", now_ms)) {
-        return Line{LogLevel::error,
-                    "the name " + event.text + " of this router belongs to another member" +
-                        (rival_.empty() ? "" : " at " + rival_) +
-                        ". The cluster ignores this router, and its agents cannot be reached from "
-                        "other routers. Set another [cluster] node, and restart"};
+    if (event.kind == MemberEventKind::lost_name) {
+        conflict_ = "the name " + event.text + " of this router belongs to another member" +
+                    (rival_.empty() ? "" : " at " + rival_) +
+                    ". The cluster ignores this router, and its agents cannot be reached from "
+                    "other routers. Set another [cluster] node, and restart";
+        return is_news("lost name", now_ms) ? std::optional(Line{LogLevel::error, conflict_})
+                                            : std::nullopt;
     }
     if (event.kind != MemberEventKind::name_conflict) {
+        if (!name.empty() && event.member.address == conflict_at_) {  // the rival is a member now
+            conflict_until_ms_ = 0;
+        }
         return std::nullopt;
     }
+    constexpr std::uint64_t kConflictMs = 70'000;  // members exchange their lists every 30 s
     const std::string rival = text_of(event.rival);
     if (event.member.self) {
         rival_ = rival;
     }
-    if (!is_news("name " + name + ' ' + rival, now_ms)) {
-        return std::nullopt;
-    }
     const std::string known = text_of(event.member.address);
     const std::string cure = "; set another [cluster] node on one of them, and restart it";
-    return Line{
-        LogLevel::warning,
+    conflict_at_ = event.rival;
+    conflict_until_ms_ = now_ms + kConflictMs;
+    conflict_ =
         event.member.self
             ? "another member at " + rival + " has the name " + name + " of this router (" + known +
                   "). The cluster uses one of the two, and agents of the other one cannot be "
                   "reached" +
                   cure
             : "two members have the name " + name + ": " + known + " and " + rival +
-                  ". The second one is ignored" + cure};
+                  ". The second one is ignored" + cure;
+    return is_news("name " + name + ' ' + rival, now_ms)
+               ? std::optional(Line{LogLevel::warning, conflict_})
+               : std::nullopt;
 }
 
 std::optional<ClusterAlarm::Line> ClusterAlarm::on_unreadable(const UnreadablePeer& peer,

@@ -46,6 +46,11 @@ class ClusterAlarm {
                                               std::uint64_t now_ms,
                                               const std::vector<std::string>& unresolved = {});
 
+    // The last line about a conflict of names, while that lasts; else empty.
+    [[nodiscard]] std::string name_conflict(std::uint64_t now_ms) const {
+        return now_ms < conflict_until_ms_ ? conflict_ : "";
+    }
+
   private:
     // False: it was told before.
     [[nodiscard]] bool is_news(const std::string& trouble, std::uint64_t now_ms);
@@ -54,7 +59,13 @@ class ClusterAlarm {
     std::string rival_;                          // address of a member that has our name
     std::optional<std::uint64_t> alone_since_ms_;
     bool is_told_alone_ = false;
+    std::string conflict_;
+    SocketAddress conflict_at_{};
+    std::uint64_t conflict_until_ms_ = 0;
 };
+
+// The cause and the cure, for a peer that cannot be read.
+[[nodiscard]] std::string reason_of(gossip::membership::Refusal why, bool has_keys);
 
 // The line about a router that is out of the cluster: a warning if it has failed, a notice if it
 // has left.

@@ -37,9 +37,21 @@ constexpr FindingKind kCapabilitiesLeftOut{
     Severity::warning,
     Fails::check_only,
     "Agents of other routers have used their share of providers_max, names_max or patterns_max."};
+constexpr FindingKind kNotJoined{"not_joined",
+                                 Severity::warning,
+                                 Fails::readiness,
+                                 "The router has joined nobody since its start. A seed serves "
+                                 "alone after 5 s, unless another seed refuses it."};
+constexpr FindingKind kNameConflict{
+    "name_conflict",
+    Severity::warning,
+    Fails::check_only,
+    "Two members have had the same [cluster] node within the last 70 s."};
 constexpr FindingKind kClusterKinds[] = {kNoFabricRoute,
                                          kMemberFailed,
                                          kRouterAlone,
+                                         kNotJoined,
+                                         kNameConflict,
                                          kNoRouteSession,
                                          kClaimsRefused,
                                          kCapabilitiesLeftOut};
@@ -61,7 +73,11 @@ void judge_cluster(const Json& snapshot, HealthFindings& found) {
     }
     if (const Json& failed = cluster.at("members").at("failed"); failed != 0) {
         found.add(kMemberFailed,
-                  "failed members of the cluster: " + failed.dump() + "; see show peers");
+                  "failed members of the cluster: " + failed.dump() +
+                      "; see show peers, and use cluster force-leave for one that will not return");
+    }
+    if (const std::string text = cluster.value("name_conflict", ""); !text.empty()) {
+        found.add(kNameConflict, text);
     }
     if (cluster.at("leaving") == true) {
         if (snapshot.at("router").at("draining") == false) {
@@ -71,6 +87,9 @@ void judge_cluster(const Json& snapshot, HealthFindings& found) {
         found.add(kRouterAlone,
                   "this router is alone, but has seeds; check the management network and the "
                   "keyring, and see show log");
+    }
+    if (const std::string why = cluster.value("not_joined", ""); !why.empty()) {
+        found.add(kNotJoined, "this router has not joined its cluster: " + why);
     }
     if (cluster.value("refuses_claims", false)) {
         found.add(kClaimsRefused, std::string(kClaimsRefusedText));

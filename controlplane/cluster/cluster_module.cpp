@@ -386,6 +386,9 @@ void ClusterModule::report(Json& snapshot) {
         }
     }
     advise_on_members(cluster_->routers(), snapshot["advice"]);
+    const ClusterTroubles troubles = cluster_->troubles(parts_.clock.now_ms());
+    cluster["not_joined"] = troubles.not_joined;
+    cluster["name_conflict"] = troubles.name_conflict;
     cluster["refuses_claims"] = parts_.clock.now_ms() < refuses_until_ms_;
     if (const std::uint64_t agents = cluster_routes_->counts().without_offers; agents > 0) {
         cluster["without_offers"] = {{"agents", agents}, {"key", cluster_routes_->offers_limit()}};

@@ -108,6 +108,7 @@ Cluster::Transport::Transport(Parts parts)
             link_limits(parts.config),
             routing::mix(parts.start.random_seed + 2)),
       hearing_(parts.now_ms),
+      join_(parts.now_ms),
       keyring_path_(parts.config.keyring),
       keyring_writer_([this](std::span<const std::string> keys) {
           return write_keyring(keyring_path_, keys);
@@ -118,14 +119,22 @@ Cluster::Transport::Transport(Parts parts)
 void Cluster::Transport::set_seeds(const ClusterConfig& config,
                                    gossip::membership::MembershipOptions options) {
     configured_ = std::move(options);
+    lists_own_address_ = std::ranges::any_of(config.seeds, [&](const std::string& text) {
+        const auto seed = seed_address(text, config.port);
+        return seed && is_own(*seed);
+    });
     seed_names_.follow(config);
     merge_seeds();
+}
+
+bool Cluster::Transport::is_own(const SocketAddress& seed) const {
+    return seed == address;
 }
 
 void Cluster::Transport::merge_seeds() {
     gossip::membership::MembershipOptions options = configured_;
     for (const SocketAddress& seed : seed_names_.addresses()) {
-        if (seed != address && std::ranges::count(configured_.seeds, seed) == 0) {
+        if (!is_own(seed) && std::ranges::count(configured_.seeds, seed) == 0) {
             options.seeds.push_back(seed);
         }
     }
@@ -253,6 +262,11 @@ void Cluster::Transport::watch_trouble(std::uint64_t now_ms) {
     for (const auto& peer : membership.take_unreadable()) {
         const bool has_keys = !membership.keyring().keys().empty();
         log_line(alarm_.on_unreadable(peer, has_keys, now_ms));
+        if (std::ranges::count(seeds, peer.address) > 0) {
+            join_.note_refusal("the seed " + text_of(peer.address) + " refuses it, since " +
+                                   reason_of(peer.why, has_keys),
+                               now_ms);
+        }
     }
     const bool is_alone = !membership.knows_anybody() && !membership.leaving();
     log_line(alarm_.on_turn(is_alone, seeds, now_ms, unresolved_seeds));
@@ -276,6 +290,9 @@ void Cluster::Transport::note_members(std::uint64_t now_ms) {
         const auto router = routers.take(event);
         log_refused(event.member, refused, routers.refused());
         log_line(alarm_.on_event(event, now_ms));
+        if (event.kind == MemberEventKind::name_conflict && event.member.self) {
+            join_.note_refusal("another member has its name", now_ms);
+        }
         for (const auto& changed : {displaced, router}) {
             if (!changed) {
                 continue;
@@ -325,6 +342,31 @@ void Cluster::Transport::note_keyring(std::uint64_t now_ms) {
         keyring_again_ms_ = 0;
         keyring_writer_.keep(membership.keyring().keys());
     }
+}
+
+std::string Cluster::Transport::obstacle_to_join(std::uint64_t now_ms) const {
+    if (plane.counters().snapshots_published > 0 || (seeds.empty() && unresolved_seeds.empty())) {
+        return {};
+    }
+    const bool has_no_routers = membership.knows_anybody() && routers.all().empty();
+    if (has_no_routers &&
+        routers.refused()[static_cast<std::size_t>(MemberRefusal::foreign_id)] > 0) {
+        return "the other routers have another [cluster] name";
+    }
+    if (std::ranges::any_of(routers.all(), [](const auto& each) {
+            return each.second.membership == gossip::claims::Membership::alive;
+        })) {
+        return "it knows other routers, but has not got their routes; see their logs";
+    }
+    const bool is_seed =
+        lists_own_address_ ||
+        std::ranges::any_of(seed_names_.addresses(), std::bind_front(&Transport::is_own, this));
+    return join_.obstacle(is_seed || membership.knows_anybody(),
+                          now_ms);  // Serf agents have no routes
+}
+
+ClusterTroubles Cluster::Transport::troubles(std::uint64_t now_ms) const {
+    return {obstacle_to_join(now_ms), alarm_.name_conflict(now_ms)};
 }
 
 ClusterCounters Cluster::Transport::counters() const {

@@ -13,6 +13,7 @@
 #include "controlplane/cluster/cluster_alarm.h"
 #include "controlplane/cluster/datagrams.h"
 #include "controlplane/cluster/gossip_hearing.h"
+#include "controlplane/cluster/join_watch.h"
 #include "controlplane/cluster/keyring_writer.h"
 #include "controlplane/cluster/member_streams.h"
 #include "controlplane/cluster/seed_names.h"
@@ -46,6 +47,7 @@ class Cluster::Transport {
     // Passes a router's membership to the route plane and its connection.
     void update_session(const RouterMember& changed, std::uint64_t now_ms);
     [[nodiscard]] ClusterCounters counters() const;
+    [[nodiscard]] ClusterTroubles troubles(std::uint64_t now_ms) const;
 
     [[nodiscard]] std::uint64_t claims_ms(std::uint64_t now_ms) noexcept {
         return claims_clock.ms(now_ms);
@@ -75,6 +77,8 @@ class Cluster::Transport {
     [[nodiscard]] bool serve(const TurnBudget& budget, std::uint64_t now_ms);
     [[nodiscard]] bool serve_one(Readiness what, const TurnBudget& budget, std::uint64_t now_ms);
     void merge_seeds();
+    [[nodiscard]] bool is_own(const SocketAddress& seed) const;
+    [[nodiscard]] std::string obstacle_to_join(std::uint64_t now_ms) const;
     void follow_seed_names(std::uint64_t now_ms);
     void send_of_members(std::uint64_t now_ms);
     void note_members(std::uint64_t now_ms);
@@ -86,6 +90,8 @@ class Cluster::Transport {
     SeedNames seed_names_{SeedNames::Options{}};
     ClusterAlarm alarm_;
     GossipHearing hearing_;
+    JoinWatch join_;
+    bool lists_own_address_ = false;  // among the seeds that are addresses
     std::deque<gossip::membership::MemberEvent> unnoted_;
     ReadySockets ready_;
     const std::string keyring_path_;

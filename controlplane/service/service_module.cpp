@@ -22,13 +22,22 @@ constexpr char kServiceTopic = 'S';
 constexpr std::string_view kAreYouAble = "S?";
 constexpr std::string_view kAble = "Sy";
 constexpr std::string_view kUnable = "Sn";
+constexpr std::string_view kDoYouTakeAgents = "SA?";
+constexpr std::string_view kTakesAgents = "SAy";
+constexpr std::uint64_t kRefusingMs = 500;  // a busy store refuses for less
+constexpr std::uint64_t kTakerMs = 2'000;   // for which an answer counts
 
 constexpr FindingKind kCutOff{
     "cut_off",
     Severity::critical,
     Fails::readiness,
     "The router hands its agents over, since it cannot deliver and another one can."};
-constexpr FindingKind kServiceFindings[] = {kCutOff};
+constexpr FindingKind kRefusesAgents{
+    "refuses_agents",
+    Severity::warning,
+    Fails::readiness,
+    "The router refuses all new agents, and another member takes them."};
+constexpr FindingKind kServiceFindings[] = {kCutOff, kRefusesAgents};
 
 std::string cut_off_text(bool in_cluster) {
     return std::string(in_cluster ? "this router reaches no other one on the fabric"
@@ -41,6 +50,11 @@ void judge_service(const Json& snapshot, HealthFindings& found) {
     if (const auto service = snapshot.find("service");
         service != snapshot.end() && service->at("gives_agents_away") == true) {
         found.add(kCutOff, cut_off_text(service->at("in_cluster") == true));
+    }
+    if (const std::string text =
+            snapshot.value("service", Json::object()).value("refuses_agents", "");
+        !text.empty()) {
+        found.add(kRefusesAgents, text);
     }
 }
 
@@ -55,7 +69,10 @@ bool ServiceModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
         if (now_ms >= next_members_ms_) {
             next_members_ms_ = now_ms + kMembersMs;
             look_at_members();
-            ask_members();
+            if (state_.condition == RouterCondition::cut_off) {
+                ask(kAreYouAble);
+            }
+            watch_refusals(now_ms);
         }
     }
     if (now_ms >= next_judgement_ms_ && !draining_) {
@@ -74,6 +91,11 @@ void ServiceModule::contribute(dataplane::ForwardingState& state) const {
 void ServiceModule::report(Json& snapshot) {
     snapshot["service"] = {{"gives_agents_away", state_.gives_agents_away},
                            {"in_cluster", is_in_cluster()}};
+    if (const std::string why(parts_.agents.refusal_of_newcomers());
+        !why.empty() && !taker_.empty()) {
+        snapshot["service"]["refuses_agents"] =
+            "this router refuses new agents, since " + why + "; router " + taker_ + " takes them";
+    }
 }
 
 void ServiceModule::take_messages(std::uint64_t now_ms) {
@@ -83,6 +105,11 @@ void ServiceModule::take_messages(std::uint64_t now_ms) {
                                                      is_able_without(router) ? kAble : kUnable);
         } else if (text == kAble || text == kUnable) {
             judge_.take_answer(text == kAble, now_ms);
+        } else if (text == kDoYouTakeAgents && takes_agents()) {
+            parts_.cluster->membership().send_direct(router, kTakesAgents);
+        } else if (text == kTakesAgents) {
+            taker_ = router;
+            taker_until_ms_ = now_ms + kTakerMs;
         }
     }
 }
@@ -97,18 +124,33 @@ void ServiceModule::look_at_members() {
         members_.any_expected = true;
         if (!member.failed) {
             members_.any_session |= member.connected;
+            if (member.connected && member.reached && !member.proves_paths) {
+                members_.earlier_release = member.name;
+            }
             members_.to_ask.push_back(std::move(member.name));
         }
     }
 }
 
-void ServiceModule::ask_members() {
-    const std::vector<std::string>& names = members_.to_ask;
-    if (state_.condition != RouterCondition::cut_off) {
-        return;
+void ServiceModule::watch_refusals(std::uint64_t now_ms) {
+    if (parts_.agents.refusal_of_newcomers().empty()) {
+        took_agents_ms_ = now_ms;
+        taker_.clear();
+    } else if (now_ms >= took_agents_ms_ + kRefusingMs) {
+        taker_ = now_ms < taker_until_ms_ ? taker_ : members_.earlier_release;
+        ask(kDoYouTakeAgents);
     }
+}
+
+bool ServiceModule::takes_agents() const {
+    return !draining_ && state_.condition == RouterCondition::well &&
+           parts_.agents.refusal_of_newcomers().empty();
+}
+
+void ServiceModule::ask(std::string_view question) {
+    const std::vector<std::string>& names = members_.to_ask;
     for (std::size_t left = std::min(names.size(), kAskedAtOnce); left > 0; --left) {
-        parts_.cluster->membership().send_direct(names[asked_++ % names.size()], kAreYouAble);
+        parts_.cluster->membership().send_direct(names[asked_++ % names.size()], question);
     }
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "controlplane/agents/agents_module.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/core/module.h"
 #include "controlplane/core/publisher.h"
@@ -27,6 +28,7 @@ class ServiceModule final : public Module {
         SharedAddressModule& shared_addresses;
         const RouterTable& router_table;
         const PathTests& path_tests;
+        const AgentsModule& agents;
         Cluster* cluster;  // null: this router is in none
     };
 
@@ -48,12 +50,15 @@ class ServiceModule final : public Module {
     struct Members {
         bool any_expected = false;
         bool any_session = false;
+        std::string earlier_release;      // a working one that does not say whether it takes agents
         std::vector<std::string> to_ask;  // those that answer on the management network
     };
 
     void take_messages(std::uint64_t now_ms);
     void look_at_members();
-    void ask_members();
+    void ask(std::string_view question);
+    void watch_refusals(std::uint64_t now_ms);
+    [[nodiscard]] bool takes_agents() const;
     void judge(std::uint64_t now_ms);
     void tell_agents(bool reaches_other, std::uint64_t now_ms);
     [[nodiscard]] ServiceFacts facts() const;
@@ -71,6 +76,9 @@ class ServiceModule final : public Module {
     bool reached_other_ = false;
     Members members_;
     std::size_t asked_ = 0;
+    std::uint64_t took_agents_ms_ = 0;  // when this router last had room for new agents
+    std::string taker_;                 // a member that has, while this one has not
+    std::uint64_t taker_until_ms_ = 0;
     std::uint64_t next_judgement_ms_ = 0;
     std::uint64_t next_members_ms_ = 0;
     bool draining_ = false;

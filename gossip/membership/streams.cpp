@@ -204,8 +204,11 @@ void MembershipState::take_reply(StreamId id, const StreamMessage& message, std:
         close_stream(id);
         merge(*remote, purpose != Purpose::exchange, now_ms);
     } else {
-        if (std::holds_alternative<ErrorResponse>(message)) {
+        if (const auto* const error = std::get_if<ErrorResponse>(&message)) {
             count_received(MessageType::error);
+            if (const auto& [text] = *error; text == name_of(Refusal::bad_label)) {
+                note_unreadable(streams_.at(id).peer, Refusal::bad_label);
+            }
         }
         refuse_stream(id, Refusal::unexpected_message);
     }

@@ -280,6 +280,8 @@ class Rib {
         return agents_.size() + routes_.size() - both_;
     }
 
+    [[nodiscard]] bool is_full() const noexcept { return route_count() >= limits_.routes_max; }
+
     [[nodiscard]] std::uint32_t routes_max() const noexcept { return limits_.routes_max; }
 
     // routing_table_version: incremented with every change, also of claims.
