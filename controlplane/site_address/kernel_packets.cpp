@@ -18,6 +18,16 @@ constexpr std::uint8_t kTcp = 6;
 constexpr std::size_t kTcpBytesMin = 20;
 constexpr std::size_t kUdpHeaderBytes = 8;
 
+// From its type on, which follows the marker and the length.
+std::span<const std::uint8_t> bgp_message_of(const KernelPacket& packet) noexcept {
+    constexpr std::size_t kTypeAt = 18;
+    if (packet.protocol != kTcp) {
+        return {};
+    }
+    const std::size_t at = static_cast<std::size_t>(packet.segment[12] >> 4U) * 4 + kTypeAt;
+    return packet.segment.subspan(std::min(at, packet.segment.size()));
+}
+
 }  // namespace
 
 std::optional<KernelPacket> kernel_packet(std::span<std::uint8_t> ip) noexcept {
@@ -69,15 +79,22 @@ void complete_checksum(const KernelPacket& packet) noexcept {
 }
 
 bool shows_bgp_session(const KernelPacket& packet) noexcept {
-    constexpr std::size_t kTypeAt = 18;  // after the marker and the length
     constexpr std::uint8_t kUpdate = 2;
     constexpr std::uint8_t kKeepalive = 4;
-    if (packet.protocol != kTcp) {
-        return false;
-    }
-    const std::size_t at = static_cast<std::size_t>(packet.segment[12] >> 4U) * 4 + kTypeAt;
-    return at < packet.segment.size() &&
-           (packet.segment[at] == kUpdate || packet.segment[at] == kKeepalive);
+    const auto message = bgp_message_of(packet);
+    return !message.empty() && (message[0] == kUpdate || message[0] == kKeepalive);
+}
+
+bool ends_connection(const KernelPacket& packet) noexcept {
+    constexpr unsigned kFinOrReset = 0x05;
+    return packet.protocol == kTcp && (packet.segment[13] & kFinOrReset) != 0;
+}
+
+std::optional<std::uint16_t> bgp_hold_seconds(const KernelPacket& packet) noexcept {
+    constexpr std::uint8_t kOpen = 1;
+    const auto message = bgp_message_of(packet);
+    return message.size() >= 6 && message[0] == kOpen ? std::optional(read_u16(message, 4))
+                                                      : std::nullopt;
 }
 
 FrameBytes frame_of(const KernelPacket& packet, const LinkSide& link, const routing::Mac& to) {

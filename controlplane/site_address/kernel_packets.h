@@ -30,6 +30,10 @@ void complete_checksum(const KernelPacket& packet) noexcept;
 // Whether the packet begins with a BGP KEEPALIVE or UPDATE. A speaker sends these only after it has
 // accepted the other one's OPEN (RFC 4271, section 8).
 [[nodiscard]] bool shows_bgp_session(const KernelPacket& packet) noexcept;
+// Whether it closes or resets a TCP connection.
+[[nodiscard]] bool ends_connection(const KernelPacket& packet) noexcept;
+// The hold time of the BGP OPEN with which it begins (RFC 4271, 4.2); nullopt: it has none.
+[[nodiscard]] std::optional<std::uint16_t> bgp_hold_seconds(const KernelPacket& packet) noexcept;
 
 [[nodiscard]] FrameBytes frame_of(const KernelPacket& packet,
                                   const LinkSide& link,

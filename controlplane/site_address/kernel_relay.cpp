@@ -47,6 +47,7 @@ bool KernelRelay::receive(const dataplane::Punted& punted, std::uint64_t now_ms)
     const bool written = write(fd, packet->bytes.data(), packet->bytes.size()) > 0;
     if (written) {
         count_packet(traffic_[punted.ingress].to_kernel, *packet, now_ms);
+        traffic_[punted.ingress].sessions.note(*packet, false, now_ms);
     }
     parts_.io.finish(punted, written ? routing::Drop::none : routing::Drop::port_down);
     return true;
@@ -84,6 +85,7 @@ void KernelRelay::send_packet(std::uint16_t port,
     if (const auto mac = parts_.neighbours.resolve(port, packet->destination, now_ms)) {
         parts_.io.originate(port, frame_of(*packet, {view.rules.mac, view.rules.vlan}, *mac));
         count_packet(traffic_[port].from_kernel, *packet, now_ms);
+        traffic_[port].sessions.note(*packet, true, now_ms);
     }
 }
 

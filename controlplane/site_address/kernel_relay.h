@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "controlplane/core/frame_io.h"
+#include "controlplane/site_address/bgp_sessions.h"
 #include "controlplane/site_address/kernel_module.h"
 #include "controlplane/site_address/kernel_packets.h"
 #include "controlplane/site_address/link_neighbours.h"
@@ -36,6 +37,7 @@ class KernelRelay {
     struct Traffic {
         Direction to_kernel;
         Direction from_kernel;
+        BgpSessions sessions;
 
         // When both sides of BGP were last heard; 0: never.
         [[nodiscard]] std::uint64_t session_ms() const noexcept {

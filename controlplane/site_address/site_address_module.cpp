@@ -36,7 +36,7 @@ constexpr FindingKind kBgpSilent{
     "bgp_silent",
     Severity::warning,
     Fails::cluster_check,
-    "A port offers a service address, but has had no BGP session for 90 s."};
+    "A port offers a service address, but has no established BGP session."};
 constexpr FindingKind kSiteAddressFindings[] = {kKernelInterfaceFails, kBgpSilent};
 
 void judge_kernel_interfaces(const Json& snapshot, HealthFindings& found) {
@@ -130,12 +130,7 @@ void SiteAddressModule::contribute(dataplane::ForwardingState& state) const {
 void SiteAddressModule::note_published() {
     for (std::size_t i = 0; i < ports_.size(); ++i) {
         const bool up = parts_.publisher.state().ports[i].up;
-        if (std::exchange(ports_[i].up, up) == up) {
-            continue;
-        }
-        if (up) {
-            ports_[i].up_since_ms = parts_.clock.now_ms();
-        } else {
+        if (std::exchange(ports_[i].up, up) && !up) {
             notices_.begin(i);
         }
     }
@@ -220,21 +215,20 @@ void SiteAddressModule::report(Json& snapshot) {
         }
         const KernelRelay::Traffic& traffic = relay_.traffic(i);
         const RouteOffer offer = offer_at(i);
-        const std::uint64_t heard_ms = std::max(traffic.session_ms(), ports_[i].up_since_ms);
         Json routes;
         for (std::size_t kind = 0; kind < kOfferNames.size(); ++kind) {
             routes[std::string(kOfferNames[kind])] =
                 kind == static_cast<std::size_t>(offer) ? 1 : 0;
         }
-        rows.push_back(
-            {{"port", parts_.config.ports[i].name},
-             {"routes", routes},
-             {"packets",
-              {{"to_kernel", traffic.to_kernel.packets},
-               {"from_kernel", traffic.from_kernel.packets}}},
-             {"failure", ports_[i].failure},
-             {"silent",
-              offer != RouteOffer::withdrawn && parts_.clock.now_ms() > heard_ms + kSilenceMs}});
+        rows.push_back({{"port", parts_.config.ports[i].name},
+                        {"routes", routes},
+                        {"packets",
+                         {{"to_kernel", traffic.to_kernel.packets},
+                          {"from_kernel", traffic.from_kernel.packets}}},
+                        {"failure", ports_[i].failure},
+                        {"silent",
+                         offer != RouteOffer::withdrawn &&
+                             !traffic.sessions.any_established(parts_.clock.now_ms())}});
     }
     snapshot["kernel_interfaces"] = std::move(rows);
 }

@@ -21,8 +21,6 @@ class SiteAddressModule final : public Module {
   public:
     // A router that stops goes on for so long, for BIRD to tell the switches.
     static constexpr std::uint64_t kWithdrawalMs = 400;
-    // Longer than the usual intervals of BGP's keepalives, 30 to 80 s.
-    static constexpr std::uint64_t kSilenceMs = 90'000;
 
     struct Parts {
         const Config& config;
@@ -62,7 +60,6 @@ class SiteAddressModule final : public Module {
   private:
     struct PortState {
         bool up = false;
-        std::uint64_t up_since_ms = 0;
         std::string failure;  // of its kernel interface
     };
 
