@@ -284,7 +284,8 @@ bool EventLoop::idle_for(std::uint64_t idle_ms, std::uint64_t now_ms) {
 }
 
 bool EventLoop::finished(std::uint64_t now_ms) {
-    if (stop_now_ || admin_.hands_over() || handover_.try_to_hand_over()) {
+    if (stop_now_ || (cluster_ != nullptr && cluster_->new_address()) || admin_.hands_over() ||
+        handover_.try_to_hand_over()) {
         return true;
     }
     if (drain_.has_value()) {

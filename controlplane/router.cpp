@@ -355,7 +355,8 @@ Router::Result Router::open_cluster() {
                                                            get<SettlingModule>(),
                                                            get<IdentityModule>().ownership(),
                                                            get<StrayModule>().strays(),
-                                                           get<AgentsModule>()});
+                                                           get<AgentsModule>(),
+                                                           builder_});
 }
 
 void Router::add_operation(std::optional<LogLevel> log_level) {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "controlplane/cluster/cluster_module.h"
 #include "controlplane/handover/handover_module.h"
 #include "controlplane/handover/predecessor.h"
 #include "controlplane/policy/policy_module.h"
@@ -57,8 +58,10 @@ class RouterProcess {
     [[nodiscard]] Result take_over(Router& router);
     [[nodiscard]] Result open(bool replaces);
     [[nodiscard]] Result reopen();
-    // True: a replacement has failed, and this process must serve again.
+    // True: this process must serve again, since a replacement has failed or its address has
+    // changed.
     [[nodiscard]] bool serve(int& code);
+    [[nodiscard]] bool follow_address(int& code) const;
 
     template <typename Kind>
     [[nodiscard]] Kind& module() const {
@@ -71,6 +74,7 @@ class RouterProcess {
     const std::string socket_;
     BuiltPolicies policies_;
     std::vector<unsigned> free_cpus_;
+    std::optional<routing::IpAddress> new_address_;
     ServiceNotifier service_;
     Predecessor predecessor_;  // ends after all that follows
     std::unique_ptr<Instance> instance_;
@@ -183,12 +187,15 @@ RouterProcess::Result RouterProcess::open(bool replaces) {
 // The kernel may need a moment to release what a killed process had.
 RouterProcess::Result RouterProcess::reopen() {
     config_ = router_->config();
+    config_.cluster.address = new_address_ ? new_address_ : config_.cluster.address;
     policies_ = module<PolicyModule>().policies().running();
     Result opened = claim(kEndingMax);
     if (!opened) {
         return opened;
     }
-    module<StoreModule>().take_back();
+    if (!new_address_) {
+        module<StoreModule>().take_back();
+    }
     router_.reset();
     const auto waits = [until = std::chrono::steady_clock::now() + kEndingMax] {
         return std::chrono::steady_clock::now() < until && !is_told_to_end();
@@ -211,6 +218,11 @@ bool RouterProcess::serve(int& code) {
     const auto& handover = module<HandoverModule>();
     instance_.reset();
     service_.pause_watchdog(handover.has_handed_over());
+    const auto* const cluster = router_->modules().find<ClusterModule>();
+    new_address_ = cluster != nullptr && !drained ? cluster->new_address() : std::nullopt;
+    if (new_address_) {
+        return follow_address(code);
+    }
     // The next process can read a file on a disk that hangs only when this one has ended.
     if (!handover.has_handed_over() || module<StoreModule>().hangs() ||
         handover.await_successor() != HandoverModule::Successor::failed) {
@@ -222,6 +234,17 @@ bool RouterProcess::serve(int& code) {
     }
     log_warning("the replacement has failed: the new process has ended; this process serves again");
     return true;
+}
+
+// A process cannot open a card twice, so then the service manager must start it again.
+bool RouterProcess::follow_address(int& code) const {
+    const bool goes_on = check_replaceable(config_).has_value();
+    log_warning(
+        "[cluster] address has changed from " + config_.cluster.address->to_text() + " to " +
+        new_address_->to_text() +
+        (goes_on ? "; the router starts anew there" : "; the router ends, and needs a new start"));
+    code = goes_on ? code : kExitStart;
+    return goes_on;
 }
 
 void RouterProcess::end_if_large(int code) {

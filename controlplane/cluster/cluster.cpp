@@ -44,6 +44,14 @@ tl::expected<MemberSockets, std::string> open_member_sockets(const SocketAddress
     }
 }
 
+SocketAddress announced_fabric(const ClusterConfig& config, const ClusterStart& start) {
+    const auto outside = seed_address(config.announce, config.port);
+    const routing::IpAddress ip =
+        outside && start.fabric == config.address ? ip_of(*outside) : start.fabric;
+    return seed_address(config.announce_fabric, start.fabric_port)
+        .value_or(socket_address(ip, start.fabric_port));
+}
+
 tl::expected<gossip::seal::Keyring, std::string> keyring_of(const std::vector<std::string>& keys) {
     gossip::seal::Keyring keyring;
     for (const std::string& key : keys) {
@@ -88,10 +96,11 @@ tl::expected<std::unique_ptr<Cluster>, std::string> Cluster::open(const ClusterC
         return tl::unexpected(keyring.error());
     }
     const gossip::claims::RouterId self = router_id_of(config.name, node);
-    auto tags = router_tags(self,
-                            bound_port(*routes),
-                            socket_address(start.fabric, start.fabric_port),
-                            start.second_fabric);
+    auto tags = router_tags(
+        self,
+        config.announce_route_port != 0 ? config.announce_route_port : bound_port(*routes),
+        announced_fabric(config, start),
+        start.second_fabric);
     tags.emplace(kVersionTag, version());
     tags.insert(start.tags.begin(), start.tags.end());
     auto options = membership_options(config, node, members->address, tags);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "controlplane/cluster/address_check.h"
 #include "controlplane/cluster/cluster_health.h"
 #include "controlplane/cluster/cluster_options.h"
 #include "controlplane/cluster/cluster_text.h"
@@ -14,6 +15,7 @@
 #include "controlplane/cluster/member_streams.h"
 #include "controlplane/command/parameters.h"
 #include "controlplane/config/endpoint_text.h"
+#include "controlplane/config/own_address.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/core/table_watch.h"
 #include "controlplane/process/log.h"
@@ -358,6 +360,7 @@ bool ClusterModule::poll(Phase phase, std::uint64_t now_ms) {
             cluster_->follow_wall_clock(parts_.clock.wall_ahead_ms());
             note_sessions(now_ms);
             note_refused_claims(now_ms);
+            watch_address();
             return false;
         default:
             return false;
@@ -406,6 +409,23 @@ void ClusterModule::share_keys() {
                              applied_.label,
                              cluster_->membership().keyring().keys(),
                              gossip::claims::number(cluster_->self())});
+}
+
+// The list of addresses waits for a lock of the kernel, so another thread reads it.
+void ClusterModule::watch_address() {
+    if (applied_.address_choice.empty() || reads_addresses_ ||
+        !not_an_own_address(cluster_->address())) {
+        return;
+    }
+    reads_addresses_ = parts_.builder.submit([this, choice = applied_.address_choice] {
+        return [this, found = choose_own_address(choice, host_addresses())] {
+            reads_addresses_ = false;
+            if (!found.is_any() && found.family == applied_.address->family &&
+                found != applied_.address) {
+                new_address_ = found;
+            }
+        };
+    });
 }
 
 void ClusterModule::note_sessions(std::uint64_t now_ms) {

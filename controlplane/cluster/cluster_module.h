@@ -49,6 +49,7 @@ class ClusterModule final : public Module {
         Ownership& ownership;
         StrayHeartbeats& strays;
         AgentsModule& agents;
+        Builder& builder;
     };
 
     static const ModuleInterface kInterface;
@@ -71,6 +72,11 @@ class ClusterModule final : public Module {
     // Tells them that it has left.
     void leave(std::uint64_t now_ms);
 
+    // Set once a chosen address is gone, and the machine has another one that fits.
+    [[nodiscard]] const std::optional<routing::IpAddress>& new_address() const noexcept {
+        return new_address_;
+    }
+
     [[nodiscard]] Cluster& cluster() noexcept { return *cluster_; }
 
     [[nodiscard]] ClusterCommands& commands() noexcept { return commands_; }
@@ -84,6 +90,7 @@ class ClusterModule final : public Module {
     void note_arrivals(std::span<const gossip::claims::Event> events, std::uint64_t now_ms);
     void note_sessions(std::uint64_t now_ms);
     void share_keys();
+    void watch_address();
     void note_refused_claims(std::uint64_t now_ms);
 
     Parts parts_;
@@ -94,6 +101,8 @@ class ClusterModule final : public Module {
     LiveCluster source_;
     ClusterCommands commands_;
     TableAlarm claims_alarm_;
+    std::optional<routing::IpAddress> new_address_;
+    bool reads_addresses_ = false;
     std::uint64_t claims_refused_ = 0;  // updates of other routers that had no room, as seen last
     std::uint64_t refuses_until_ms_ = 0;
     std::uint64_t snapshots_ = 0;  // of other routers' claims, as seen last

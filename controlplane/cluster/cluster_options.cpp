@@ -51,7 +51,7 @@ tl::expected<MembershipOptions, std::string> membership_options(
     const gossip::membership::Tags& tags) {
     MembershipOptions options;
     options.name = node;
-    options.address = address;
+    options.address = seed_address(config.announce, address.port).value_or(address);
     options.label = config.label;
     options.tags = tags;
     options.timing = timing_of(config.profile);
@@ -66,7 +66,7 @@ tl::expected<MembershipOptions, std::string> membership_options(
         if (!seed) {
             return tl::unexpected("[cluster] seeds: " + seed.error());
         }
-        if (*seed != address) {
+        if (*seed != address && *seed != options.address) {
             options.seeds.push_back(*seed);
         }
     }

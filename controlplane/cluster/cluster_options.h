@@ -12,7 +12,7 @@
 
 namespace posthaste::controlplane {
 
-// `address` is this router's. The error is one sentence about a seed.
+// `address` is this router's local one. The error is one sentence about a seed.
 [[nodiscard]] tl::expected<gossip::membership::MembershipOptions, std::string> membership_options(
     const ClusterConfig& config,
     const std::string& node,

@@ -102,7 +102,8 @@ void RouteLinks::greet(Link& link) {
 
 std::optional<LinkRefusal> RouteLinks::judge_caller(const routing::IpAddress& from,
                                                     std::uint64_t now_ms) {
-    const std::size_t known = routers_.at(from);
+    const std::size_t known =
+        from.is_none() ? std::min<std::size_t>(routers_.all().size(), 4) : routers_.at(from);
     if (known == 0) {
         return LinkRefusal::unknown_source;
     }
@@ -116,7 +117,7 @@ std::optional<LinkRefusal> RouteLinks::judge_caller(const routing::IpAddress& fr
         return LinkRefusal::too_often;
     }
     const auto strangers = std::ranges::count_if(links_, [&from](const auto& entry) {
-        return !entry.second.known_to_plane && entry.second.from == from;
+        return !entry.second.known_to_plane && !entry.second.initiated && entry.second.from == from;
     });
     if (links_.size() >= limits_.links_max ||
         static_cast<std::size_t>(strangers) >= limits_.strangers_max * known) {
@@ -131,7 +132,10 @@ void RouteLinks::accept(const Descriptor& listener, std::uint64_t now_ms) {
         if (!accepted) {
             return;
         }
-        const routing::IpAddress from = ip_of(accepted->second);
+        routing::IpAddress from = ip_of(accepted->second);
+        if (limits_.takes_any_source && routers_.at(from) == 0) {
+            from = {};
+        }
         if (const auto why = judge_caller(from, now_ms)) {
             refuse(*why);
             continue;
@@ -239,7 +243,7 @@ bool RouteLinks::introduce(ConnectionId number, Link& link, std::uint64_t now_ms
     if (const auto named = who_says_hello(link.first, cluster_)) {
         name_router(number, link, *named);
         const RouterMember* const router = routers_.find(*named);
-        if (router == nullptr || router->management != link.from) {
+        if (router == nullptr || (router->management != link.from && !limits_.takes_any_source)) {
             refuse(LinkRefusal::foreign_router);
             end(number, End::refused, now_ms);
             return false;

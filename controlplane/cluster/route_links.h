@@ -57,6 +57,8 @@ struct LinkLimits {
         4;  // connections for each router at an address before their first message
     std::uint32_t calls_per_second = 20;  // for each source address
     std::uint64_t handshake_ms = 5'000;
+    // NAT may hide who calls. All callers from addresses of no router then share one limit.
+    bool takes_any_source = false;
 };
 
 class RouteLinks {

@@ -24,7 +24,8 @@ constexpr std::size_t kMembersPerTurn = 64;
 constexpr std::size_t kNewSeedsAtOnce = 8;
 
 LinkLimits link_limits(const ClusterConfig& config) {
-    return {.links_max = 2U * config.routers_max + 16U};
+    return {.links_max = 2U * config.routers_max + 16U,
+            .takes_any_source = !config.keyring.empty() || !config.announce.empty()};
 }
 
 void append(auto& kept, auto& fresh, std::uint64_t& lost) {
@@ -85,7 +86,7 @@ constexpr std::uint64_t kKeyringRetryMs = 5'000;
 Cluster::Transport::Transport(Parts parts)
     : self(parts.self),
       claims_clock(parts.start.wall_ahead_ms),
-      address(parts.membership.address),
+      address(socket_address(*parts.config.address, bound_port(parts.member_listener))),
       route_address(socket_address(*parts.config.address, bound_port(parts.route_listener))),
       watch(std::move(parts.watch)),
       member_listener(std::move(parts.member_listener)),
@@ -128,7 +129,7 @@ void Cluster::Transport::set_seeds(const ClusterConfig& config,
 }
 
 bool Cluster::Transport::is_own(const SocketAddress& seed) const {
-    return seed == address;
+    return seed == address || seed == configured_.address;
 }
 
 void Cluster::Transport::merge_seeds() {

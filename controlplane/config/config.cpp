@@ -52,7 +52,7 @@ class ConfigReader {
   private:
     // A file without an address and a name is for many routers. Their host names tell them apart.
     void name_node() {
-        if (has_chosen_address_ && config_.cluster.node.empty() &&
+        if (!config_.cluster.address_choice.empty() && config_.cluster.node.empty() &&
             !findings_.has_key(findings_.line_of(SectionKind::system), "name")) {
             config_.cluster.node = own_host_name();
         }
@@ -149,7 +149,7 @@ class ConfigReader {
                 continue;
             }
             if (key->rule == TextRule::own_address) {
-                has_chosen_address_ = is_address_choice(values_[i]);
+                config_.cluster.address_choice = is_address_choice(values_[i]) ? values_[i] : "";
             }
             const Why why = key->read(*key, values_[i], target);
             if (!why.empty()) {
@@ -281,7 +281,6 @@ class ConfigReader {
     Config& config_;
     Findings& findings_;
     bool full_ = false;  // reported once
-    bool has_chosen_address_ = false;
 };
 
 tl::expected<std::string, std::string> read_file(const std::string& path) {

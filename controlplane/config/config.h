@@ -166,6 +166,11 @@ struct ClusterConfig {                          // [cluster]; without an address
     std::string keyring;  // file with base64 keys, the primary first; empty: no encryption
     std::string label;    // of membership packets, in clear text; empty: none
     std::optional<routing::IpAddress> fabric_address;  // not set: address of the first fabric port
+    // What other routers use in place of the local addresses: ADDRESS or ADDRESS:PORT, or empty.
+    std::string announce;
+    std::string announce_fabric;
+    std::uint16_t announce_route_port = 0;  // 0: route_port
+    std::string address_choice;  // not a key: auto or the network, if `address` was chosen by it
     std::uint16_t routers_max = 256;
     std::uint32_t claims_max = 1'048'576;  // of all routers, with their capability sets
     std::uint64_t max_version_drift = 1'000;

@@ -38,6 +38,19 @@ void check_seeds(const ClusterConfig& cluster, Findings& findings) {
     }
 }
 
+void check_announced(const char* key,
+                     const std::string& text,
+                     const std::optional<routing::IpAddress>& local,
+                     Findings& findings) {
+    if (const auto announced = host_endpoint_from_text(text);
+        announced && local && announced->address.family != local->family) {
+        findings.add(SectionKind::cluster,
+                     key,
+                     "another address family than that of the local address " + local->to_text(),
+                     "an address of the same family");
+    }
+}
+
 void check_fabric(const Config& config, Findings& findings) {
     const auto& wanted = config.cluster.fabric_address;
     if (wanted && fabric_port_at(config, *wanted) == nullptr) {
@@ -120,7 +133,8 @@ void check_cluster(const Config& config, Findings& findings) {
     }
     if (!cluster.address) {
         if (!cluster.seeds.empty() || !cluster.keyring.empty() || !cluster.label.empty() ||
-            !cluster.node.empty() || cluster.fabric_address) {
+            !cluster.node.empty() || cluster.fabric_address || !cluster.announce.empty() ||
+            !cluster.announce_fabric.empty()) {
             findings.add(
                 line, "cluster", "address: missing; allowed: a management address of this router");
         }
@@ -141,6 +155,9 @@ void check_cluster(const Config& config, Findings& findings) {
     }
     check_seeds(cluster, findings);
     check_fabric(config, findings);
+    check_announced("announce", cluster.announce, cluster.address, findings);
+    check_announced(
+        "announce_fabric", cluster.announce_fabric, cluster_fabric_address(config), findings);
     check_claims(config, findings);
 }
 

@@ -84,6 +84,28 @@ constexpr KeyRow kClusterKeys[] = {
          .example = "198.51.100.1",
          .help = "Address to which other routers send frames for agents of this router. It must "
                  "belong to a fabric port. Not set: the first address of the first fabric port."}),
+    field<&ClusterConfig::announce>(
+        {.name = "announce",
+         .min = 2,
+         .max = 64,
+         .rule = TextRule::endpoint,
+         .example = "203.0.113.1:7946",
+         .help = "Address at which other members reach this router behind NAT or a published port. "
+                 "Without a port, it has the local one. Not set: the local address."}),
+    field<&ClusterConfig::announce_route_port>(
+        {.name = "announce_route_port",
+         .min = 0,
+         .max = 65'535,
+         .help = "Port at which other routers reach route_port behind NAT. 0: the same number."}),
+    field<&ClusterConfig::announce_fabric>(
+        {.name = "announce_fabric",
+         .min = 2,
+         .max = 64,
+         .rule = TextRule::endpoint,
+         .example = "203.0.113.1:4748",
+         .help = "Address at which other routers reach the fabric port behind NAT. Without a port, "
+                 "it has the local one. Not set: the announced address if cluster and fabric share "
+                 "their local one."}),
     field<&ClusterConfig::routers_max>(
         {.name = "routers_max", .min = 2, .max = 1'000, .help = "Routers in the cluster."}),
     field<&ClusterConfig::claims_max>(

@@ -177,6 +177,8 @@ std::string allowed_text(const KeyRow& key) {
             return "socket, a PCI address as in 0000:03:00.0, or a vdev as in net_tap0,iface=tap0";
         case TextRule::capability:
             return "a capability name, as in vision/ocr; " + bytes;
+        case TextRule::endpoint:
+            return "ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT";
         case TextRule::listen:
             return "ADDRESS, ADDRESS:PORT, [ADDRESS]:PORT or off; 0.0.0.0 is every IPv4 address";
         case TextRule::node:

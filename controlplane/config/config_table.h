@@ -80,6 +80,7 @@ enum class TextRule : std::uint8_t {
     seed,         // for lists: an address or a host name, then optionally :PORT
     own_address,  // like host, or auto or a network; see own_address.h
     listen,       // ADDRESS, ADDRESS:PORT or off
+    endpoint,     // ADDRESS or ADDRESS:PORT of a host
     ip_route,     // for lists: PREFIX via GATEWAY ...
     ip_address,   // for lists
 };

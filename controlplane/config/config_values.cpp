@@ -107,6 +107,8 @@ Why check_text(const KeyRow& key, std::string_view text) {
             return routing::is_capability_name(text) ? "" : "not a capability name";
         case TextRule::node:
             return is_node_name(text) ? "" : "not a node name";
+        case TextRule::endpoint:
+            return host_endpoint_from_text(text) ? "" : "not the IP address of a host";
         case TextRule::listen:
             return text == "off" || endpoint_from_text(text) ? "" : "not an IP address";
         case TextRule::none:

@@ -68,6 +68,9 @@ void send_to_port_of_router(Burst& burst,
             port = to.udp_port;
         }
     }
+    if (port == 0 && forwarding.ports[burst.ingress].rules.on_socket) {
+        port = sent_from;  // NAT has changed the address
+    }
     if (port == 0) {
         return;
     }
@@ -136,7 +139,8 @@ void answer(Burst& burst,
                                       (text.says_taken() ? routing::answer_flag::taken : 0);
         turn_into_error(burst, lane, text.tlvs(), reasons);
         const bool is_fabric = forwarding.ports[burst.ingress].role == Role::fabric;
-        if (forwarding.has_other_udp_ports && is_fabric) [[unlikely]] {
+        if (is_fabric && (forwarding.has_other_udp_ports ||
+                          forwarding.ports[burst.ingress].rules.on_socket)) [[unlikely]] {
             send_to_port_of_router(burst, lane, forwarding);
         }
         if (forwarding.has_detours && tables != nullptr && is_fabric) [[unlikely]] {
