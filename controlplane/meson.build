@@ -214,6 +214,7 @@ controlplane_lib = static_library(
     'trace/trace_message.cpp',
     'trace/tracing.cpp',
     'config/socket_defaults.cpp',
+    'config/table_defaults.cpp',
   ],
   cpp_args: steering,
   dependencies: [

@@ -58,7 +58,8 @@ std::uint64_t estimate_rib(std::uint32_t agents,
 }
 
 MemoryEstimate estimate_memory(const MemoryDemand& demand) noexcept {
-    const std::uint32_t capacity = std::max(demand.local + demand.names, 1U);
+    const std::uint32_t agents = demand.local + demand.remote;
+    const std::uint32_t capacity = std::max(agents + demand.names, 1U);
     const std::uint64_t places = std::uint64_t{capacity} + Fib::slack_for(capacity);
     MemoryEstimate estimate;
     estimate.authority = FibIndex::planned_heap_bytes(capacity, false);
@@ -81,12 +82,11 @@ MemoryEstimate estimate_memory(const MemoryDemand& demand) noexcept {
     estimate.access =
         malloc_bytes(AccessLog::planned_bytes(static_cast<std::uint32_t>(places))) +
         (estimate.caches != 0 ? malloc_bytes(places * CacheAdmission::kBytesPerEntry) : 0);
-    estimate.rib =
-        estimate_rib(demand.local, demand.static_routes, demand.shape) +
-        (demand.shape.capabilities > 0 ? chunked_bytes(demand.local, sizeof(OfferList)) : 0);
+    estimate.rib = estimate_rib(demand.local, demand.static_routes, demand.shape) +
+                   (demand.shape.capabilities > 0 ? chunked_bytes(agents, sizeof(OfferList)) : 0);
     // Assumes that agents are spread evenly over all names: small sets need the most memory per
     // provider.
-    const std::uint64_t offers = std::uint64_t{demand.local} * demand.shape.capabilities;
+    const std::uint64_t offers = std::uint64_t{agents} * demand.shape.capabilities;
     const std::uint64_t sets =
         std::clamp<std::uint64_t>(demand.names, 1, std::max<std::uint64_t>(offers, 1));
     const auto taken = [](std::uint64_t members) {

@@ -21,6 +21,7 @@ struct AgentShape {
 
 struct MemoryDemand {
     std::uint32_t local = 0;          // agents attached here
+    std::uint32_t remote = 0;         // agents of other routers
     std::uint32_t static_routes = 0;  // routes that some of them have as well
     std::uint32_t names = 0;          // different capability names
     bool table = true;                // with a full RouteTable, as FibOptions::table

@@ -20,6 +20,7 @@
 #include "controlplane/config/queue_defaults.h"
 #include "controlplane/config/saved_text.h"
 #include "controlplane/config/socket_defaults.h"
+#include "controlplane/config/table_defaults.h"
 #include "controlplane/files/descriptor.h"
 #include "routing/frame/message.h"
 
@@ -346,6 +347,7 @@ tl::expected<Config, ConfigError> parse_config(const std::string& text, const st
     config.path = path;
     ConfigReader(scan, *values, config, findings).run();
     apply_socket_defaults(config, findings);
+    apply_table_defaults(config, findings);
     apply_queue_defaults(config, findings);
     check_together(config, findings);
     if (!findings.empty()) {

@@ -79,6 +79,7 @@ struct DataplaneConfig {  // [dataplane]
 
 struct AgentsConfig {                       // [agents]
     std::uint32_t agents_max = 100'000;     // capacity of the route table, with static routes
+    std::uint32_t local_agents_max = 0;     // 0: agents_max
     std::uint32_t agents_per_port_max = 0;  // 0: agents_max
     std::uint16_t reserve_percent = 10;     // of what ports share
     std::uint16_t capabilities_max = 64;

@@ -142,8 +142,15 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 1,
          .max = 16'000'000,
          .help = "Capacity of the route table: local agents plus agents behind other routers. "
-                 "Static agents and routes count too.",
+                 "Static agents and routes count too. Other tables follow it, unless their keys "
+                 "are set.",
          .socket_default = "10000"}),
+    field<&AgentsConfig::local_agents_max>(
+        {.name = "local_agents_max",
+         .min = 0,
+         .max = 16'000'000,
+         .help = "Agents at this router. They take more memory than those of other routers. 0: as "
+                 "many as agents_max."}),
     field<&AgentsConfig::agents_per_port_max>(
         {.name = "agents_per_port_max",
          .min = 0,
@@ -252,14 +259,14 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 1,
          .max = 16'000'000,
          .help = "Distinct capability names that agents may offer. The last quarter is reserved "
-                 "for local agents."}),
+                 "for local agents. The default grows to a tenth of agents_max."}),
     field<&CapabilitiesConfig::providers_max>(
         {.name = "providers_max",
          .min = 1,
          .max = 1'000'000'000,
          .reloadable = true,
          .help = "Sum of the capabilities and patterns that all agents offer. The last quarter is "
-                 "reserved for local agents."}),
+                 "reserved for local agents. The default grows to 5 times agents_max."}),
     field<&CapabilitiesConfig::patterns_max>(
         {.name = "patterns_max",
          .min = 0,
@@ -335,7 +342,8 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 16,
          .max = 65'000,
          .reloadable = true,
-         .help = "Entries in the neighbour table (ARP and ND)."}),
+         .help = "Entries in the neighbour table (ARP and ND). The default grows to a hundredth of "
+                 "the agents at this router."}),
     field<&NeighboursConfig::held_per_neighbour>(
         {.name = "held_per_neighbour",
          .min = 1,

@@ -114,7 +114,8 @@ constexpr KeyRow kClusterKeys[] = {
          .max = 16'777'216,
          .help = "Capacity of the claim table. A claim states which router an agent is attached "
                  "to. Withdrawn claims and capability lists count too. At most agents_max claims "
-                 "become routes."}),
+                 "become routes. If agents_max is set, or all ports are sockets, the default is "
+                 "2.5 times agents_max, and at least 32768."}),
     field<&ClusterConfig::max_version_drift>(
         {.name = "max_version_drift",
          .min = 1,

@@ -9,6 +9,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/config/port_cards.h"
 #include "controlplane/config/port_devices.h"
+#include "controlplane/config/table_defaults.h"
 #include "dataplane/burst/burst.h"
 #include "dataplane/ports/drivers.h"
 #include "dataplane/ports/pool.h"
@@ -164,14 +165,15 @@ std::uint64_t capability_lists_bytes(const Config& config) {
 
 // Adds the size of the tables for the caches that `plan` has, and updates the sums.
 void add_tables(const Config& config, MemoryPlan& plan) {
-    // Assume that all agents are local, since these take most memory. Those of the file may have
-    // static routes, too.
-    const routing::MemoryEstimate estimate =
-        routing::estimate_memory({.local = config.agents.agents_max,
-                                  .static_routes = static_cast<std::uint32_t>(config.routes.size()),
-                                  .names = fib_capacity(config) - config.agents.agents_max,
-                                  .table = config.lookup.table,
-                                  .cache_lines = plan.cache_lines});
+    // Assume as many local agents as are allowed, since these take most memory. Those of the file
+    // may have static routes, too.
+    const routing::MemoryEstimate estimate = routing::estimate_memory(
+        {.local = local_agents_of(config.agents),
+         .remote = config.agents.agents_max - local_agents_of(config.agents),
+         .static_routes = static_cast<std::uint32_t>(config.routes.size()),
+         .names = fib_capacity(config) - config.agents.agents_max,
+         .table = config.lookup.table,
+         .cache_lines = plan.cache_lines});
     plan.fib = estimate.fib_bytes();
     plan.rekey = estimate.rekey;
     plan.route_caches = estimate.caches;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "controlplane/config/table_defaults.h"
 #include "controlplane/memory/process_memory.h"
 #include "controlplane/workers/worker_options.h"
 
@@ -21,6 +22,7 @@ routing::RibLimits rib_limits(const Config& config) {
     const AgentsConfig& agents = config.agents;
     routing::RibLimits limits;
     limits.routes_max = agents.agents_max;
+    limits.local_max = local_agents_of(agents);
     limits.agents_per_port_max =
         agents.agents_per_port_max != 0 ? agents.agents_per_port_max : agents.agents_max;
     limits.capabilities_max = agents.capabilities_max;

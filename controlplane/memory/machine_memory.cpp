@@ -51,6 +51,41 @@ std::uint64_t needed_of(MemoryCap::Counts counts,
            (config.eal.hugepages ? spaces * kSpaceOfHugepages : 0);
 }
 
+// The key that saves most when it is halved.
+std::string costliest_key(const Config& config) {
+    struct Key {
+        const char* name;
+        void (*halve)(Config&);
+    };
+
+    // clang-format off
+    constexpr Key kKeys[] = {
+        {"agents_max in [agents]", [](Config& c) { c.agents.agents_max /= 2; }},
+        {"claims_max in [cluster]", [](Config& c) { c.cluster.claims_max /= 2; }},
+        {"names_max in [capabilities]", [](Config& c) { c.capabilities.names_max /= 2; }},
+        {"name_cache in [capabilities]", [](Config& c) { c.capabilities.name_cache /= 2; }},
+        {"conversations in [capabilities]", [](Config& c) { c.capabilities.conversations /= 2; }},
+        {"held_max in [neighbours]", [](Config& c) { c.neighbours.held_max /= 2; }},
+        {"memory_mb in [eal]", [](Config& c) { c.eal.memory_mb /= 2; }},
+        {"mbufs in [dataplane]", [](Config& c) { c.dataplane.mbufs /= 2; }},
+        {"rx_descriptors in [dataplane]", [](Config& c) { c.dataplane.rx_descriptors /= 2; }},
+        {"tx_descriptors in [dataplane]", [](Config& c) { c.dataplane.tx_descriptors /= 2; }},
+        {"punt_ring in [dataplane]", [](Config& c) { c.dataplane.punt_ring /= 2; }},
+        {"workers in [dataplane]",
+         [](Config& c) { c.dataplane.workers -= c.dataplane.workers / 2; }},
+    };
+    // clang-format on
+    const auto bytes_with = [&config](const Key& key) {
+        Config smaller = config;
+        key.halve(smaller);
+        const MemoryPlan plan = plan_memory(smaller);
+        const std::uint64_t of_dpdk =
+            std::max(plan.total_bytes(), smaller.eal.memory_mb * kMegabyte);
+        return plan.heap + (config.eal.hugepages ? 0 : of_dpdk);
+    };
+    return std::ranges::min_element(kKeys, {}, bytes_with)->name;
+}
+
 // A card can write to all of DPDK's memory, which is made of whole pages.
 std::uint64_t locked_megabytes(const Config& config,
                                const MemoryPlan& plan,
@@ -105,13 +140,14 @@ tl::expected<void, std::string> check_machine(const Config& config,
     }
     const std::uint64_t ordinary = (config.eal.hugepages ? 0 : eal_mb * kMegabyte) + plan.heap;
     if (machine.available && *machine.available < ordinary) {
-        return tl::unexpected(
-            "not enough memory: " + megabytes_text(ordinary) + " needed" +
-            (config.eal.hugepages ? " besides hugepages"
-                                  : ": " + std::to_string(eal_mb) + " MB for DPDK (planned: " +
-                                        plan.to_text() + ") and " + megabytes_text(plan.heap)) +
-            " for the records of " + std::to_string(config.agents.agents_max) + " agents, " +
-            megabytes_text(*machine.available) + " available; set a lower agents_max in [agents]");
+        return tl::unexpected("not enough memory: " + megabytes_text(ordinary) + " needed" +
+                              (config.eal.hugepages
+                                   ? " besides hugepages"
+                                   : ": " + std::to_string(eal_mb) + " MB for DPDK (planned: " +
+                                         plan.to_text() + ") and " + megabytes_text(plan.heap)) +
+                              " for the records of " + std::to_string(config.agents.agents_max) +
+                              " agents, " + megabytes_text(*machine.available) +
+                              " available; set a lower " + costliest_key(config));
     }
     for (const MemoryCap& cap : machine.caps) {
         const std::uint64_t needed = needed_of(cap.counts, config, machine, ordinary, plan.heap);
@@ -119,7 +155,7 @@ tl::expected<void, std::string> check_machine(const Config& config,
             return tl::unexpected("not enough memory: " + megabytes_text(needed) + " needed with " +
                                   std::to_string(config.agents.agents_max) + " agents, but only " +
                                   megabytes_text(cap.available) + " are left of " + cap.name +
-                                  "; raise the limit, or set a lower agents_max in [agents]");
+                                  "; raise the limit, or set a lower " + costliest_key(config));
         }
     }
     const std::uint64_t locked_mb = locked_megabytes(config, plan, machine);

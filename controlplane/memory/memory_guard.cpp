@@ -50,6 +50,11 @@ void release_spare() {
 MemoryGuard::MemoryGuard(std::chrono::milliseconds period) : period_(period) {
     keep_spare();
     std::set_new_handler(release_spare);
+    for (const MemoryCap& cap : read_memory_caps()) {
+        if (cap.counts == MemoryCap::Counts::memory) {
+            reserve_ = std::min(reserve_, cap.available / 4);
+        }
+    }
     thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
 }
 
@@ -87,10 +92,9 @@ void MemoryGuard::measure() {
     if (!low() && (least == caps.end() || least->available >= kPlenty) && keep_spare()) {
         return;
     }
-    // Once it is low, twice the reserve must be free: agents that come and go would cause a report
-    // each.
-    const std::uint64_t reserve = kReserve + heap_memory().allocated / kHeapShare;
-    const std::uint64_t needed = low() ? 2 * reserve : reserve;
+    // Once it is low, more must be free: agents that come and go would cause a report each.
+    const std::uint64_t reserve = reserve_ + heap_memory().allocated / kHeapShare;
+    const std::uint64_t needed = low() ? reserve + reserve / 4 : reserve;
     const bool enough = (least == caps.end() || least->available >= needed) && keep_spare();
     if (!enough && !low()) {
         const std::scoped_lock lock(mutex_);

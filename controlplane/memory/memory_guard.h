@@ -19,8 +19,9 @@ namespace posthaste::controlplane {
 
 class MemoryGuard {
   public:
-    static constexpr std::uint64_t kReserve = 64 << 20;
-    static constexpr std::uint64_t kHeapShare = 8;                // and this part of the heap
+    static constexpr std::uint64_t kReserve = 64
+                                              << 20;  // or a quarter of what was left at the start
+    static constexpr std::uint64_t kHeapShare = 8;    // and this part of the heap
     static constexpr std::chrono::milliseconds kPeriod{100};      // between two measurements
     static constexpr std::chrono::milliseconds kLongPeriod{500};  // for a router that should sleep
 
@@ -45,6 +46,7 @@ class MemoryGuard {
     void measure();
 
     const std::chrono::milliseconds period_;
+    std::uint64_t reserve_ = kReserve;
     std::atomic<bool> low_{false};
     mutable std::mutex mutex_;
     std::condition_variable_any wake_;

@@ -59,6 +59,11 @@ Rib::Outcome Rib::add(Registration&& registration, std::uint64_t now_ms) {
     if (auto full = check_room(registration.agent)) {
         return tl::unexpected(std::move(*full));
     }
+    if (agents_.size() >= limits_.local_max) {
+        return tl::unexpected(rib_error(
+            ErrorCode::overloaded,
+            "the router is full (local_agents_max is " + std::to_string(limits_.local_max) + ")"));
+    }
     if (auto full = check_port(registration)) {
         return tl::unexpected(std::move(*full));
     }

@@ -59,6 +59,7 @@ struct RibLimits {
     std::uint32_t lease_default_ms = 30'000;
     std::uint32_t heartbeats_per_second = 50'000;  // of idle agents
     Sharing sharing{};                             // of all these tables
+    std::uint32_t local_max = UINT32_MAX;          // agents
 };
 
 enum class RegisterOutcome : std::uint8_t { added, refreshed, moved, changed };
@@ -280,7 +281,9 @@ class Rib {
         return agents_.size() + routes_.size() - both_;
     }
 
-    [[nodiscard]] bool is_full() const noexcept { return route_count() >= limits_.routes_max; }
+    [[nodiscard]] bool is_full() const noexcept {
+        return route_count() >= limits_.routes_max || agents_.size() >= limits_.local_max;
+    }
 
     [[nodiscard]] std::uint32_t routes_max() const noexcept { return limits_.routes_max; }
 
