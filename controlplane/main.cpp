@@ -6,6 +6,9 @@
 #include <cstdio>
 #include <string_view>
 
+#include <cpuid.h>
+#include <unistd.h>
+#include <csignal>
 #include "controlplane/event_loop.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/monitoring/open_metrics.h"
@@ -28,6 +31,26 @@ const char* malloc_conf = "thp:always";
 namespace {
 
 using namespace posthaste::controlplane;
+
+// DPDK is compiled for SSE4.2, and its libraries run code before main(). This runs before them.
+[[gnu::target("arch=x86-64"), gnu::no_sanitize("address", "thread", "undefined")]] void
+require_cpu() {
+    constexpr unsigned kNeeded = bit_SSSE3 | bit_SSE4_1 | bit_SSE4_2 | bit_POPCNT;
+    static constexpr char kText[] =
+        "posthaste: this CPU lacks SSE4.2 or POPCNT; a virtual machine needs the CPU type host or "
+        "x86-64-v2\n";
+    unsigned eax = 0;
+    unsigned ebx = 0;
+    unsigned features = 0;
+    unsigned edx = 0;
+    __cpuid(1, eax, ebx, features, edx);
+    if ((features & kNeeded) != kNeeded) {
+        [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, kText, sizeof kText - 1);
+        _exit(1);
+    }
+}
+
+[[gnu::section(".preinit_array"), gnu::used]] void (*first_of_all)() = require_cpu;
 
 int say(const Answer& answer) {
     std::fputs(answer.out.c_str(), stdout);
@@ -76,6 +99,9 @@ int main(int argc, char** argv) {
     if (!config.has_value()) {
         std::fputs(config.error().text.c_str(), stderr);
         return config.error().exit_code;
+    }
+    if (getpid() == 1) {
+        std::signal(SIGCHLD, SIG_IGN);  // so the kernel reaps the orphans of a container
     }
     keep_process_small(*config);
     set_log_level(options->log_level.value_or(config->system.log_level));

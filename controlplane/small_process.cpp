@@ -32,6 +32,19 @@ bool load_driver(std::string_view library) {
 
 }  // namespace
 
+// EAL takes a CPU without the file core_id for absent (eal_cpu_detected), and gVisor has none. So
+// the CPU's folder stands for that file.
+extern "C" int access(const char* path, int mode) noexcept {
+    constexpr std::string_view kFile = "/topology/core_id";
+    const std::string_view name = path;
+    if (name.starts_with("/sys/devices/system/cpu/") && name.ends_with(kFile) &&
+        faccessat(AT_FDCWD, "/sys/devices/system/cpu/cpu0/topology/core_id", F_OK, 0) != 0) {
+        return faccessat(
+            AT_FDCWD, std::string(name.substr(0, name.size() - kFile.size())).c_str(), mode, 0);
+    }
+    return faccessat(AT_FDCWD, path, mode, 0);
+}
+
 // EAL loads every library in its folder of drivers, and has no option against that
 // (eal_plugins_init). This function takes the place of the C library's for the whole program, and
 // shows EAL a folder without libraries instead.

@@ -49,9 +49,19 @@ constexpr FindingKind kWorkerHangs{"worker_hangs",
                                    Fails::readiness,
                                    "A worker has not polled for 1.5 s. The log names it, and the "
                                    "router triggers systemd's watchdog."};
-constexpr FindingKind kWorkerFindings[] = {kWorkerHangs};
+constexpr FindingKind kNoFastPath{
+    "no_fast_path",
+    Severity::warning,
+    Fails::check_only,
+    "The CPU lacks AVX2 or AES-NI, so all frames take the slow path."};
+constexpr FindingKind kWorkerFindings[] = {kWorkerHangs, kNoFastPath};
 
 void judge_workers(const Json& snapshot, HealthFindings& found) {
+    if (!dataplane::has_fast_path()) {
+        found.add(kNoFastPath,
+                  "this CPU lacks AVX2 or AES-NI, so the fast path is off; give a virtual machine "
+                  "the CPU type host");
+    }
     for (const Json& worker : snapshot.at("workers")) {
         if (worker.at("stalled") == true) {
             found.add(kWorkerHangs,

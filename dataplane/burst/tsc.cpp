@@ -2,11 +2,23 @@
 #include "dataplane/burst/tsc.h"
 
 #include <rte_cycles.h>
+#include <atomic>
 
 namespace posthaste::dataplane {
 
 [[gnu::weak]] std::uint64_t read_tsc() noexcept {
-    return rte_rdtsc();
+    constexpr std::uint64_t kSkewMax = 1 << 21;  // between CPUs: about a millisecond
+    // The first thread that sees a reset makes up for it, for all.
+    static std::atomic<std::uint64_t> lost{0};
+    thread_local std::uint64_t last = 0;
+    std::uint64_t offset = lost.load(std::memory_order_relaxed);
+    const std::uint64_t now = rte_rdtsc() + offset;
+    if (now >= last) [[likely]] {
+        last = now;
+    } else if (last - now > kSkewMax) {
+        lost.compare_exchange_strong(offset, offset + (last - now));
+    }
+    return last;
 }
 
 }  // namespace posthaste::dataplane

@@ -7,6 +7,7 @@
 
 namespace posthaste::dataplane {
 
+// It never goes back within a thread, though the counter may begin anew when the machine has slept.
 // A weak symbol, so that a program with virtual time can define its own.
 [[nodiscard]] std::uint64_t read_tsc() noexcept;
 
