@@ -133,6 +133,10 @@ void Cluster::set_config(const ClusterConfig& config) {
     transport_->plane.set_options(plane_options(config));
 }
 
+bool Cluster::take_keys_of_file(const std::vector<std::string>& keys) {
+    return transport_->take_keys_of_file(*keyring_of(keys));
+}
+
 int Cluster::epoll_fd() const noexcept {
     return transport_->watch.fd();
 }

@@ -53,6 +53,7 @@ struct ClusterCounters {
 struct ClusterTroubles {
     std::string not_joined;
     std::string name_conflict;
+    std::string keys_unsaved;
 };
 
 class Cluster {
@@ -75,6 +76,8 @@ class Cluster {
 
     // Applies a reload. Keys that need a restart are unchanged in `config`.
     void set_config(const ClusterConfig& config);
+    // Replaces the keys by valid ones that the keyring file has. False: nobody has edited it.
+    bool take_keys_of_file(const std::vector<std::string>& keys);
 
     // Readable when turn() has work.
     [[nodiscard]] int epoll_fd() const noexcept;

@@ -47,11 +47,17 @@ constexpr FindingKind kNameConflict{
     Severity::warning,
     Fails::check_only,
     "Two members have had the same [cluster] node within the last 70 s."};
+constexpr FindingKind kKeysUnsaved{
+    "keys_unsaved",
+    Severity::warning,
+    Fails::cluster_check,
+    "Changed keys could not be written to the keyring, so a restart would lose them."};
 constexpr FindingKind kClusterKinds[] = {kNoFabricRoute,
                                          kMemberFailed,
                                          kRouterAlone,
                                          kNotJoined,
                                          kNameConflict,
+                                         kKeysUnsaved,
                                          kNoRouteSession,
                                          kClaimsRefused,
                                          kCapabilitiesLeftOut};
@@ -90,6 +96,9 @@ void judge_cluster(const Json& snapshot, HealthFindings& found) {
     }
     if (const std::string why = cluster.value("not_joined", ""); !why.empty()) {
         found.add(kNotJoined, "this router has not joined its cluster: " + why);
+    }
+    if (const std::string why = cluster.value("keys_unsaved", ""); !why.empty()) {
+        found.add(kKeysUnsaved, why + "; make its folder writable, or edit the file and reload");
     }
     if (cluster.value("refuses_claims", false)) {
         found.add(kClaimsRefused, std::string(kClaimsRefusedText));

@@ -392,6 +392,7 @@ void ClusterModule::report(Json& snapshot) {
     const ClusterTroubles troubles = cluster_->troubles(parts_.clock.now_ms());
     cluster["not_joined"] = troubles.not_joined;
     cluster["name_conflict"] = troubles.name_conflict;
+    cluster["keys_unsaved"] = troubles.keys_unsaved;
     cluster["refuses_claims"] = parts_.clock.now_ms() < refuses_until_ms_;
     if (const std::uint64_t agents = cluster_routes_->counts().without_offers; agents > 0) {
         cluster["without_offers"] = {{"agents", agents}, {"key", cluster_routes_->offers_limit()}};

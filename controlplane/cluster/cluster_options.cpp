@@ -58,6 +58,7 @@ tl::expected<MembershipOptions, std::string> membership_options(
     options.limits.merge_rows = kMergeRows;
     options.reap_ms = config.forget_ms;
     options.members_move = true;
+    options.saves_keys = !config.keyring.empty();
     for (const std::string& text : config.seeds) {
         if (named_endpoint_from_text(text)) {
             continue;  // see SeedNames

@@ -25,6 +25,7 @@ void KeyringWriter::keep(Keys keys) {
     {
         const std::scoped_lock lock(mutex_);
         next_ = std::move(keys);
+        busy_ = true;
     }
     wake_.notify_one();
 }
@@ -46,10 +47,9 @@ void KeyringWriter::run(const std::stop_token& stop) {
         lock.unlock();
         auto written = write_(keys);
         lock.lock();
-        if (!written) {
-            failure_ = std::move(written.error());
-            failed_.store(true, std::memory_order_release);
-        }
+        failure_ = written ? "" : std::move(written.error());
+        failed_.store(!written, std::memory_order_release);
+        busy_ = next_.has_value();
     }
 }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // KeyringWriter: writes the keyring file on its own thread, so that the control thread never
-// waits for the disk. A change of keys is therefore answered before it is on disk. kill -9
-// during the write loses it, and the router restarts with the old keys.
+// waits for the disk.
 //
 // Newer keys replace keys that still wait to be written. Only the control thread calls this
 // class. Only finish() and the destructor wait.
@@ -36,13 +35,18 @@ class KeyringWriter {
     void keep(Keys keys);
     // Waits until the last keys are written. No keep() follows.
     void finish();
-    // The last error since the last call; nullopt: there was none.
+
+    // Whether keys wait or are being written.
+    [[nodiscard]] bool is_busy() const noexcept { return busy_; }
+
+    // The error of the last write, once; nullopt: there was none.
     [[nodiscard]] std::optional<std::string> take_failure();
 
   private:
     void run(const std::stop_token& stop);
 
     const Write write_;
+    std::atomic<bool> busy_{false};
     std::atomic<bool> failed_{false};  // avoids taking the lock in every turn
     std::mutex mutex_;
     std::condition_variable_any wake_;

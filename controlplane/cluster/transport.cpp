@@ -283,9 +283,6 @@ void Cluster::Transport::note_members(std::uint64_t now_ms) {
     std::vector events(std::move_iterator(unnoted_.begin()), std::move_iterator(end));
     unnoted_.erase(unnoted_.begin(), end);
     for (const auto& event : events) {
-        if (event.kind == MemberEventKind::keys_changed && !keyring_path_.empty()) {
-            keyring_writer_.keep(membership.keyring().keys());
-        }
         const auto refused = routers.refused();
         const auto displaced = routers.make_room(event);
         const auto router = routers.take(event);
@@ -334,15 +331,37 @@ void Cluster::Transport::note_routes() {
 }
 
 void Cluster::Transport::note_keyring(std::uint64_t now_ms) {
-    if (const auto why = keyring_writer_.take_failure()) {
-        ++keyring_failures_;
-        keyring_again_ms_ = now_ms + kKeyringRetryMs;
-        log_error("the new cluster keys could not be saved: " + *why);
-    }
-    if (keyring_again_ms_ != 0 && now_ms >= keyring_again_ms_) {
+    if (std::exchange(key_changes_, membership.key_changes()) != membership.key_changes() ||
+        (keyring_again_ms_ != 0 && now_ms >= keyring_again_ms_)) {
         keyring_again_ms_ = 0;
         keyring_writer_.keep(membership.keyring().keys());
+        saves_keys_ = true;
     }
+    if (!saves_keys_ || keyring_writer_.is_busy()) {
+        return;
+    }
+    saves_keys_ = false;
+    const auto why = keyring_writer_.take_failure();
+    unsaved_ = why ? "the new cluster keys could not be saved: " + *why : "";
+    if (why) {
+        ++keyring_failures_;
+        keyring_again_ms_ = now_ms + kKeyringRetryMs;
+        log_error(unsaved_);
+    } else {
+        file_keys_ = membership.keyring().keys();
+    }
+    membership.answer_key_changes(unsaved_);
+}
+
+bool Cluster::Transport::take_keys_of_file(gossip::seal::Keyring keyring) {
+    if (keyring.keys() == file_keys_) {
+        return false;
+    }
+    file_keys_ = keyring.keys();
+    membership.replace_keyring(std::move(keyring));
+    unsaved_.clear();
+    keyring_again_ms_ = saves_keys_ ? 1 : 0;  // a running write has the keys from before
+    return true;
 }
 
 std::string Cluster::Transport::obstacle_to_join(std::uint64_t now_ms) const {
@@ -367,7 +386,7 @@ std::string Cluster::Transport::obstacle_to_join(std::uint64_t now_ms) const {
 }
 
 ClusterTroubles Cluster::Transport::troubles(std::uint64_t now_ms) const {
-    return {obstacle_to_join(now_ms), alarm_.name_conflict(now_ms)};
+    return {obstacle_to_join(now_ms), alarm_.name_conflict(now_ms), unsaved_};
 }
 
 ClusterCounters Cluster::Transport::counters() const {

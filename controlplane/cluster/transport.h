@@ -40,6 +40,7 @@ class Cluster::Transport {
     [[nodiscard]] bool watch_all();
     bool turn(std::uint64_t now_ms);
     void close();
+    bool take_keys_of_file(gossip::seal::Keyring keyring);
     // `options` are those of `config`. They have the seeds that are addresses.
     void set_seeds(const ClusterConfig& config, gossip::membership::MembershipOptions options);
     // Logs a router's new state, and updates its session.
@@ -96,9 +97,14 @@ class Cluster::Transport {
     ReadySockets ready_;
     const std::string keyring_path_;
     KeyringWriter keyring_writer_;
+    // What this router has last read from the keyring file or written to it.
+    std::vector<std::string> file_keys_ = membership.keyring().keys();
     std::uint64_t events_lost_ = 0;
     std::uint64_t keyring_failures_ = 0;
     std::uint64_t keyring_again_ms_ = 0;  // when to write the keys again; 0: no write has failed
+    std::uint64_t key_changes_ = 0;       // as seen last
+    bool saves_keys_ = false;             // the outcome of a write is open
+    std::string unsaved_;                 // why the last write has failed
     std::uint64_t turns_ = 0;
     std::uint64_t turn_us_max_ = 0;
 };

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "controlplane/cluster/keyring_file.h"
 #include "controlplane/config/queue_defaults.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/process/log.h"
@@ -16,6 +17,16 @@ constexpr std::size_t kSectionsFreedAtOnce = 1'024;
 OperationError errors_in(const std::string& path, const std::string& text) {
     return {
         std::string(code::bad_config), path + " has errors; nothing was changed", lines_of(text)};
+}
+
+// Returns the error.
+std::optional<std::string> read_keys(NextConfig& next) {
+    if (next.config.cluster.keyring.empty()) {
+        return std::nullopt;
+    }
+    const auto keys = read_keyring(next.config.cluster.keyring);
+    next.keys = keys.value_or(next.keys);
+    return keys ? std::nullopt : std::optional(keys.error() + "\n");
 }
 
 void log_outcome(const Outcome& outcome) {
@@ -57,10 +68,10 @@ void Reload::read_file() {
         [this, path = path_, running = steps_.running, result = result_]() -> Builder::Completion {
             auto next = std::make_shared<NextConfig>();
             auto loaded = load_config(path).and_then(with_secrets);
-            const auto errors =
-                loaded.has_value() ? std::nullopt : std::optional(loaded.error().text);
+            auto errors = loaded.has_value() ? std::nullopt : std::optional(loaded.error().text);
             if (loaded.has_value()) {
                 next->config = std::move(*loaded);
+                errors = read_keys(*next);
                 if (running != nullptr) {
                     keep_queues_of_absent_interfaces(*running, next->config);
                     next->difference = compare_configs(*running, next->config);

@@ -26,6 +26,7 @@ struct NextConfig {
     Config config;
     ConfigDifference difference{};
     StaticChanges statics{};
+    std::vector<std::string> keys{};  // of its keyring
 };
 
 class Reload {

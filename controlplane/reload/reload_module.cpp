@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "controlplane/cluster/cluster_module.h"
 #include "controlplane/command/sliced_reply.h"
 #include "controlplane/config/config_print.h"
 #include "controlplane/config/socket_defaults.h"
@@ -226,6 +227,10 @@ Outcome ReloadModule::replace_config(NextConfig& next, const BuiltPolicies& poli
     std::vector<std::string> changes = std::move(next.difference.changes);
     std::ranges::move(changed_rule_files(running, policies, parts_.config),
                       std::back_inserter(changes));
+    auto* const cluster = parts_.modules.find<ClusterModule>();
+    if (cluster != nullptr && cluster->cluster().take_keys_of_file(next.keys)) {
+        changes.push_back("[cluster] keyring: now " + std::to_string(next.keys.size()) + " keys");
+    }
     parts_.publisher.publish(parts_.clock.now_ms());
     return Json{
         {"path", parts_.config.path}, {"changes", std::move(changes)}, {"result", "applied"}};

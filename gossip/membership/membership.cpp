@@ -109,6 +109,19 @@ tl::expected<std::uint32_t, std::string> Membership::ask_keys(KeyAction action,
     return state_->layer().ask_keys(action, key, now_ms);
 }
 
+std::uint64_t Membership::key_changes() const {
+    return state_->layer().key_changes();
+}
+
+void Membership::answer_key_changes(const std::string& failure) {
+    state_->layer().answer_key_changes(failure);
+}
+
+void Membership::replace_keyring(seal::Keyring keyring) {
+    state_->keyring() = std::move(keyring);
+    state_->emit({.kind = MemberEventKind::keys_changed});
+}
+
 void Membership::send_direct(std::string_view member, std::string_view payload) {
     state_->layer().send_direct(member, payload);
 }

@@ -86,6 +86,12 @@ class Membership {
     [[nodiscard]] tl::expected<std::uint32_t, std::string> ask_keys(KeyAction action,
                                                                     std::string_view key,
                                                                     std::uint64_t now_ms);
+    // With the option saves_keys: counts the requests to change keys. Each needs the keyring saved.
+    [[nodiscard]] std::uint64_t key_changes() const;
+    // Answers all of them. `failure` empty: the keyring is saved.
+    void answer_key_changes(const std::string& failure);
+    // Of this member only.
+    void replace_keyring(seal::Keyring keyring);
 
     // Sends one datagram to a member. It may be lost. Members without direct messages ignore it.
     void send_direct(std::string_view member, std::string_view payload);

@@ -118,6 +118,8 @@ struct MembershipOptions {
     // A failed member may return at another address at once; see rivals.h. False, as in memberlist:
     // only after Timing::gossip_to_dead_ms, and every other address is a conflict until then.
     bool members_move = false;
+    // A request to change keys is answered only by Membership::answer_key_changes().
+    bool saves_keys = false;
     bool refuse_plaintext = true;         // if there are keys
     std::uint64_t reconnect_ms = 30'000;  // interval of attempts to reach a random failed member
     std::uint64_t reconnect_soon_ms = 1'000;  // the same for recently failed members

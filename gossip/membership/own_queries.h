@@ -51,6 +51,8 @@ class OwnQueries {
     // Must not be called if full().
     void add(OwnQuery query) { queries_.push_back(std::move(query)); }
 
+    [[nodiscard]] const OwnQuery& newest() const { return queries_.back(); }
+
     // True: the member had not answered yet. `query` is then the query that it answers.
     [[nodiscard]] bool take_answer(LamportTime time,
                                    std::uint32_t id,

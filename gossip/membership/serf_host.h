@@ -129,6 +129,10 @@ class UserLayer {
     [[nodiscard]] virtual tl::expected<std::uint32_t, std::string> ask_keys(
         KeyAction action, std::string_view key, std::uint64_t now_ms) = 0;
 
+    [[nodiscard]] virtual std::uint64_t key_changes() const { return 0; }
+
+    virtual void answer_key_changes(const std::string& /*failure*/) {}
+
     // --- direct messages; see Membership ---
     virtual void send_direct(std::string_view member, std::string_view payload) = 0;
     [[nodiscard]] virtual std::vector<std::pair<std::string, std::string>> take_direct() = 0;

@@ -57,6 +57,9 @@ class SerfLayer final : public UserLayer {
                                                                     std::string_view key,
                                                                     std::uint64_t now_ms) override;
 
+    [[nodiscard]] std::uint64_t key_changes() const override { return key_changes_; }
+
+    void answer_key_changes(const std::string& failure) override;
     void send_direct(std::string_view member, std::string_view payload) override;
     [[nodiscard]] std::vector<std::pair<std::string, std::string>> take_direct() override;
 
@@ -107,6 +110,9 @@ class SerfLayer final : public UserLayer {
     void answer_internal(const Query& query, const SocketAddress& to);
     void answer_conflict(const Query& query, const SocketAddress& to);
     void answer_keys(const Query& query, const SocketAddress& to, KeyAction action);
+    void answer_when_saved(KeyAction action,
+                           const KeyResponse& response,
+                           std::function<void(const KeyResponse&)> answer);
     void respond(const Query& query,
                  const SocketAddress& to,
                  std::uint32_t flags,
@@ -130,6 +136,9 @@ class SerfLayer final : public UserLayer {
     EventBuffer events_;
     QueryBuffer queries_;
     OwnQueries own_queries_;
+    // Each answers a change of keys that is not saved yet.
+    std::vector<std::function<void(const KeyResponse&)>> unsaved_;
+    std::uint64_t key_changes_ = 0;
     std::vector<std::string> prunes_;
     std::vector<std::pair<std::string, std::string>> direct_;
     BroadcastNumber leave_number_ = 0;

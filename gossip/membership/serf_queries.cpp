@@ -130,8 +130,31 @@ void SerfLayer::answer_keys(const Query& query, const SocketAddress& to, KeyActi
     if (outcome.changed) {
         host_.emit({.kind = MemberEventKind::keys_changed});
     }
-    const QueryResponse envelope{.time = query.time, .id = query.id, .from = host_.options().name};
-    respond(query, to, 0, fitting(std::move(outcome.response), envelope));
+    answer_when_saved(action, outcome.response, [this, query, to](const KeyResponse& response) {
+        const QueryResponse envelope{
+            .time = query.time, .id = query.id, .from = host_.options().name};
+        respond(query, to, 0, fitting(response, envelope));
+    });
+}
+
+// While the disk hangs, further changes get no answer.
+void SerfLayer::answer_when_saved(KeyAction action,
+                                  const KeyResponse& response,
+                                  std::function<void(const KeyResponse&)> answer) {
+    if (action == KeyAction::list || !response.result || !host_.options().saves_keys) {
+        answer(response);
+        return;
+    }
+    ++key_changes_;
+    if (unsaved_.size() < 4 * OwnQueries::kQueriesMax) {
+        unsaved_.push_back(std::move(answer));
+    }
+}
+
+void SerfLayer::answer_key_changes(const std::string& failure) {
+    for (const auto& answer : std::exchange(unsaved_, {})) {
+        answer({.result = failure.empty(), .message = failure});
+    }
 }
 
 void SerfLayer::respond(const Query& query,
@@ -226,12 +249,20 @@ tl::expected<std::uint32_t, std::string> SerfLayer::ask_keys(KeyAction action,
     if (outcome.changed) {
         host_.emit({.kind = MemberEventKind::keys_changed});
     }
-    KeyQuestion question{.action = action, .number = ++questions_};
-    count_keys(question, host_.options().name, outcome.response);
-    OwnQuery own{.answered = {host_.options().name}, .question = std::move(question)};
+    OwnQuery own{.question = KeyQuestion{.action = action, .number = ++questions_}};
     if (!ask(std::move(own), query_name_of(action), encode_serf(KeyRequest{raw}), now_ms)) {
         return tl::unexpected(std::string("The query does not fit a datagram."));
     }
+    const OwnQuery& asked = own_queries_.newest();
+    answer_when_saved(
+        action,
+        outcome.response,
+        [this, time = asked.time, id = asked.id](const KeyResponse& response) {
+            if (OwnQuery* query = nullptr;
+                own_queries_.take_answer(time, id, host_.options().name, query)) {
+                count_keys(std::get<KeyQuestion>(query->question), host_.options().name, response);
+            }
+        });
     return questions_;
 }
 
