@@ -317,7 +317,10 @@ Router::Result Router::open_devices() {
     auto& ports = get<Ports>();
     return get<StoreModule>()
         .open_file()
-        .and_then([&ports] { return ports.open_devices(); })
+        .and_then([this, &ports] {
+            config_.cluster.default_node = get<StoreModule>().default_node();
+            return ports.open_devices();
+        })
         .and_then([this, &ports] {
             return get<Workers>().create(ports.queues(), get<AgentsModule>().capabilities().sets());
         });

@@ -51,11 +51,14 @@ class ConfigReader {
     }
 
   private:
-    // A file without an address and a name is for many routers. Their host names tell them apart.
+    // A file without a name may be for many routers. Their host names tell them apart.
     void name_node() {
-        if (!config_.cluster.address_choice.empty() && config_.cluster.node.empty() &&
+        ClusterConfig& cluster = config_.cluster;
+        if (cluster.address && cluster.node.empty() &&
             !findings_.has_key(findings_.line_of(SectionKind::system), "name")) {
-            config_.cluster.node = own_host_name();
+            const std::string host = own_host_name();
+            cluster.default_node =
+                is_node_name(host) || !cluster.address_choice.empty() ? host : "";
         }
     }
 

@@ -159,7 +159,7 @@ enum class ClusterProfile : std::uint8_t { lan, wan, local, fast };
 struct ClusterConfig {                          // [cluster]; without an address there is no cluster
     std::optional<routing::IpAddress> address;  // management address, on a kernel interface
     std::string name = "posthaste";             // of the cluster; routers of others are refused
-    std::string node;                           // of this router; empty: system.name
+    std::string node;                           // of this router; see cluster_node()
     std::uint16_t port = 7946;                  // membership, UDP and TCP
     std::uint16_t route_port = 7947;            // route plane, TCP
     std::vector<std::string> seeds;             // ADDRESS or ADDRESS:PORT
@@ -172,6 +172,8 @@ struct ClusterConfig {                          // [cluster]; without an address
     std::string announce_fabric;
     std::uint16_t announce_route_port = 0;  // 0: route_port
     std::string address_choice;  // not a key: auto or the network, if `address` was chosen by it
+    // Not a key. If the file has no name: the host's name, or the one that the store has.
+    std::string default_node;
     std::uint16_t routers_max = 256;
     std::uint32_t claims_max = 1'048'576;  // of all routers, with their capability sets
     std::uint64_t max_version_drift = 1'000;

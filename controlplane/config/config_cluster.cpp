@@ -79,7 +79,9 @@ void check_claims(const Config& config, Findings& findings) {
 }  // namespace
 
 std::string cluster_node(const Config& config) {
-    return config.cluster.node.empty() ? config.system.name : config.cluster.node;
+    const ClusterConfig& cluster = config.cluster;
+    const std::string& node = cluster.node.empty() ? cluster.default_node : cluster.node;
+    return node.empty() ? config.system.name : node;
 }
 
 std::optional<routing::IpAddress> cluster_fabric_address(const Config& config) {
@@ -150,7 +152,8 @@ void check_cluster(const Config& config, Findings& findings) {
         findings.add(
             line,
             "cluster",
-            (cluster.node.empty() ? "[system] name '" : "the host name '") + cluster_node(config) +
+            (cluster.default_node.empty() ? "[system] name '" : "the host name '") +
+                cluster_node(config) +
                 "' is not a valid node name; allowed: node = a name of A-Z, a-z, 0-9, '.' and '-'");
     }
     check_seeds(cluster, findings);

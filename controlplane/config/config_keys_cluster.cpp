@@ -33,8 +33,8 @@ constexpr KeyRow kClusterKeys[] = {
          .rule = TextRule::node,
          .example = "west-1",
          .help = "Name of this router in the cluster. It must be unique "
-                 "and must never change. Not set: [system] name. If that is not set either, and "
-                 "address is auto or a network: the host name."}),
+                 "and must never change. Not set: [system] name. If that is not set either: the "
+                 "name under which the store has run, or else the host name."}),
     field<&ClusterConfig::port>(
         {.name = "port",
          .min = 1,

@@ -74,6 +74,7 @@ void Reload::read_file() {
                 errors = read_keys(*next);
                 if (running != nullptr) {
                     keep_queues_of_absent_interfaces(*running, next->config);
+                    next->config.cluster.default_node = running->cluster.default_node;
                     next->difference = compare_configs(*running, next->config);
                     next->statics = static_changes(*running, next->config);
                 }

@@ -61,6 +61,9 @@ class Store {
     // 1 if it cannot be read now. Do not send it to others before load() has returned.
     [[nodiscard]] std::uint64_t generation_counter() const noexcept { return counter_; }
 
+    // See StoreOptions::keeps_node.
+    [[nodiscard]] const std::string& node() const noexcept { return thread_->node(); }
+
     // Whether put() would accept a change.
     [[nodiscard]] bool has_room() const { return thread_->has_room(); }
 

@@ -10,6 +10,7 @@
 #include <tuple>
 #include <utility>
 
+#include <sstream>
 #include "controlplane/store/database.h"
 
 namespace posthaste::controlplane {
@@ -249,6 +250,21 @@ tl::expected<void, std::string> StoreFile::prepare_writing() {
 
 std::string StoreFile::error(std::string_view doing) const {
     return "store " + path_ + ": " + std::string(doing) + ": " + reason(handles_->database.get());
+}
+
+// Neither kind of name has a space.
+std::vector<std::string> StoreFile::nodes_of(std::string_view cluster) {
+    std::istringstream rows(ask(handles_->database.get(),
+                                "SELECT coalesce(group_concat(cluster || ' ' || node, ' '), '') "
+                                "FROM (SELECT * FROM life ORDER BY counter DESC)")
+                                .value_or(""));
+    std::vector<std::string> nodes;
+    for (std::string of, node; rows >> of >> node;) {
+        if (of == cluster) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes;
 }
 
 tl::expected<std::uint64_t, std::string> StoreFile::last_counter(std::string_view cluster,

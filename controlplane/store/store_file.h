@@ -42,6 +42,8 @@ class StoreFile {
     StoreFile(const StoreFile&) = delete;
     StoreFile& operator=(const StoreFile&) = delete;
 
+    // The names under which routers of the cluster have run with this file, the most used first.
+    [[nodiscard]] std::vector<std::string> nodes_of(std::string_view cluster);
     // The generation counter of this router's latest run, from this file; 0: there was none.
     [[nodiscard]] tl::expected<std::uint64_t, std::string> last_counter(std::string_view cluster,
                                                                         std::string_view node);

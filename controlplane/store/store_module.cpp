@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "controlplane/config/config_values.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/core/tables.h"
@@ -105,6 +106,13 @@ tl::expected<void, std::string> StoreModule::open_file() {
     options.commit_ms = config.store.commit_ms;
     options.cluster = config.cluster.name;
     options.node = cluster_node(config);
+    // With a chosen address, the default of [system] name is from runs outside a cluster.
+    if (!config.cluster.default_node.empty()) {
+        options.keeps_node = [is_chosen =
+                                  !config.cluster.address_choice.empty()](const std::string& node) {
+            return is_node_name(node) && !(is_chosen && node == SystemConfig{}.name);
+        };
+    }
     auto opened = Store::open(options);
     if (!opened.has_value()) {
         return tl::unexpected(opened.error());
@@ -120,6 +128,11 @@ tl::expected<void, std::string> StoreModule::open_file() {
     }
     adoption_.reset();
     return {};
+}
+
+std::string StoreModule::default_node() const {
+    const std::string& of_host = parts_.config.cluster.default_node;
+    return store_ == nullptr || of_host.empty() ? of_host : store_->node();
 }
 
 tl::expected<void, std::string> StoreModule::configure(const Config& config,

@@ -45,6 +45,8 @@ class StoreModule final : public Module {
 
     // Opens the file of the [store], if there is one. Call it before configure().
     [[nodiscard]] tl::expected<void, std::string> open_file();
+    // ClusterConfig::default_node, as the opened file decides it.
+    [[nodiscard]] std::string default_node() const;
 
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
                                                             std::uint64_t now_ms) override;

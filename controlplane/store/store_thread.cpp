@@ -254,7 +254,8 @@ void StoreThread::open(Lock& lock) {
     }
     if (opened) {
         file_ = std::move(*opened);
-        const auto last = file_->last_counter(options_.cluster, options_.node);
+        choose_node();
+        const auto last = file_->last_counter(options_.cluster, node_);
         if (last) {
             counter = *last + 1;
             file_bytes = file_->bytes();
@@ -270,6 +271,18 @@ void StoreThread::open(Lock& lock) {
         if (!error.disk) {
             refuse(error.text);
         }
+    }
+}
+
+void StoreThread::choose_node() {
+    if (!options_.keeps_node) {
+        return;
+    }
+    const std::vector<std::string> nodes = file_->nodes_of(options_.cluster);
+    const auto kept = std::ranges::find_if(nodes, options_.keeps_node);
+    const Lock lock(mutex_);
+    if (!opened_ && !late_ && kept != nodes.end() && std::ranges::count(nodes, node_) == 0) {
+        node_ = *kept;
     }
 }
 
@@ -296,7 +309,7 @@ bool StoreThread::make_ready(Lock& lock) {
     }
     if (wanted_) {
         lock.unlock();
-        const auto counted = file_->next_counter(options_.cluster, options_.node);
+        const auto counted = file_->next_counter(options_.cluster, node_);
         lock.lock();
         if (!counted) {
             // The router forwards all the same: others can tell runs with the same counter apart.

@@ -16,6 +16,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include <functional>
 #include "controlplane/files/descriptor.h"
 #include "controlplane/store/store_copy.h"
 #include "controlplane/store/store_file.h"
@@ -27,6 +28,8 @@ struct StoreOptions {
     std::uint32_t commit_ms = 2;
     std::string cluster;  // with `node`: the router whose generations are counted
     std::string node;
+    // If set, and the file has not run under `node`: chooses among the names under which it has.
+    std::function<bool(const std::string&)> keeps_node{};
 };
 
 class StoreThread : public std::enable_shared_from_this<StoreThread> {
@@ -45,6 +48,9 @@ class StoreThread : public std::enable_shared_from_this<StoreThread> {
 
     // An error: a person must change something before the file can be used.
     [[nodiscard]] tl::expected<void, std::string> await_open();
+
+    [[nodiscard]] const std::string& node() const noexcept { return node_; }
+
     // The next agents of the file. Empty: these were all, or the others follow in take_late().
     [[nodiscard]] tl::expected<std::vector<StoredAgent>, std::string> next_agents();
     // Writes the queued changes, unless the disk fails. False: the thread hangs.
@@ -85,6 +91,7 @@ class StoreThread : public std::enable_shared_from_this<StoreThread> {
 
     void run();
     void open(Lock& lock);
+    void choose_node();
     [[nodiscard]] bool make_ready(Lock& lock);
     [[nodiscard]] tl::expected<void, std::string> read_agents(Lock& lock);
     void write_changes(Lock& lock);
@@ -97,6 +104,7 @@ class StoreThread : public std::enable_shared_from_this<StoreThread> {
     void note(const std::string& failure);
 
     const StoreOptions options_;
+    std::string node_ = options_.node;  // it stays once await_open() has returned
     const Descriptor event_;
 
     // The thread's own.
