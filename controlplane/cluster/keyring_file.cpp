@@ -80,7 +80,7 @@ tl::expected<std::vector<std::string>, std::string> parse_keyring(std::string_vi
 }
 
 tl::expected<std::vector<std::string>, std::string> read_keyring(const std::string& path) {
-    const auto text = read_private_file(path);
+    const auto text = read_private_file(path, PrivateFile::keyring);
     if (!text) {
         return tl::unexpected("keyring " + path + ": " + text.error());
     }

@@ -3,19 +3,19 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 
 #include "controlplane/files/descriptor.h"
+#include "tools/client/c/host/secret_access.h"
 
 namespace posthaste::controlplane {
 
 namespace {
 
-constexpr std::size_t kPrivateBytesMax = 16 * 1'024;
+constexpr std::size_t kKeyringBytesMax = 16 * 1'024;
 
 tl::unexpected<std::string> unreadable_file() {
     const int error = errno;
@@ -25,26 +25,23 @@ tl::unexpected<std::string> unreadable_file() {
                           (error == EACCES ? cure : ""));
 }
 
-// Docker, Podman and Kubernetes mount secrets there, read-only, with an owner and a mode that the
-// container's user cannot choose. Only the container sees the mount.
-bool is_container_secret(int fd, const std::string& path) {
-    struct statvfs mount {};
-
-    return path.starts_with("/run/secrets/") && path.find("/../") == std::string::npos &&
-           ::fstatvfs(fd, &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0;
-}
-
-tl::expected<std::string, std::string> read_if_private(int fd, const std::string& path) {
+tl::expected<std::string, std::string> read_if_private(int fd,
+                                                       const std::string& path,
+                                                       PrivateFile kind) {
     struct stat about {};
 
     if (::fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
         return tl::unexpected(std::string("not a regular file."));
     }
-    if ((about.st_mode & (S_IRWXG | S_IRWXO)) != 0 && !is_container_secret(fd, path)) {
+    const bool is_keyring = kind == PrivateFile::keyring;
+    const std::size_t bytes_max =
+        is_keyring ? kKeyringBytesMax : std::size_t{SECRET_FILE_BYTES_MAX};
+    if (!may_hold_secret(fd, path.c_str(), about.st_mode) ||
+        (is_keyring && (about.st_mode & S_IRWXG) != 0 && !is_mounted_secret(fd, path.c_str()))) {
         return tl::unexpected(
             std::string("other users have access to the file; allowed: mode 0600 or 0400."));
     }
-    std::string text(kPrivateBytesMax + 1, '\0');
+    std::string text(bytes_max + 1, '\0');
     for (std::size_t length = 0; length < text.size();) {
         const ssize_t got = ::read(fd, text.data() + length, text.size() - length);
         if (got < 0 && errno != EINTR) {
@@ -55,19 +52,20 @@ tl::expected<std::string, std::string> read_if_private(int fd, const std::string
         }
         length += got < 0 ? 0 : static_cast<std::size_t>(got);
     }
-    return tl::unexpected("the file is too long; allowed: " + std::to_string(kPrivateBytesMax) +
+    return tl::unexpected("the file is too long; allowed: " + std::to_string(bytes_max) +
                           " bytes.");
 }
 
 }  // namespace
 
-tl::expected<std::string, std::string> read_private_file(const std::string& path) {
+tl::expected<std::string, std::string> read_private_file(const std::string& path,
+                                                         PrivateFile kind) {
     // O_NONBLOCK: opening a pipe would otherwise wait for a writer.
     const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     if (!file.is_open()) {
         return unreadable_file();
     }
-    return read_if_private(file.get(), path);
+    return read_if_private(file.get(), path, kind);
 }
 
 }  // namespace posthaste::controlplane

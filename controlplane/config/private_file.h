@@ -2,13 +2,19 @@
 // Reads a small file with keys or secrets.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <tl/expected.hpp>
 
 namespace posthaste::controlplane {
 
-// It must be a regular file of 16 KiB at most, to which only its owner has access. A read-only
-// mount below /run/secrets may have any mode. The error does not repeat the path.
-[[nodiscard]] tl::expected<std::string, std::string> read_private_file(const std::string& path);
+enum class PrivateFile : std::uint8_t {
+    secret,   // agents read it too
+    keyring,  // not even the file's group may have access
+};
+
+// The error is one sentence, without the path.
+[[nodiscard]] tl::expected<std::string, std::string> read_private_file(
+    const std::string& path, PrivateFile kind = PrivateFile::secret);
 
 }  // namespace posthaste::controlplane

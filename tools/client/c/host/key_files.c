@@ -14,9 +14,10 @@
 #include <unistd.h>
 
 #include "host/libcrypto.h"
+#include "host/secret_access.h"
 #include "protocol/base/identity.h"
 
-enum { FILE_MAX = 64 << 10, SECRET_MIN = 32 };
+enum { FILE_MAX = SECRET_FILE_BYTES_MAX, SECRET_MIN = 32 };
 
 /* The text of a file, without a byte order mark, and with an LF added. */
 struct text {
@@ -53,7 +54,7 @@ static struct text* read_private(const char* path, char* cause) {
     struct text* text = NULL;
     if (opened && (!S_ISREG(status.st_mode) || status.st_size > FILE_MAX)) {
         snprintf(cause, CAUSE_MAX, "not a regular file of at most 64 KiB");
-    } else if (opened && (status.st_mode & S_IRWXO) != 0) {
+    } else if (opened && !may_hold_secret(fd, path, status.st_mode)) {
         snprintf(cause, CAUSE_MAX, "other users have access to it; use chmod 600");
     } else if (!opened || (text = read_text(fd)) == NULL) {
         snprintf(cause, CAUSE_MAX, "%s", strerror(errno));

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Which files may hold a secret. The router, the clients and the link all use this rule. */
+#pragma once
+
+#include <stdbool.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+enum { SECRET_FILE_BYTES_MAX = 64 << 10 };
+
+/* Docker, Podman and Kubernetes mount secrets there, read-only, with an owner and a mode that the
+ * container's user cannot choose. Only the container sees the mount. */
+static inline bool is_mounted_secret(int fd, const char* path) {
+    const char* const below = strstr(path, "/var/") == path ? path + strlen("/var") : path;
+    struct statvfs mount;
+    return strstr(below, "/run/secrets/") == below && !strstr(below, "/../") &&
+           fstatvfs(fd, &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0;
+}
+
+/* A group may share a secret. */
+static inline bool may_hold_secret(int fd, const char* path, mode_t mode) {
+    return (mode & S_IRWXO) == 0 || is_mounted_secret(fd, path);
+}
