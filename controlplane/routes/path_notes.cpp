@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "controlplane/process/log.h"
+#include "controlplane/routes/path_health.h"
 
 namespace posthaste::controlplane {
 
@@ -98,6 +99,8 @@ void PathNotes::note(const MtuProbes::Change& change) {
     add_event(NotedKind::path_mtu_changed, slot->config.name, mtu + " bytes to " + path);
     if (change.mtu == change.port_mtu) {
         log_notice("packets of " + mtu + " bytes arrive at " + where + " again");
+    } else if (parts_.config.ports[slot->port].is_socket() && change.mtu >= kNarrowBelow) {
+        log_notice("the path to " + where + " has an MTU of " + mtu);  // as overlay networks have
     } else {
         log_warning("packets of " + std::to_string(change.port_mtu) +
                     " bytes are lost on the way to " + where + ": the path has an MTU of " + mtu +

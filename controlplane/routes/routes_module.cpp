@@ -12,11 +12,11 @@ namespace posthaste::controlplane {
 
 namespace {
 
-// The most next hops that need ARP or ND: routers, and agents without a MAC address.
+// The most next hops that need ARP or ND: routers, and the hosts of agents without a MAC address.
 std::size_t next_hops_after(const RouterTable& table,
                             const Config& next,
                             const StaticChanges& changes) {
-    return next.routers.size() + table.members_alone() + changes.agents_without_mac +
+    return next.routers.size() + table.members_alone() + changes.hosts_without_mac +
            table.operator_next_hops();
 }
 

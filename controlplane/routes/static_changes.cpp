@@ -2,6 +2,7 @@
 #include "controlplane/routes/static_changes.h"
 
 #include <algorithm>
+#include <set>
 #include <unordered_map>
 
 namespace posthaste::controlplane {
@@ -46,14 +47,18 @@ StaticChanges static_changes(const Config& running, const Config& next) {
                    before.shared_address == after.shared_address &&
                    before.shared_address6 == after.shared_address6;
         });
-    const auto lacks_mac = [](const AgentConfig& agent) { return !agent.mac.has_value(); };
+    std::set<std::pair<std::string_view, routing::IpAddress>> hosts;
+    for (const AgentConfig& agent : next.static_agents) {
+        if (!agent.mac) {
+            hosts.emplace(agent.port, agent.address);
+        }
+    }
     return {.agents = changed_sections(running.static_agents, next.static_agents, readdressed),
             .routes = changed_sections(running.routes, next.routes, false),
             // A larger neighbour table may have room for paths that were left out.
             .routers = running.routers != next.routers || running.ports != next.ports ||
                        running.neighbours != next.neighbours,
-            .agents_without_mac =
-                static_cast<std::size_t>(std::ranges::count_if(next.static_agents, lacks_mac))};
+            .hosts_without_mac = hosts.size()};
 }
 
 }  // namespace posthaste::controlplane

@@ -19,8 +19,8 @@ struct StaticChanges {
 
     Sections agents;
     Sections routes;
-    bool routers = true;                 // the paths to routers may differ
-    std::size_t agents_without_mac = 0;  // all of the next configuration
+    bool routers = true;                // the paths to routers may differ
+    std::size_t hosts_without_mac = 0;  // of all agents of the next configuration
 };
 
 // From tables that have `running`. Any thread.
