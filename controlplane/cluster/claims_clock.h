@@ -3,7 +3,7 @@
 // times, so it follows the wall clock.
 //
 // Timers use it, too. So it never goes back, but runs a sixteenth faster or slower until the two
-// agree again. It leaps only if the machine started without the date.
+// agree again. It leaps only if the machine started without the date, or has slept.
 #pragma once
 
 #include <algorithm>
@@ -18,6 +18,15 @@ class ClaimsClock {
 
     // The same difference, read again.
     void follow(std::uint64_t ahead_ms) noexcept { goal_ = ahead_ms; }
+
+    // After follow(). `slept_ms`: all the time for which the machine has slept since its start.
+    // The router's own clock stands still in some kinds of sleep.
+    void note_sleep(std::uint64_t slept_ms) noexcept {
+        if (slept_ms > slept_ms_) {
+            ahead_ms_ = std::clamp(goal_, ahead_ms_, ahead_ms_ + slept_ms - slept_ms_);
+            slept_ms_ = slept_ms;
+        }
+    }
 
     // The time at the instant `now_ms` of the router's own clock.
     [[nodiscard]] std::uint64_t ms(std::uint64_t now_ms) noexcept {
@@ -45,6 +54,7 @@ class ClaimsClock {
     std::uint64_t ahead_ms_;
     std::uint64_t goal_;
     std::uint64_t adjusted_ms_ = 0;
+    std::uint64_t slept_ms_ = 0;
 };
 
 }  // namespace posthaste::controlplane

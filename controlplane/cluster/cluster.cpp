@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <ctime>
 #include <utility>
 
 #include "controlplane/cluster/cluster_options.h"
@@ -17,6 +18,18 @@ namespace {
 using gossip::membership::MemberEvent;
 
 constexpr unsigned kBindAttempts = 16;
+
+// Only CLOCK_BOOTTIME counts while the machine sleeps. It is read first, so a delay is no sleep.
+std::uint64_t slept_ms() noexcept {
+    const auto ms_of = [](clockid_t clock) {
+        timespec time{};
+        clock_gettime(clock, &time);
+        return time.tv_sec * 1'000 + time.tv_nsec / 1'000'000;
+    };
+    const std::int64_t since_boot = ms_of(CLOCK_BOOTTIME);
+    return static_cast<std::uint64_t>(
+        std::max<std::int64_t>(since_boot - ms_of(CLOCK_MONOTONIC), 0));
+}
 
 struct MemberSockets {
     Descriptor datagrams;
@@ -142,6 +155,14 @@ int Cluster::epoll_fd() const noexcept {
 }
 
 bool Cluster::turn(std::uint64_t now_ms) {
+    for (const auto& [name, text] : take_direct(kCallMe.front())) {
+        const auto& all = transport_->routers.all();
+        const auto asker =
+            std::ranges::find(all, name, [](const auto& each) { return each.second.name; });
+        if (asker != all.end()) {
+            transport_->update_session(asker->second, now_ms);
+        }
+    }
     return transport_->turn(now_ms);
 }
 
@@ -212,6 +233,7 @@ std::uint64_t Cluster::claims_ms(std::uint64_t now_ms) const noexcept {
 
 void Cluster::follow_wall_clock(std::uint64_t ahead_ms) noexcept {
     transport_->claims_clock.follow(ahead_ms);
+    transport_->claims_clock.note_sleep(slept_ms());
 }
 
 SocketAddress Cluster::address() const noexcept {

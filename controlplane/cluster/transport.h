@@ -20,6 +20,10 @@
 
 namespace posthaste::controlplane {
 
+// A direct message to the router that opens the route connection. After a very short power cut,
+// nothing else tells it that its connection is dead.
+inline constexpr std::string_view kCallMe = "C";
+
 class Cluster::Transport {
   public:
     struct Parts {

@@ -36,6 +36,16 @@ TEST(claims_clock, a_date_that_is_wrong_for_a_second_changes_little) {
     }
 }
 
+TEST(claims_clock, leaps_by_the_time_for_which_the_machine_has_slept) {
+    ClaimsClock clock(kWallMs);
+    clock.note_sleep(5'000);
+    EXPECT_EQ(clock.ms(0), kWallMs) << "the router's own clock ran in this sleep";
+    clock.follow(kWallMs + 90'000);
+    clock.note_sleep(65'000);
+    clock.note_sleep(65'000);
+    EXPECT_EQ(clock.ms(0), kWallMs + 60'000);
+}
+
 TEST(claims_clock, leaps_when_the_date_was_missing) {
     ClaimsClock clock(0);
     clock.follow(kWallMs);
