@@ -95,7 +95,7 @@ static void take_move(struct transport* transport, uint64_t now) {
 /* Only a connected socket has a route. 0: not known. */
 static unsigned mtu_towards(const struct router_address* router) {
     const struct socket_address to = socket_address_of(router, family_of(router));
-    int fd = system_socket(to.any.sa_family, 1);
+    int fd = transport_socket(to.any.sa_family);
     const unsigned mtu =
         fd >= 0 && connect(fd, &to.any, to.bytes) == 0 ? system_mtu(fd, to.any.sa_family) : 0;
     close_fd(&fd);

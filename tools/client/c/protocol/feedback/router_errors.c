@@ -110,6 +110,22 @@ static uint64_t believed_stopped_at(const struct path* peer) {
     return frame_at + (frame_at > peer->denied_at ? kStoppedButHeard : kStopped);
 }
 
+/* A message could reach a new process of that agent before those that the old one has in hand. */
+static void retry_with_ping(ph_core* core, struct path* peer) {
+    if (peer->ping == NULL) {
+        peer->pinged_at = 0;
+        provider_ping(core, peer);
+    }
+    struct delivery* const former = peer->retried;
+    if (peer->ping != NULL && peer->ping != former) {
+        peer->retried = peer->ping;
+        delivery_back_off(core, peer->ping, REPEATING);
+        if (former->state != IN_HAND) {
+            delivery_resend(core, former, true);
+        }
+    }
+}
+
 /* The router does not find the destination. One message tries again for all. */
 static void absent(ph_core* core, struct delivery* delivery, const struct frame* frame) {
     struct path* const path = delivery->path;
@@ -147,6 +163,7 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     path->denied_at = earlier(path->denied_at, core->now);
     const bool stopped = code == PH_NO_PROVIDER && is_direct(delivery);
     if (stopped && core->now < believed_stopped_at(path)) {
+        retry_with_ping(core, path);
         path->retried->retry.at = earlier(path->retried->retry.at, believed_stopped_at(path));
         delivery_set_timer(core, path->retried);
         return;
