@@ -7,7 +7,7 @@ import os
 import sys
 from collections.abc import Iterator
 
-from .version import VERSION
+from .version import UNKNOWN, VERSION
 
 NAME = "libposthaste.1.dylib" if sys.platform == "darwin" else "libposthaste.so.1"
 PACKAGE = os.path.dirname(os.path.realpath(__file__))
@@ -20,13 +20,15 @@ EDITABLE_FOLDER = "posthaste.libs"  # on Python's path; `pip install -e` puts th
 def fault_of(name: str) -> str | None:
     """Why this package cannot use a library. None: it can."""
     other_version = f"{name} is of another version"
+    # A copy of the package does not know its version, so it takes any library that tells one.
+    wanted = "" if VERSION == UNKNOWN else VERSION
     try:
         if name != NAME:
             # A loaded library stays, and the loader would return it for NAME too. One with a
             # sanitizer may end the process. So the file is searched first.
             with open(name, "rb") as file:
                 content = file.read()
-            if not all(f"{text}\0".encode() in content for text in (VERSION, "ph_version")):
+            if not all(f"{text}\0".encode() in content for text in (wanted, "ph_version")):
                 return other_version
             if any(f"{function}\0".encode() in content and not hasattr(ctypes.CDLL(None), function)
                    for function in SANITIZERS):
@@ -37,7 +39,7 @@ def fault_of(name: str) -> str | None:
     if not hasattr(library, "ph_version"):
         return other_version
     library.ph_version.restype = ctypes.c_char_p
-    return None if library.ph_version() == VERSION.encode() else other_version
+    return None if wanted in ("", library.ph_version().decode()) else other_version
 
 
 def chosen() -> str | None:
