@@ -3,12 +3,12 @@
 //
 // Exit codes: 0 success; 1 the file is malformed, or the start failed; 2 the configuration or
 // the command line is invalid.
-#include <cstdio>
-#include <string_view>
-
 #include <cpuid.h>
 #include <unistd.h>
 #include <csignal>
+#include <cstdio>
+#include <string_view>
+
 #include "controlplane/event_loop.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/monitoring/open_metrics.h"

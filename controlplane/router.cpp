@@ -166,7 +166,7 @@ tl::expected<std::unique_ptr<Router>, std::string> Router::open(const RouterStar
             .and_then([&router] { return router->open_cluster(); })
             .and_then([&router, &start] {
                 router->add_operation(start.log_level);
-                return router->get<ReloadModule>().apply(start.config, start.policies);
+                return router->get<ReloadModule>().apply(Config(router->config_), start.policies);
             });
     if (!opened.has_value()) {
         return tl::unexpected(opened.error());
@@ -287,6 +287,7 @@ void Router::add_agents() {
         {config_, tables, *publisher_, io, neighbours, identity.ownership(), agents.registrar()});
     add<SilenceModule>({tables,
                         *publisher_,
+                        get<Workers>(),
                         io,
                         get<PortCommands>().rates(),
                         neighbours,

@@ -16,7 +16,7 @@ constexpr std::uint64_t kSilenceRoundMs = 1'500;  // in which it looks at each a
 constexpr std::uint64_t kLateAfterMs = 1'250;     // since the last heartbeat
 constexpr std::uint64_t kSilentAfterMs = 3'100;
 constexpr std::uint64_t kAskAgainMs = 500;
-constexpr std::uint64_t kStoodStillMs = 500;  // between two turns
+constexpr std::uint64_t kStoodStillMs = 500;  // between two turns, or two loops of a worker
 // For a provider that is asked, and for all after the router was behind.
 constexpr std::uint64_t kTimeToAnswerMs = kSilentAfterMs - kLateAfterMs;
 constexpr std::uint8_t kPromptLooks = 2;
@@ -62,7 +62,7 @@ bool SilenceModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
         return false;
     }
     const std::uint64_t passed_ms = now_ms - std::exchange(now_ms_, now_ms);
-    behind_ms_ = passed_ms > kStoodStillMs || parts_.io.is_sender_still()
+    behind_ms_ = is_worker_still() || passed_ms > kStoodStillMs
                      ? now_ms
                      : std::max(behind_ms_, parts_.rates.overloaded_ms());
     if (!is_crowded()) {
@@ -75,6 +75,19 @@ bool SilenceModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
         next = follow(next->first, next->second) ? std::next(next) : watched_.erase(next);
     }
     return false;
+}
+
+bool SilenceModule::is_worker_still() {
+    loops_.resize(parts_.workers.size());
+    bool is_still = false;
+    auto seen = loops_.begin();
+    for (const auto& worker : parts_.workers) {
+        auto& [loops, since_ms] = *seen++;
+        const std::uint64_t count = worker->counters().loops.read();
+        since_ms = std::exchange(loops, count) == count ? since_ms : now_ms_;
+        is_still |= now_ms_ > since_ms + kStoodStillMs;
+    }
+    return is_still;
 }
 
 bool SilenceModule::is_crowded() const {

@@ -6,11 +6,13 @@
 #pragma once
 
 #include <map>
+#include <vector>
 
 #include "controlplane/agents/capabilities.h"
 #include "controlplane/core/frame_io.h"
 #include "controlplane/core/module.h"
 #include "controlplane/core/tables.h"
+#include "controlplane/core/workers.h"
 #include "controlplane/neighbours/neighbours_module.h"
 #include "controlplane/ports/rates.h"
 #include "controlplane/routes/fib_maintenance.h"
@@ -22,6 +24,7 @@ class SilenceModule final : public Module {
     struct Parts {
         Tables& tables;
         const Publisher& publisher;
+        const Workers& workers;
         FrameIo& io;
         const Rates& rates;
         NeighboursModule& neighbours;
@@ -44,6 +47,7 @@ class SilenceModule final : public Module {
         std::optional<routing::Load> load{};  // its own, once it counts as silent
     };
 
+    [[nodiscard]] bool is_worker_still();
     [[nodiscard]] bool is_crowded() const;
     [[nodiscard]] std::uint64_t heard_ms(const routing::AgentRecord& agent) const;
     [[nodiscard]] bool has_rivals(const routing::AgentRecord& provider) const;
@@ -62,6 +66,7 @@ class SilenceModule final : public Module {
     std::size_t bucket_ = 0;
     std::uint64_t now_ms_ = 0;     // of the last turn
     std::uint64_t behind_ms_ = 0;  // when this router may last have missed heartbeats
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> loops_;  // of each worker, and since when
 };
 
 }  // namespace posthaste::controlplane

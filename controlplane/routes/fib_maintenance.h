@@ -11,12 +11,12 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <span>
 #include <unordered_set>
 #include <utility>
 #include <vector>
 
-#include <functional>
 #include "controlplane/routes/rekeying.h"
 #include "controlplane/routes/route_waits.h"
 #include "controlplane/routes/top_talkers.h"

@@ -7,10 +7,10 @@
 #include <filesystem>
 #include <limits>
 #include <optional>
+#include <sstream>
 #include <tuple>
 #include <utility>
 
-#include <sstream>
 #include "controlplane/store/database.h"
 
 namespace posthaste::controlplane {

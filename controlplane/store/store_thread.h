@@ -10,13 +10,13 @@
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <tl/expected.hpp>
 #include <vector>
 
-#include <functional>
 #include "controlplane/files/descriptor.h"
 #include "controlplane/store/store_copy.h"
 #include "controlplane/store/store_file.h"

@@ -52,6 +52,7 @@ bool admit_router(Burst& burst,
     }
     const auto key = forwarding.path_proofs->verify(payload, subject, hash);
     if (!key) {
+        burst.path_tests.clear(lane);  // it is no sign that a cluster misses this router
         return false;
     }
     sources.add(source);

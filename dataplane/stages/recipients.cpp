@@ -3,8 +3,8 @@
 
 #include <algorithm>
 #include <bit>
-
 #include <bitset>
+
 #include "dataplane/stages/access.h"
 #include "dataplane/stages/capability.h"
 #include "dataplane/stages/recipient_mark.h"

@@ -5,13 +5,13 @@
 // A test may also ask for a detour to a third router. The control thread answers such a test.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include <array>
 #include "routing/frame/frame.h"
 
 namespace posthaste::routing {
