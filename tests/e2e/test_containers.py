@@ -159,3 +159,56 @@ def test_only_a_read_only_secret_may_be_open_to_others(lab):
     assert router.run("--check").returncode == 0
     router.namespace.secrets = "rw"
     assert "other users have access to the file" in router.run("--check").stderr
+
+
+def edit(router, old, new):
+    router.ini.write_text(router.ini.read_text().replace(old, new))
+
+
+@pytest.mark.timed
+def test_a_running_router_follows_its_address(lab):
+    site = Boxes(lab)
+    site.publish(router1="10.89.0.11")
+    one, two = (site.router(f"router{n}", f"10.89.0.1{n}").start() for n in (1, 2))
+    await_linked(one, router2="10.89.0.12")
+    two.namespace.move("10.89.0.22")
+    await_linked(one, router2="10.89.0.22")
+    await_delivery(site.agent("10.89.0.11"), site.agent("10.89.0.22"))
+    assert two.stop() == 0
+
+
+@pytest.mark.timed
+def test_routers_meet_through_published_ports(lab):
+    """The host publishes them under other numbers, and masquerades with random ports."""
+    site, routers = Boxes(lab), []
+    site.host.sysctl(net__ipv4__ip_forward=1)
+    site.host.address("lo", "192.0.2.1/32")
+    for n in (1, 2):
+        site.host.address("bridge0", f"10.89.{n}.1/24")
+        router = site.router(f"router{n}", f"10.89.{n}.2")
+        for network in ("192.0.2.1", "10.89.0.1"):
+            router.namespace.space.ip("route", "add", network, "via", f"10.89.{n}.1")
+        rules = "".join(f"meta l4proto {{ tcp, udp }} th dport {n}{port} ip daddr 192.0.2.1 "
+                        f"dnat to 10.89.{n}.2:{port}; " for port in (7946, 7947, 4748))
+        site.host.run("nft", f"table ip r{n} {{ chain a {{ type nat hook prerouting priority -100; "
+                      f"{rules}}}; chain b {{ type nat hook postrouting priority 100; "
+                      "ct status dnat masquerade random; }; }")
+        edit(router, "seeds = router1, router2, router3",
+             f"seeds = 192.0.2.1:17946, 192.0.2.1:27946\nannounce = 192.0.2.1:{n}7946\n"
+             f"announce_route_port = {n}7947\nannounce_fabric = 192.0.2.1:{n}4748")
+        routers.append(router.start())
+    await_linked(routers[0], router2="192.0.2.1")
+    first, second = site.agent("10.89.1.2"), site.agent("10.89.2.2")
+    await_delivery(first, second)
+    await_delivery(second, first)
+    wait_until(lambda: not any(router.findings() for router in routers),
+               what=lambda: f"health, not {[router.findings() for router in routers]}")
+
+
+def test_a_router_has_its_host_s_name_unless_its_store_has_another(lab):
+    router = Boxes(lab).router("router1", "10.89.0.11")
+    edit(router, "address = auto", "address = 10.89.0.11")
+    for host in ("router1", "renamed"):
+        router.namespace.name = host
+        assert router.start().command("show", "version")["node"] == "router1"
+        assert router.stop() == 0

@@ -100,6 +100,9 @@ std::string value_of(Draw& draw, const KeyRow& key) {
         case KeyType::flags:
             return draw.chance(50) ? "dotall" : "utf8, caseless";
         case KeyType::text:
+            if (key.rule == TextRule::endpoint) {
+                return key.name == "announce" ? word_of(draw, "203.0.113.1, 203.0.113.1:80") : "";
+            }
             if (key.rule == TextRule::listen) {
                 return word_of(draw, "off, 0.0.0.0, 10.9.0.1:80, [::1]:9747");
             }

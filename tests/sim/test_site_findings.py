@@ -24,6 +24,33 @@ FINDINGS = {
         ([f"pause r2 while a successor starts {at}" for at in ("there", "elsewhere")], (1, 2, 3)),
     "a request stays with a provider that died with its router":
         (["a provider dies with r2"], (1, 2, 3)),
+    "a provider on a vanished host keeps its share": (["a provider's host vanishes"], (1, 2, 3)),
+    "a lost NAT entry makes a request begin twice": (["NAT forgets a busy provider"], (1, 2, 3)),
+    "a stranger answers for a dead router": (["a stranger gets the addresses of r3"], (1,)),
+    "a router with a wrong key is ready": (["r3 restarts with a wrong key"], (1,)),
+}
+# The fault that broke a rule in the site of each seed.
+SEEDS = {
+    1780: "r2 starts without mgmt + edge MTU 1300 on the way",
+    1793: "5% loss + a provider forges answers",
+    1803: "mgmt r1 cut + edge MTU 1300 on the way",
+    1841: "power cut r3 + edge MTU 1300 on the way",
+    1954: "r2 starts without mgmt + edge r1 flaps",
+    2030: "r1 starts without mgmt + edge MTU 1300 on the way",
+    2039: "all networks r1 cut",
+    2040: "r2 starts without mgmt + edge MTU 1300 on the way",
+    2081: "gateway MTU 1400 with ICMP + fabric r1 cut",
+    2090: "power cut r3 + edge MTU 1300 on the way",
+    2137: "power cut r2 in a write",
+    2169: "r1 starts without mgmt + edge MTU 1300 on the way",
+    2200: "stop r1 + kill r2",
+    2222: "fabric r2 cut + edge r1 cut",
+    2242: "a host's link delays",
+    2352: "gateway MTU 1400 with ICMP + fabric r1 cannot hear",
+    2422: "stop r1",
+    2574: "fabric r1 cut",
+    2584: "fabric r1 cannot hear + 5% loss",
+    2730: "power cut r2 in a write",
 }
 
 
@@ -34,7 +61,12 @@ def test_it_no_longer_happens_that(build, name):
         run(build, seed, faults, scenario=Scenario()).check()
 
 
-@pytest.mark.parametrize("seconds", [0.8, 1.2, 1.6, 2.4, 3.2])
+@pytest.mark.parametrize("seed", SEEDS)
+def test_the_site_of_a_seed_survives_its_fault(build, seed):
+    run(build, seed, [SEEDS[seed]] * 2).check()
+
+
+@pytest.mark.parametrize("seconds", [0.2, 0.5, 0.8, 1.2, 1.6, 2.4, 3.2])
 @pytest.mark.parametrize("end", ["kill", "cut_power"])
 def test_a_router_that_restarts_before_it_counts_as_failed_gets_routes_at_once(build, end, seconds):
     with opened(build, 1, Scenario()) as (site, agents):
@@ -112,3 +144,14 @@ def test_an_agent_that_has_moved_to_a_masked_router_does_not_count_as_stopped(bu
             agents.clock.let_pass(4)
         agents.clock.wait_until(lambda: stream.outcome, pause=0.1)
         assert stream.outcome == "ok"
+
+
+@pytest.mark.parametrize("seconds", [9, 20, 40])
+def test_a_path_returns_soon_to_a_router_that_started_without_its_fabric(build, seconds):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        with site.faults.cut(2, "fabric"), site.faults.start_without(1, "fabric"):
+            site.faults.kill(2).undo()
+            agents.clock.let_pass(seconds)
+        agents.clock.let_pass(2)
+        assert [row["state"] for row in site.routers[1].command("show", "paths")] == ["up"] * 2

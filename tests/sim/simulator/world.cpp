@@ -104,6 +104,9 @@ Json World::set_host(const Json& command) {
     take(command, "gateway", host.gateway);
     take(command, "forwards", host.forwards);
     take(command, "available_kb", host.available_kb);
+    if (command.contains("wall_error")) {
+        host.wall_error = static_cast<Time>(command["wall_error"].get<std::int64_t>()) * kSecond;
+    }
     take(command, "disk_full", host.disk.is_full);
     take_span(command, "spare_thread_delay", host.spare_thread_delay);
     take_span(command, "sync_time", host.disk.sync_time);

@@ -10,7 +10,7 @@ from history.record import LINGERING
 from history.rounds import Rounds
 from history.rules_health import OUTAGE_SECONDS
 from lab.router import AdminError
-from lab.site import R1, R2, R3
+from lab.site import R1, R2, R3, SHARED
 
 from .agents import VirtualProcesses
 from .laboratory import VirtualRouter
@@ -93,6 +93,9 @@ class VirtualRounds(Rounds):
             places = {name: view.get(key) for name, view in views.items()}
             if len({*places.values()}) != 1 or None in places.values():
                 yield f"the routers have {agent.name} at {places}"
+            elif agent.recorded.agent.routers == (SHARED,) and not site.sockets:
+                if places["r1"] != "r1":
+                    yield f"{agent.name} has not followed the shared address to r1"
         if (masters := site.masters()) != site.expected_masters():
             yield f"the masters of the shared address are {masters}"
         yield from self._cluster_check().values()

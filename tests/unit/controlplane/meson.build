@@ -110,6 +110,7 @@ test(
       'shared_address/shared_addresses_test.cpp',
       'shared_address/virtual_router_test.cpp',
       'site_address/kernel_packets_test.cpp',
+      'site_address/bgp_sessions_test.cpp',
       'start_check_test.cpp',
       'store/deferred_changes_test.cpp',
       'store/kept_sessions_test.cpp',

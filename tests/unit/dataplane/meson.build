@@ -4,6 +4,7 @@ test(
     'unit-dataplane',
     [
       'burst/lane_mask_test.cpp',
+      'burst/fabric_sources_test.cpp',
       'burst/tx_backlog_test.cpp',
       'overload/shed_budget_test.cpp',
       'poll_time_test.cpp',

@@ -29,6 +29,7 @@ test(
       'frame/path_test_test.cpp',
       'frame/rewrite_test.cpp',
       'identity/tag_batch_test.cpp',
+      'identity/path_proofs_test.cpp',
       'lookup/host_table_test.cpp',
       'lookup/key_hash_test.cpp',
       'lookup/router_mask_test.cpp',

@@ -212,7 +212,8 @@ int ioctl(int fd, unsigned long request, ...) noexcept {
     if (!is_simulated(fd) || request != SIOCGSTAMP) {
         return real_call(SYS_ioctl, fd, request, value);
     }
-    *static_cast<timeval*>(value) = wall_time_of(file_of<Socket>(fd).last_came_at);
+    *static_cast<timeval*>(value) =
+        wall_time_of(file_of<Socket>(fd).last_came_at + Process::running().host().wall_error);
     return 0;
 }
 

@@ -20,6 +20,7 @@
 #include "tests/sim/simulator/calls/descriptors.h"
 #include "tests/sim/simulator/kernel/process.h"
 #include "tests/sim/simulator/kernel/real_call.h"
+#include "tests/sim/simulator/network/host.h"
 
 using namespace posthaste::sim;
 
@@ -31,6 +32,10 @@ Time time_of(const timespec& time) {
     return static_cast<Time>(time.tv_sec) * kSecond + static_cast<Time>(time.tv_nsec);
 }
 
+Time wall_error() {
+    return Thread::running == nullptr ? 0 : Process::running().host().wall_error;
+}
+
 // Those of a condition variable or a futex.
 Waiters& waiters_at(const void* address) {
     static std::unordered_map<const void*, Waiters> all;
@@ -39,9 +44,10 @@ Waiters& waiters_at(const void* address) {
 
 // Returns 0 or ETIMEDOUT.
 int wait_at(const void* address, clockid_t clock, const timespec* deadline) {
-    const Time until = deadline == nullptr
-                           ? kNever
-                           : time_of(*deadline) - (clock == CLOCK_REALTIME ? kWallAhead : 0);
+    const Time until =
+        deadline == nullptr
+            ? kNever
+            : time_of(*deadline) - (clock == CLOCK_REALTIME ? kWallAhead + wall_error() : 0);
     waiters_at(address).join();
     Thread::running->wait(until);
     waiters_at(address).leave();  // the address may be used again
@@ -76,14 +82,15 @@ extern "C" {
 // --- time: a thread takes no processor time ---
 
 int clock_gettime(clockid_t clock, timespec* time) noexcept {
-    const Time value =
-        clock == CLOCK_THREAD_CPUTIME_ID ? 0 : now() + (clock == CLOCK_REALTIME ? kWallAhead : 0);
+    const Time value = clock == CLOCK_THREAD_CPUTIME_ID
+                           ? 0
+                           : now() + (clock == CLOCK_REALTIME ? kWallAhead + wall_error() : 0);
     *time = {static_cast<time_t>(value / kSecond), static_cast<long>(value % kSecond)};
     return 0;
 }
 
 int gettimeofday(timeval* time, void* /*zone*/) noexcept {
-    *time = wall_time_of(now());
+    *time = wall_time_of(now() + wall_error());
     return 0;
 }
 

@@ -38,6 +38,7 @@ class Host {
     Ip gateway = 0;
     bool forwards = false;
     std::uint64_t available_kb = 0;  // of memory; 0: the host does not tell
+    Time wall_error = 0;             // of its wall clock, modulo 2^64
     Time spare_thread_delay = 0;     // of each wake-up, except for main threads and lcores
     Disk disk;
     Udp udp{*this};

@@ -132,7 +132,10 @@ class Udp::UdpSocket final : public Socket {
             error = errors_.empty() ? 0 : static_cast<int>(errors_.front().report.error.ee_errno);
             add_control(message, SOL_IP, IP_RECVERR, first.report);
         } else if (message.msg_control != nullptr && option(SOL_SOCKET, SO_TIMESTAMP) != 0) {
-            add_control(message, SOL_SOCKET, SCM_TIMESTAMP, wall_time_of(first.came_at));
+            add_control(message,
+                        SOL_SOCKET,
+                        SCM_TIMESTAMP,
+                        wall_time_of(first.came_at + udp_.host_.wall_error));
         }
         return scatter(first.data, message);
     }

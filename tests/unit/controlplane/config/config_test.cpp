@@ -254,6 +254,20 @@ TEST(config, a_hundred_thousand_routes_are_no_trouble) {
     EXPECT_EQ(good(text).routes.size(), 100'000U);
 }
 
+TEST(config, tables_follow_the_agents_unless_their_keys_are_set) {
+    const std::string text = std::string(kTwoFabrics) +
+                             "[agents]\nagents_max = 4000000\n"
+                             "local_agents_max = 2000000\n[cluster]\naddress = 192.0.2.1\n";
+    const Config sized = good(text);
+    EXPECT_EQ(sized.cluster.claims_max, 10'000'000U);
+    EXPECT_EQ(sized.capabilities.names_max, 400'000U);
+    EXPECT_EQ(sized.capabilities.providers_max, 20'000'000U);
+    EXPECT_EQ(sized.neighbours.neighbours_max, 20'000U);
+    const Config told = good(text + "claims_max = 2048\n[capabilities]\nnames_max = 100\n");
+    EXPECT_EQ(told.cluster.claims_max, 2'048U);
+    EXPECT_EQ(told.capabilities.names_max, 100U);
+}
+
 TEST(config, more_static_agents_than_claims_are_none_a_cluster_can_be_told_of) {
     std::string text = std::string(kTwoFabrics) +
                        "[port e0]\ndevice = net_null2\nrole = edge\naddresses = 10.0.0.1/24\n"
