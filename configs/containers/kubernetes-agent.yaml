@@ -58,4 +58,4 @@ spec:
       secret:
         secretName: posthaste-tenants
         items: [{key: shop, path: secret}]  # the pod gets no secret of another tenant
-        defaultMode: 288  # 0440; an agent refuses the default, which lets all users read
+        defaultMode: 288  # 0440

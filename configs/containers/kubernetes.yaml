@@ -1,5 +1,5 @@
 # Three routers that form a cluster. They need a keyring: see tools/docs/sockets.md#kubernetes.
-# Agents in the same namespace reach a router by the name `posthaste`.
+# Agents in the same namespace reach a router by the name `posthaste-routers` or `posthaste`.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -18,7 +18,6 @@ data:
     address = auto
     seeds = posthaste-cluster
     keyring = /run/secrets/posthaste/keyring
-    claims_max = 65536
 
     [store]
     path = /var/lib/posthaste/store.db
@@ -61,7 +60,20 @@ spec:
   ports:
     - {name: agents, port: 4747, protocol: UDP}
 ---
-# The fabric port trusts what it receives, so only routers may reach it.
+# For agents, too: the addresses of all ready routers. With it, an agent leaves a dead router
+# without waiting for Kubernetes to notice.
+apiVersion: v1
+kind: Service
+metadata:
+  name: posthaste-routers
+  labels: {app.kubernetes.io/name: posthaste}
+spec:
+  clusterIP: None
+  selector: {app.kubernetes.io/name: posthaste}
+  ports:
+    - {name: agents, port: 4747, protocol: UDP}
+---
+# The fabric port trusts the source addresses of routers, so only routers may reach it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
