@@ -215,6 +215,7 @@ controlplane_lib = static_library(
     'trace/tracing.cpp',
     'config/socket_defaults.cpp',
     'config/table_defaults.cpp',
+    'cluster/keyring_file.cpp',
   ],
   cpp_args: steering,
   dependencies: [
@@ -222,6 +223,7 @@ controlplane_lib = static_library(
     crypto,
     dpdk,
     gossip_claims,
+    gossip_seal,
     iniparser,
     mnl,
     nlohmann_json,

@@ -18,7 +18,7 @@ namespace posthaste::controlplane {
 
 namespace {
 
-constexpr std::string_view kFirstLine =
+constexpr std::string_view kKeyringComment =
     "# Keys of the cluster, the primary first. Rewritten when keys change.\n";
 
 std::string failure(const ReplaceError& failed) {
@@ -88,7 +88,7 @@ tl::expected<std::vector<std::string>, std::string> read_keyring(const std::stri
 }
 
 std::string keyring_text(std::span<const std::string> keys) {
-    std::string text(kFirstLine);
+    std::string text(kKeyringComment);
     for (const std::string& key : keys) {
         text += gossip::seal::key_text(key) + "\n";
     }

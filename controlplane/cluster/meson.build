@@ -5,7 +5,6 @@ cluster_sources = files(
   'cluster_alarm.cpp',
   'cluster_options.cpp',
   'datagrams.cpp',
-  'keyring_file.cpp',
   'keyring_writer.cpp',
   'member_streams.cpp',
   'route_links.cpp',

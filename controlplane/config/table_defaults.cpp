@@ -5,11 +5,6 @@
 
 namespace posthaste::controlplane {
 
-std::uint32_t local_agents_of(const AgentsConfig& agents) noexcept {
-    return agents.local_agents_max != 0 ? std::min(agents.local_agents_max, agents.agents_max)
-                                        : agents.agents_max;
-}
-
 void apply_table_defaults(Config& config, const Findings& findings) {
     const auto is_set = [&findings](SectionKind section, std::string_view key) {
         return findings.has_key(findings.line_of(section), key);
