@@ -118,24 +118,19 @@ void Neighbours::ask_host(std::uint16_t port, const routing::IpAddress& ip, cons
     }
 }
 
+// A silent router gets no message that would start the next try, so its interval does not grow.
 void Neighbours::fail(Place at, std::uint64_t now_ms) {
     Entry& entry = at->second;
     ++counters_.failures;
     entry.state = NeighbourState::failed;
     entry.mac.reset();
     entry.failed_at_ms = now_ms;
-    const std::uint32_t doublings = std::min(entry.failures, 5U);
-    ++entry.failures;
+    const auto is_router = [this](auto slot) { return slots_[slot].wanted.udp_port != 0; };
+    const std::uint32_t doublings_max = std::ranges::any_of(entry.adjacencies, is_router) ? 0 : 5;
+    const std::uint32_t doublings = std::min(entry.failures++, doublings_max);
     holds_.drop(entry.id, Drop::neighbour_unresolved, output_.dropped);
     update_adjacencies(entry);
     stranded_.insert(stranded_.end(), entry.adjacencies.begin(), entry.adjacencies.end());
-    // A router gets no messages while it does not answer, so none would start the next try.
-    if (std::ranges::any_of(entry.adjacencies, [this](std::uint16_t slot) {
-            return slots_[slot].wanted.udp_port != 0;
-        })) {
-        set_timer(at, now_ms + kFailedBackoffMs);
-        return;
-    }
     set_timer(at, now_ms + std::min(kFailedBackoffMs << doublings, kRetryIntervalMaxMs));
 }
 

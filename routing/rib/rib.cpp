@@ -17,6 +17,20 @@ constexpr std::size_t share_of(std::uint16_t port) noexcept {
     return port + std::size_t{1};
 }
 
+std::optional<RibError> check_local(std::size_t agents, const RibLimits& limits) {
+    if (agents < limits.local_max) {
+        return std::nullopt;
+    }
+    return rib_error(
+        ErrorCode::overloaded,
+        "the router is full (local_agents_max is " + std::to_string(limits.local_max) + ")");
+}
+
+bool is_described_alike(const Registration& held, const Registration& wanted) {
+    return held.name == wanted.name && held.origin == wanted.origin && held.multi == wanted.multi &&
+           held.credentials.has_owner_of(wanted.credentials);
+}
+
 }  // namespace
 
 Rib::Rib(const RibLimits& limits, const KeyHash::Key& key)
@@ -56,27 +70,20 @@ tl::expected<RegisterOutcome, RibError> Rib::register_agent(Registration registr
 }
 
 Rib::Outcome Rib::add(Registration&& registration, std::uint64_t now_ms) {
-    if (auto full = check_room(registration.agent)) {
-        return tl::unexpected(std::move(*full));
-    }
-    if (agents_.size() >= limits_.local_max) {
-        return tl::unexpected(rib_error(
-            ErrorCode::overloaded,
-            "the router is full (local_agents_max is " + std::to_string(limits_.local_max) + ")"));
-    }
-    if (auto full = check_port(registration)) {
-        return tl::unexpected(std::move(*full));
-    }
     const TableUser user = user_of(registration, tenant_slots_);
-    if (auto full = check_tenant(
-            *this, Shared::agents, user, 1, routes_.contains(registration.agent) ? 1 : 0)) {
+    const unsigned routed = routes_.contains(registration.agent) ? 1 : 0;
+    auto full = check_room(registration.agent);
+    full = full ? full : check_local(agents_.size(), limits_);
+    full = full ? full : check_port(registration);
+    full = full ? full : check_tenant(*this, Shared::agents, user, 1, routed);
+    if (full) {
         return tl::unexpected(std::move(*full));
     }
     auto offers = hold_offers(user, registration.offers, 0);
     if (!offers) {
         return tl::unexpected(std::move(offers.error()));
     }
-    both_ += routes_.contains(registration.agent) ? 1 : 0;
+    both_ += routed;
     AgentRecord& record = agents_[registration.agent];
     record.registration = std::move(registration);
     record.registration.offers = std::vector<Offer>();  // frees the memory, unlike = {}
@@ -126,9 +133,7 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
         return tl::unexpected(std::move(offers.error()));
     }
     const bool reoffered = *offers != record.offers;
-    const bool recast = restated || held.name != wanted.name || held.origin != wanted.origin ||
-                        held.multi != wanted.multi || reoffered ||
-                        !held.credentials.has_owner_of(wanted.credentials);
+    const bool recast = restated || reoffered || !is_described_alike(held, wanted);
     const bool changed = recast || held.epoch != wanted.epoch;
     const bool rekeyed = held.credentials.session != wanted.credentials.session;
     if (left.port != wanted.endpoint.port) {

@@ -8,6 +8,8 @@ namespace posthaste::routing {
 
 namespace {
 
+constexpr std::size_t kAgentsAtOnce = 512;  // the next errors reach the others
+
 // Agents without a lease send no heartbeats, so they would stay unreachable. After a crash of this
 // router, a living agent may have closed its socket while it tried its other routers. It gets time
 // to register again.
@@ -19,13 +21,22 @@ bool may_become_unreachable(const AgentRecord& record, std::uint64_t now_ms) {
     return held.origin == Origin::registered && !record.unreachable && !may_return;
 }
 
+// The error comes from a nearer host than the agent, and no heartbeat is missing yet.
+bool is_doubtful(const AgentRecord& record,
+                 std::uint8_t ip_hop_limit,
+                 std::uint64_t heartbeat_ms,
+                 std::uint64_t now_ms) {
+    const Registration& held = record.registration;
+    return held.ip_hop_limit != 0 && ip_hop_limit > held.ip_hop_limit &&
+           !held.credentials.owner.is_none() && now_ms < record.heard_ms + heartbeat_ms + 300;
+}
+
 }  // namespace
 
 std::size_t Rib::set_unreachable(const Endpoint& at,
                                  std::uint64_t now_ms,
                                  const LastHeard& last_heard,
                                  std::uint8_t ip_hop_limit) {
-    const std::uint64_t missed_ms = heartbeat_ms() + 300;
     std::size_t count = 0;
     for (AgentRecord* const record : agents_at(at)) {
         if (!may_become_unreachable(*record, now_ms)) {
@@ -33,9 +44,7 @@ std::size_t Rib::set_unreachable(const Endpoint& at,
         }
         // Heartbeats from before the refused message must not revive the agent.
         Leases::read_heartbeat(*record, now_ms, last_heard(record->registration.agent));
-        const Registration& held = record->registration;
-        if (held.ip_hop_limit != 0 && ip_hop_limit > held.ip_hop_limit &&
-            !held.credentials.owner.is_none() && now_ms < record->heard_ms + missed_ms) {
+        if (is_doubtful(*record, ip_hop_limit, heartbeat_ms(), now_ms)) {
             continue;
         }
         unreachable_.insert(record->registration.agent);
@@ -66,7 +75,6 @@ std::size_t Rib::revive(std::uint64_t now_ms, const LastHeard& last_heard, std::
 }
 
 std::vector<AgentRecord*> Rib::agents_at(const Endpoint& at) {
-    constexpr std::size_t kAgentsAtOnce = 512;
     return endpoints_.find(at, kAgentsAtOnce);
 }
 

@@ -323,8 +323,8 @@ TEST_F(neighbours, ask_again_and_then_give_up_for_growing_intervals) {
     box_.set_port(0, without_reports, now_);
     up_to(now_ + Neighbours::kAnnounceIntervalMs);  // out of the way
     sent();
-    const auto slot = acquire(host_);
-    up_to(now_ + 300);  // retries + 1 requests, 100 ms apart
+    const auto slot = *box_.acquire(0, host_, 0, now_);  // of a static agent
+    up_to(now_ + 300);                                   // retries + 1 requests, 100 ms apart
     EXPECT_EQ(sent().size(), 3U);
     EXPECT_EQ(row(host_).state, NeighbourState::failed);
     EXPECT_EQ(box_.counters().failures, 1U);

@@ -74,9 +74,11 @@ TEST(parse_neighbour, refused_messages_go_to_the_control_thread_and_no_other_err
         const FrameBytes frame = refusal(spec, kUdpPortDefault);
         expect_neighbour(frame);
         EXPECT_EQ(parse(refusal(spec, 4748)).drop, Drop::wrong_protocol);
-        FrameBytes host_unreachable = frame;
-        host_unreachable[udp_offset(frame) + 1] = 1;
-        EXPECT_EQ(parse(host_unreachable).drop, Drop::wrong_protocol);
+        FrameBytes other = frame;
+        other[udp_offset(frame) + 1] = 0;  // no route to the host
+        EXPECT_EQ(parse(other).drop, Drop::none);
+        other[udp_offset(frame) + 1] = 2;
+        EXPECT_EQ(parse(other).drop, Drop::wrong_protocol);
         // Each shorter quote, with an IP length that fits.
         const std::size_t quote = udp_offset(frame) + 8;
         const std::size_t whole = spec.source_ip.family == Family::ipv4 ? 28 : 48;
