@@ -7,12 +7,18 @@ from posthaste_client import Malformed
 
 from .history import SECONDS, History
 from .processes import Process
+from .released_core import ReleasedCore
 
 FLAGS_AT, HEADER_BYTES = 8, 64
 DAMAGED_TYPES = (1, 20, 22)  # messages, query replies, errors
 
 
 class DamagedProcess(Process):
+    def __init__(self, *arguments, **options):
+        super().__init__(*arguments, **options)
+        if isinstance(self.core, ReleasedCore):
+            self.core.refuse_reports_of_unsent_messages(Malformed)
+
     def _arrive(self, datagram):
         random = self.clock.random
         if datagram[3] in DAMAGED_TYPES and random.random() < 0.08:

@@ -36,6 +36,16 @@ class ReleasedCore:
         self.core.registration.settings.capabilities = offers
         self.core.registration.start(now)
 
+    def refuse_reports_of_unsent_messages(self, error):
+        """It would loop without end. Only a damaged number makes a receiver send such a report."""
+        reports, conclude = self.core.reports, self.core.reports._conclude
+
+        def checked(delivery, now):
+            if delivery.state == self.package.reports.WAITING:
+                raise error("the report covers a message that is not sent yet")
+            conclude(delivery, now)
+        reports._conclude = checked
+
     def _moved(self, router):
         self.router = router
 
