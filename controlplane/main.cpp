@@ -33,7 +33,7 @@ namespace {
 using namespace posthaste::controlplane;
 
 // DPDK is compiled for SSE4.2, and its libraries run code before main(). This runs before them.
-[[gnu::target("arch=x86-64"), gnu::no_sanitize("address", "thread", "undefined")]] void
+__attribute__((target("arch=x86-64"), no_sanitize("address", "thread", "undefined"))) void
 require_cpu() {
     constexpr unsigned kNeeded = bit_SSSE3 | bit_SSE4_1 | bit_SSE4_2 | bit_POPCNT;
     static constexpr char kText[] =

@@ -278,7 +278,8 @@ class CompileFlags:
         language = "c" if neighbour.endswith(".c") else "c++"
         kind = [f"-x{language}-header"] if path.endswith(".h") else []
         # The inline functions of a C header are for the files that include it.
-        unused = ["-Wno-unused-function"] if kind and language == "c" else []
+        is_of_c = language == "c" or path.startswith("tools/client/c/")
+        unused = ["-Wno-unused-function"] if kind and is_of_c else []
         return [*kind, *self.by_source[neighbour], *unused]
 
 

@@ -7,7 +7,7 @@ import os
 import sys
 from collections.abc import Iterator
 
-from .version import UNKNOWN, VERSION
+from .version import VERSION
 
 NAME = "libposthaste.1.dylib" if sys.platform == "darwin" else "libposthaste.so.1"
 PACKAGE = os.path.dirname(os.path.realpath(__file__))
@@ -21,7 +21,7 @@ def fault_of(name: str) -> str | None:
     """Why this package cannot use a library. None: it can."""
     other_version = f"{name} is of another version"
     # A copy of the package does not know its version, so it takes any library that tells one.
-    wanted = "" if VERSION == UNKNOWN else VERSION
+    wanted = "" if VERSION.startswith("0+") else VERSION
     try:
         if name != NAME:
             # A loaded library stays, and the loader would return it for NAME too. One with a

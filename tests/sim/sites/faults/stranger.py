@@ -19,7 +19,7 @@ from ..virtual_site import VirtualSite
 def take_over(has_our_seeds: bool, site: VirtualSite, agents: VirtualProcesses) -> Fault:
     """With our seeds it is a router of ours that has got a wrong key."""
     key = base64.b64encode(site.lab.dice.randbytes(32)).decode()
-    cluster = {"keyring": site.private_file("other.keyring", key)}
+    cluster: dict[str, Any] = {"keyring": site.private_file("other.keyring", key)}
     changes: dict[str, Any] = {"cluster": cluster, "store": None}
     if not has_our_seeds:
         elsewhere = {"addresses": "10.7.0.99/24", "shared_address": None,
