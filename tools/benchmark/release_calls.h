@@ -14,6 +14,7 @@
 #include "tools/benchmark/scenario.h"
 
 #ifndef POSTHASTE_REFERENCE_RELEASE
+#include "dataplane/burst/fabric_sources.h"
 #include "dataplane/stages/cache_samples.h"
 #include "routing/lookup/cache_admission.h"
 #endif
@@ -35,6 +36,14 @@ struct WorkerTables {
     options.vector_lanes = scenario.vector_lanes;
     return std::make_unique<dataplane::Worker>(
         options, tables.forwarding, tables.fib, tables.sets, tables.qsbr);
+}
+
+// Fabric ports then take frames only from this address, as in a cluster.
+inline void admit_only(const routing::IpAddress& router, dataplane::ForwardingState& state) {
+    const auto sources =
+        std::make_shared<dataplane::FabricSources>(routing::RouterMask::kRoutersMax, 1);
+    sources->add(sources->key_of(router));
+    state.fabric_sources = sources;
 }
 
 // Fills a partial route table from a worker's samples, as the control thread does.
@@ -72,6 +81,9 @@ class SampledAdmission {
     return std::make_unique<dataplane::Worker>(
         options, tables.forwarding, tables.fib, tables.sets, tables.qsbr, std::move(resolver));
 }
+
+// Its fabric ports take all frames.
+inline void admit_only(const routing::IpAddress&, dataplane::ForwardingState&) {}
 
 // The workers of that release fill their own caches.
 struct SampledAdmission {

@@ -294,6 +294,7 @@ tl::expected<void, std::string> Rig::publish_state(Router& router) {
     auto state = std::make_unique<dataplane::ForwardingState>(
         controlplane::configured_state(scenario.config, ports));
     add_other_router(scenario, *state);
+    admit_only(host_ip(scenario.layout.family, kIngressPort, kSendersHost), *state);
     state->policies = policies->set;
     state->access =
         scenario.has_tenants ? access_table_of(scenario.config, options_.population) : nullptr;
