@@ -226,25 +226,7 @@ void AdminSession::answer(std::string_view line) {
     ongoing_id_ = std::move(call.id);
 }
 
-// A text that is too long for one answer goes in several, each with whole lines. This leaves the
-// last piece in the result.
-void AdminSession::put_start_of_text(const Json& id, Json& result) {
-    constexpr std::size_t kPieceBytes = kAnswerBytesMax / 8 * 7;  // escapes take the rest
-    auto& piece = result["text"].get_ref<std::string&>();
-    const std::string whole = std::move(piece);
-    std::string_view rest = whole;
-    while (rest.size() > kPieceBytes && rest.find('\n') < kPieceBytes) {
-        piece = rest.substr(0, rest.rfind('\n', kPieceBytes) + 1);
-        rest.remove_prefix(piece.size());
-        output_.append(to_answer(id, result, true));
-    }
-    piece = rest;
-}
-
 void AdminSession::put(const Json& id, Outcome outcome, bool more) {
-    if (outcome && outcome->contains("text") && outcome->at("text").is_string()) {
-        put_start_of_text(id, *outcome);
-    }
     std::string text = to_answer(id, std::move(outcome), more);
     if (text.size() > kAnswerBytesMax) {
         text = to_answer(id,

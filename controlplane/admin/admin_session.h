@@ -3,7 +3,7 @@
 //
 // It takes requests as bytes and returns answers as bytes (controlplane/command/protocol.h). A
 // request line has at most kRequestBytesMax bytes. While kOutputHighBytes of answers wait, no
-// request is served. So at most the answers to one request come on top of that.
+// request is served. So at most one answer of kAnswerBytesMax comes on top of that.
 #pragma once
 
 #include <cstddef>
@@ -75,7 +75,6 @@ class AdminSession {
     void answer(std::string_view line);
     void go_on(unsigned budget);
     void put(const Json& id, Outcome outcome, bool more);
-    void put_start_of_text(const Json& id, Json& result);
     void refuse_input();
 
     const Execute& execute_;
