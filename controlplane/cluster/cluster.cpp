@@ -160,6 +160,7 @@ bool Cluster::turn(std::uint64_t now_ms) {
         const auto asker =
             std::ranges::find(all, name, [](const auto& each) { return each.second.name; });
         if (asker != all.end()) {
+            transport_->links.hang_up_stale(asker->first, transport_->claims_ms(now_ms));
             transport_->update_session(asker->second, now_ms);
         }
     }

@@ -361,6 +361,15 @@ void RouteLinks::hang_up(RouterId router, std::uint64_t now_ms) {
     }
 }
 
+// Its reset would come only after TCP's next repetition, which an outage delays by seconds.
+void RouteLinks::hang_up_stale(RouterId router, std::uint64_t now_ms) {
+    constexpr std::uint64_t kNewMs = 2'000;
+    const auto found = by_router_.find(router);
+    if (found != by_router_.end() && now_ms >= links_.at(found->second).begun_ms + kNewMs) {
+        end(found->second, End::lost, now_ms);
+    }
+}
+
 void RouteLinks::call_anew(RouterId router, std::uint64_t now_ms) {
     const auto found = by_router_.find(router);
     if (found != by_router_.end() && links_.at(found->second).tcp.connecting()) {

@@ -83,6 +83,8 @@ class RouteLinks {
     bool send(const TurnBudget& budget, std::uint64_t now_ms);
     // Ends the connection to a router that has failed, or was removed from the cluster.
     void hang_up(gossip::claims::RouterId router, std::uint64_t now_ms);
+    // A router says that it has no connection with us. Ours ends, unless it is too new for that.
+    void hang_up_stale(gossip::claims::RouterId router, std::uint64_t now_ms);
     // A router is back. A call that still waits for it begins again, without a pause.
     void call_anew(gossip::claims::RouterId router, std::uint64_t now_ms);
 

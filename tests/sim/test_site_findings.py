@@ -51,6 +51,7 @@ SEEDS = {
     2574: "fabric r1 cut",
     2584: "fabric r1 cannot hear + 5% loss",
     2730: "power cut r2 in a write",
+    3586: "all networks r1 cut",
 }
 
 

@@ -128,6 +128,8 @@ class RouteNode {
 
     [[nodiscard]] const controlplane::RouteLinks& links() const { return links_; }
 
+    [[nodiscard]] controlplane::RouteLinks& links() { return links_; }
+
     [[nodiscard]] const controlplane::Routers& routers() const { return routers_; }
 
     [[nodiscard]] gossip::seal::Keyring& keyring() { return keyring_; }

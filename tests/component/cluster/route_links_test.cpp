@@ -231,6 +231,16 @@ TEST(route_links, a_router_that_fails_is_hung_up_on_and_called_again_when_it_rec
     EXPECT_TRUE(is_at(two.one, 1, two.other));
 }
 
+TEST(route_links, a_request_for_a_call_ends_only_a_connection_that_is_older) {
+    const std::uint64_t begun_ms = support::steady_ms();
+    Two two;
+    ASSERT_TRUE(two.until([&] { return two.linked(); }));
+    two.caller().links().hang_up_stale(two.called().id(), begun_ms);
+    EXPECT_EQ(two.caller().links().counters().ended, 0U);
+    two.caller().links().hang_up_stale(two.called().id(), support::steady_ms() + 2'000);
+    EXPECT_EQ(two.caller().links().counters().ended, 1U);
+}
+
 TEST(route_links, many_claims_cross_a_sealed_link) {
     Two two({.key = kLinkKey}, {.key = kLinkKey});
     constexpr std::uint32_t kAgents = 50'000;
