@@ -156,3 +156,15 @@ def test_a_path_returns_soon_to_a_router_that_started_without_its_fabric(build, 
             agents.clock.let_pass(seconds)
         agents.clock.let_pass(2)
         assert [row["state"] for row in site.routers[1].command("show", "paths")] == ["up"] * 2
+
+
+def test_an_agent_leaves_a_cut_off_router_for_one_that_it_has_not_just_lost(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        agent = agents.guest("caller", R1, R2, R3).opened()
+        with site.faults.start_without(2, "mgmt"):
+            agents.clock.let_pass(3)
+            with site.faults.cut(1, "edge"):
+                agents.clock.wait_until(lambda: agent.id in site.routers[2].agents(), pause=0.01)
+            agents.clock.let_pass(2)
+            assert agent.id in site.routers[3].agents()

@@ -2,7 +2,8 @@
 /* When a registered agent asks another router of its list whether it should move there.
  *
  * An agent at a router that is well asks those before it in the list. An agent at a router that is
- * cut off asks all others. One is asked after each heartbeat, until a round is over.
+ * cut off asks all others, and those last that it has lost on its way there. One is asked after
+ * each heartbeat, until a round is over.
  *
  * The more agents a router has, the longer is the interval that it tells them. Their rounds spread
  * by it, so that they do not all return to another router at once. */
@@ -42,7 +43,8 @@ unsigned trials_choose(ph_core* core, enum condition condition, bool urgent, uin
     while (t->left != 0 && t->next < count) {
         --t->left;
         ++t->next;
-        const unsigned router = t->next <= r->joined ? t->next - 1 : t->next;
+        const unsigned router =
+            condition == CUT_OFF ? (r->joined + t->next) % r->routers : t->next - 1;
         if (router != t->full || now >= t->full_until) {
             return router;
         }
