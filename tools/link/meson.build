@@ -38,6 +38,7 @@ link_parts = declare_dependency(
         'quic/credentials.cpp',
         'quic/ending.cpp',
         'quic/memory.cpp',
+        'quic/pieces.cpp',
         'quic/session.cpp',
         'quic/stream.cpp',
         'relay/endpoint.cpp',

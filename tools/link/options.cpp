@@ -49,6 +49,7 @@ struct Line {
     bool anyone = false;
     double timeout_s = 5;
     double drain_timeout_s = -1;
+    double silence_timeout_s = 600;
 };
 
 const CLI::Validator kNotEmpty(
@@ -95,6 +96,11 @@ void declare_limits(CLI::App& verb,
     verb.add_option("--drain-timeout",
                     line.drain_timeout_s,
                     "How long SIGTERM waits for open streams (" + drain + ")")
+        ->type_name("SECONDS")
+        ->check(kSeconds);
+    verb.add_option("--silence-timeout",
+                    line.silence_timeout_s,
+                    "How long streams outlive a lost network; give it to both ends (600)")
         ->type_name("SECONDS")
         ->check(kSeconds);
 }
@@ -163,6 +169,9 @@ std::string fault_of(const Line& line) {
                "' is no name of a capability; write lower-case words and digits, joined by / . - "
                "or _, as in mcp/files";
     }
+    if (line.silence_timeout_s < 1) {
+        return "--silence-timeout is too short; give 1 to 1000000 seconds";
+    }
     if (exposes && options.list_file.empty() && !line.anyone) {
         return "expose opens the server to other agents; list their ids with --allow FILE, or say "
                "--allow-anyone";
@@ -174,6 +183,10 @@ std::string fault_of(const Line& line) {
         return "no server listens on port 0; give its port";
     }
     return "";
+}
+
+Duration duration_of(double seconds) {
+    return duration_cast<Duration>(std::chrono::duration<double>(seconds));
 }
 
 tl::expected<Options, std::string> complete(Line line) {
@@ -196,8 +209,9 @@ tl::expected<Options, std::string> complete(Line line) {
     // An MCP client kills its server 2 s after SIGTERM.
     const bool is_stdio = options.verb == Options::Verb::connect && !options.address;
     const double drain_s = line.drain_timeout_s >= 0 ? line.drain_timeout_s : is_stdio ? 1 : 30;
-    options.drain_timeout = duration_cast<Duration>(std::chrono::duration<double>(drain_s));
-    options.timeout = duration_cast<Duration>(std::chrono::duration<double>(line.timeout_s));
+    options.drain_timeout = duration_of(drain_s);
+    options.timeout = duration_of(line.timeout_s);
+    options.silence_timeout = duration_of(line.silence_timeout_s);
     return options;
 }
 

@@ -28,6 +28,7 @@ struct Options {
     std::size_t streams_max = 0;
     Duration timeout{};
     Duration drain_timeout{};
+    Duration silence_timeout{};
 };
 
 // The error is the exit status, after the help, the version or a line that says what is wrong.

@@ -13,7 +13,10 @@ namespace posthaste::link {
 
 namespace {
 
-constexpr Duration kRegisterMax = 10s;
+constexpr Duration kRegisterCheck = 1s;
+constexpr Duration kLateRouter = 3s;
+// A router on this host needs no network, but it may start at the same time.
+constexpr Duration kLocalRouterMax = 30s;
 constexpr Duration kDeregisterMax = 1s;
 constexpr Duration kProcessesMax = 5s;  // they get SIGKILL before that
 
@@ -37,6 +40,7 @@ tl::expected<std::unique_ptr<Role>, std::string> Program::make_role() {
     const RoleContext context{.agent = agent_,
                               .credentials = credentials_,
                               .listed_as = keys_.listed_as(),
+                              .silence_max = options_.silence_timeout,
                               .less_work = [this] { advance_.schedule(); },
                               .quit = [this](int status) { quit(status); }};
     if (options_.verb == Options::Verb::connect) {
@@ -76,7 +80,7 @@ Program::Result Program::run() {
     }
     agent_.on.state = [this](ph_state state, ph_error error) { follow_state(state, error); };
     ev_now_update(EV_DEFAULT);
-    deadline_.in(kRegisterMax);
+    deadline_.every(kRegisterCheck);
     ev_run(EV_DEFAULT);
     return result_;
 }
@@ -97,8 +101,8 @@ void Program::follow_state(ph_state state, ph_error error) {
         was_lost_ = true;
         const std::string reason = agent_.take_reason();
         say(error == PH_NO_ANSWER
-                ? "the router at " + routers +
-                      " does not answer; streams wait 60 s for it, or for another --router"
+                ? "the router at " + routers + " does not answer; streams wait " +
+                      seconds_text(options_.silence_timeout) + " for it, or for another --router"
                 : "the router refuses this agent: " +
                       (reason.empty() ? ph_error_text(error) : reason) + "; it tries again");
     } else if (state == PH_TAKEN) {
@@ -118,20 +122,41 @@ void Program::lose_id() {
 }
 
 void Program::registration_failed(ph_error error) {
-    const std::string routers = options_.agent.router_list();
     const std::string reason = agent_.take_reason();
-    if (error == PH_INVALID) {
-        say("cannot find the router " + routers + "; correct --router");
-    } else if (error == PH_NO_ANSWER && reason.empty()) {
-        say("no router answers at " + routers +
-            "; start one, as with 'posthaste --listen 127.0.0.1:4747', or correct --router");
-    } else {
-        say("the router refuses this agent: " + (reason.empty() ? ph_error_text(error) : reason) +
-            (keys_.owner
-                 ? "; another link has the id of this key file, so give this one a file of its own"
-                 : "; check --key-file and --secret-file"));
+    if (phase_ == Phase::registering &&
+        (error == PH_INVALID || (error == PH_NO_ANSWER && reason.empty()))) {
+        given_up_ = error;
+        return;
     }
+    say("the router refuses this agent: " + (reason.empty() ? ph_error_text(error) : reason) +
+        (keys_.owner
+             ? "; another link has the id of this key file, so give this one a file of its own"
+             : "; check --key-file and --secret-file"));
     quit(1);
+}
+
+// An MCP client may start at login, before the network, and does not start its servers again.
+void Program::await_router() {
+    const AgentOptions& agent = options_.agent;
+    const Duration limit = std::min(options_.silence_timeout,
+                                    agent.has_only_loopback() ? kLocalRouterMax : Duration::max());
+    const Duration waited = Clock::now() - started_at_;
+    if (!has_told_of_wait_ && (given_up_ || waited >= std::min(limit, kLateRouter))) {
+        has_told_of_wait_ = true;
+        const std::string reason = agent_.take_reason();
+        say((given_up_ == PH_INVALID ? "cannot find the router " + agent.router_list() +
+                                           "; check the network, or correct --router"
+             : !reason.empty() ? "the router refuses this agent: " + reason
+                               : "no router answers at " + agent.router_list() +
+                                     "; start one, as with 'posthaste --listen 127.0.0.1:4747', or "
+                                     "correct --router") +
+            "; this link gives up after " + seconds_text(limit));
+    }
+    if (waited >= limit) {
+        quit(1);
+    } else if (given_up_ && agent_.open(agent, keys_.own)) {
+        given_up_.reset();
+    }
 }
 
 void Program::take_stop_signal() {
@@ -152,7 +177,7 @@ void Program::take_stop_signal() {
 
 void Program::deadline_passed() {
     if (phase_ == Phase::registering) {
-        registration_failed(PH_NO_ANSWER);
+        await_router();
     } else if (phase_ == Phase::draining) {
         say("reset " + counted(role_->streams(), "stream") +
             " at the end of the drain; --drain-timeout gives them more time");

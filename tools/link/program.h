@@ -35,6 +35,7 @@ class Program {
     void follow_state(ph_state state, ph_error error);
     void lose_id();
     void registration_failed(ph_error error);
+    void await_router();
     void take_stop_signal();
     void deadline_passed();
     void quit(int status);
@@ -50,6 +51,9 @@ class Program {
     std::optional<HostAndPort> listens_at_;
     bool must_quit_ = false;
     bool was_lost_ = false;
+    Time started_at_ = Clock::now();
+    std::optional<ph_error> given_up_;  // why the client library tries no more to register
+    bool has_told_of_wait_ = false;
     bool deregistered_ = false;
     Task advance_;
     Timer deadline_;  // of the phase

@@ -2,6 +2,7 @@
 #include "tools/link/base/agent.h"
 
 #include <cerrno>
+#include <sstream>
 
 #include "tools/link/base/log.h"
 
@@ -31,6 +32,17 @@ std::string AgentOptions::router_list() const {
     return list.empty() ? "127.0.0.1" : list;
 }
 
+bool AgentOptions::has_only_loopback() const {
+    std::istringstream list(router_list());
+    for (std::string router; std::getline(list, router, ',');) {
+        if (!router.starts_with("127.") && !router.starts_with("localhost") &&
+            !router.starts_with("[::1]") && router != "::1") {
+            return false;
+        }
+    }
+    return true;
+}
+
 Agent::Agent()
     : readable_([this] {
           ph_sockets_read(sockets_.get());
@@ -53,12 +65,16 @@ tl::expected<void, std::string> Agent::open(const AgentOptions& options, const p
                 }
             },
         .context = this};
-    sockets_.reset(ph_sockets_open(options.router_list().c_str(), &given, &identity, &key));
-    if (!sockets_) {
+    ph_sockets* const opened =
+        ph_sockets_open(options.router_list().c_str(), &given, &identity, &key);
+    if (opened == nullptr) {
         return tl::unexpected(
             reason_.empty() ? "cannot open a UDP socket: " + error_text(errno)
                             : with_cure(take_reason(), "name the file with the tenant's secret"));
     }
+    readable_.stop();
+    sockets_.reset(opened);
+    state_ = PH_NEW;
     core_ = ph_sockets_core(sockets_.get());
     const ph_datagram_receiver receiver{
         .datagram =
@@ -135,8 +151,8 @@ void Agent::reply(const ph_message& request, std::string_view data, bool failed)
     ph_core_reply(changed_core(), &request, data.data(), data.size(), failed, in_us(Clock::now()));
 }
 
-void Agent::send_datagram(const ph_datagram& datagram, Time now) {
-    ph_core_send_datagram(changed_core(), &datagram, in_us(now));
+ph_error Agent::send_datagram(const ph_datagram& datagram, Time now) {
+    return ph_core_send_datagram(changed_core(), &datagram, in_us(now));
 }
 
 std::size_t Agent::datagram_bytes(const Id& to) const {

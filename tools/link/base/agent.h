@@ -27,6 +27,7 @@ struct AgentOptions {
     std::string secret_file;
 
     [[nodiscard]] std::string router_list() const;
+    [[nodiscard]] bool has_only_loopback() const;
 };
 
 class Agent {
@@ -46,7 +47,7 @@ class Agent {
 
     Agent();
 
-    // Begins to register.
+    // Begins to register. It may be called again, but not from within an event.
     [[nodiscard]] tl::expected<void, std::string> open(const AgentOptions& options,
                                                        const ph_key& key);
     // Deregisters. The state PH_ENDED follows.
@@ -71,7 +72,7 @@ class Agent {
     void forget(Ticket ticket);
     void reply(const ph_message& request, std::string_view data, bool failed);
 
-    void send_datagram(const ph_datagram& datagram, Time now);
+    ph_error send_datagram(const ph_datagram& datagram, Time now);
     [[nodiscard]] std::size_t datagram_bytes(const Id& to) const;
     [[nodiscard]] Time datagrams_wait_until(Time now) const;
 

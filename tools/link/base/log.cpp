@@ -40,6 +40,10 @@ std::string counted(std::size_t count, std::string_view thing) {
     return std::to_string(count) + " " + std::string(thing) + (count == 1 ? "" : "s");
 }
 
+std::string seconds_text(std::chrono::nanoseconds time) {
+    return std::to_string(time / 1s) + " s";
+}
+
 std::string with_cure(const std::string& cause, const std::string& cure) {
     return cause.find(';') != cause.npos ? cause : cause + "; " + cure;
 }

@@ -2,6 +2,7 @@
 // Lines on standard error.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -18,6 +19,9 @@ void complain(const std::string& text);
 
 // "1 stream", "2 streams".
 [[nodiscard]] std::string counted(std::size_t count, std::string_view thing);
+
+// "600 s".
+[[nodiscard]] std::string seconds_text(std::chrono::nanoseconds time);
 
 [[nodiscard]] std::string error_text(int error);
 

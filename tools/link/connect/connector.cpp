@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/link/connect/connector.h"
 
+#include <algorithm>
 #include <cerrno>
 
 #include "tools/link/base/log.h"
@@ -46,19 +47,38 @@ void Connector::start() {
         context_.listed_as.to_text());
 }
 
+// While our own router is away, a new stream would fare no better.
+bool Connector::displace_silent() {
+    const Time now = Clock::now();
+    const auto silent = std::ranges::find_if(calls_, [now](const Call& call) {
+        return call.connection && call.connection->is_silent(now);
+    });
+    if (silent == calls_.end() || !context_.agent.is_registered()) {
+        return false;
+    }
+    end(silent,
+        false,
+        "reset a stream of a silent provider for a new one, at the limit of " +
+            counted(settings_.streams_max, "stream") + "; raise --max-streams");
+    return true;
+}
+
 void Connector::open(std::unique_ptr<Endpoint> endpoint) {
-    if (calls_.size() >= settings_.streams_max) {
+    // A TCP client has given up by then, and connects again. An MCP client does not.
+    constexpr Duration kClientWaits = 60s;
+    if (calls_.size() >= settings_.streams_max && !displace_silent()) {
         complain("refused a connection: the limit of " + counted(settings_.streams_max, "stream") +
                  " is reached; raise --max-streams");
         return;
     }
     const auto call = calls_.emplace(calls_.end());
     call->endpoint = std::move(endpoint);
-    call->opening.emplace(context_.agent,
-                          providers_,
-                          *call->endpoint,
-                          settings_.timeout,
-                          [this, call](auto accepted) { join(call, std::move(accepted)); });
+    call->opening.emplace(
+        context_.agent,
+        providers_,
+        *call->endpoint,
+        Opening::Patience{settings_.timeout, listener_ ? kClientWaits : context_.silence_max},
+        [this, call](auto accepted) { join(call, std::move(accepted)); });
 }
 
 void Connector::join(CallPlace call, tl::expected<Opening::Accepted, std::string> accepted) {

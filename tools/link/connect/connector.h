@@ -55,6 +55,7 @@ class Connector final : public Role {
     using CallPlace = std::list<Call>::iterator;
 
     void open(std::unique_ptr<Endpoint> endpoint);
+    [[nodiscard]] bool displace_silent();
     void join(CallPlace call, tl::expected<Opening::Accepted, std::string> accepted);
     [[nodiscard]] std::string failure_of(const Call& call, const Relay::Result& result) const;
     void end(CallPlace call, bool well, const std::string& failure);

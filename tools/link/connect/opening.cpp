@@ -19,7 +19,6 @@ constexpr Duration kFullMax = 1s;  // a place may be about to become free
 constexpr Duration kGone = 500ms;
 constexpr Duration kSilent = 3s;
 constexpr Duration kRouterAway = 6s;
-constexpr Duration kOpeningMax = 60s;  // besides the timeout; mostly for our own router's return
 
 std::string text_of_refusal(Code code) {
     return code == Code::full ? "it has reached its limit of streams; raise its --max-streams, or "
@@ -31,11 +30,11 @@ std::string text_of_refusal(Code code) {
 }  // namespace
 
 Opening::Opening(
-    Agent& agent, Providers& providers, const Endpoint& endpoint, Duration timeout, Done done)
+    Agent& agent, Providers& providers, const Endpoint& endpoint, Patience patience, Done done)
     : agent_(agent),
       providers_(providers),
       input_(endpoint.input()),
-      timeout_(timeout),
+      patience_(patience),
       done_(std::move(done)),
       readable_([this] { read_early(); }),
       update_([this] { update(); }),
@@ -59,7 +58,8 @@ void Opening::update() {
     if (!result_ && connection_ && !stream_) {
         follow_connection(now);
     }
-    if (!result_ && now - begun_at_ >= timeout_ + kOpeningMax) {
+    // A stream waits as long as its provider waits for a busy server.
+    if (!result_ && !stream_ && now - begun_at_ >= patience_.for_provider + patience_.for_router) {
         result_ = tl::unexpected(
             !agent_.is_registered()
                 ? "our router does not answer; start it, or name a second --router"
@@ -117,8 +117,9 @@ void Opening::searched(const std::optional<Id>& only,
     } else if (tried_.empty()) {
         all_final_ = false;
     }
-    const Duration patience =
-        all_full_ && !tried_.empty() ? std::min(kFullMax, timeout_) : timeout_;
+    const Duration patience = all_full_ && !tried_.empty()
+                                  ? std::min(kFullMax, patience_.for_provider)
+                                  : patience_.for_provider;
     if (all_final_ || now - std::max(begun_at_, agent_.registered_at()) >= patience) {
         result_ = tl::unexpected(
             obstacle_ ? obstacle_->text

@@ -32,9 +32,13 @@ class Opening {
     // opening.
     using Done = std::function<void(tl::expected<Accepted, std::string>)>;
 
-    // It tries for `timeout` while there is no provider.
+    struct Patience {
+        Duration for_provider;  // while the name has none
+        Duration for_router;    // besides that
+    };
+
     Opening(
-        Agent& agent, Providers& providers, const Endpoint& endpoint, Duration timeout, Done done);
+        Agent& agent, Providers& providers, const Endpoint& endpoint, Patience patience, Done done);
     ~Opening();
 
     // A connection has changed.
@@ -55,7 +59,7 @@ class Opening {
     Agent& agent_;
     Providers& providers_;
     int input_;
-    Duration timeout_;
+    Patience patience_;
     Done done_;
     std::optional<tl::expected<Accepted, std::string>> result_;
 

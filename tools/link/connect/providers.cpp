@@ -11,7 +11,7 @@ Providers::Providers(
       trusted_(std::move(trusted)),
       spread_(spread),
       changed_(std::move(changed)),
-      connections_({context.agent, context.credentials, *this, context.listed_as}),
+      connections_(context.for_connections(*this)),
       tidy_([this] { tidy(); }) {
     tidy_.every(60s);
 }

@@ -17,7 +17,7 @@ Exposer::Exposer(const RoleContext& context,
       allowed_(std::move(allowed)),
       server_(std::move(server)),
       streams_max_(streams_max),
-      connections_({context.agent, context.credentials, *this, context.listed_as}) {
+      connections_(context.for_connections(*this)) {
     // QUIC allows more, so that a caller hears why a stream is refused.
     connections_.accept_callers(2 * streams_max + 100);
     server_->on_health = [this] { follow_health(); };

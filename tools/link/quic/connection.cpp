@@ -3,26 +3,19 @@
 
 #include <algorithm>
 #include <array>
-#include <cstring>
+#include "tools/link/base/log.h"
 
 namespace posthaste::link {
 
 namespace {
 
-constexpr Duration kRepeat = 250ms;  // between two tries of a path that is silent
+constexpr Duration kRepeat = 250ms;   // between two tries of a path that is silent
+constexpr Duration kSlowRepeat = 1s;  // after kLongSilence
+constexpr Duration kOutage = 500ms;   // of silence, besides three round trips
 constexpr Duration kGoneMax = 2s;
-constexpr Duration kSilenceMax = 10s;
-constexpr Duration kRouterAwayMax = 60s;
+constexpr Duration kLongSilence = 10s;  // it ends a handshake
 constexpr Duration kClosing = 3s;
 constexpr std::size_t kBurstBytes = 60'000;  // with their headers they make one train
-
-std::uint64_t tag_of(Bytes packet) {
-    std::uint64_t tag = 0;
-    if (packet.size() >= sizeof tag) {
-        std::memcpy(&tag, packet.last(sizeof tag).data(), sizeof tag);
-    }
-    return tag;
-}
 
 }  // namespace
 
@@ -45,23 +38,24 @@ Connection::Connection(const ConnectionContext& context,
 
 bool Connection::dial() {
     send_.schedule();
-    return session_->dial(Clock::now());
+    return session_->dial(clock_.read(Clock::now()));
 }
 
 bool Connection::accept(const ngtcp2_pkt_hd& first, std::size_t streams_max) {
     side_ = Side::provider;
-    return session_->accept(first, streams_max, Clock::now());
+    return session_->accept(first, streams_max, clock_.read(Clock::now()));
 }
 
-void Connection::take_packet(Bytes packet) {
+void Connection::take_packet(Bytes packet, bool came_in_pieces) {
     const Time now = Clock::now();
+    may_be_narrow_ |= came_in_pieces;
     // A copy says that the peer hears nothing.
     if (ending_ || std::exchange(last_received_, tag_of(packet)) == tag_of(packet)) {
         repeat_last_packet(now);
         return;
     }
     const std::uint64_t received = session_->received_bytes();
-    if (const int error = session_->read_packet(packet, now); error != 0) {
+    if (const int error = session_->read_packet(packet, clock_.read(now)); error != 0) {
         fail(error);
         return;
     }
@@ -71,11 +65,23 @@ void Connection::take_packet(Bytes packet) {
     }
     // Before that, short packets may pass on a path that is too narrow for the handshake.
     if (is_ready()) {
-        liveness_.heard(now);
+        note_heard(now);
         for (std::shared_ptr<Stream>& stream : session_->take_opened()) {
             context_.user.stream_opened(*this, std::move(stream));
         }
     }
+}
+
+void Connection::note_heard(Time now) {
+    if (clock_.is_stopped()) {
+        clock_.resume(now);
+        repeat_last_packet(now);  // its acknowledgement shows at once what was lost
+    }
+    session_->set_outage(false);
+    if (std::exchange(has_told_of_silence_, false)) {
+        complain(listed_as_->to_text() + " answers again");
+    }
+    liveness_.heard(now);
 }
 
 // A packet behind a gap gives no data, so a loss is reported at once (RFC 9000, 13.2.1).
@@ -87,6 +93,10 @@ void Connection::plan_acknowledgement(bool gave_data, Time now) {
     } else {
         send_.schedule();
     }
+}
+
+Duration Connection::round_trip() const {
+    return Duration(ng::statistics(session_->conn()).smoothed_rtt);
 }
 
 bool Connection::is_path_short() const {
@@ -116,14 +126,17 @@ void Connection::take_refusal(const ph_refusal& refusal) {
         return;
     }
     liveness_.refused(refusal, Clock::now());
-    const bool too_narrow = refusal.error == PH_TOO_LARGE && !listed_as_;
-    if (too_narrow || refusal.error == PH_FORBIDDEN || liveness_.gone_for() >= kGoneMax) {
+    if (refusal.error == PH_TOO_LARGE && !listed_as_ && !std::exchange(may_be_narrow_, true)) {
+        send_last_packet(Clock::now());
+    }
+    if (refusal.error == PH_FORBIDDEN ||
+        (listed_as_ ? liveness_.dead_for() : liveness_.gone_for()) >= kGoneMax) {
         lose(Ending::by_refusal(refusal));
     }
 }
 
 void Connection::send() {
-    if (ending_) {
+    if (ending_ || clock_.is_stopped()) {
         return;
     }
     ngtcp2_conn* const conn = session_->conn();
@@ -132,8 +145,9 @@ void Connection::send() {
         due_.in(until - now);
         return;
     }
-    if (ngtcp2_conn_get_expiry(conn) <= stamp_of(now)) {
-        if (const int error = ngtcp2_conn_handle_expiry(conn, stamp_of(now)); error != 0) {
+    const Time quic_now = clock_.read(now);
+    if (ngtcp2_conn_get_expiry(conn) <= stamp_of(quic_now)) {
+        if (const int error = ngtcp2_conn_handle_expiry(conn, stamp_of(quic_now)); error != 0) {
             fail(error);
             return;
         }
@@ -146,14 +160,20 @@ void Connection::send() {
     // Timers have steps of 1 ms. On a short path they would only delay what the window allows.
     const bool paced = !is_path_short();
     if (paced) {
-        ngtcp2_conn_update_pkt_tx_time(conn, stamp_of(now));
+        ngtcp2_conn_update_pkt_tx_time(conn, stamp_of(quic_now));
     }
-    const ngtcp2_tstamp due = std::min(ngtcp2_conn_get_expiry(conn), stamp_of(now + kSilenceMax));
-    due_.in(has_more && !paced ? 0s : Time(Duration(due)) - now);
+    const ngtcp2_tstamp due =
+        std::min(ngtcp2_conn_get_expiry(conn), stamp_of(quic_now + QuicClock::kStepMax));
+    due_.in(has_more && !paced ? 0s : Time(Duration(due)) - quic_now);
     if (ng::statistics(conn).bytes_in_flight != 0) {
         liveness_.waiting(now);
         if (!silence_.is_running()) {
             silence_.every(kRepeat);
+        }
+        // A packet that leaves in silence asks for an acknowledgement. It is repeated from now on.
+        if (listed_as_ && sent_at_ == now && liveness_.silence(now) >= kOutage + 3 * round_trip()) {
+            clock_.stop(round_trip(), now);
+            session_->set_outage(true);
         }
     }
 }
@@ -168,7 +188,8 @@ bool Connection::send_packets(Time now) {
         is_path_short() ? kBurstBytes
                         : std::min(ngtcp2_conn_get_send_quantum(session_->conn()), kBurstBytes);
     for (std::size_t sent = 0; sent < burst;) {
-        const ngtcp2_ssize length = session_->write_packet({buffer.data(), size}, stamp_of(now));
+        const ngtcp2_ssize length =
+            session_->write_packet({buffer.data(), size}, stamp_of(clock_.read(now)));
         if (length <= 0) {
             if (length < 0) {
                 fail(static_cast<int>(length));
@@ -182,10 +203,20 @@ bool Connection::send_packets(Time now) {
     return true;
 }
 
+// The whole packet leaves too, since earlier releases take no pieces.
 void Connection::send_last_packet(Time now) {
-    const bool answers = side_ == Side::provider;
-    context_.agent.send_datagram(
-        {for_library(peer_), conversation_, answers, last_sent_.data(), last_sent_.size()}, now);
+    const auto send = [&](Bytes bytes) {
+        return context_.agent.send_datagram({for_library(peer_),
+                                             conversation_,
+                                             side_ == Side::provider,
+                                             bytes.data(),
+                                             bytes.size()},
+                                            now);
+    };
+    may_be_narrow_ |= send(last_sent_) == PH_TOO_LARGE;
+    if (may_be_narrow_ && !listed_as_ && last_sent_.size() > kPieceBytesMax) {
+        std::ranges::for_each(pieces_of(last_sent_), send);
+    }
     sent_at_ = now;
 }
 
@@ -193,6 +224,7 @@ void Connection::send_last_packet(Time now) {
 // last packet finds it soon, and does no harm (RFC 9000, 12.3).
 void Connection::repeat_last_packet(Time now) {
     if (!last_sent_.empty() && now - sent_at_ >= kRepeat / 2) {
+        may_be_narrow_ = true;
         send_last_packet(now);
     }
 }
@@ -203,14 +235,24 @@ void Connection::check_silence() {
         liveness_.router_away(now);
     }
     const Duration silence = liveness_.silence(now);
-    if (liveness_.unexplained_silence(now) >= kSilenceMax ||
-        silence >= (listed_as_ ? kRouterAwayMax : kSilenceMax)) {
+    if (silence >= (listed_as_ ? context_.silence_max : kLongSilence)) {
         lose(ending_by_silence());
-    } else if (silence >=
-               kRepeat / 2 + 2 * Duration(ng::statistics(session_->conn()).smoothed_rtt)) {
-        repeat_last_packet(now);
-    } else if (silence == 0s) {
+        return;
+    }
+    const bool is_long = silence >= kLongSilence;
+    if (is_long && streams() != 0 && !std::exchange(has_told_of_silence_, true)) {
+        complain("no answer from " + listed_as_->to_text() + "; its streams are kept for " +
+                 seconds_text(context_.silence_max) + " (--silence-timeout)");
+    }
+    if (clock_.is_stopped() && last_sent_.size() > context_.agent.datagram_bytes(peer_)) {
+        clock_.resume(now);  // the path has narrowed, so QUIC must make a shorter packet
+        send_.schedule();
+    }
+    if (silence == 0s) {
         silence_.stop();
+    } else if (is_long ? now - sent_at_ >= kSlowRepeat || sent_at_ < context_.agent.registered_at()
+                       : silence >= kRepeat / 2 + 2 * round_trip()) {
+        repeat_last_packet(now);
     }
 }
 
@@ -219,7 +261,7 @@ Ending Connection::ending_by_silence() const {
         return {Code::silent, "our router does not answer; start it, or name a second --router"};
     }
     return listed_as_ || liveness_.refusal() ? Ending::by_silence(liveness_.refusal())
-                                             : Ending::by_narrow_path(std::nullopt);
+                                             : Ending::by_unfinished_handshake();
 }
 
 void Connection::fail(int error) {
@@ -232,7 +274,7 @@ void Connection::fail(int error) {
         const ng::CloseError said = ng::close_error_of_peer(conn);
         // In a handshake QUIC hides the code (RFC 9000, 10.2.3). Links close then only for silence.
         const bool has_given_up = !said.of_application && said.code == NGTCP2_APPLICATION_ERROR;
-        end(has_given_up ? Ending::by_narrow_path(std::nullopt)
+        end(has_given_up ? Ending::by_unfinished_handshake()
                          : Ending::by_peer(said.of_application ? Code{said.code} : Code::reset,
                                            context_.listed_as.to_text()),
             std::nullopt);
@@ -280,10 +322,12 @@ void Connection::end(const Ending& ending, const std::optional<ng::CloseError>& 
                                                                        last_sent_.data(),
                                                                        last_sent_.size(),
                                                                        &error,
-                                                                       stamp_of(now));
+                                                                       stamp_of(clock_.read(now)));
         last_sent_.resize(static_cast<std::size_t>(std::max<ngtcp2_ssize>(length, 0)));
-        sent_at_ = {};
-        repeat_last_packet(now);
+        // A peer that misses it keeps its streams until its --silence-timeout.
+        for (int copies = streams() != 0 ? 3 : 1; copies > 0 && length > 0; --copies) {
+            send_last_packet(now);
+        }
     }
     // Only a stream's own refusal says that its bytes may be sent again.
     session_->close_all(is_refusal(ending.code) ? Code::reset : ending.code);

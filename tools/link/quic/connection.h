@@ -6,7 +6,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "tools/link/base/agent.h"
 #include "tools/link/base/events.h"
@@ -14,6 +13,8 @@
 #include "tools/link/quic/ending.h"
 #include "tools/link/quic/liveness.h"
 #include "tools/link/quic/ngtcp2_versions.h"
+#include "tools/link/quic/pieces.h"
+#include "tools/link/quic/quic_clock.h"
 #include "tools/link/quic/session.h"
 
 namespace posthaste::link {
@@ -37,6 +38,7 @@ struct ConnectionContext {
     const Credentials& credentials;
     ConnectionUser& user;
     Id listed_as;  // our own id in the lists of others
+    Duration silence_max;
 };
 
 class Connection {
@@ -64,13 +66,16 @@ class Connection {
 
     [[nodiscard]] std::size_t streams() const { return session_ ? session_->size() : 0; }
 
+    // For so long that a new stream may take the place of one of its streams.
+    [[nodiscard]] bool is_silent(Time now) const { return liveness_.silence(now) >= 3s; }
+
     // Why the peer is given up, if it is given up now.
     [[nodiscard]] Ending ending_by_silence() const;
 
     // It must be ready. Null: the peer allows no more.
     [[nodiscard]] std::shared_ptr<Stream> open_stream() { return session_->open(); }
 
-    void take_packet(Bytes packet);
+    void take_packet(Bytes packet, bool came_in_pieces);
     void take_refusal(const ph_refusal& refusal);
     // Ends its streams, and tells the peer the code.
     void close(const Ending& ending);
@@ -84,6 +89,8 @@ class Connection {
     void send_last_packet(Time now);
     void repeat_last_packet(Time now);
     void check_silence();
+    void note_heard(Time now);
+    [[nodiscard]] Duration round_trip() const;
     void fail(int error);
     void lose(const Ending& ending);
     void end(const Ending& ending, const std::optional<ng::CloseError>& tell);
@@ -96,10 +103,13 @@ class Connection {
     std::optional<Id> listed_as_;
     std::optional<Ending> ending_;
     Liveness liveness_;
+    bool has_told_of_silence_ = false;
+    QuicClock clock_{Clock::now()};
     AckDelay ack_delay_;
     Time sent_at_;
-    std::vector<std::uint8_t> last_sent_;
-    std::uint64_t last_received_ = 0;  // the end of its authentication tag
+    Packet last_sent_;
+    bool may_be_narrow_ = false;       // so the handshake also leaves in pieces
+    std::uint64_t last_received_ = 0;  // its tag
     Task send_;
     Timer due_;
     Timer silence_;

@@ -54,24 +54,35 @@ void Connections::close_all(bool streams_have_ended) {
 void Connections::take_datagram(const ph_datagram& datagram) {
     constexpr std::uint8_t kLongHeader = 0x80;
     const Id from = id_of(datagram.peer);
-    const Bytes packet(datagram.data, datagram.bytes);
+    Bytes packet(datagram.data, datagram.bytes);
     const bool provides = streams_max_ != 0;
     // A caller whose packets passed as answers would get round the access rules.
     if (packet.empty() || datagram.answers == provides) {
         return;
     }
+    std::optional<Packet> joined;
+    if (is_piece(packet)) {
+        joined = reassembly_.take(from, packet);
+        if (!joined) {
+            return;
+        }
+        packet = *joined;
+    }
     if (const auto found = connections_.find(datagram.conversation); found != connections_.end()) {
         if (found->second->peer() == from) {
-            found->second->take_packet(packet);
+            found->second->take_packet(packet, joined.has_value());
         }
     } else if (provides && !closed_ && (packet[0] & kLongHeader) != 0) {
-        accept(from, datagram.conversation, packet);
+        accept(from, datagram.conversation, packet, joined.has_value());
     } else if (provides && !closed_) {
         send_stateless_reset(from, datagram.conversation, packet);
     }
 }
 
-void Connections::accept(const Id& from, std::uint64_t conversation, Bytes packet) {
+void Connections::accept(const Id& from,
+                         std::uint64_t conversation,
+                         Bytes packet,
+                         bool came_in_pieces) {
     ngtcp2_pkt_hd first;
     if (ngtcp2_accept(&first, packet.data(), packet.size()) != 0 ||
         first.version != NGTCP2_PROTO_VER_V1) {
@@ -88,7 +99,7 @@ void Connections::accept(const Id& from, std::uint64_t conversation, Bytes packe
     if (connection->accept(first, streams_max_)) {
         connections_[conversation] = connection;
         unproven_.push_back(conversation);
-        connection->take_packet(packet);
+        connection->take_packet(packet, came_in_pieces);
     }
 }
 

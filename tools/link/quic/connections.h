@@ -35,12 +35,13 @@ class Connections {
   private:
     [[nodiscard]] std::shared_ptr<Connection> make(const Id& peer, std::uint64_t conversation);
     void take_datagram(const ph_datagram& datagram);
-    void accept(const Id& from, std::uint64_t conversation, Bytes packet);
+    void accept(const Id& from, std::uint64_t conversation, Bytes packet, bool came_in_pieces);
     void send_stateless_reset(const Id& to, std::uint64_t conversation, Bytes packet);
 
     ConnectionContext context_;
     std::size_t streams_max_ = 0;  // 0: this agent only calls
     bool closed_ = false;
+    Reassembly reassembly_;
     std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
     std::list<std::uint64_t> unproven_;  // the oldest first; some are proven or gone by now
 };

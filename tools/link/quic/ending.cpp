@@ -31,7 +31,14 @@ Ending Ending::by_peer(Code code, const std::string& own_id) {
 std::string refusal_text(ph_error error) {
     switch (error) {
         case PH_UNKNOWN_AGENT:
-            return "it is no longer registered; see whether its posthaste-link runs";
+            return "it is no longer registered; see whether its posthaste-link runs, and has a "
+                   "network";
+        case PH_NO_PROVIDER:
+            return "its process has ended, since its host says that the port is closed; start it "
+                   "again";
+        case PH_TOO_LARGE:
+            return "the path is too narrow for QUIC, and it has not answered the pieces of our "
+                   "packets; upgrade its posthaste-link";
         case PH_FORBIDDEN:
             return "an access rule forbids it; add this tenant to accept_from of the other one";
         case PH_UNAUTHORISED:
@@ -47,9 +54,6 @@ std::string refusal_text(ph_error error) {
 }
 
 Ending Ending::by_refusal(const ph_refusal& refusal) {
-    if (refusal.error == PH_TOO_LARGE) {
-        return by_narrow_path(refusal.bytes_max);
-    }
     return {Code::silent, refusal_text(refusal.error), refusal.kind == PH_REFUSAL_BARRED};
 }
 
@@ -64,15 +68,10 @@ Ending Ending::by_silence(const std::optional<ph_refusal>& refusal) {
     return by_refusal(*refusal);
 }
 
-Ending Ending::by_narrow_path(std::optional<std::size_t> bytes_max) {
-    return {
-        Code::silent,
-        (bytes_max
-             ? "the path is too narrow for QUIC: it takes packets of " +
-                   std::to_string(*bytes_max) + " bytes, not 1200"
-             : "it answers short frames but no handshake, so the path seems too narrow for QUIC") +
-            "; raise the MTU to 1328 or more in both directions",
-        bytes_max.has_value()};
+Ending Ending::by_unfinished_handshake() {
+    return {Code::silent,
+            "it has not finished the handshake; check that it still runs, and that its "
+            "posthaste-link is up to date"};
 }
 
 }  // namespace posthaste::link

@@ -23,8 +23,7 @@ struct Ending {
     [[nodiscard]] static Ending by_peer(Code code, const std::string& own_id);
     [[nodiscard]] static Ending by_refusal(const ph_refusal& refusal);
     [[nodiscard]] static Ending by_silence(const std::optional<ph_refusal>& refusal);
-    // `bytes_max`: the longest packet that passes, if that is known.
-    [[nodiscard]] static Ending by_narrow_path(std::optional<std::size_t> bytes_max);
+    [[nodiscard]] static Ending by_unfinished_handshake();
 };
 
 // Cause and cure of an error with which a router has refused a frame.

@@ -32,6 +32,11 @@ class Liveness {
     }
 
     void refused(const ph_refusal& refusal, Time now) {
+        if (refusal.kind != PH_REFUSAL_GONE || refusal.error != PH_NO_PROVIDER) {
+            dead_since_.reset();
+        } else if (!dead_since_ || !gone_since_) {
+            dead_since_ = now;
+        }
         refusal_ = refusal;
         if (refusal.kind == PH_REFUSAL_AWAY) {
             router_away(now);
@@ -54,6 +59,11 @@ class Liveness {
     // For how long routers have said, again and again, that the peer does not exist.
     [[nodiscard]] Duration gone_for() const { return gone_at_ - gone_since_.value_or(gone_at_); }
 
+    // The same, but that its host has closed its port. The end of a lease is only silence.
+    [[nodiscard]] Duration dead_for() const {
+        return std::min(gone_for(), gone_at_ - dead_since_.value_or(gone_at_));
+    }
+
     // Whether bytes that are sent now are likely to arrive.
     [[nodiscard]] bool is_fresh(Time now) const { return !refusal_ && now - heard_at_ < 500ms; }
 
@@ -63,6 +73,7 @@ class Liveness {
     Time gone_at_;
     std::optional<Time> waiting_since_;
     std::optional<Time> gone_since_;
+    std::optional<Time> dead_since_;
     std::optional<ph_refusal> refusal_;
 };
 

@@ -9,6 +9,10 @@
 
 namespace posthaste::link::ng {
 
+// ngtcp2 closes a connection when a stream has so many gaps (lib/ngtcp2_strm.c). That is 1 000 in
+// 0.12 and 1.14, 5 000 in 1.11, and 4 000 from 1.18 on. The peer may have any of them.
+inline constexpr std::size_t kGapsMax = 1000;
+
 // What a CONNECTION_CLOSE frame says.
 struct CloseError {
     bool of_application;

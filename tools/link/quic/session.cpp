@@ -156,6 +156,7 @@ bool Session::attach_tls(ngtcp2_conn* made, Side side) {
 
 int Session::read_packet(Bytes packet, Time now) {
     const ngtcp2_pkt_info no_marks{};
+    release_held();
     return ngtcp2_conn_read_pkt(
         conn(), only_path(), &no_marks, packet.data(), packet.size(), stamp_of(now));
 }

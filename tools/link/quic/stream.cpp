@@ -106,6 +106,10 @@ void Stream::finish(Code code) {
     }
 }
 
+bool Stream::is_in_outage() const {
+    return table_ != nullptr && table_->outage_;
+}
+
 bool Stream::has_unsent() const {
     return !shut_ && (sent_ < sending_.size() || finishing_);
 }
@@ -114,6 +118,7 @@ void Stream::acknowledge(std::size_t count) {
     sending_.drop(count);
     sent_ -= count;
     acknowledged_ += count;
+    gaps_.acknowledged(count);
     if (sending_.empty()) {
         sending_max_.shrink();
     }
@@ -241,6 +246,7 @@ void StreamTable::close_all(Code code) {
     }
     streams_.clear();
     sending_.clear();
+    held_.clear();
     opened_.clear();
 }
 
@@ -252,12 +258,24 @@ void StreamTable::queue(Stream& stream) {
     }
 }
 
+void StreamTable::release_held() {
+    sending_.insert(sending_.end(), held_.begin(), held_.end());
+    held_.clear();
+}
+
 Stream* StreamTable::next_to_send() {
-    while (!sending_.empty() && !sending_.front()->has_unsent()) {
-        sending_.front()->queued_ = false;
-        sending_.pop_front();
+    for (; !sending_.empty(); sending_.pop_front()) {
+        Stream& stream = *sending_.front();
+        if (!stream.has_unsent()) {
+            stream.queued_ = false;
+        } else if (stream.gaps_.allows_frame(
+                       [this] { return ng::statistics(conn_).bytes_in_flight; })) {
+            return &stream;
+        } else {
+            held_.push_back(std::move(sending_.front()));
+        }
     }
-    return sending_.empty() ? nullptr : sending_.front().get();
+    return nullptr;
 }
 
 // The stream is the first in `sending_`.
@@ -293,7 +311,10 @@ ngtcp2_ssize StreamTable::write_stream(Stream& stream,
     if (taken < 0 && !blocked && !refused) {
         return result;
     }
-    stream.sent_ += static_cast<std::size_t>(std::max<ngtcp2_ssize>(taken, 0));
+    if (taken > 0) {
+        stream.sent_ += static_cast<std::size_t>(taken);
+        stream.gaps_.sent(static_cast<std::size_t>(taken));
+    }
     stream.shut_ = refused || (last && taken >= 0 && stream.sent_ == end);
     if (refused || (stream.wants_room_ && stream.sending_.size() - stream.sent_ < kUnsentMax)) {
         stream.changed_.schedule();

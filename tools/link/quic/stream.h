@@ -19,6 +19,7 @@
 #include "tools/link/base/byte_queue.h"
 #include "tools/link/base/events.h"
 #include "tools/link/base/protocol.h"
+#include "tools/link/quic/gap_limit.h"
 #include "tools/link/quic/memory.h"
 
 namespace posthaste::link {
@@ -68,6 +69,9 @@ class Stream : public std::enable_shared_from_this<Stream> {
     // Resets what has not ended. Each stream must end by this, or by finish() and its peer.
     void abort(Code code);
 
+    // The peer does not answer, so nothing moves.
+    [[nodiscard]] bool is_in_outage() const;
+
     // Nothing more comes or leaves. The code is `done` if both sides have finished.
     [[nodiscard]] const std::optional<Code>& end() const { return end_; }
 
@@ -98,6 +102,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
 
     ByteQueue sending_;  // what is not acknowledged
     Allowance sending_max_;
+    GapLimit gaps_;
     std::size_t sent_ = 0;  // of `sending_`
     std::uint64_t acknowledged_ = 0;
     bool finishing_ = false;
@@ -114,6 +119,8 @@ class StreamTable {
     ~StreamTable() { close_all(Code::reset); }
 
     void attach(ngtcp2_conn* conn) { conn_ = conn; }
+
+    void set_outage(bool outage) { outage_ = outage; }
 
     // Sets ngtcp2's callbacks for streams. Their user data must be a StreamTable.
     static void set_callbacks(ngtcp2_callbacks& callbacks);
@@ -138,6 +145,8 @@ class StreamTable {
 
     // Fills a packet; the streams take turns. Returns its length, 0, or an error of ngtcp2.
     [[nodiscard]] ngtcp2_ssize write_packet(std::span<std::uint8_t> packet, ngtcp2_tstamp now);
+    // A packet has come. Streams that their GapLimit has held try again.
+    void release_held();
     // The connection has ended.
     void close_all(Code code);
 
@@ -154,9 +163,11 @@ class StreamTable {
 
     ngtcp2_conn* conn_ = nullptr;
     Callback wake_;
+    bool outage_ = false;
     std::uint64_t received_bytes_ = 0;
     std::unordered_map<std::int64_t, std::shared_ptr<Stream>> streams_;
     std::deque<std::shared_ptr<Stream>> sending_;
+    std::vector<std::shared_ptr<Stream>> held_;  // they still count as queued
     std::vector<std::shared_ptr<Stream>> opened_;
 };
 

@@ -146,11 +146,11 @@ bool Relay::may_linger() {
     const Time now = Clock::now();
     const std::uint64_t progress =
         written_ - endpoint_->bytes_in_kernel() + stream_->delivered_bytes();
-    if (!progress_at_ || progress != progress_) {
+    if (!progress_at_ || progress != progress_ || stream_->is_in_outage()) {
         progress_ = progress;
         progress_at_ = now;
     }
-    linger_.in(kLingerStep);
+    linger_.in(stream_->is_in_outage() ? kErrorCheck : kLingerStep);
     return now - *progress_at_ < kLinger;
 }
 

@@ -6,7 +6,7 @@
 #include <functional>
 
 #include "tools/link/base/agent.h"
-#include "tools/link/quic/credentials.h"
+#include "tools/link/quic/connection.h"
 
 namespace posthaste::link {
 
@@ -14,10 +14,15 @@ struct RoleContext {
     Agent& agent;
     const Credentials& credentials;
     Id listed_as;
+    Duration silence_max;
     // A stream or a process has ended.
     Callback less_work;
     // Ends the program with this status.
     std::function<void(int)> quit;
+
+    [[nodiscard]] ConnectionContext for_connections(ConnectionUser& user) const {
+        return {agent, credentials, user, listed_as, silence_max};
+    }
 };
 
 class Role {
