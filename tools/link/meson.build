@@ -27,6 +27,7 @@ link_parts = declare_dependency(
         'connect/providers.cpp',
         'connect/search.cpp',
         'expose/command_server.cpp',
+        'expose/dial.cpp',
         'expose/exposer.cpp',
         'expose/listening.cpp',
         'expose/process.cpp',

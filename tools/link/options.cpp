@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <filesystem>
 #include <memory>
 
 #include "controlplane/process/version.h"
@@ -50,6 +51,7 @@ struct Line {
     double timeout_s = 5;
     double drain_timeout_s = -1;
     double silence_timeout_s = 600;
+    double probe_interval_s = 0;
 };
 
 const CLI::Validator kNotEmpty(
@@ -106,18 +108,25 @@ void declare_limits(CLI::App& verb,
 }
 
 void declare_expose(CLI::App& app, Line& line) {
-    CLI::App& verb = *app.add_subcommand("expose", "Offer a TCP server or a command under a name");
+    CLI::App& verb = *app.add_subcommand("expose", "Offer a server or a command under a name");
     verb.footer(kExposeFooter);
     verb.add_option("NAME", line.options.name, "The capability that callers ask for")
         ->required()
         ->type_name("");
-    verb.add_option("ADDRESS", line.address, "Where the server listens")->type_name("");
+    verb.add_option(
+            "ADDRESS", line.address, "Where the server listens; unix:PATH for a Unix socket")
+        ->type_name("");
     CLI::Option* const allow =
         verb.add_option("--allow", line.options.list_file, "The ids of those who may call")
             ->type_name("FILE")
             ->check(kNotEmpty);
     verb.add_flag("--allow-anyone", line.anyone, "Let every agent call that reaches this one")
         ->excludes(allow);
+    verb.add_option("--probe-interval",
+                    line.probe_interval_s,
+                    "Check an idle server with an empty connection this often (never)")
+        ->type_name("SECONDS")
+        ->check(kSeconds);
     declare_limits(verb, line, "1000; 64 with a command", "30");
 }
 
@@ -189,16 +198,37 @@ Duration duration_of(double seconds) {
     return duration_cast<Duration>(std::chrono::duration<double>(seconds));
 }
 
+// The prefix may be left out before a path that cannot be meant as a command.
+std::optional<std::string> socket_path_in(const std::string& text) {
+    if (text.starts_with("unix:")) {
+        return text.substr(text.find(':') + 1);
+    }
+    std::error_code missing;
+    const bool is_path = (text.starts_with('/') || text.starts_with("./")) &&
+                         !std::filesystem::is_regular_file(text, missing);
+    return is_path || std::filesystem::is_socket(text, missing) ? std::optional(text)
+                                                                : std::nullopt;
+}
+
+tl::expected<void, std::string> take_address(const std::string& text, Options& options) {
+    const auto address = HostAndPort::from_text(text);
+    if (address || options.verb != Options::Verb::expose) {
+        return address.map([&](const HostAndPort& found) { options.address = found; });
+    }
+    if (const std::optional<std::string> path = socket_path_in(text)) {
+        return SocketAddress::from_path(*path).map(
+            [&](const SocketAddress& found) { options.path = found; });
+    }
+    return tl::unexpected(address.error() +
+                          "; a Unix socket is unix:PATH, and a command comes after --");
+}
+
 tl::expected<Options, std::string> complete(Line line) {
     Options& options = line.options;
     if (!line.address.empty()) {
-        const auto address = HostAndPort::from_text(line.address);
-        if (!address) {
-            return tl::unexpected(address.error() + (options.verb == Options::Verb::expose
-                                                         ? "; a command comes after --"
-                                                         : ""));
+        if (const auto taken = take_address(line.address, options); !taken) {
+            return tl::unexpected(taken.error());
         }
-        options.address = *address;
     }
     if (const std::string fault = fault_of(line); !fault.empty()) {
         return tl::unexpected(fault);
@@ -212,6 +242,7 @@ tl::expected<Options, std::string> complete(Line line) {
     options.drain_timeout = duration_of(drain_s);
     options.timeout = duration_of(line.timeout_s);
     options.silence_timeout = duration_of(line.silence_timeout_s);
+    options.probe_interval = duration_of(line.probe_interval_s);
     return options;
 }
 

@@ -23,12 +23,14 @@ struct Options {
     std::string name;
     std::string list_file;               // of --allow or --trust; empty: anyone
     std::optional<HostAndPort> address;  // of the server, or of --listen
+    std::optional<SocketAddress> path;   // of a server at a Unix socket
     std::vector<std::string> command;
     bool spread = false;
     std::size_t streams_max = 0;
     Duration timeout{};
     Duration drain_timeout{};
     Duration silence_timeout{};
+    Duration probe_interval{};
 };
 
 // The error is the exit status, after the help, the version or a line that says what is wrong.

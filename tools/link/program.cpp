@@ -57,8 +57,9 @@ tl::expected<std::unique_ptr<Role>, std::string> Program::make_role() {
         return connector;
     }
     std::unique_ptr<Server> server;
-    if (options_.address) {
-        server = std::make_unique<SocketServer>(*options_.address);
+    if (options_.command.empty()) {
+        server = std::make_unique<SocketServer>(SocketServer::Settings{
+            options_.address, options_.path, options_.probe_interval, options_.silence_timeout});
     } else if (const std::string fault = command_fault(options_.command.front()); !fault.empty()) {
         return tl::unexpected(fault);
     } else {

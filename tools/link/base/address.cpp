@@ -11,12 +11,25 @@
 
 namespace posthaste::link {
 
+tl::expected<SocketAddress, std::string> SocketAddress::from_path(std::string_view path) {
+    SocketAddress address;
+    if (path.empty() || path.size() >= sizeof address.local.sun_path) {
+        return tl::unexpected<std::string>("the path of a Unix socket has 1 to 107 bytes");
+    }
+    address.local.sun_family = AF_UNIX;
+    std::ranges::copy(path, address.local.sun_path);
+    return address;
+}
+
 bool SocketAddress::is_loopback() const {
     return any.sa_family == AF_INET ? ntohl(v4.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET
                                     : std::memcmp(&v6.sin6_addr, &in6addr_loopback, 16) == 0;
 }
 
 std::string SocketAddress::to_text() const {
+    if (is_unix()) {
+        return local.sun_path;
+    }
     std::array<char, NI_MAXHOST> host{};
     ::getnameinfo(&any, size(), host.data(), host.size(), nullptr, 0, NI_NUMERICHOST);
     const std::uint16_t port = ntohs(any.sa_family == AF_INET ? v4.sin_port : v6.sin6_port);

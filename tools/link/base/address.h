@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The addresses of TCP servers and listeners.
+// The addresses of servers and listeners.
 #pragma once
 
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
 #include <cstdint>
 #include <string>
@@ -17,11 +18,17 @@ struct SocketAddress {
     union {
         sockaddr any;
         sockaddr_in v4;
-        sockaddr_in6 v6{};
+        sockaddr_in6 v6;
+        sockaddr_un local{};
     };
 
+    // Of a Unix socket.
+    [[nodiscard]] static tl::expected<SocketAddress, std::string> from_path(std::string_view path);
+
+    [[nodiscard]] bool is_unix() const { return any.sa_family == AF_UNIX; }
+
     [[nodiscard]] socklen_t size() const {
-        return any.sa_family == AF_INET ? sizeof v4 : sizeof v6;
+        return is_unix() ? sizeof local : any.sa_family == AF_INET ? sizeof v4 : sizeof v6;
     }
 
     [[nodiscard]] bool is_loopback() const;

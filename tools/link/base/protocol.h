@@ -30,12 +30,17 @@ enum class Code : std::uint64_t {
     wrong_key = 6,
     not_listed = 7,
     silent = 8,
+    // Of a stream again. Earlier releases take these for a reset.
+    server_busy = 9,  // a refusal too
+    displaced = 10,   // by another caller, at a limit; also of a connection
+    no_memory = 11,
     // A command has failed. Its exit status is added, or 128 and its signal.
     command_failed = 0x100,
 };
 
 [[nodiscard]] constexpr bool is_refusal(Code code) {
-    return code == Code::server_down || code == Code::full || code == Code::draining;
+    return code == Code::server_down || code == Code::full || code == Code::draining ||
+           code == Code::server_busy;
 }
 
 [[nodiscard]] constexpr Code command_code(unsigned status) {

@@ -20,13 +20,6 @@ constexpr Duration kGone = 500ms;
 constexpr Duration kSilent = 3s;
 constexpr Duration kRouterAway = 6s;
 
-std::string text_of_refusal(Code code) {
-    return code == Code::full ? "it has reached its limit of streams; raise its --max-streams, or "
-                                "start another provider"
-           : code == Code::draining ? "it drains; start another provider"
-                                    : "its server accepts no connections; start that server";
-}
-
 }  // namespace
 
 Opening::Opening(
@@ -158,7 +151,7 @@ void Opening::follow_connection(Time now) {
     } else if (connection_->is_ready()) {
         stream_ = connection_->open_stream();
         if (!stream_) {
-            give_up_provider({text_of_refusal(Code::full)}, false);
+            give_up_provider({refusal_text(Code::full)}, false);
             return;
         }
         stream_->on_change([this] { update(); });
@@ -184,7 +177,7 @@ void Opening::follow_stream(Time now) {
         readable_.stop();
         result_ = Accepted{connection_, std::move(stream_), input_ended_};
     } else if (const std::optional<Code> code = stream_->end(); code && is_refusal(*code)) {
-        give_up_provider({text_of_refusal(*code)}, *code != Code::full);
+        give_up_provider({refusal_text(*code)}, *code != Code::full && *code != Code::server_busy);
     } else if (code && connection_->ending() && (may_repeat || *code == Code::done)) {
         readable_.stop();
         stream_.reset();  // follow_connection() goes on
@@ -198,7 +191,7 @@ void Opening::follow_stream(Time now) {
     }
 }
 
-// A provider that is only full is not left: it has the state of the other streams.
+// A provider that is only full or busy is not left: it has the state of the other streams.
 void Opening::give_up_provider(Obstacle obstacle, bool leave) {
     const Id provider = connection_->peer();
     obstacle.text = provider.to_text() + ": " + obstacle.text;

@@ -6,11 +6,14 @@
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 
+#include <cerrno>
 #include <cstring>
 
 #include "controlplane/files/descriptor.h"
 
 namespace posthaste::link {
+
+namespace {
 
 using controlplane::Descriptor;
 
@@ -30,7 +33,7 @@ bool is_own_address(const SocketAddress& address) {
 }
 
 // The kernel looks the socket up as it would for a new connection, so a wildcard counts.
-bool has_listener(const SocketAddress& address) {
+bool has_tcp_listener(const SocketAddress& address) {
     struct {
         nlmsghdr header;
         inet_diag_req_v2 wanted;
@@ -61,6 +64,19 @@ bool has_listener(const SocketAddress& address) {
            ::recv(kernel.get(), &answer, sizeof answer, MSG_DONTWAIT) == sizeof answer &&
            answer.header.nlmsg_type == SOCK_DIAG_BY_FAMILY &&
            answer.found.idiag_state == TCP_LISTEN;
+}
+
+// A socket of the wrong type is told so, and the server notices nothing (unix(7)).
+bool has_unix_socket(const SocketAddress& address) {
+    const Descriptor probe(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    return ::connect(probe.get(), &address.any, address.size()) != 0 && errno == EPROTOTYPE;
+}
+
+}  // namespace
+
+bool has_listener(const SocketAddress& address) {
+    return address.is_unix() ? has_unix_socket(address)
+                             : is_own_address(address) && has_tcp_listener(address);
 }
 
 }  // namespace posthaste::link

@@ -16,7 +16,7 @@ namespace posthaste::link {
 
 class Server {
   public:
-    // The error is a refusal: `server_down` or `full`.
+    // The error is a refusal.
     using Opened = std::function<void(tl::expected<std::unique_ptr<Endpoint>, Code>)>;
 
     // Destroying it cancels the opening.

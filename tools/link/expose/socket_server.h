@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SocketServer: a TCP server, and the checks of its health.
+// SocketServer: a server at a TCP port or a Unix socket, and the checks of its health.
+//
+// Some servers ban a host for its empty connections. So while a server is up, the kernel and the
+// streams are the only checks, unless the user asks for more.
 #pragma once
 
 #include <cstddef>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,7 +20,14 @@ namespace posthaste::link {
 
 class SocketServer final : public Server {
   public:
-    explicit SocketServer(HostAndPort name);
+    struct Settings {
+        std::optional<HostAndPort> name;  // none: it is `path`
+        std::optional<SocketAddress> path;
+        Duration probe_interval;  // 0: none while it is up
+        Duration busy_max;        // for a server of this host that listens
+    };
+
+    explicit SocketServer(Settings settings);
 
     [[nodiscard]] std::unique_ptr<Attempt> open(const Id& caller, Opened opened) override;
 
@@ -27,13 +38,19 @@ class SocketServer final : public Server {
     void look_up(Time now);
     void probe(std::size_t index);
     void failed(int error);
+    [[nodiscard]] std::string to_text() const;
+    [[nodiscard]] std::string cure(int error) const;
 
-    HostAndPort name_;
+    Settings settings_;
     std::vector<SocketAddress> addresses_;  // the one in use is the first
     std::future<Addresses> lookup_;
     Time looked_up_at_;
-    Time connected_at_;              // or tried
+    Time connected_at_;  // by a stream
+    Time probed_at_;
+    bool listens_ = false;           // as the kernel has last said
     bool needs_connection_ = false;  // one has failed although a socket listens
+    // Each open connection has a copy.
+    std::shared_ptr<const void> in_use_ = std::make_shared<bool>();
     std::unique_ptr<Attempt> probe_;
     Timer check_;
 };

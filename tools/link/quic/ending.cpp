@@ -53,6 +53,20 @@ std::string refusal_text(ph_error error) {
     }
 }
 
+std::string refusal_text(Code code) {
+    switch (code) {
+        case Code::full:
+            return "it has reached its limit of streams; raise its --max-streams, or start another "
+                   "provider";
+        case Code::draining:
+            return "it drains; start another provider";
+        case Code::server_busy:
+            return "its server is too busy to accept the connection; see its log";
+        default:
+            return "its server accepts no connections; its standard error says why";
+    }
+}
+
 Ending Ending::by_refusal(const ph_refusal& refusal) {
     return {Code::silent, refusal_text(refusal.error), refusal.kind == PH_REFUSAL_BARRED};
 }

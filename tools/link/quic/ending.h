@@ -28,5 +28,7 @@ struct Ending {
 
 // Cause and cure of an error with which a router has refused a frame.
 [[nodiscard]] std::string refusal_text(ph_error error);
+// The same for the code with which a provider has refused a stream.
+[[nodiscard]] std::string refusal_text(Code code);
 
 }  // namespace posthaste::link

@@ -15,7 +15,8 @@ namespace {
 
 class SocketEndpoint final : public Endpoint {
   public:
-    SocketEndpoint(Descriptor socket, int error) : socket_(std::move(socket)), error_(error) {
+    SocketEndpoint(Descriptor socket, int error, std::shared_ptr<const void> kept)
+        : socket_(std::move(socket)), error_(error), kept_(std::move(kept)) {
         constexpr int kKeepAliveSeconds = 15;
         set(IPPROTO_TCP, TCP_NODELAY, 1);
         // A socket that was closed looks like one that was half closed, until it answers a probe.
@@ -51,6 +52,7 @@ class SocketEndpoint final : public Endpoint {
 
     Descriptor socket_;
     int error_;
+    std::shared_ptr<const void> kept_;
 };
 
 // Other processes may share the flags of these files, so it puts them back.
@@ -89,8 +91,10 @@ class StandardEndpoint final : public Endpoint {
 
 }  // namespace
 
-std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket, int error) {
-    return std::make_unique<SocketEndpoint>(std::move(socket), error);
+std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket,
+                                          int error,
+                                          std::shared_ptr<const void> kept) {
+    return std::make_unique<SocketEndpoint>(std::move(socket), error, std::move(kept));
 }
 
 std::unique_ptr<Endpoint> standard_endpoint() {

@@ -47,8 +47,11 @@ class Endpoint {
     bool ends_well_ = false;
 };
 
-// A connected TCP socket. A failure resets it. `error` is one that it has reported already.
-[[nodiscard]] std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket, int error = 0);
+// A connected socket. A failure resets it. `error` is one that it has reported already. It holds
+// `kept` while it is open.
+[[nodiscard]] std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket,
+                                                        int error = 0,
+                                                        std::shared_ptr<const void> kept = {});
 
 // Standard input and output of this process.
 [[nodiscard]] std::unique_ptr<Endpoint> standard_endpoint();
