@@ -3,6 +3,8 @@
 
 #include <fcntl.h>
 
+#include <filesystem>
+
 #include "tools/link/base/log.h"
 
 namespace posthaste::link {
@@ -14,10 +16,16 @@ tl::expected<ph_key, std::string> read_key(const std::string& file) {
         .notify =
             [](void* to, ph_error, const char* text) { *static_cast<std::string*>(to) = text; },
         .context = &cause};
+    std::error_code error;
+    const bool is_new = !file.empty() && !std::filesystem::exists(file, error);
     ph_key key{};
     if (!ph_key_open(&identity, &key)) {
         return tl::unexpected(
             with_cure(cause, "name a key file, or a new one in a folder that you may write to"));
+    }
+    if (is_new) {
+        say("made a new private key in " + std::filesystem::absolute(file, error).string() +
+            "; if you meant an existing key, delete this one and give the full path");
     }
     return key;
 }

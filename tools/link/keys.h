@@ -32,7 +32,7 @@ struct Keys {
     [[nodiscard]] Id listed_as() const { return id_of(ph_key_id(owner.value_or(own).public_key)); }
 };
 
-// Creates the file if it is missing.
+// Creates the file if it is missing, and says so.
 [[nodiscard]] tl::expected<ph_key, std::string> read_key(const std::string& file);
 
 }  // namespace posthaste::link

@@ -9,6 +9,7 @@
 #include <csignal>
 #include <iostream>
 
+#include "tools/link/base/id_list.h"
 #include "tools/link/base/log.h"
 #include "tools/link/keys.h"
 #include "tools/link/options.h"
@@ -64,6 +65,10 @@ int run(Options options, Keys::Claim claim) {
 }
 
 int run(const Options& options) {
+    if (options.only_checks) {
+        const auto list = IdList::from_file(options.list_file);
+        return list ? 0 : fail(list.error());
+    }
     if (options.verb == Options::Verb::id) {
         return print_id(options.agent.key_file);
     }

@@ -28,7 +28,7 @@ constexpr const char* kFooter =
     "\n"
     "Options may also follow the verb. An ADDRESS is PORT (on 127.0.0.1), HOST:PORT or "
     "[IPv6]:PORT.\n"
-    "The files of --allow and --trust have an id a line; # begins a comment. SIGHUP reads them "
+    "The files of --allow and --trust have an id a line, and its comment. SIGHUP reads them "
     "again.\n"
     "SIGTERM and SIGINT wait for open streams; a second signal resets them.\n"
     "\n"
@@ -263,6 +263,7 @@ tl::expected<Options, int> parse_options(std::vector<std::string> words) {
                          "Print the version");
     app.fallthrough()->require_subcommand(0, 1)->footer(kFooter);
     declare_agent(app, line.options.agent);
+    app.add_flag("--check", line.options.only_checks, "Only check the options and the file of ids");
     declare_expose(app, line);
     declare_connect(app, line);
     app.add_subcommand("id", "Print the id of --key-file, for the lists of others")->footer("");

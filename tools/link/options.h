@@ -26,6 +26,7 @@ struct Options {
     std::optional<SocketAddress> path;   // of a server at a Unix socket
     std::vector<std::string> command;
     bool spread = false;
+    bool only_checks = false;
     std::size_t streams_max = 0;
     Duration timeout{};
     Duration drain_timeout{};

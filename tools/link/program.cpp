@@ -33,7 +33,7 @@ Program::Program(Options options, Keys keys, Credentials credentials)
       hang_up_(SIGHUP, [this] { role_->reload(); }) {}
 
 tl::expected<std::unique_ptr<Role>, std::string> Program::make_role() {
-    auto list = options_.list_file.empty() ? IdList() : IdList::from_file(options_.list_file);
+    auto list = IdList::from_file(options_.list_file);
     if (!list) {
         return tl::unexpected(list.error());
     }

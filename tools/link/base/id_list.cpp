@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 
@@ -63,6 +64,33 @@ tl::expected<Id, std::string> parse_id(std::string_view text) {
     return *id;
 }
 
+// Removes the first word from the text, and returns it.
+std::string_view take_word(std::string_view& text) {
+    // A no-break space begins with 0xc2.
+    const std::size_t end = std::min(text.find_first_of(" \t,\xc2"), text.size());
+    const std::string_view word = without_wrapping(text.substr(0, end));
+    text = without_wrapping(text.substr(std::max<std::size_t>(end, 1)));
+    return word;
+}
+
+tl::expected<void, std::string> parse_line(std::string_view line, std::map<Id, std::string>& ids) {
+    constexpr std::size_t kCommentMax = 100;
+    const std::size_t mark = line.find_first_of("#;");
+    std::string_view rest = without_wrapping(line.substr(0, mark));
+    if (rest.empty()) {
+        return {};
+    }
+    const auto id = parse_id(take_word(rest));
+    const std::string_view comment =
+        rest.empty() && mark != line.npos ? without_wrapping(line.substr(mark + 1)) : rest;
+    while (id && !rest.empty()) {
+        if (Id::from_text(take_word(rest))) {
+            return tl::unexpected<std::string>("this is no id, but several; write one id a line");
+        }
+    }
+    return id.map([&](const Id& found) { ids.try_emplace(found, comment.substr(0, kCommentMax)); });
+}
+
 tl::expected<std::string, std::string> read_file(const std::string& path) {
     // Without O_NONBLOCK, opening a named pipe would wait for a writer.
     const controlplane::Descriptor file(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
@@ -88,52 +116,66 @@ tl::expected<std::string, std::string> read_file(const std::string& path) {
 
 }  // namespace
 
-tl::expected<std::set<Id>, std::string> parse_ids(std::string_view bytes) {
+ParsedIds parse_ids(std::string_view bytes) {
     auto text = controlplane::saved_text(bytes);
     if (!text) {
-        return tl::unexpected(text.error());
+        // Ids are ASCII, so even such a file tells who is still listed.
+        std::string ascii(bytes);
+        std::erase_if(ascii, [](char byte) { return static_cast<signed char>(byte) <= 0; });
+        return {parse_ids(ascii).comments, text.error()};
     }
-    std::set<Id> ids;
+    ParsedIds parsed;
     for (std::size_t number = 1; !text->empty(); ++number) {
-        const std::string_view line = controlplane::take_line(*text);
-        const std::string_view entry = without_wrapping(line.substr(0, line.find_first_of("#;")));
-        if (entry.empty()) {
-            continue;
+        const auto taken = parse_line(controlplane::take_line(*text), parsed.comments);
+        if (!taken && parsed.error.empty()) {
+            parsed.error = "line " + std::to_string(number) + ": " + taken.error();
         }
-        const auto id = parse_id(entry);
-        if (!id) {
-            return tl::unexpected("line " + std::to_string(number) + ": " + id.error());
-        }
-        ids.insert(*id);
     }
-    return ids;
+    return parsed;
 }
 
 tl::expected<IdList, std::string> IdList::from_file(const std::string& path) {
-    auto ids = read_file(path).and_then(parse_ids);
-    if (!ids) {
-        return tl::unexpected(path + ": " + ids.error());
+    if (path.empty()) {
+        return IdList();
     }
-    if (ids->empty()) {
-        say("warning: " + path + " lists nobody; add an id a line, and send SIGHUP");
+    auto parsed = read_file(path).map(parse_ids);
+    if (!parsed || !parsed->error.empty()) {
+        return tl::unexpected(path + ": " + (parsed ? parsed->error : parsed.error()));
     }
     IdList list;
     list.path_ = path;
-    list.ids_ = std::move(*ids);
+    list.ids_ = std::move(parsed->comments);
+    list.warn_if_empty();
     return list;
+}
+
+std::string IdList::describe(const Id& id) const {
+    const auto found = ids_.find(id);
+    return id.to_text() +
+           (found != ids_.end() && !found->second.empty() ? " (" + found->second + ")" : "");
 }
 
 void IdList::reload() {
     if (path_.empty()) {
         return;
     }
-    auto list = from_file(path_);
-    if (!list) {
-        say(list.error() + "; the previous list stays");
+    auto parsed = read_file(path_).map(parse_ids);
+    if (!parsed) {
+        say(path_ + ": " + parsed.error() + "; the previous list stays");
         return;
     }
-    ids_ = std::move(list->ids_);
+    if (!parsed->error.empty()) {
+        say(path_ + ": " + parsed->error + "; only the ids that could be read are listed now");
+    }
+    ids_ = std::move(parsed->comments);
+    warn_if_empty();
     say(path_ + ": " + counted(ids_.size(), "id"));
+}
+
+void IdList::warn_if_empty() const {
+    if (ids_.empty()) {
+        say("warning: " + path_ + " lists nobody; add an id a line, and send SIGHUP");
+    }
 }
 
 }  // namespace posthaste::link

@@ -3,7 +3,7 @@
 #pragma once
 
 #include <cstddef>
-#include <set>
+#include <map>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
@@ -12,30 +12,38 @@
 
 namespace posthaste::link {
 
-// An id a line; `#` or `;` begins a comment. The error begins with the line's number, if one line
-// is the cause.
-[[nodiscard]] tl::expected<std::set<Id>, std::string> parse_ids(std::string_view bytes);
+struct ParsedIds {
+    std::map<Id, std::string> comments;  // of the lines that are right
+    std::string error;  // the first; it begins with the line's number, if one line is the cause
+};
+
+// An id a line. What follows it is its comment, and so is all from `#` or `;` on.
+[[nodiscard]] ParsedIds parse_ids(std::string_view bytes);
 
 class IdList {
   public:
     static constexpr std::size_t kFileBytesMax = 16 << 20;
 
-    // Has every id.
-    IdList() = default;
-
+    // Without a path it has every id.
     [[nodiscard]] static tl::expected<IdList, std::string> from_file(const std::string& path);
 
     [[nodiscard]] bool has(const Id& id) const { return path_.empty() || ids_.contains(id); }
 
+    // The id, with its comment in brackets.
+    [[nodiscard]] std::string describe(const Id& id) const;
+
     // Empty: the list has every id.
     [[nodiscard]] const std::string& path() const { return path_; }
 
-    // Reads the file again, and says what has come of it. After an error the ids stay.
+    // Reads the file again, and says what has come of it. A wrong line keeps no id listed.
+    // If the file cannot be read, the ids stay.
     void reload();
 
   private:
+    void warn_if_empty() const;
+
     std::string path_;
-    std::set<Id> ids_;
+    std::map<Id, std::string> ids_;
 };
 
 }  // namespace posthaste::link
