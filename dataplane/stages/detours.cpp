@@ -62,8 +62,9 @@ void pass_detours(Burst& burst,
         return;
     }
     const LaneMask others = burst.live - burst.detours;
-    burst.live = burst.detours;
-    for (const unsigned lane : burst.detours) {
+    const LaneMask admitted = burst.live & burst.detours;  // by check_routers()
+    burst.live = admitted;
+    for (const unsigned lane : admitted) {
         if (const Drop why = aim_at_router(burst, lane, forwarding, routers, tx);
             why != Drop::none) {
             burst.drop(lane, why);

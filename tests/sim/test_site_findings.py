@@ -168,3 +168,17 @@ def test_an_agent_leaves_a_cut_off_router_for_one_that_it_has_not_just_lost(buil
                 agents.clock.wait_until(lambda: agent.id in site.routers[2].agents(), pause=0.01)
             agents.clock.let_pass(2)
             assert agent.id in site.routers[3].agents()
+
+
+def test_a_frame_on_a_detour_from_a_router_that_is_out_is_only_dropped(build):
+    """The router aborts if a frame is both dropped and sent."""
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        provider, caller = agents.guest("provider", R3), agents.guest("caller", R1)
+        with site.faults.drop('iifname "f1" oifname "f3"'):
+            agents.clock.let_pass(4)
+            with site.faults.pause(1):
+                caller.call("request", provider.name, 100, 60.0)
+                agents.clock.let_pass(12)
+            agents.clock.let_pass(1)
+        assert site.routers[2].drops("foreign_router") > 0
