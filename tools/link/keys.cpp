@@ -50,10 +50,15 @@ tl::expected<Keys, std::string> Keys::open(const std::string& file, Claim claim)
     const bool is_taken = ::fcntl(keys.lock.get(), F_OFD_SETLK, &own) == 0 &&
                           ::fcntl(keys.lock.get(), F_OFD_GETLK, &other) == 0 &&
                           other.l_type != F_UNLCK;
-    if (claim == Claim::always || (claim == Claim::if_free && !is_taken)) {
+    if (file.empty() || claim == Claim::always || (claim == Claim::if_free && !is_taken)) {
         return keys;
     }
-    return read_key("").map([&](const ph_key& made) { return Keys{.own = made, .owner = *key}; });
+    if (claim != Claim::as_second_agent) {
+        keys.lock.reset();
+    }
+    return read_key("").map([&](const ph_key& made) {
+        return Keys{made, *key, std::move(keys.lock)};
+    });
 }
 
 }  // namespace posthaste::link

@@ -3,7 +3,7 @@
 //
 // An id belongs to one process at a time, but an MCP client starts a process for each server. So
 // the first one to lock the key file takes its id. Each further one makes a new key, and the file's
-// key certifies that.
+// key certifies that. `expose` always does so, and leaves the id of the file to ServiceId.
 #pragma once
 
 #include <posthaste.h>
@@ -24,7 +24,7 @@ struct Keys {
     controlplane::Descriptor lock;
 
     // When the process registers the id of the file's key.
-    enum class Claim : std::uint8_t { always, if_free, never };
+    enum class Claim : std::uint8_t { always, if_free, as_second_agent, never };
 
     // Without a file the key is new.
     [[nodiscard]] static tl::expected<Keys, std::string> open(const std::string& file, Claim claim);

@@ -2,6 +2,7 @@
 // posthaste-link: carries TCP connections and standard input between agents. It needs no DPDK.
 #include <fcntl.h>
 #include <malloc.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -60,6 +61,9 @@ int run(Options options, Keys::Claim claim) {
     }
     const Program::Result result =
         Program(options, std::move(*keys), std::move(*credentials)).run();
+    if (result.needs_id_of_file) {
+        return run(options, Keys::Claim::always);
+    }
     options.address = result.listen_again;
     return result.listen_again ? run(options, Keys::Claim::never) : result.status;
 }
@@ -73,8 +77,13 @@ int run(const Options& options) {
         return print_id(options.agent.key_file);
     }
     prepare_process(options.streams_max);
+    if (!options.command.empty()) {
+        // Else a command could read the key and all variables of this process in /proc.
+        ::prctl(PR_SET_DUMPABLE, 0);
+    }
     return run(options,
-               options.verb == Options::Verb::connect ? Keys::Claim::if_free : Keys::Claim::always);
+               options.verb == Options::Verb::connect ? Keys::Claim::if_free
+                                                      : Keys::Claim::as_second_agent);
 }
 
 }  // namespace

@@ -18,6 +18,7 @@ namespace {
 constexpr int kWrongUsage = 2;
 constexpr std::size_t kStreamsDefault = 1000;
 constexpr std::size_t kProcessesDefault = 64;
+constexpr std::size_t kAgentNameMax = 63;
 
 constexpr const char* kFooter =
     "Examples:\n"
@@ -37,6 +38,8 @@ constexpr const char* kFooter =
 constexpr const char* kExposeFooter =
     "After -- comes a command instead of ADDRESS. It is started for each stream, which is its\n"
     "standard input and output. The variable POSTHASTE_CALLER has the caller's id.\n"
+    "A caller may get at the files and variables of that command: use --env, and confine it.\n"
+    "Several processes may use one key file. SIGUSR1 lists the present callers.\n"
     "NAME@PRIORITY*WEIGHT ranks this provider among those of the name.";
 
 constexpr const char* kConnectFooter =
@@ -64,6 +67,15 @@ const CLI::Validator kSeconds(
     },
     "");
 
+const CLI::Validator kVariable(
+    [](const std::string& text) {
+        const std::string name = text.substr(0, text.find('='));
+        return name.empty() || name.find_first_of(", /") != name.npos
+                   ? "give the name of one variable, and repeat the option for others"
+                   : "";
+    },
+    "");
+
 void declare_agent(CLI::App& app, AgentOptions& agent) {
     app.add_option("--router",
                    agent.routers,
@@ -74,7 +86,8 @@ void declare_agent(CLI::App& app, AgentOptions& agent) {
     app.add_option("--port", agent.port, "UDP port of the routers (4747)")
         ->type_name("N")
         ->check(CLI::Range(1, 65535).description(""));
-    app.add_option("--name", agent.name, "Name of this agent, for operators")->type_name("TEXT");
+    app.add_option("--name", agent.name, "Name of this agent, for operators (the verb and NAME)")
+        ->type_name("TEXT");
     app.add_option("--key-file",
                    agent.key_file,
                    "This agent's key; created if missing (a new key in memory)")
@@ -122,6 +135,13 @@ void declare_expose(CLI::App& app, Line& line) {
             ->check(kNotEmpty);
     verb.add_flag("--allow-anyone", line.anyone, "Let every agent call that reaches this one")
         ->excludes(allow);
+    verb.add_option("--env",
+                    line.options.variables,
+                    "Give the command this variable, and none that is not named; repeat it for "
+                    "others (all)")
+        ->type_name("NAME[=VALUE]")
+        ->allow_extra_args(false)
+        ->check(kVariable);
     verb.add_option("--probe-interval",
                     line.probe_interval_s,
                     "Check an idle server with an empty connection this often (never)")
@@ -188,6 +208,9 @@ std::string fault_of(const Line& line) {
     if (exposes && line.address.empty() == options.command.empty()) {
         return "expose needs one server; give its ADDRESS, or its command after --";
     }
+    if (options.command.empty() ? !options.variables.empty() : line.probe_interval_s != 0) {
+        return "--env is for a command, and --probe-interval for an ADDRESS; leave it out";
+    }
     if (exposes && options.address && options.address->port == 0) {
         return "no server listens on port 0; give its port";
     }
@@ -232,6 +255,10 @@ tl::expected<Options, std::string> complete(Line line) {
     }
     if (const std::string fault = fault_of(line); !fault.empty()) {
         return tl::unexpected(fault);
+    }
+    if (options.agent.name.empty()) {
+        const std::string verb = options.verb == Options::Verb::expose ? "expose " : "connect ";
+        options.agent.name = (verb + options.name).substr(0, kAgentNameMax);
     }
     if (options.streams_max == 0) {
         options.streams_max = options.command.empty() ? kStreamsDefault : kProcessesDefault;

@@ -25,6 +25,7 @@ struct Options {
     std::optional<HostAndPort> address;  // of the server, or of --listen
     std::optional<SocketAddress> path;   // of a server at a Unix socket
     std::vector<std::string> command;
+    std::vector<std::string> variables;  // of --env
     bool spread = false;
     bool only_checks = false;
     std::size_t streams_max = 0;

@@ -30,7 +30,8 @@ Program::Program(Options options, Keys keys, Credentials credentials)
       deadline_([this] { deadline_passed(); }),
       terminate_(SIGTERM, [this] { take_stop_signal(); }),
       interrupt_(SIGINT, [this] { take_stop_signal(); }),
-      hang_up_(SIGHUP, [this] { role_->reload(); }) {}
+      hang_up_(SIGHUP, [this] { role_->reload(); }),
+      report_(SIGUSR1, [this] { role_->report(); }) {}
 
 tl::expected<std::unique_ptr<Role>, std::string> Program::make_role() {
     auto list = IdList::from_file(options_.list_file);
@@ -64,10 +65,22 @@ tl::expected<std::unique_ptr<Role>, std::string> Program::make_role() {
         return tl::unexpected(fault);
     } else {
         server = std::make_unique<CommandServer>(
-            options_.command, options_.streams_max, context.less_work);
+            Command{options_.command, options_.variables}, options_.streams_max, context.less_work);
     }
-    return std::make_unique<Exposer>(
-        context, options_.name, std::move(*list), std::move(server), options_.streams_max);
+    std::optional<ServiceId::Settings> service;
+    if (keys_.owner) {
+        auto credentials = Credentials::make(*keys_.owner, std::nullopt);
+        if (!credentials) {
+            return tl::unexpected(credentials.error());
+        }
+        service = {options_.agent, *keys_.owner, std::move(*credentials), options_.streams_max};
+    }
+    return std::make_unique<Exposer>(context,
+                                     options_.name,
+                                     std::move(*list),
+                                     std::move(server),
+                                     options_.streams_max,
+                                     std::move(service));
 }
 
 Program::Result Program::run() {
@@ -100,12 +113,11 @@ void Program::follow_state(ph_state state, ph_error error) {
         say("registered again");
     } else if (state == PH_LOST) {
         was_lost_ = true;
-        const std::string reason = agent_.take_reason();
+        const std::string reason = agent_.take_reason(error);
         say(error == PH_NO_ANSWER
                 ? "the router at " + routers + " does not answer; streams wait " +
                       seconds_text(options_.silence_timeout) + " for it, or for another --router"
-                : "the router refuses this agent: " +
-                      (reason.empty() ? ph_error_text(error) : reason) + "; it tries again");
+                : "the router refuses this agent: " + reason + "; it tries again");
     } else if (state == PH_TAKEN) {
         lose_id();
     } else if (state == PH_REFUSED) {
@@ -117,7 +129,10 @@ void Program::lose_id() {
     const bool goes_on = listens_at_ && phase_ == Phase::running && !keys_.owner;
     say("another process has registered the id " + agent_.id().to_text() +
         (goes_on ? ", so open streams are reset, and this one goes on with a new key" : "") +
-        "; give each host and each expose a key file of its own");
+        (options_.verb == Options::Verb::expose
+             ? "; the router allows it no other id, so give each expose"
+             : "; give each host") +
+        " a key file of its own");
     result_.listen_again = goes_on ? listens_at_ : std::nullopt;
     quit(1);
 }
@@ -127,6 +142,11 @@ void Program::registration_failed(ph_error error) {
     if (phase_ == Phase::registering &&
         (error == PH_INVALID || (error == PH_NO_ANSWER && reason.empty()))) {
         given_up_ = error;
+        return;
+    }
+    if (keys_.owner && options_.verb == Options::Verb::expose) {
+        result_.needs_id_of_file = true;
+        quit(1);
         return;
     }
     say("the router refuses this agent: " + (reason.empty() ? ph_error_text(error) : reason) +
@@ -162,6 +182,7 @@ void Program::await_router() {
 
 void Program::take_stop_signal() {
     result_.listen_again.reset();
+    result_.needs_id_of_file = false;
     if (phase_ != Phase::running) {
         quit(0);
         return;
@@ -203,7 +224,8 @@ void Program::advance() {
         agent_.end();
         deadline_.in(role_->processes() != 0 ? kProcessesMax : kDeregisterMax);
     }
-    if (phase_ == Phase::ending && deregistered_ && role_->processes() == 0) {
+    if (phase_ == Phase::ending && deregistered_ && role_->processes() == 0 &&
+        !role_->is_closing()) {
         ev_break(EV_DEFAULT);
     }
 }

@@ -24,6 +24,8 @@ class Program {
         int status = 0;
         // Another process has taken the id of a `connect` that listened here. A new key will do.
         std::optional<HostAndPort> listen_again;
+        // The router has refused the new key of an `expose`. Its tenant may list the ids.
+        bool needs_id_of_file = false;
     };
 
     [[nodiscard]] Result run();
@@ -60,6 +62,7 @@ class Program {
     SignalWatch terminate_;
     SignalWatch interrupt_;
     SignalWatch hang_up_;
+    SignalWatch report_;
     std::unique_ptr<Role> role_;
 };
 

@@ -2,9 +2,11 @@
 #include "tools/link/base/agent.h"
 
 #include <cerrno>
+#include <cstring>
 #include <sstream>
 
 #include "tools/link/base/log.h"
+#include "tools/link/base/protocol.h"
 
 namespace posthaste::link {
 
@@ -95,6 +97,10 @@ tl::expected<void, std::string> Agent::open(const AgentOptions& options, const p
     return {};
 }
 
+std::string Agent::take_reason(ph_error error) {
+    return reason_.empty() ? ph_error_text(error) : take_reason();
+}
+
 ph_core* Agent::changed_core() {
     work_.schedule();
     return core_;
@@ -135,10 +141,17 @@ Agent::Ticket Agent::ask(const ph_address& to,
 
 Agent::Ticket Agent::list_providers(const std::string& capability,
                                     Duration timeout,
-                                    Answered answered) {
+                                    Listed listed) {
     return await(
         ph_core_providers(changed_core(), capability.c_str(), in_us(timeout), in_us(Clock::now())),
-        std::move(answered));
+        [listed = std::move(listed)](ph_error error, const Id&, std::string_view data) {
+            std::vector<ph_provider> providers;
+            for (; error == PH_OK && data.size() >= sizeof(ph_provider);
+                 data.remove_prefix(sizeof(ph_provider))) {
+                std::memcpy(&providers.emplace_back(), data.data(), sizeof(ph_provider));
+            }
+            listed(providers);
+        });
 }
 
 void Agent::forget(Ticket ticket) {
@@ -190,7 +203,7 @@ void Agent::take(const ph_event& event) {
         if (on.request) {
             on.request(*event.message);
         } else {
-            reply(*event.message, "this agent is a posthaste-link that offers nothing", true);
+            reply(*event.message, kOffersNothing, true);
         }
     } else if (event.kind == PH_ANSWER) {
         if (const auto waiter = waiting_.extract(event.ticket)) {

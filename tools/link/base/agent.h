@@ -30,11 +30,17 @@ struct AgentOptions {
     [[nodiscard]] bool has_only_loopback() const;
 };
 
+// Routers know no such destination, or know that it has ended.
+[[nodiscard]] constexpr bool is_missing(ph_error error) {
+    return error == PH_UNKNOWN_AGENT || error == PH_UNKNOWN_CAPABILITY || error == PH_NO_PROVIDER;
+}
+
 class Agent {
   public:
     using Ticket = std::uint64_t;
     // The data are those of the answer, or the text of a failure.
     using Answered = std::function<void(ph_error, const Id& from, std::string_view data)>;
+    using Listed = std::function<void(const std::vector<ph_provider>&)>;
 
     // Each may be left empty.
     struct Events {
@@ -62,13 +68,16 @@ class Agent {
     // The router's last reason for a refusal, which is then forgotten. Empty: it gave none.
     [[nodiscard]] std::string take_reason() { return std::exchange(reason_, {}); }
 
+    // The same, or else the name of the error.
+    [[nodiscard]] std::string take_reason(ph_error error);
+
     ph_error offer(const std::string& capability);
     void withdraw(const std::string& capability);
     void drain();
 
     Ticket ask(const ph_address& to, std::string_view data, Duration timeout, Answered answered);
-    // The data of the answer are an array of ph_provider.
-    Ticket list_providers(const std::string& capability, Duration timeout, Answered answered);
+    // After an error the list is empty.
+    Ticket list_providers(const std::string& capability, Duration timeout, Listed listed);
     void forget(Ticket ticket);
     void reply(const ph_message& request, std::string_view data, bool failed);
 

@@ -10,6 +10,14 @@ namespace posthaste::link {
 // The request that finds a provider, and its answer. They differ, so that an echo is no answer.
 inline constexpr std::string_view kQuestion = "posthaste-link/1?";
 inline constexpr std::string_view kAnswer = "posthaste-link/1!";
+// The same from a caller that takes an Introduction, which follows the answer.
+inline constexpr std::string_view kQuestion2 = "posthaste-link/2?";
+inline constexpr std::string_view kAnswer2 = "posthaste-link/2!";
+// The failures with which `expose` answers a request that it does not know, and `connect` any.
+inline constexpr std::string_view kUnknownQuestion =
+    "this agent carries streams; use posthaste-link connect";
+inline constexpr std::string_view kOffersNothing =
+    "this agent is a posthaste-link that offers nothing";
 inline constexpr std::string_view kAlpn = "posthaste-link/1";
 
 // The first byte of a stream in each direction.

@@ -101,7 +101,7 @@ void Connector::join(CallPlace call, tl::expected<Opening::Accepted, std::string
 
 // Empty: it has ended well, or as TCP connections often do.
 std::string Connector::failure_of(const Call& call, const Relay::Result& result) const {
-    const std::string provider = call.connection->peer().to_text();
+    const std::string provider = call.connection->listed_as()->to_text();
     if (result.code == Code::done || (listener_ && result.local_error != 0)) {
         return "";
     }
@@ -116,6 +116,9 @@ std::string Connector::failure_of(const Call& call, const Relay::Result& result)
     if (const std::optional<Ending>& ending = call.connection->ending();
         ending && ending->code != Code::done) {
         return "lost the provider " + provider + " of " + settings_.name + ": " + ending->text;
+    }
+    if (result.code == Code::displaced || result.code == Code::no_memory) {
+        return "lost a stream to " + provider + ": " + Ending::by_peer(result.code, "").text;
     }
     return listener_ ? ""
                      : "the server of " + settings_.name + " has reset the connection; see its log";

@@ -38,6 +38,8 @@ class Connector final : public Role {
 
     void reload() override { providers_.reload(); }
 
+    void report() const override { providers_.report(); }
+
     void drain() override;
     void close() override;
 

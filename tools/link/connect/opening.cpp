@@ -65,11 +65,20 @@ void Opening::update() {
     }
 }
 
+std::optional<Provider> Opening::kept() const {
+    const std::optional<Provider>& kept = providers_.kept();
+    return kept && !tried_.contains(kept->process) ? kept : std::nullopt;
+}
+
+void Opening::connect(const Provider& provider) {
+    provider_ = provider;
+    connection_ = providers_.connection_to(provider);
+}
+
 void Opening::choose(Time now) {
-    const std::optional<Id>& kept = providers_.kept();
-    const std::optional<Id> only = kept && !tried_.contains(*kept) ? kept : std::nullopt;
+    const std::optional<Provider> only = kept();
     if (only && providers_.is_connected(*only)) {
-        connection_ = providers_.connection_to(*only);
+        connect(*only);
         return;
     }
     // A provider that has restarted may offer another name, so the kept one is asked, too.
@@ -78,7 +87,7 @@ void Opening::choose(Time now) {
                     providers_.name(),
                     providers_.trusted(),
                     tried_,
-                    only,
+                    only ? std::optional(only->offerer) : std::nullopt,
                     [this, only](const auto& found) {
                         searched(only, found);
                         search_.reset();
@@ -86,14 +95,16 @@ void Opening::choose(Time now) {
                     });
 }
 
-void Opening::searched(const std::optional<Id>& only,
-                       const tl::expected<Id, std::optional<Obstacle>>& found) {
+void Opening::searched(const std::optional<Provider>& only,
+                       const tl::expected<Provider, std::optional<Obstacle>>& found) {
     const Time now = Clock::now();
-    if (found && providers_.trusted().has(*found)) {
+    if (found && providers_.trusted().has(found->service)) {
+        if (only && only->process != found->process) {
+            providers_.leave(*only);  // its successor has answered
+        }
         // Another opening may have been faster.
         providers_.keep(*found);
-        const std::optional<Id>& kept = providers_.kept();
-        connection_ = providers_.connection_to(kept && !tried_.contains(*kept) ? *kept : *found);
+        connect(kept().value_or(*found));
         search_at_ = connection_ ? search_at_ : now + kSearchPause;
         return;
     }
@@ -168,7 +179,7 @@ void Opening::follow_stream(Time now) {
     const bool may_repeat = !sends_early_ || early_.empty();
     if (!stream_->received().empty()) {
         if (stream_->received().front() != kAccepted) {
-            result_ = tl::unexpected(connection_->peer().to_text() +
+            result_ = tl::unexpected(provider_.service.to_text() +
                                      " breaks the protocol; check that it is a posthaste-link");
             return;
         }
@@ -182,7 +193,7 @@ void Opening::follow_stream(Time now) {
         readable_.stop();
         stream_.reset();  // follow_connection() goes on
     } else if (code) {
-        result_ = tl::unexpected(connection_->peer().to_text() + ": " +
+        result_ = tl::unexpected(provider_.service.to_text() + ": " +
                                  (connection_->ending()
                                       ? connection_->ending()->text
                                       : "its server has reset the connection; see its log"));
@@ -193,14 +204,13 @@ void Opening::follow_stream(Time now) {
 
 // A provider that is only full or busy is not left: it has the state of the other streams.
 void Opening::give_up_provider(Obstacle obstacle, bool leave) {
-    const Id provider = connection_->peer();
-    obstacle.text = provider.to_text() + ": " + obstacle.text;
+    obstacle.text = provider_.service.to_text() + ": " + obstacle.text;
     all_final_ &= obstacle.is_final;
     all_full_ &= !leave;
     obstacle_ = std::move(obstacle);
-    tried_.insert(provider);
+    tried_.insert({provider_.process, provider_.offerer});
     if (leave) {
-        providers_.leave(provider);
+        providers_.leave(provider_);
     }
     let_go();
 }

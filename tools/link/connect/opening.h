@@ -47,8 +47,10 @@ class Opening {
   private:
     void update();
     void choose(Time now);
-    void searched(const std::optional<Id>& only,
-                  const tl::expected<Id, std::optional<Obstacle>>& found);
+    [[nodiscard]] std::optional<Provider> kept() const;
+    void connect(const Provider& provider);
+    void searched(const std::optional<Provider>& only,
+                  const tl::expected<Provider, std::optional<Obstacle>>& found);
     void follow_connection(Time now);
     void follow_stream(Time now);
     [[nodiscard]] bool seems_lost(Time now) const;
@@ -73,6 +75,7 @@ class Opening {
     std::optional<Search> search_;
     Time searched_at_;
 
+    Provider provider_;  // of the connection
     std::shared_ptr<Connection> connection_;
     std::shared_ptr<Stream> stream_;
     std::vector<std::uint8_t> early_;

@@ -2,55 +2,70 @@
 #include "tools/link/connect/providers.h"
 
 #include "tools/link/base/log.h"
+#include "tools/link/quic/introduction.h"
 
 namespace posthaste::link {
 
+namespace {
+
+constexpr Duration kRestartCheck = 2s;
+
+}  // namespace
+
 Providers::Providers(
     const RoleContext& context, std::string name, IdList trusted, bool spread, Callback changed)
-    : name_(std::move(name)),
+    : agent_(context.agent),
+      name_(std::move(name)),
       trusted_(std::move(trusted)),
       spread_(spread),
       changed_(std::move(changed)),
       connections_(context.for_connections(*this)),
-      tidy_([this] { tidy(); }) {
+      tidy_([this] { tidy(); }),
+      restarts_([this] { look_for_restarts(); }) {
+    restarts_.every(kRestartCheck);
     tidy_.every(60s);
 }
 
-void Providers::keep(const Id& provider) {
+void Providers::keep(const Provider& provider) {
     if (!spread_ && !kept_) {
         kept_ = provider;
-        if (is_connected(provider) && known_.at(provider).connection->is_ready()) {
-            proven(*known_.at(provider).connection);
+        if (is_connected(provider) && known_.at(provider.process).connection->is_ready()) {
+            proven(*known_.at(provider.process).connection);
         }
     }
 }
 
-void Providers::leave(const Id& provider) {
-    if (kept_ == provider) {
+void Providers::leave(const Provider& provider) {
+    if (kept_ && kept_->process == provider.process) {
         kept_.reset();
     }
 }
 
-bool Providers::is_connected(const Id& provider) const {
-    const auto found = known_.find(provider);
+bool Providers::is_connected(const Provider& provider) const {
+    const auto found = known_.find(provider.process);
     return found != known_.end() && !found->second.connection->ending();
 }
 
-std::shared_ptr<Connection> Providers::connection_to(const Id& provider) {
+std::shared_ptr<Connection> Providers::connection_to(const Provider& provider) {
     if (!is_connected(provider)) {
-        std::shared_ptr<Connection> connection = connections_.dial(provider);
+        std::shared_ptr<Connection> connection = connections_.dial(provider.process);
         if (!connection) {
             return nullptr;
         }
-        known_[provider].connection = std::move(connection);
+        known_[provider.process] = {std::move(connection), provider.service};
     }
-    Known& known = known_.at(provider);
+    Known& known = known_.at(provider.process);
     known.used = true;
     return known.connection;
 }
 
 void Providers::proven(Connection& connection) {
-    say("connected to " + connection.peer().to_text() + " for " + name_);
+    const Id& service = known_.at(connection.peer()).service;
+    if (connection.listed_as() == service) {
+        say("connected to " + service.to_text() + " for " + name_);
+    } else {
+        connection.close(Ending::by_wrong_key());
+    }
     changed_();
 }
 
@@ -66,22 +81,55 @@ void Providers::lost(Connection& /*connection*/, std::size_t /*streams*/) {
 void Providers::reload() {
     trusted_.reload();
     for (const auto& [provider, known] : known_) {
-        if (!trusted_.has(provider)) {
+        if (!trusted_.has(known.service)) {
             known.connection->close(
                 {Code::not_listed,
                  "it is no longer in " + trusted_.path() + "; add it again if you trust it"});
         }
     }
-    if (kept_ && !trusted_.has(*kept_)) {
+    if (kept_ && !trusted_.has(kept_->service)) {
         kept_.reset();
     }
     changed_();
 }
 
+void Providers::report() const {
+    const auto all = connections_.all();
+    for (const std::shared_ptr<Connection>& connection : all) {
+        say("provider " + trusted_.describe(known_.at(connection->peer()).service) + " has " +
+            counted(connection->streams(), "open stream"));
+    }
+    say(counted(all.size(), "provider") + " in all");
+}
+
+// We may have slept through the end of a provider, or its host may have lost power. It has been
+// replaced if routers do not know it, and its key's id is with a process that has started since.
+void Providers::look_for_restarts() {
+    for (const auto& [process, known] : known_) {
+        if (!known.connection->is_ready() || process == known.service ||
+            known.connection->liveness().gone_for() < kRestartCheck) {
+            continue;
+        }
+        agent_.ask(ph_to_agent(for_library(known.service)),
+                   kQuestion2,
+                   kRestartCheck,
+                   [this, connection = known.connection](
+                       ph_error error, const Id& from, std::string_view data) {
+                       const auto holder =
+                           error == PH_OK ? Introduction::from_answer(data, from) : std::nullopt;
+                       if (holder && holder->process != connection->peer() &&
+                           holder->age < time_since_boot() - connection->heard_at()) {
+                           connection->close({Code::reset, "it has restarted; connect again"});
+                           changed_();
+                       }
+                   });
+    }
+}
+
 // Closes the connections that were not used for a minute or two.
 void Providers::tidy() {
     for (auto& [provider, known] : known_) {
-        if (!known.used && kept_ != provider) {
+        if (!known.used && !(kept_ && kept_->process == provider)) {
             known.connection->close({Code::done});
         }
         known.used = known.connection->streams() != 0 || known.connection.use_count() > 2;

@@ -2,11 +2,11 @@
 #include "tools/link/connect/search.h"
 
 #include <algorithm>
-#include <cstring>
 #include <random>
 
 #include "tools/link/base/protocol.h"
 #include "tools/link/quic/ending.h"
+#include "tools/link/quic/introduction.h"
 
 namespace posthaste::link {
 
@@ -14,10 +14,8 @@ namespace {
 
 constexpr Duration kAnswerMax = 3s;
 constexpr Duration kLate = 250ms;  // then the next provider is asked, too
-
-bool is_missing(ph_error error) {
-    return error == PH_UNKNOWN_AGENT || error == PH_UNKNOWN_CAPABILITY || error == PH_NO_PROVIDER;
-}
+// Further ones are asked together, so that many strangers cause no long delay.
+constexpr std::size_t kUnlistedInTurn = 2;
 
 Obstacle obstacle_of(ph_error error, const std::string& provider, std::string_view data) {
     constexpr std::size_t kQuotedMax = 100;
@@ -53,16 +51,16 @@ Search::Search(Agent& agent,
       found_(std::move(found)),
       late_([this] { decide(true); }) {
     if (only) {
-        ask(for_library(*only), kAnswerMax);
+        ask(only, kQuestion2);
         return;
     }
     if (tried_.empty()) {
-        ask(std::nullopt, kAnswerMax);
+        ask(std::nullopt, kQuestion2);
     }
-    const Agent::Ticket ticket = agent_.list_providers(
-        name_, kAnswerMax, [this](ph_error error, const Id&, std::string_view data) {
+    const Agent::Ticket ticket =
+        agent_.list_providers(name_, kAnswerMax, [this](const std::vector<ph_provider>& providers) {
             awaits_list_ = false;
-            take_list(error == PH_OK ? data : "");
+            take_list(providers);
             decide(false);
         });
     awaits_list_ = ticket != 0;
@@ -76,31 +74,30 @@ Search::~Search() {
     }
 }
 
-void Search::ask(const std::optional<ph_id>& provider, Duration timeout) {
-    const ph_address to =
-        provider ? ph_to_provider(*provider, name_.c_str()) : ph_to_any(name_.c_str(), PH_WEIGHTED);
-    const std::optional<Id> asked = provider ? std::optional(id_of(*provider)) : std::nullopt;
-    const Agent::Ticket ticket =
-        agent_.ask(to,
-                   kQuestion,
-                   timeout,
-                   [this, asked](ph_error error, const Id& from, std::string_view data) {
-                       --open_requests_;
-                       take_answer(error, asked, from, data);
-                       decide(false);
-                   });
+void Search::ask(const std::optional<Id>& provider, std::string_view question) {
+    const ph_address to = provider ? ph_to_provider(for_library(*provider), name_.c_str())
+                                   : ph_to_any(name_.c_str(), PH_WEIGHTED);
+    const Agent::Ticket ticket = agent_.ask(
+        to,
+        question,
+        kAnswerMax,
+        [this, provider, question](ph_error error, const Id& from, std::string_view data) {
+            --open_requests_;
+            if (error == PH_FAILED && data == kUnknownQuestion && question != kQuestion) {
+                ask(from, kQuestion);  // it is of an earlier release
+                return;
+            }
+            take_answer(error, provider, from, data);
+            decide(false);
+        });
     open_requests_ += ticket != 0 ? 1 : 0;
     tickets_.push_back(ticket);
     late_.in(kLate);
 }
 
-bool Search::is_usable(const Id& id) {
-    if (!trusted_.has(id) && !obstacle_) {
-        // Not final: a trusted one may be starting.
-        obstacle_ = {id.to_text() + " offers it, but is not in " + trusted_.path() +
-                     "; start a provider that is, or add this id if you trust it"};
-    }
-    return trusted_.has(id) && !tried_.contains(id);
+void Search::note(Obstacle obstacle) {
+    obstacle.is_final &= !obstacle_ || obstacle_->is_final;
+    obstacle_ = std::move(obstacle);
 }
 
 void Search::take_answer(ph_error error,
@@ -108,36 +105,49 @@ void Search::take_answer(ph_error error,
                          const Id& from,
                          std::string_view data) {
     const bool has_answered = error == PH_OK || error == PH_FAILED;
-    if (is_missing(error) || (has_answered && !is_usable(from))) {
+    const std::optional<Id> offerer = has_answered ? from : asked;
+    if (is_missing(error) || (!offerer && obstacle_)) {
         return;
     }
-    if (error == PH_OK && data == kAnswer) {
-        answered_ = from;
+    if (!offerer) {
+        note(obstacle_of(error, "its provider", data));
         return;
     }
-    const std::optional<Id> provider = has_answered ? from : asked;
-    if (provider) {
-        tried_.insert(*provider);
-        std::erase_if(candidates_, [&](const Candidate& each) { return each.id == *provider; });
+    const auto told = error == PH_OK ? Introduction::from_answer(data, from) : std::nullopt;
+    const Id service = told ? told->service : *offerer;
+    if (has_answered && !trusted_.has(service)) {
+        // Not final: a trusted one may be starting.
+        obstacle_ = obstacle_.value_or(
+            Obstacle{service.to_text() + " offers it, but is not in " + trusted_.path() +
+                     "; start a provider that is, or add this id if you trust it"});
+    } else if (!told) {
+        note(obstacle_of(error, service.to_text(), data));
+    } else if (told->refusal != Code::done) {
+        note({service.to_text() + ": " + refusal_text(told->refusal)});
+    } else if (!tried_.contains(told->process)) {
+        answered_ = {told->process, service, from};
+        return;
     }
-    if (provider || !obstacle_) {
-        const bool others_were_final = !obstacle_ || obstacle_->is_final;
-        obstacle_ = obstacle_of(error, provider ? provider->to_text() : "its provider", data);
-        obstacle_->is_final &= others_were_final;
-    }
+    tried_.insert(*offerer);
+    std::erase_if(candidates_, [&](const Candidate& each) { return each.id == *offerer; });
 }
 
-void Search::take_list(std::string_view providers) {
-    for (; providers.size() >= sizeof(ph_provider); providers.remove_prefix(sizeof(ph_provider))) {
-        ph_provider provider;
-        std::memcpy(&provider, providers.data(), sizeof provider);
-        if (is_usable(id_of(provider.id))) {
-            candidates_.push_back({id_of(provider.id), provider.priority});
+void Search::take_list(const std::vector<ph_provider>& providers) {
+    for (const ph_provider& provider : providers) {
+        if (const Id id = id_of(provider.id); !tried_.contains(id)) {
+            candidates_.push_back({id, provider.priority, trusted_.has(id)});
         }
     }
     static std::minstd_rand random(std::random_device{}());
     std::ranges::shuffle(candidates_, random);
     std::ranges::stable_sort(candidates_, {}, &Candidate::priority);
+}
+
+void Search::ask_next() {
+    for (bool goes_on = true; goes_on && !candidates_.empty(); candidates_.pop_back()) {
+        ask(candidates_.back().id, kQuestion2);
+        goes_on = !candidates_.back().is_listed && ++unlisted_asked_ > kUnlistedInTurn;
+    }
 }
 
 void Search::decide(bool is_late) {
@@ -146,17 +156,16 @@ void Search::decide(bool is_late) {
         return;
     }
     // Routers choose without regard to priorities. A provider with a higher one is asked first.
-    const auto listed = std::ranges::find(candidates_, answered_.value_or(Id{}), &Candidate::id);
+    const auto listed =
+        std::ranges::find(candidates_, answered_ ? answered_->offerer : Id{}, &Candidate::id);
     if (listed != candidates_.end() && listed->priority < candidates_.back().priority) {
         answered_.reset();
     }
     const Found tell = found_;
     if (answered_) {
-        tell(Id(*answered_));
+        tell(Provider(*answered_));
     } else if (!candidates_.empty() && (is_late || open_requests_ == 0)) {
-        const Id next = candidates_.back().id;
-        candidates_.pop_back();
-        ask(for_library(next), kAnswerMax);
+        ask_next();
     } else if (open_requests_ == 0) {
         tell(tl::unexpected(obstacle_));
     }

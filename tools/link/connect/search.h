@@ -18,6 +18,13 @@
 
 namespace posthaste::link {
 
+// One process of `expose`. Without a key file, and in earlier releases, the three are the same.
+struct Provider {
+    Id process;  // the agent to connect to
+    Id service;  // the id in lists
+    Id offerer;  // the one of these two that offers the name
+};
+
 // Why an opening has no provider.
 struct Obstacle {
     std::string text;       // cause and cure
@@ -27,7 +34,7 @@ struct Obstacle {
 class Search {
   public:
     // The error is empty if no provider was left to ask. It may destroy the search.
-    using Found = std::function<void(tl::expected<Id, std::optional<Obstacle>>)>;
+    using Found = std::function<void(tl::expected<Provider, std::optional<Obstacle>>)>;
 
     // Finds a trusted provider that is not among `tried`. With `only`, it asks just that one.
     Search(Agent& agent,
@@ -42,15 +49,17 @@ class Search {
     struct Candidate {
         Id id;
         std::uint16_t priority;
+        bool is_listed;  // else only its answer tells whether it is trusted
     };
 
-    void ask(const std::optional<ph_id>& provider, Duration timeout);
+    void ask(const std::optional<Id>& provider, std::string_view question);
+    void ask_next();
     void take_answer(ph_error error,
                      const std::optional<Id>& asked,
                      const Id& from,
                      std::string_view data);
-    void take_list(std::string_view providers);
-    [[nodiscard]] bool is_usable(const Id& id);
+    void take_list(const std::vector<ph_provider>& providers);
+    void note(Obstacle obstacle);
     void decide(bool is_late);
 
     Agent& agent_;
@@ -61,8 +70,9 @@ class Search {
     std::vector<Agent::Ticket> tickets_;
     std::size_t open_requests_ = 0;
     bool awaits_list_ = false;
+    std::size_t unlisted_asked_ = 0;
     std::vector<Candidate> candidates_;  // not asked yet; the best one is the last
-    std::optional<Id> answered_;
+    std::optional<Provider> answered_;
     std::optional<Obstacle> obstacle_;
     Timer late_;
 };

@@ -18,14 +18,6 @@ constexpr Duration kCommandCheck = 1s;
 // The file may look right although it cannot be started. Then only a caller finds out.
 constexpr Duration kAfterFailure = 5s;
 
-class Later final : public Server::Attempt {
-  public:
-    explicit Later(Callback callback) : task_(std::move(callback)) { task_.schedule(); }
-
-  private:
-    Task task_;
-};
-
 bool is_executable(const std::string& path) {
     struct stat status {};
 
@@ -52,35 +44,70 @@ std::string command_fault(const std::string& program) {
     return "cannot run " + program + ": it is not in PATH; install it, or give its full path";
 }
 
-CommandServer::CommandServer(std::vector<std::string> command,
-                             std::size_t processes_max,
-                             Callback process_ended)
+// A place in the queue of openings.
+class CommandServer::Waiting final : public Attempt {
+  public:
+    Waiting(std::list<Callback>& queue, Callback start)
+        : queue_(queue), place_(queue.insert(queue.end(), std::move(start))) {}
+
+    ~Waiting() override { queue_.erase(place_); }
+
+  private:
+    std::list<Callback>& queue_;
+    std::list<Callback>::iterator place_;
+};
+
+CommandServer::CommandServer(Command command, std::size_t processes_max, Callback process_ended)
     : command_(std::move(command)),
       processes_max_(processes_max),
       process_ended_(std::move(process_ended)),
+      start_([this] { start_waiting(); }),
       check_([this] { check(); }) {
     check_.in(0s);
 }
 
 void CommandServer::check() {
     check_.in(kCommandCheck);
-    set_fault(command_fault(command_.front()));
+    set_fault(command_fault(command_.words.front()));
 }
 
 std::unique_ptr<Server::Attempt> CommandServer::open(const Id& caller, Opened opened) {
-    return std::make_unique<Later>(
-        [this, caller, opened = std::move(opened)] { opened(start(caller)); });
+    start_.schedule();
+    return std::make_unique<Waiting>(
+        waiting_, [this, caller, opened = std::move(opened)] { opened(start(caller)); });
+}
+
+void CommandServer::start_waiting() {
+    while (!waiting_.empty() && processes_.size() < processes_max_) {
+        const Callback start_first = waiting_.front();
+        start_first();
+    }
+}
+
+void CommandServer::judge(Start start) {
+    const Starts::Verdict verdict = starts_.note(start);
+    if (verdict == Starts::Verdict::broken) {
+        pause();
+    } else if (verdict == Starts::Verdict::suspect) {
+        if_replica_serves([this] { pause(); });
+    }
+}
+
+void CommandServer::pause() {
+    if (is_up() && starts_.failures() != 0) {
+        const Duration time = starts_.next_pause();
+        check_.in(time);
+        set_fault(command_.words.front() + " has failed at " +
+                  counted(starts_.failures(), "start") + " in a row, and gets no stream for " +
+                  seconds_text(time) + "; its own lines above may say why");
+    }
 }
 
 tl::expected<std::unique_ptr<Endpoint>, Code> CommandServer::start(const Id& caller) {
-    if (processes_.size() >= processes_max_) {
-        complain("refused a stream: the limit of " + counted(processes_max_, "running command") +
-                 " is reached; raise --max-streams, or start another provider");
-        return tl::unexpected(Code::full);
-    }
-    const auto process = processes_.emplace(processes_.end());
+    const auto process = processes_.emplace(processes_.end(), [this](Start how) { judge(how); });
     auto endpoint = process->start(command_, caller, [this, process] {
         processes_.erase(process);
+        start_.schedule();
         process_ended_();
     });
     if (endpoint) {
@@ -88,7 +115,7 @@ tl::expected<std::unique_ptr<Endpoint>, Code> CommandServer::start(const Id& cal
     }
     processes_.erase(process);
     const int error = endpoint.error();
-    const std::string cause = "cannot run " + command_.front() + ": " + error_text(error);
+    const std::string cause = "cannot run " + command_.words.front() + ": " + error_text(error);
     if (error == EAGAIN || error == ENOMEM || error == EMFILE || error == ENFILE) {
         complain(cause + "; lower --max-streams, or raise the limits of this host");
         return tl::unexpected(Code::full);

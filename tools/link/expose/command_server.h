@@ -6,7 +6,6 @@
 #include <list>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "tools/link/base/events.h"
 #include "tools/link/expose/process.h"
@@ -19,23 +18,30 @@ namespace posthaste::link {
 
 class CommandServer final : public Server {
   public:
-    // `process_ended` is called when processes() has gone down.
-    CommandServer(std::vector<std::string> command,
-                  std::size_t processes_max,
-                  Callback process_ended);
+    // `process_ended` is called when processes() has gone down. At `processes_max` an opening waits
+    // for a process whose stream is over.
+    CommandServer(Command command, std::size_t processes_max, Callback process_ended);
 
     [[nodiscard]] std::unique_ptr<Attempt> open(const Id& caller, Opened opened) override;
 
     [[nodiscard]] std::size_t processes() const override { return processes_.size(); }
 
   private:
+    class Waiting;
+
+    void start_waiting();
     [[nodiscard]] tl::expected<std::unique_ptr<Endpoint>, Code> start(const Id& caller);
     void check();
+    void judge(Start start);
+    void pause();
 
-    std::vector<std::string> command_;
+    Command command_;
     std::size_t processes_max_;
     Callback process_ended_;
     std::list<Process> processes_;
+    std::list<Callback> waiting_;
+    Starts starts_;
+    Task start_;
     Timer check_;
 };
 

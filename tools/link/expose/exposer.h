@@ -4,15 +4,15 @@
 #pragma once
 
 #include <cstddef>
-#include <list>
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "tools/link/base/id_list.h"
+#include "tools/link/expose/calls.h"
+#include "tools/link/expose/offer.h"
 #include "tools/link/expose/server.h"
 #include "tools/link/quic/connections.h"
-#include "tools/link/relay/relay.h"
 #include "tools/link/relay/role.h"
 
 namespace posthaste::link {
@@ -23,11 +23,13 @@ class Exposer final : public Role, ConnectionUser {
             std::string name,
             IdList allowed,
             std::unique_ptr<Server> server,
-            std::size_t streams_max);
+            std::size_t streams_max,
+            std::optional<ServiceId::Settings> service);
     ~Exposer() override;
 
     void start() override;
     void reload() override;
+    void report() const override;
     void drain() override;
     void close() override;
 
@@ -35,41 +37,22 @@ class Exposer final : public Role, ConnectionUser {
 
     [[nodiscard]] std::size_t processes() const override { return server_->processes(); }
 
+    [[nodiscard]] bool is_closing() const override { return offer_.is_closing(); }
+
   private:
-    // One stream: first it waits for the server, then it has a relay.
-    struct Call {
-        Id caller;
-        std::shared_ptr<Stream> stream;
-        std::unique_ptr<Server::Attempt> attempt;
-        std::optional<Relay> relay;
-    };
-
-    using CallPlace = std::list<Call>::iterator;
-
     void proven(Connection& connection) override;
     void stream_opened(Connection& connection, std::shared_ptr<Stream> stream) override;
     void lost(Connection& connection, std::size_t streams) override;
+    void ended(Connection& connection) override;
 
     void follow_health();
-    void offer_answered(ph_error error);
-    void answer(const ph_message& request);
-    [[nodiscard]] bool admit(Connection& connection);
-    [[nodiscard]] std::optional<Code> refusal() const;
-    void await_opening(CallPlace call);
-    void join(CallPlace call, tl::expected<std::unique_ptr<Endpoint>, Code> endpoint);
-    void end(CallPlace call, Code code);
 
-    RoleContext context_;
-    std::string name_;
-    IdList allowed_;
     std::unique_ptr<Server> server_;
-    std::size_t streams_max_;
     bool started_ = false;
-    bool offered_ = false;
-    bool announced_ = false;
-    bool draining_ = false;
+    Callers callers_;
     Connections connections_;
-    std::list<Call> calls_;
+    Offer offer_;
+    Calls calls_;
 };
 
 }  // namespace posthaste::link

@@ -3,13 +3,16 @@
 
 #include <fcntl.h>
 #include <spawn.h>
+#include <sys/ioctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <string_view>
+#include <utility>
 
 #include "tools/link/base/log.h"
 
@@ -20,6 +23,17 @@ namespace {
 // For a process to end by itself after its stream, and again after SIGTERM.
 constexpr Duration kGrace = 2s;
 constexpr Duration kGraceStep = 50ms;
+// A later failure is none at the start. npx takes seconds before it runs a server.
+constexpr Duration kStart = 10s;
+// After the end of a process, a child such as tee may still pass on its output, within these
+// limits.
+constexpr Duration kLateOutput = 500ms;
+constexpr std::uint64_t kLateOutputBytes = 2 << 20;
+
+std::uint64_t bytes_in(const Descriptor& pipe) {
+    int count = 0;
+    return ::ioctl(pipe.get(), FIONREAD, &count) == 0 ? static_cast<std::uint64_t>(count) : 0;
+}
 
 struct Pipe {
     Descriptor from;
@@ -34,15 +48,23 @@ struct Pipe {
     }
 };
 
-std::vector<std::string> environment_for(const Id& caller) {
+std::vector<std::string> environment_for(const Command& command, const Id& caller) {
     constexpr std::string_view kCaller = "POSTHASTE_CALLER=";
-    std::vector<std::string> variables = {std::string(kCaller) + caller.to_text()};
-    for (char** at = environ; *at != nullptr; ++at) {
-        const std::string_view variable = *at;
-        if (!variable.starts_with(kCaller) && !variable.starts_with("NOTIFY_SOCKET=")) {
-            variables.emplace_back(variable);
+    std::vector<std::string> variables;
+    for (char** at = environ; command.variables.empty() && *at != nullptr; ++at) {
+        variables.emplace_back(*at);
+    }
+    for (const std::string& named : command.variables) {
+        if (named.find('=') != named.npos) {
+            variables.push_back(named);
+        } else if (const char* const value = std::getenv(named.c_str())) {
+            variables.push_back(named + "=" + value);
         }
     }
+    std::erase_if(variables, [&](const std::string& variable) {
+        return variable.starts_with(kCaller) || variable.starts_with("NOTIFY_SOCKET=");
+    });
+    variables.push_back(std::string(kCaller) + caller.to_text());
     return variables;
 }
 
@@ -56,8 +78,8 @@ std::vector<char*> pointers_to(std::vector<std::string>& texts) {
 }
 
 // Returns 0 or an errno. The process gets a group of its own, and the default for each signal.
-int spawn(pid_t& pid, std::vector<std::string> command, const Id& caller, int input, int output) {
-    std::vector<std::string> variables = environment_for(caller);
+int spawn(pid_t& pid, Command command, const Id& caller, int input, int output) {
+    std::vector<std::string> variables = environment_for(command, caller);
     sigset_t none;
     sigset_t all;
     sigemptyset(&none);
@@ -74,10 +96,10 @@ int spawn(pid_t& pid, std::vector<std::string> command, const Id& caller, int in
     error = error != 0 ? error : posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
     if (error == 0) {
         error = ::posix_spawnp(&pid,
-                               command.front().c_str(),
+                               command.words.front().c_str(),
                                &actions,
                                &attributes,
-                               pointers_to(command).data(),
+                               pointers_to(command.words).data(),
                                pointers_to(variables).data());
     }
     posix_spawn_file_actions_destroy(&actions);
@@ -91,6 +113,7 @@ class Process::Pipes final : public Endpoint {
   public:
     Pipes(Process& process, Descriptor input, Descriptor output)
         : process_(process), input_(std::move(input)), output_(std::move(output)) {
+        process_.pipes_ = this;
         ::fcntl(input_.get(), F_SETFL, O_NONBLOCK);
         ::fcntl(output_.get(), F_SETFL, O_NONBLOCK);
     }
@@ -102,7 +125,12 @@ class Process::Pipes final : public Endpoint {
 
     [[nodiscard]] int output() const override { return output_.get(); }
 
-    void close_output() override { output_.reset(); }
+    // The pipe's other end still tells what the process has left unread.
+    void close_output() override {
+        const std::string path = "/proc/self/fd/" + std::to_string(output_.get());
+        output_ = Descriptor(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+        is_closed_ = true;
+    }
 
     [[nodiscard]] bool is_process() const override { return true; }
 
@@ -110,13 +138,36 @@ class Process::Pipes final : public Endpoint {
 
     void on_exit(const Callback& callback) override { process_.on_exit_ = callback; }
 
+    [[nodiscard]] bool is_exhausted() const override {
+        return exit_code() && Clock::now() - exited_at_ >= kLateOutput &&
+               (bytes_in(input_) == 0 || traffic.read - read_at_exit_ >= kLateOutputBytes);
+    }
+
+    void note_exit() {
+        exited_at_ = Clock::now();
+        read_at_exit_ = traffic.read;
+    }
+
+    [[nodiscard]] Start kind_of_failure() const {
+        if (traffic.read + bytes_in(input_) != 0 || bytes_in(output_) != traffic.written) {
+            return Start::failed_at_work;
+        }
+        return is_closed_ && traffic.written == 0 ? Start::failed_at_end : Start::failed_by_itself;
+    }
+
   private:
     Process& process_;
     Descriptor input_;
     Descriptor output_;
+    bool is_closed_ = false;
+    Time exited_at_;
+    std::uint64_t read_at_exit_ = 0;
 };
 
-Process::Process() : step_([this] { step(); }) {}
+Process::Process(std::function<void(Start)> judged)
+    : judged_(std::move(judged)),
+      step_([this] { step(); }),
+      started_([this] { judge(Start::good); }) {}
 
 Process::~Process() {
     if (pid_ != 0 && (!exit_code_ || has_members())) {
@@ -124,7 +175,7 @@ Process::~Process() {
     }
 }
 
-tl::expected<std::unique_ptr<Endpoint>, int> Process::start(const std::vector<std::string>& command,
+tl::expected<std::unique_ptr<Endpoint>, int> Process::start(const Command& command,
                                                             const Id& caller,
                                                             Callback over) {
     Pipe input;
@@ -138,9 +189,10 @@ tl::expected<std::unique_ptr<Endpoint>, int> Process::start(const std::vector<st
         return tl::unexpected(error);
     }
     pid_ = pid;
-    program_ = command.front();
+    program_ = command.words.front();
     over_ = std::move(over);
     watch_.emplace(pid_, [this] { exited(); });
+    started_.in(kStart);
     return std::make_unique<Pipes>(*this, std::move(output.from), std::move(input.to));
 }
 
@@ -154,15 +206,26 @@ void Process::exited() {
         complain(program_ + " has ended with " + status_text(number) +
                  "; its own lines above may say why");
     }
-    if (released_) {
+    if (pipes_ == nullptr) {
         step_.in(0s);
-    } else if (const Callback tell = on_exit_) {
+        return;
+    }
+    pipes_->note_exit();
+    judge(number == 0 ? Start::good : pipes_->kind_of_failure());
+    if (const Callback tell = on_exit_) {
         tell();
     }
 }
 
+void Process::judge(Start start) {
+    if (const auto tell = std::exchange(judged_, nullptr)) {
+        tell(start);
+    }
+}
+
 void Process::release(bool ends_well) {
-    released_ = true;
+    pipes_ = nullptr;
+    judged_ = nullptr;
     on_exit_ = nullptr;
     if (ends_well) {
         terminate_at_ = Clock::now() + kGrace;

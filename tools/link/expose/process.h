@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,25 +13,35 @@
 
 #include "tools/link/base/events.h"
 #include "tools/link/base/id.h"
+#include "tools/link/expose/starts.h"
 #include "tools/link/relay/endpoint.h"
 
 namespace posthaste::link {
 
+struct Command {
+    std::vector<std::string> words;
+    // NAME or NAME=VALUE. Without any, it gets all variables of this process.
+    std::vector<std::string> variables;
+};
+
 class Process {
   public:
-    Process();
+    // `judged` is called at most once, and not for a run whose stream was reset early.
+    explicit Process(std::function<void(Start)> judged);
     // Kills what still runs.
     ~Process();
 
     // The endpoint has the process's pipes, and must be destroyed first. `over` may destroy the
     // Process. The error is an errno.
-    [[nodiscard]] tl::expected<std::unique_ptr<Endpoint>, int> start(
-        const std::vector<std::string>& command, const Id& caller, Callback over);
+    [[nodiscard]] tl::expected<std::unique_ptr<Endpoint>, int> start(const Command& command,
+                                                                     const Id& caller,
+                                                                     Callback over);
 
   private:
     class Pipes;
 
     void exited();
+    void judge(Start start);
     void release(bool ends_well);
     void step();
     [[nodiscard]] bool has_members() const;
@@ -40,11 +51,13 @@ class Process {
     std::optional<Code> exit_code_;
     std::optional<Time> terminate_at_;
     std::optional<Time> kill_at_;
-    bool released_ = false;
+    Pipes* pipes_ = nullptr;  // null after its stream
+    std::function<void(Start)> judged_;
     Callback on_exit_;
     Callback over_;
     std::optional<ChildWatch> watch_;
     Timer step_;
+    Timer started_;
 };
 
 }  // namespace posthaste::link

@@ -26,7 +26,7 @@ class Server {
 
     virtual ~Server() = default;
 
-    // `opened` is called later, from the event loop. It may destroy the attempt.
+    // `opened` is called later, from the event loop. It must destroy the attempt.
     [[nodiscard]] virtual std::unique_ptr<Attempt> open(const Id& caller, Opened opened) = 0;
 
     [[nodiscard]] virtual std::size_t processes() const { return 0; }
@@ -38,6 +38,8 @@ class Server {
 
     // Called when it goes up or down.
     Callback on_health;
+    // Calls its argument later if another process offers the name.
+    std::function<void(Callback)> if_replica_serves;
 
   protected:
     void set_fault(std::string fault) {

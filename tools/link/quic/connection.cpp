@@ -82,6 +82,7 @@ void Connection::note_heard(Time now) {
         complain(listed_as_->to_text() + " answers again");
     }
     liveness_.heard(now);
+    heard_at_ = time_since_boot();
 }
 
 // A packet behind a gap gives no data, so a loss is reported at once (RFC 9000, 13.2.1).
@@ -111,10 +112,8 @@ void Connection::check_handshake() {
         return;
     }
     const std::optional<Id> proven = session_->proven_id(peer_);
-    if (!proven || (calls && proven != peer_)) {
-        lose({Code::wrong_key,
-              "its TLS key does not yield its id; check who has registered that id",
-              true});
+    if (!proven) {
+        lose(Ending::by_wrong_key());
         return;
     }
     listed_as_ = proven;
@@ -283,7 +282,7 @@ void Connection::fail(int error) {
         const ng::CloseError tell{false, ngtcp2_err_infer_quic_transport_error_code(error)};
         end({Code::reset,
              error == NGTCP2_ERR_NOMEM
-                 ? "QUIC has used up its memory here; allow fewer callers or streams"
+                 ? "it has used up its share of the memory for QUIC here; open fewer streams"
                  : std::string("QUIC has failed with ") + ngtcp2_strerror(error) +
                        "; check that it is a posthaste-link"},
             is_mute ? std::nullopt : std::optional(tell));
@@ -335,6 +334,7 @@ void Connection::end(const Ending& ending, const std::optional<ng::CloseError>& 
     due_.stop();
     silence_.stop();
     expiry_.in(kClosing);
+    context_.user.ended(*this);
 }
 
 }  // namespace posthaste::link

@@ -31,6 +31,9 @@ class ConnectionUser {
     virtual void stream_opened(Connection& connection, std::shared_ptr<Stream> stream) = 0;
     // Not after close(). So many streams were open.
     virtual void lost(Connection& connection, std::size_t streams) = 0;
+
+    // Also after close(), and before lost().
+    virtual void ended(Connection& /*connection*/) {}
 };
 
 struct ConnectionContext {
@@ -64,6 +67,9 @@ class Connection {
 
     [[nodiscard]] const Liveness& liveness() const { return liveness_; }
 
+    // As time_since_boot() tells it.
+    [[nodiscard]] Duration heard_at() const { return heard_at_; }
+
     [[nodiscard]] std::size_t streams() const { return session_ ? session_->size() : 0; }
 
     // For so long that a new stream may take the place of one of its streams.
@@ -71,6 +77,11 @@ class Connection {
 
     // Why the peer is given up, if it is given up now.
     [[nodiscard]] Ending ending_by_silence() const;
+
+    // It must not have ended.
+    void count_memory_in(std::shared_ptr<Share> share) {
+        session_->memory().move_to(std::move(share));
+    }
 
     // It must be ready. Null: the peer allows no more.
     [[nodiscard]] std::shared_ptr<Stream> open_stream() { return session_->open(); }
@@ -103,6 +114,7 @@ class Connection {
     std::optional<Id> listed_as_;
     std::optional<Ending> ending_;
     Liveness liveness_;
+    Duration heard_at_{};
     bool has_told_of_silence_ = false;
     QuicClock clock_{Clock::now()};
     AckDelay ack_delay_;

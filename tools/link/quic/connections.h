@@ -15,15 +15,15 @@ namespace posthaste::link {
 
 class Connections {
   public:
-    static constexpr std::size_t kConnectionsMax = 4096;
     // Connections of strangers, which anyone can begin. A further one displaces the oldest.
     static constexpr std::size_t kUnprovenMax = 1024;
 
     explicit Connections(const ConnectionContext& context);
     ~Connections();
 
-    // Makes this agent a provider, which does not dial. Each caller may open so many streams.
-    void accept_callers(std::size_t streams_max) { streams_max_ = streams_max; }
+    // Makes this agent a provider, which does not dial. QUIC allows a caller more streams than
+    // these, so that it hears why one is refused.
+    void accept_callers(std::size_t streams_max) { streams_max_ = 2 * streams_max + 100; }
 
     // Null: there is no memory.
     [[nodiscard]] std::shared_ptr<Connection> dial(const Id& peer);

@@ -120,6 +120,15 @@ std::optional<Id> proven_id(std::span<const gnutls_datum_t> chain, const Id& pee
     return is_signed ? id_in(issuer) : std::nullopt;
 }
 
+std::optional<Id> proven_id(const std::vector<Certificate>& chain, const Id& peer) {
+    std::vector<gnutls_datum_t> data;
+    data.reserve(chain.size());
+    for (const Certificate& each : chain) {
+        data.push_back(datum(each.data(), each.size()));
+    }
+    return proven_id(data, peer);
+}
+
 tl::expected<Credentials, std::string> Credentials::make(const ph_key& key,
                                                          const std::optional<ph_key>& owner) {
     std::vector<Certificate> chain = {make_certificate(key, owner.value_or(key))};
@@ -136,6 +145,7 @@ tl::expected<Credentials, std::string> Credentials::make(const ph_key& key,
     constexpr std::string_view kPurpose = "posthaste-link stateless reset";
     const auto own = import_key(key);
     Credentials result;
+    result.chain_ = chain;
     result.certificates_ =
         new_object(gnutls_certificate_allocate_credentials, gnutls_certificate_free_credentials);
     if (!own || !result.certificates_ || list.size() != chain.size() ||

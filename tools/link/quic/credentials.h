@@ -32,12 +32,15 @@ enum class Side : std::uint8_t { caller, provider };
 // `peer`. Without a second certificate the result is `peer`. A second one must have signed the
 // first, and the result is the id of its key.
 [[nodiscard]] std::optional<Id> proven_id(std::span<const gnutls_datum_t> chain, const Id& peer);
+[[nodiscard]] std::optional<Id> proven_id(const std::vector<Certificate>& chain, const Id& peer);
 
 class Credentials {
   public:
     // With an `owner`, that key certifies `key`.
     [[nodiscard]] static tl::expected<Credentials, std::string> make(
         const ph_key& key, const std::optional<ph_key>& owner);
+
+    [[nodiscard]] const std::vector<Certificate>& chain() const { return chain_; }
 
     // For ngtcp2. It demands a certificate of the peer, but leaves the check to proven_id().
     [[nodiscard]] TlsSession new_session(Side side) const;
@@ -50,6 +53,7 @@ class Credentials {
                                          std::uint8_t* token) const;
 
   private:
+    std::vector<Certificate> chain_;
     std::shared_ptr<gnutls_certificate_credentials_st> certificates_;
     std::array<std::uint8_t, 32> reset_secret_{};
 };

@@ -21,6 +21,12 @@ Ending Ending::by_peer(Code code, const std::string& own_id) {
                 true};
         case Code::full:
             return {code, "it has too many connections; start another provider"};
+        case Code::displaced:
+            return {code,
+                    "at its limit, it has given our place to another caller; raise its "
+                    "--max-streams, or start another provider"};
+        case Code::no_memory:
+            return {code, "too many of our bytes wait for its server; see why that does not read"};
         case Code::silent:
             return {code, "it has heard nothing from us; check the network and the routers"};
         default:
@@ -80,6 +86,12 @@ Ending Ending::by_silence(const std::optional<ph_refusal>& refusal) {
                 "its router cannot be reached; start that router, or give it a second --router"};
     }
     return by_refusal(*refusal);
+}
+
+Ending Ending::by_wrong_key() {
+    return {Code::wrong_key,
+            "its TLS key does not yield its id; check who has registered that id",
+            true};
 }
 
 Ending Ending::by_unfinished_handshake() {

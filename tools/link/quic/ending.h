@@ -19,11 +19,12 @@ struct Ending {
     // Another try would end in the same way.
     bool is_final = false;
 
-    // The peer has closed the connection with this code.
+    // The peer has closed the connection or a stream with this code.
     [[nodiscard]] static Ending by_peer(Code code, const std::string& own_id);
     [[nodiscard]] static Ending by_refusal(const ph_refusal& refusal);
     [[nodiscard]] static Ending by_silence(const std::optional<ph_refusal>& refusal);
     [[nodiscard]] static Ending by_unfinished_handshake();
+    [[nodiscard]] static Ending by_wrong_key();
 };
 
 // Cause and cure of an error with which a router has refused a frame.

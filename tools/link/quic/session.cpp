@@ -109,7 +109,7 @@ bool Session::dial(Time now) {
                                   &all,
                                   &settings,
                                   &parameters,
-                                  quic_memory(),
+                                  memory().functions(),
                                   static_cast<StreamTable*>(this)) == 0 &&
            attach_tls(made, Side::caller);
 }
@@ -132,7 +132,7 @@ bool Session::accept(const ngtcp2_pkt_hd& first, std::size_t streams_max, Time n
                                   &all,
                                   &settings,
                                   &parameters,
-                                  quic_memory(),
+                                  memory().functions(),
                                   static_cast<StreamTable*>(this)) == 0 &&
            attach_tls(made, Side::provider);
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "tools/link/base/log.h"
 #include "tools/link/quic/ngtcp2_versions.h"
 
 namespace posthaste::link {
@@ -11,8 +12,6 @@ namespace posthaste::link {
 namespace {
 
 constexpr std::size_t kUnsentMax = 128 << 10;
-// A window grows if it is consumed within so many round trips. After a loss it must last for three.
-constexpr int kWindowRoundTrips = 4;
 // ngtcp2 announces room only when it exceeds half of the first window.
 constexpr std::size_t kWindowStep = kStreamBytes / 4;
 
@@ -32,17 +31,40 @@ Stream::Stream(StreamTable& table, std::int64_t id)
               tell();
           }
       }),
-      measured_from_(Clock::now()) {}
+      window_(table.memory().share(), Clock::now()),
+      review_([this] {
+          window_.review(received_.size());
+          plan_review();
+      }),
+      sending_max_(table.memory().share()) {}
 
 void Stream::take(Bytes bytes, bool last) {
     table_->received_bytes_ += bytes.size();
     if (last) {
         table_->wake_();  // the peer keeps the stream until its end is acknowledged
     }
-    if (!stopped_) {
-        received_.append(bytes);
-        complete_ = last;
-        changed_.schedule();
+    if (stopped_ || end_) {
+        return;
+    }
+    if (!window_.cover(received_.size() + bytes.size())) {
+        complain("reset a stream: too many bytes wait for programs that do not read; see why");
+        abort_ = Code::no_memory;
+        ended(Code::reset);
+        return;
+    }
+    received_.append(bytes);
+    complete_ = last;
+    plan_review();
+    changed_.schedule();
+}
+
+Duration Stream::round_trip() const {
+    return std::max(Duration(ng::statistics(table_->conn_).min_rtt), kShortPath);
+}
+
+void Stream::plan_review() {
+    if (window_.bytes() > kStreamBytes && !review_.is_running() && table_ != nullptr) {
+        review_.in(1s + 8 * round_trip());
     }
 }
 
@@ -51,19 +73,14 @@ void Stream::consume(std::size_t count) {
     if (table_ == nullptr || count == 0) {
         return;
     }
-    if (consumed_ % kWindowStep + count >= kWindowStep) {
+    const std::size_t more = window_.consume(count, round_trip(), Clock::now());
+    ngtcp2_conn_extend_max_stream_offset(table_->conn_, id_, more);
+    plan_review();
+    unannounced_ += more;
+    if (unannounced_ >= kWindowStep) {
+        unannounced_ %= kWindowStep;
         table_->wake_();
     }
-    consumed_ += count;
-    if (consumed_ >= window_.bytes()) {
-        const Time now = Clock::now();
-        const Duration round_trip =
-            std::max(Duration(ng::statistics(table_->conn_).min_rtt), kShortPath);
-        count += now - measured_from_ < kWindowRoundTrips * round_trip ? window_.grow() : 0;
-        measured_from_ = now;
-        consumed_ = 0;
-    }
-    ngtcp2_conn_extend_max_stream_offset(table_->conn_, id_, count);
 }
 
 void Stream::stop(Code code) {
@@ -119,8 +136,8 @@ void Stream::acknowledge(std::size_t count) {
     sent_ -= count;
     acknowledged_ += count;
     gaps_.acknowledged(count);
-    if (sending_.empty()) {
-        sending_max_.shrink();
+    if (sending_.empty() || sending_max_.exceeds_share()) {
+        sending_max_.shrink_to(sending_.size());
     }
     if (wants_room_ || abort_ || sending_.empty()) {
         changed_.schedule();

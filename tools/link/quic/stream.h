@@ -21,6 +21,7 @@
 #include "tools/link/base/protocol.h"
 #include "tools/link/quic/gap_limit.h"
 #include "tools/link/quic/memory.h"
+#include "tools/link/quic/window.h"
 
 namespace posthaste::link {
 
@@ -80,6 +81,8 @@ class Stream : public std::enable_shared_from_this<Stream> {
 
     [[nodiscard]] bool has_unsent() const;
     void take(Bytes bytes, bool last);
+    [[nodiscard]] Duration round_trip() const;
+    void plan_review();
     void acknowledge(std::size_t count);
     void ended(Code code);
     void closed(Code code);
@@ -94,9 +97,9 @@ class Stream : public std::enable_shared_from_this<Stream> {
     std::optional<Code> after_delivery_;  // then it becomes `abort_`
 
     ByteQueue received_;
-    Allowance window_;
-    std::size_t consumed_ = 0;  // since `measured_from_`
-    Time measured_from_;
+    Window window_;
+    Timer review_;  // runs while the window has grown
+    std::size_t unannounced_ = 0;
     bool complete_ = false;
     bool stopped_ = false;
 
@@ -121,6 +124,8 @@ class StreamTable {
     void attach(ngtcp2_conn* conn) { conn_ = conn; }
 
     void set_outage(bool outage) { outage_ = outage; }
+
+    [[nodiscard]] QuicMemory& memory() { return memory_; }
 
     // Sets ngtcp2's callbacks for streams. Their user data must be a StreamTable.
     static void set_callbacks(ngtcp2_callbacks& callbacks);
@@ -161,6 +166,7 @@ class StreamTable {
                                             std::span<std::uint8_t> packet,
                                             ngtcp2_tstamp now);
 
+    QuicMemory memory_;
     ngtcp2_conn* conn_ = nullptr;
     Callback wake_;
     bool outage_ = false;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 
@@ -13,6 +14,17 @@
 namespace posthaste::link {
 
 using controlplane::Descriptor;
+
+// Bytes that have passed an endpoint.
+struct Traffic {
+    std::uint64_t read = 0;
+    std::uint64_t written = 0;
+
+    void operator+=(const Traffic& other) {
+        read += other.read;
+        written += other.written;
+    }
+};
 
 // If it is destroyed without end_well(), the program behind it learns of a failure.
 class Endpoint {
@@ -39,6 +51,11 @@ class Endpoint {
     [[nodiscard]] virtual std::optional<Code> exit_code() const { return std::nullopt; }
 
     virtual void on_exit(const Callback& /*callback*/) {}
+
+    // The input counts as ended, although somebody may keep it open.
+    [[nodiscard]] virtual bool is_exhausted() const { return false; }
+
+    Traffic traffic;  // its relay counts it
 
   protected:
     [[nodiscard]] bool ends_well() const { return ends_well_; }

@@ -15,8 +15,6 @@ namespace {
 // Bytes that have come before a reset are passed on first, unless they stand still for so long.
 constexpr Duration kLinger = 1s;
 constexpr Duration kLingerStep = 10ms;
-// The end of a command's output waits so long for its exit status.
-constexpr Duration kExit = 500ms;
 // An endpoint that is not being read or written is checked for errors this often.
 constexpr Duration kErrorCheck = 250ms;
 
@@ -46,7 +44,7 @@ Relay::Relay(std::unique_ptr<Endpoint> endpoint,
     stream_->on_change([this] { update(); });
     endpoint_->on_exit([this] { update(); });
     if (input_ended) {
-        end_input();
+        input_ = State::ended;
     }
     if (const int error = endpoint_->earlier_error(); error != 0) {
         fail_output(error);
@@ -67,7 +65,8 @@ void Relay::write_output() {
             ::writev(endpoint_->output(), parts.data(), static_cast<int>(parts.size()));
         if (count >= 0) {
             stream_->consume(static_cast<std::size_t>(count));
-            written_ += static_cast<std::size_t>(count);
+            endpoint_->traffic.written += static_cast<std::size_t>(count);
+            used_at_ = ev_now(EV_DEFAULT);
         } else if (would_block()) {
             full = true;
         } else {
@@ -102,28 +101,27 @@ void Relay::read_input() {
     const std::span<std::uint8_t> space = stream_->space();
     const ssize_t count = ::read(endpoint_->input(), space.data(), space.size());
     const int error = count < 0 && !would_block() ? errno : 0;
-    stream_->commit(count > 0 ? static_cast<std::size_t>(count) : 0);
+    const std::size_t bytes = count > 0 ? static_cast<std::size_t>(count) : 0;
+    stream_->commit(bytes);
+    endpoint_->traffic.read += bytes;
+    used_at_ = ev_now(EV_DEFAULT);
     if (error != 0 || (count == 0 && was_reset_)) {
         input_ = State::failed;
         local_error_ = local_error_ != 0 ? local_error_ : error;
     } else if (count == 0) {
-        end_input();
+        input_ = State::ended;
     }
 }
 
-void Relay::end_input() {
-    input_ = State::ended;
-    finish_by_ = Clock::now() + (endpoint_->is_process() ? kExit : 0s);
-}
-
+// The stream of a command ends with its process, so that the status can follow the output.
 void Relay::finish_stream() {
-    const Duration left = *finish_by_ - Clock::now();
-    if (left > 0s && !endpoint_->exit_code()) {
-        linger_.in(left);
-        return;
+    if (input_ == State::open && endpoint_->is_exhausted()) {
+        input_ = State::ended;
     }
-    finish_by_.reset();
-    stream_->finish(endpoint_->exit_code().value_or(Code::done));
+    const bool runs = endpoint_->is_process() && !endpoint_->exit_code();
+    if (input_ == State::ended && !runs && !std::exchange(finished_, true)) {
+        stream_->finish(endpoint_->exit_code().value_or(Code::done));
+    }
 }
 
 void Relay::look_for_errors() {
@@ -145,7 +143,7 @@ void Relay::look_for_errors() {
 bool Relay::may_linger() {
     const Time now = Clock::now();
     const std::uint64_t progress =
-        written_ - endpoint_->bytes_in_kernel() + stream_->delivered_bytes();
+        traffic().written - endpoint_->bytes_in_kernel() + stream_->delivered_bytes();
     if (!progress_at_ || progress != progress_ || stream_->is_in_outage()) {
         progress_ = progress;
         progress_at_ = now;
@@ -188,9 +186,7 @@ void Relay::update() {
         stream_->stop(*code);
     }
     write_output();
-    if (finish_by_) {
-        finish_stream();
-    }
+    finish_stream();
     const bool reads = input_ == State::open && stream_->has_room();
     if (reads) {
         readable_.start(endpoint_->input(), EV_READ);

@@ -30,13 +30,17 @@ class Relay {
           Ended ended);
     ~Relay();
 
+    [[nodiscard]] const Traffic& traffic() const { return endpoint_->traffic; }
+
+    // When bytes have last passed, as ev_now() tells it.
+    [[nodiscard]] ev_tstamp used_at() const { return used_at_; }
+
   private:
     enum class State : std::uint8_t { open, ended, failed };
 
     void update();
     void write_output();
     void read_input();
-    void end_input();
     void finish_stream();
     void fail_output(int error);
     void look_for_errors();
@@ -50,10 +54,10 @@ class Relay {
     Ended ended_;
     State input_ = State::open;
     State output_ = State::open;
-    std::optional<Time> finish_by_;  // the input has ended, and the stream has not been told
+    bool finished_ = false;  // the stream was told of the end of the input
     int local_error_ = 0;
     bool was_reset_ = false;  // so the end of the input is no half-close
-    std::uint64_t written_ = 0;
+    ev_tstamp used_at_ = ev_now(EV_DEFAULT);
     std::uint64_t progress_ = 0;  // as may_linger() has last seen it
     std::optional<Time> progress_at_;
     DescriptorWatch readable_;

@@ -15,7 +15,7 @@ struct RoleContext {
     const Credentials& credentials;
     Id listed_as;
     Duration silence_max;
-    // A stream or a process has ended.
+    // A stream, a process or an agent has ended.
     Callback less_work;
     // Ends the program with this status.
     std::function<void(int)> quit;
@@ -33,6 +33,8 @@ class Role {
     virtual void start() = 0;
     // SIGHUP.
     virtual void reload() = 0;
+    // SIGUSR1: says who is connected.
+    virtual void report() const = 0;
     // Takes no more streams.
     virtual void drain() = 0;
     // Resets the streams that are left, and closes the connections.
@@ -40,6 +42,9 @@ class Role {
     [[nodiscard]] virtual std::size_t streams() const = 0;
 
     [[nodiscard]] virtual std::size_t processes() const { return 0; }
+
+    // After close(): it still waits for its router.
+    [[nodiscard]] virtual bool is_closing() const { return false; }
 };
 
 }  // namespace posthaste::link

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Introduction: what a provider tells a caller that asks for its name. README.md has the format.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/link/base/events.h"
+#include "tools/link/base/protocol.h"
+#include "tools/link/quic/credentials.h"
+
+namespace posthaste::link {
+
+struct Introduction {
+    Code refusal = Code::done;  // of a new stream; `done`: none
+    Id process;                 // the agent to connect to
+    Id service;                 // the id in lists
+    Duration age{};             // of the process
+    // If another agent than `service` answers, this proves that it belongs to that.
+    std::vector<Certificate> chain{};
+
+    [[nodiscard]] std::string to_answer() const;
+    // It also takes the answer of an earlier release. None: `from` is no link, or speaks for
+    // others.
+    [[nodiscard]] static std::optional<Introduction> from_answer(std::string_view answer,
+                                                                 const Id& from);
+};
+
+}  // namespace posthaste::link
