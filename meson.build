@@ -47,9 +47,6 @@ if get_option('unity') != 'off'
   )
 endif
 if get_option('tests')
-  if not get_option('router')
-    error('the tests need the router; leave out -Dtests=true or -Drouter=false')
-  endif
   add_project_arguments('-UNDEBUG', language: ['c', 'cpp'])
 endif
 root = include_directories('.')

@@ -1,5 +1,4 @@
 gtest = dependency('gtest', main: false)
-rapidcheck = compiler.find_library('rapidcheck')
 
 # The code of most tests runs once, so it compiles without optimisation. A program that computes
 # much in its own code adds this to its arguments.
@@ -37,6 +36,13 @@ add_test_setup(
   timeout_multiplier: 60,  # half an hour for each program, which only catches a hang
 )
 
+if not get_option('router')
+  subdir('unit/tools')
+  subdir('e2e/c_client')
+  subdir_done()
+endif
+
+rapidcheck = compiler.find_library('rapidcheck')
 subdir('support')
 subdir('unit/routing')
 subdir('unit/dataplane')
@@ -58,6 +64,7 @@ subdir('threads/routing')
 subdir('sim')
 subdir('fuzz')
 subdir('e2e/c_client')
+subdir('e2e/link_crowd')
 subdir('history')
 
 # The Python tests that judge no real time. tools/test compiles what this test depends on.

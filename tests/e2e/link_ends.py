@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """For tests of posthaste-link that hold both ends of each TCP connection themselves."""
 import concurrent.futures
+import contextlib
 import random
 import select
 import socket
@@ -9,8 +10,9 @@ import subprocess
 
 import pytest
 
-from lab.link import Link, await_offers
+from lab.link import Link, await_offers, key_id
 from lab.link_site import listening_router
+from lab.namespaces import link as cable
 from lab.timing import HANG_SECONDS
 
 NAME = "a/stream"
@@ -20,15 +22,16 @@ DICE = random.Random(1)
 class Host:
     """Runs links in a namespace. `words` are the options that all of them get."""
 
-    def __init__(self, lab, space, *words, router=None):
+    def __init__(self, lab, space, *words, router=None, binary=None):
         self.lab, self.space, self.words, self.router = lab, space, words, router
+        self.binary = binary
 
     def link(self, *words, **options):
-        return Link(self.lab, *self.words, *words, space=self.space, **options)
+        return Link(self.lab, *self.words, *words, space=self.space, binary=self.binary, **options)
 
-    def expose(self, *words, name=NAME):
+    def expose(self, *words, name=NAME, **options):
         anyone = [] if "--allow" in words else ["--allow-anyone"]
-        made = self.link("expose", name, *anyone, *words).offering()
+        made = self.link("expose", name, *anyone, *words, **options).offering()
         if self.router:
             await_offers(self.router)
         return made
@@ -42,9 +45,9 @@ class Host:
     def caller(self, *words):
         return Caller(self, self.link("connect", NAME, "--listen", 0, *words).listening())
 
-    def stdio(self, *words):
+    def stdio(self, *words, **options):
         return self.link("connect", NAME, *words, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                         bufsize=0)
+                         bufsize=0, **options)
 
     def call(self, *words, data=b""):
         """Runs `connect` to its end. Returns its status, its output and its last line."""
@@ -62,6 +65,38 @@ def laptop_of(lab):
     """One host with `posthaste --listen`."""
     space = lab.namespace("laptop")
     return Host(lab, space, router=listening_router(lab, space, "127.0.0.1:4747"))
+
+
+def two_hosts(lab, mtu=1500, address="10.9.0.1"):
+    """A host with a router, and one that reaches it over a cable."""
+    home, away = lab.namespace("home"), lab.namespace("away")
+    cable(home, "eth0", away, "eth0")
+    for number, space in enumerate((home, away), 1):
+        space.address("eth0", f"10.9.0.{number}/24")
+        space.address("eth0", f"fd09::{number}/64")
+        space.ip("link", "set", "eth0", "mtu", mtu)
+    router = listening_router(lab, home, ":4747")
+    return Host(lab, home, router=router), Host(lab, away, "--router", address, router=router)
+
+
+@contextlib.contextmanager
+def dropping(space, match=""):
+    """The host loses these packets in both directions."""
+    space.run("nft", "table netdev cut { " + "".join(
+        f"chain to_{hook} {{ type filter hook {hook} device eth0 priority 0; {match} drop; }}; "
+        for hook in ("ingress", "egress")) + "}")
+    yield
+    space.run("nft", "delete table netdev cut")
+
+
+class Key:
+    """A key file, and a file that lists its id."""
+
+    def __init__(self, lab, name):
+        self.file, self.list = lab.folder / f"{name}.pem", lab.folder / f"{name}.txt"
+        self.id = key_id(lab.build, self.file)
+        self.list.write_text(self.id + "\n")
+        self.option = "--key-file", self.file
 
 
 class Server:

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """posthaste-link with standard input and output, and the commands that `expose` starts."""
+import os
 import pathlib
 
 import pytest
 
-from lab.link import key_id
+from lab.link import await_offers, key_id
 from lab.namespaces import wait_until
 from link_ends import DICE, NAME, receive, reset
 
@@ -93,3 +94,55 @@ def test_a_command_that_cannot_start_leaves_the_stream_to_another_provider(lapto
     laptop.expose("--", "cat", name=f"{NAME}@1")
     assert laptop.call(data=b"once")[:2] == (0, b"once")
     assert broken.lines("^not offering .*cannot run")
+
+
+@pytest.mark.slow
+def test_a_command_may_outlive_its_output(laptop):
+    laptop.expose("--", "sh", "-c", "echo half; exec >&-; sleep 3; exit 7")
+    status, output, line = laptop.call()
+    assert (status, output) == (1, b"half\n") and "status 7" in line
+
+
+@pytest.mark.parametrize("helper", ["sleep 100", "yes"])
+def test_the_death_of_a_command_ends_its_stream_and_its_helpers(laptop, helper):
+    laptop.expose("--", "sh", "-c", f"{helper} & echo pid$!pid; exit 3")
+    status, output, line = laptop.call()
+    assert status == 1 and "status 3" in line
+    wait_until(lambda: not runs(int(output.split(b"pid")[1])))
+
+
+@pytest.mark.timed
+@pytest.mark.parametrize("script", ["exit 1", "read request; echo no key; exit 1"])
+def test_a_replica_that_keeps_failing_pauses_for_growing_times(laptop, script):
+    broken = laptop.expose("--", "sh", "-c", script, name=f"{NAME}@2")
+    laptop.expose("--", "cat", name=f"{NAME}@1")
+    for times, failures in ((1, 3), (2, 1)):
+        broken.offering(times)
+        await_offers(laptop.router)
+        assert [laptop.call(data=b"x\n")[0] for _ in range(failures)] == [1] * failures
+        broken.await_line(f"^not offering .* gets no stream for {2 * times} s")
+        assert laptop.call(data=b"x\n")[:2] == (0, b"x\n")
+
+
+def test_the_last_provider_pauses_only_for_failures_that_no_caller_has_caused(laptop, tmp_path):
+    fault = tmp_path / "fault"
+    provider = laptop.expose("--", "sh", "-c", f"! test -e {fault} && grep good")
+    inputs = [*4 * [b"bad"], b"good", *4 * [b""], b"good"]
+    assert [laptop.call(data=data)[0] for data in inputs] == 2 * [1, 1, 1, 1, 0]
+    assert not provider.lines("^not offering")
+    fault.touch()
+    assert [laptop.call(data=b"good")[0] for _ in range(3)] == [1, 1, 1]
+    assert provider.await_line("^not offering .* failed at 3 starts")
+
+
+def test_a_command_gets_only_the_variables_that_are_named(laptop):
+    laptop.expose("--env", "ONE", "--env", "TWO=a, b", "--env", "UNSET", "--", "env",
+                  env={**os.environ, "ONE": "1", "SECRET": "2"})
+    *named, caller = laptop.call()[1].decode().splitlines()
+    assert named == ["ONE=1", "TWO=a, b"] and caller.startswith("POSTHASTE_CALLER=")
+
+
+def test_a_command_cannot_look_into_expose(laptop):
+    laptop.expose("--", "sh", "-c", "cat /proc/$PPID/environ 2>&1",
+                  prefix=["setpriv", "--bounding-set=-all"])
+    assert laptop.call()[1].endswith(b"Permission denied\n")

@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from lab.namespaces import link, wait_until
+from lab.namespaces import wait_until
 from link_ends import NAME, Server, await_reset, both_ways, receive
 
 
@@ -65,18 +65,6 @@ def test_a_name_is_offered_only_while_its_server_listens(laptop):
         server.socket.close()
 
 
-def test_a_server_on_another_host_is_watched_too(lab, laptop):
-    other = lab.namespace("other")
-    link(laptop.space, "eth0", other, "eth0")
-    laptop.space.address("eth0", "fd00::1/64")
-    other.address("eth0", "fd00::2/64")
-    with other.entered():
-        server = socket.create_server(("fd00::2", 3003), family=socket.AF_INET6)
-    with server:
-        provider = laptop.expose("[fd00::2]:3003")
-    assert provider.await_line("^not offering .*Connection refused")
-
-
 def test_a_refused_opening_goes_to_another_provider_and_stays_there(two):
     caller, chosen, other, ends = two
     chosen.socket.close()
@@ -109,14 +97,11 @@ def test_bytes_that_a_server_has_got_go_to_no_other(laptop, two):
     assert got == b"pay" and not other.is_called()
 
 
-@pytest.mark.parametrize("number", [
-    pytest.param(signal.SIGKILL, id="killed"),
-    pytest.param(signal.SIGSTOP, id="silent", marks=pytest.mark.timed)])
-def test_streams_of_a_lost_provider_are_reset_and_new_ones_go_to_another(two, number):
+def test_streams_of_a_killed_provider_are_reset_and_new_ones_go_to_another(two):
     caller, chosen, other, (near, _) = two
-    chosen.link.signal(number)
+    chosen.link.kill()
     await_reset(near)
-    assert caller.link.await_line(f"^lost the provider {chosen.link.id} .*; ")
+    assert caller.link.await_line(f"^lost the provider {chosen.link.id} .*process has ended.*; ")
     both_ways(*caller.ends(other))
 
 
@@ -127,6 +112,8 @@ def test_a_provider_that_restarts_with_its_key_is_kept(laptop, tmp_path):
     near, _ = caller.ends(server)
     other = laptop.provider(name=f"{NAME}@1000")
     server.link.signal(signal.SIGSTOP)
+    for agent in (server.link.id, server.link.await_line(r"with the agent (\S+)")[1]):
+        laptop.router.command("agent", "remove", agent)  # as at the end of their leases
     laptop.expose(*key, server.port)
     await_reset(near)
     assert caller.link.await_line("it has restarted")

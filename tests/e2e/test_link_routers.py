@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """posthaste-link with the features and faults of routers. tests/history has many more faults."""
-import select
 import uuid
 
 import pytest
 
 from lab.laboratory import TwoRouters, program
-from lab.namespaces import wait_until
 from lab.site import FORBIDDEN, R1, R2, R3, SHARED, Site
-from link_ends import NAME, Host, await_reset, both_ways, receive, transfer
+from link_ends import NAME, Host, Key, await_reset, both_ways, receive, transfer
 
 LONG = 30_000_000  # bytes: more than all buffers on the way hold
 
@@ -71,6 +69,17 @@ def test_an_access_rule_needs_to_admit_only_the_caller(lab):
     assert caller.is_refused("^cannot reach .*an access rule forbids it")
 
 
+@pytest.mark.parametrize("rule", ["ids", "accept_from"])
+def test_expose_gets_the_id_of_its_key_under_the_rules_of_a_tenant(lab, rule):
+    """The tenant allows no other id, or no question to the holder of this one."""
+    key = Key(lab, "service")
+    tenant = {"accept_from": "b", "ids": key.id} if rule == "ids" else {"accept_from": "b"}
+    site = Site(lab, {"tenant a": tenant}, count=1).start()
+    server = host_of(site, site.host(), R1).provider(*key.option)
+    assert key.id in site.routers[1].agents()
+    both_ways(*host_of(site, site.host(), R1, tenant="b").caller("--trust", key.list).ends(server))
+
+
 def test_the_refusal_of_a_router_is_one_line(lab):
     site = Site(lab, count=1).start()
     for host in (Host(lab, site.host(), "--router", R1),
@@ -83,22 +92,18 @@ def test_the_refusal_of_a_router_is_one_line(lab):
 
 @pytest.mark.timed
 @pytest.mark.parametrize("network", ["edge", "fabric"])
-def test_a_path_that_narrows_keeps_its_streams_but_allows_no_handshake(lab, network):
+def test_a_path_that_narrows_keeps_its_streams_and_takes_new_callers(lab, network):
     site = Site(lab, count=2).start()
     server, caller = across(site)
     ends = caller.ends(server)
     both_ways(*ends, 1_000_000)
     with site.faults.path_mtu(1280, network):
         both_ways(*ends, 1_000_000)
-        late = caller.host.caller("--timeout", 1)
-        assert late.is_refused("too narrow for QUIC.*raise the MTU")
-    # Routers need a while to notice that their fabric is wide again.
-    wait_until(lambda: server in select.select([server, late.dial()], [], [], 30)[0], 60,
-               late.link.text, pause=0.5)
+        both_ways(*caller.host.caller().ends(server), 100_000)
 
 
-def test_the_mtu_that_the_message_names_is_enough_with_ipv6_and_tags(lab):
-    network = TwoRouters(lab, mtu=1328)
+def test_the_least_mtu_of_ipv6_is_enough_with_tags(lab):
+    network = TwoRouters(lab, mtu=1280)
     network.west.configure(network.sections("west", {"identity": "key", "source_check": "tag"}))
     network.west.start()
     one, other = (Host(lab, network.spaces[name], "--router", network.gateway(name, v6=True))

@@ -9,7 +9,7 @@ import pytest
 
 from lab.link import link_program
 from lab.namespaces import run, wait_until
-from link_ends import NAME, await_reset, both_ways, receive, reset, transfer
+from link_ends import NAME, Key, await_reset, both_ways, receive, reset, transfer
 
 EACH_WAY = pytest.mark.parametrize("way", [1, -1], ids=["from_client", "from_server"])
 
@@ -132,6 +132,24 @@ def test_a_stream_beyond_the_limit_is_refused(laptop, verb):
     both_ways(*first)
 
 
+@pytest.mark.timed
+def test_at_the_limit_the_id_with_most_streams_loses_its_idlest(lab, laptop):
+    """Its two processes have one share. The commands are slow to end."""
+    key = Key(lab, "greedy")
+    laptop.expose("--max-streams", 4, "--", "sh", "-c", "trap '' TERM; cat; sleep 9")
+    greedy, other = [laptop.caller(*key.option) for _ in range(2)], laptop.caller()
+    held = [caller.dial() for caller in 2 * greedy]
+    for near in reversed(held):
+        transfer(near, near)
+    for near in [other.dial(), other.dial()]:
+        transfer(near, near)
+    await_reset(*held[2:])
+    assert greedy[0].link.await_line("given our place to another caller")
+    assert other.is_refused("limit of streams") and greedy[0].is_refused("limit of streams")
+    for near in held[:2]:
+        transfer(near, near)
+
+
 def test_only_a_listener_that_names_another_address_is_open_to_others(laptop):
     private = laptop.caller().link
     public = laptop.link("connect", NAME, "--listen", "0.0.0.0:0").listening()
@@ -151,7 +169,10 @@ def test_only_a_listener_that_names_another_address_is_open_to_others(laptop):
     ("connect a/b --secret-file missing.txt", 1, "missing.txt"),
     ("connect a//B!", 2, "is no name of a capability"),
     ("connect a/b --trust=", 2, "--trust"),
-    ("connect a/b", 1, "no router answers at 127.0.0.1; start one"),
+    ("expose a/b --allow-anyone /bin/cat", 2, "a command comes after --"),
+    ("expose a/b --allow-anyone unix:/" + 107 * "x", 2, "1 to 107 bytes"),
+    ("expose a/b --allow-anyone --env A,B -- cat", 2, "repeat the option"),
+    ("connect a/b --silence-timeout 1", 1, "no router answers at 127.0.0.1; start one"),
     ("id", 2, "--key-file"),
 ])
 def test_a_start_that_fails_writes_one_line_with_the_cure(lab, words, status, cure):

@@ -5,19 +5,8 @@ import signal
 import pytest
 
 from c_programs import program_of
-from lab.link import key_id
 from lab.link_site import Program, listening_router
-from link_ends import NAME, Host, await_reset, both_ways
-
-
-class Key:
-    """A key file, and a file that lists its id."""
-
-    def __init__(self, lab, name):
-        self.file, self.list = lab.folder / f"{name}.pem", lab.folder / f"{name}.txt"
-        self.id = key_id(lab.build, self.file)
-        self.list.write_text(self.id + "\n")
-        self.option = "--key-file", self.file
+from link_ends import NAME, Host, Key, await_reset, both_ways
 
 
 def rewrite(link, file, text, line):
@@ -38,10 +27,13 @@ def test_a_key_reaches_the_server_only_while_it_is_listed(lab, laptop):
             f"\ufeff# callers\r\n\r\n {friend.id}\r\n{guest.id.upper()}  # a guest", ": 2 ids")
     of_guest, of_friend = caller.ends(server), laptop.caller(*friend.option).ends(server)
 
-    rewrite(server.link, friend.list, f"{friend.id}\nguest\n", "line 2: .*previous list stays")
+    friend.list.unlink()
+    server.link.signal(signal.SIGHUP)
+    server.link.await_line("No such file.*previous list stays")
     both_ways(*of_guest)
 
-    rewrite(server.link, friend.list, friend.id, ": 1 id")
+    rewrite(server.link, friend.list, f"guest\n{friend.id}\n", "line 1: this is no id")
+    assert laptop.link("--check", "expose", NAME, "--allow", friend.list, 1).wait() == 1
     await_reset(*of_guest)
     both_ways(*of_friend)
 
@@ -72,12 +64,30 @@ def test_several_callers_share_a_key_file(lab, laptop):
         both_ways(*ends)
 
 
-@pytest.mark.timed
-def test_a_second_expose_with_one_key_replaces_the_first(lab, laptop):
-    key = Key(lab, "shared")
-    first, second = laptop.provider(*key.option), laptop.provider(*key.option)
-    assert first.link.wait() == 1 and first.link.lines("a key file of its own")
-    both_ways(*laptop.caller().ends(second))
+def test_a_new_key_file_is_named(laptop, tmp_path):
+    for times in (1, 0):
+        link = laptop.link("id", "--key-file", "key.pem", cwd=tmp_path)
+        assert link.wait() == 0
+        assert len(link.lines(f"^made a new private key in {tmp_path}/key.pem")) == times
+
+
+def test_the_owner_sees_who_calls(lab, laptop):
+    key = Key(lab, "friend")
+    key.list.write_text(f"{key.id} build\x1b[2J host\n")
+    server, caller = laptop.provider("--allow", key.list), laptop.caller(*key.option)
+    for _ in range(2):
+        caller.ends(server)
+    who = rf"^caller {key.id} \(build[^\x1b]+ host\)"
+    figures = r"2 streams in \d+ s, 10 bytes from it, 200 bytes to it"
+    assert server.link.lines(f"{who} has come")
+    assert laptop.router.agents()[key.id]["name"] == f"connect {NAME}"
+    server.link.signal(signal.SIGUSR1)
+    server.link.await_line(f"{who} is here with 2 open streams: {figures}")
+    caller.link.signal(signal.SIGUSR1)
+    caller.link.await_line(f"^provider {server.link.id} has 2 open streams")
+    caller.link.signal(signal.SIGINT)
+    caller.link.stop()
+    server.link.await_line(f"{who} has gone: {figures}")
 
 
 @pytest.fixture(name="between", scope="module")

@@ -17,7 +17,7 @@ from .record import write_event
 
 PAUSE_SECONDS = 0.2
 ECHO_BYTES_MAX = 8_000
-ECHO_SECONDS_MAX = 70.0  # the link gives a stream up before that
+ECHO_SECONDS_MAX = 70.0  # longer than any fault
 NEW_STREAM_EVERY = 5  # echoes
 ROUTER_AT = {SHARED: 1, R1: 1, R2: 2, R3: 3}
 

@@ -41,11 +41,12 @@ class Link:
     standard input and output are /dev/null without them. Standard error goes to `log`."""
 
     def __init__(self, lab: Laboratory, *words: object, space: Namespace | None = None,
-                 prefix: Sequence[object] = (), **options: Any) -> None:
+                 prefix: Sequence[object] = (), binary: pathlib.Path | None = None,
+                 **options: Any) -> None:
         self.log = lab.folder / f"link{len(lab.processes)}.log"
         self.id = ""  # known after offering() or listening()
         self.port = 0  # known after listening()
-        command = [str(word) for word in (*prefix, link_program(lab.build), *words)]
+        command = [str(word) for word in (*prefix, binary or link_program(lab.build), *words)]
         options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, **options}
         with open(self.log, "ab") as log:
             self.process: subprocess.Popen[bytes] = subprocess.Popen(

@@ -24,6 +24,8 @@ RELEASES = {"0.1.0": "d627855319b224d4ead1dff276375c1114cd9ad7",
 # The release that benchmarks and the tests of single features compare with.
 RELEASE = RELEASES["0.1.0"]
 PROGRAMS = ("controlplane/posthaste", "tools/posthastectl")
+LINK = "tools/link/posthaste-link"
+FIRST_WITH_LINK = "0.2.0"
 # The options that compile fastest. What lcores run is optimised all the same, except in QUICKEST.
 QUICK = ("--buildtype=release", "-Doptimization=0", "--unity=on")
 UNITY_SIZE = 40
@@ -190,6 +192,24 @@ def clients_of(folder: pathlib.Path, commit: str = RELEASE) -> pathlib.Path:
     return folder
 
 
+def link_of(commit: str) -> pathlib.Path:
+    """The posthaste-link of a commit, with its C library in it. The first call compiles it."""
+    kept = folder_of(full_name(commit), optimized=False).with_suffix(".link")
+    kept.parent.mkdir(parents=True, exist_ok=True)
+    with open(kept.with_suffix(".lock"), "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not kept.exists() or subprocess.call([kept, "--help"], stdout=subprocess.DEVNULL) != 0:
+            tree = SourceTree(kept.with_suffix(".partial"), commit, lock.fileno(), quickest=True)
+            tree.env["CFLAGS"] = "-O0"
+            tree.unpack()
+            tree.run("meson", "setup", "build", *QUICK, f"--unity-size={WHOLE_LIBRARY}",
+                     "-Ddefault_library=static")
+            tree.run("ninja", "-C", "build", LINK)
+            (tree.folder / "build" / LINK).replace(kept)
+            shutil.rmtree(tree.folder)
+    return kept
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(
         prog="tools/testing/earlier_release.py", description=__doc__,
@@ -200,7 +220,8 @@ def main() -> int:
     parser.add_argument("--quick", action="store_true",
                         help="compile without optimisation, unless an optimised build is kept")
     parser.add_argument("--jobs", type=int, default=0, help="default: one for each processor")
-    parser.add_argument("--clients", action="store_true", help="also compile the C library")
+    parser.add_argument("--clients", action="store_true",
+                        help="also compile the C library, and the first posthaste-link")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
@@ -208,6 +229,8 @@ def main() -> int:
         if options.clients:
             with tempfile.TemporaryDirectory() as folder:
                 clients_of(pathlib.Path(folder), options.commit)
+            if options.commit == RELEASES[FIRST_WITH_LINK]:
+                link_of(options.commit)
     except (MissingCommit, BuildFailure, OSError) as error:
         print(f"earlier_release: {error}", file=sys.stderr)
         return 3 if isinstance(error, MissingCommit) else 1

@@ -8,6 +8,7 @@
 #include "routing/identity/credentials.h"
 #include "tools/link/keys.h"
 #include "tools/link/quic/credentials.h"
+#include "tools/link/quic/introduction.h"
 
 namespace posthaste::link {
 namespace {
@@ -84,6 +85,26 @@ TEST_F(LinkCredentials, reset_tokens_follow_from_key_and_conversation) {
     EXPECT_EQ(token(peer_), token(peer_));
     EXPECT_NE(token(peer_), token(other_));
     EXPECT_NE(token(peer_), token(peer_, 2));
+}
+
+TEST(LinkIntroduction, counts_only_from_the_service_or_with_its_certificate) {
+    const ph_key process = read_key("").value();
+    const ph_key service = read_key("").value();
+    const Id stranger = id_of({{1}});
+    Introduction own{Code::draining,
+                     id_of(ph_key_id(process.public_key)),
+                     id_of(ph_key_id(service.public_key)),
+                     3s,
+                     Credentials::make(process, service)->chain()};
+    const std::string answer = own.to_answer();
+    EXPECT_EQ(Introduction::from_answer(answer, own.process).value().to_answer(), answer);
+    EXPECT_TRUE(Introduction::from_answer(answer, own.service));
+    EXPECT_FALSE(Introduction::from_answer(answer, stranger));
+    for (std::size_t bytes = 0; bytes < answer.size(); ++bytes) {
+        EXPECT_FALSE(Introduction::from_answer(answer.substr(0, bytes), own.process)) << bytes;
+    }
+    own.service = stranger;
+    EXPECT_FALSE(Introduction::from_answer(own.to_answer(), own.process));
 }
 
 }  // namespace

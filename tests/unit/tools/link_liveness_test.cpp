@@ -43,6 +43,17 @@ TEST(LinkLiveness, a_peer_is_gone_only_while_routers_keep_saying_so) {
     EXPECT_EQ(peer.gone_for(), 0s);
 }
 
+TEST(LinkLiveness, only_a_closed_port_says_that_a_peer_is_dead) {
+    constexpr ph_refusal kStopped{.error = PH_NO_PROVIDER, .kind = PH_REFUSAL_GONE};
+    Liveness peer;
+    peer.refused(kGoneError, kStart);
+    peer.refused(kStopped, kStart + 60s);
+    peer.refused(kStopped, kStart + 61s);
+    EXPECT_EQ(peer.dead_for(), 1s);
+    peer.refused(kGoneError, kStart + 62s);
+    EXPECT_EQ(peer.dead_for(), 0s);
+}
+
 TEST(LinkLiveness, time_or_an_error_ends_freshness) {
     Liveness peer;
     peer.heard(kStart);

@@ -1,4 +1,27 @@
 test(
+  'unit-link',
+  executable(
+    'unit-link',
+    [
+      'link_ack_delay_test.cpp',
+      'link_address_test.cpp',
+      'link_byte_queue_test.cpp',
+      'link_credentials_test.cpp',
+      'link_id_list_test.cpp',
+      'link_liveness_test.cpp',
+      'link_memory_test.cpp',
+      'link_paths_test.cpp',
+    ],
+    dependencies: [gtest_main, link_parts],
+  ),
+  suite: 'unit',
+  protocol: 'gtest',
+)
+if not get_option('router')
+  subdir_done()
+endif
+
+test(
   'unit-tools',
   executable(
     'unit-tools',
@@ -55,24 +78,5 @@ test(
     dependencies: [client_internals, crowd_agents, gtest_main],
   ),
   suite: 'benchmark',
-  protocol: 'gtest',
-)
-
-test(
-  'unit-link',
-  executable(
-    'unit-link',
-    [
-      'link_ack_delay_test.cpp',
-      'link_address_test.cpp',
-      'link_byte_queue_test.cpp',
-      'link_credentials_test.cpp',
-      'link_id_list_test.cpp',
-      'link_liveness_test.cpp',
-      'link_memory_test.cpp',
-    ],
-    dependencies: [gtest_main, link_parts],
-  ),
-  suite: 'unit',
   protocol: 'gtest',
 )

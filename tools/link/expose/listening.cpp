@@ -13,8 +13,6 @@
 
 namespace posthaste::link {
 
-namespace {
-
 using controlplane::Descriptor;
 
 // The kernel sends to an address of its own from that address. Connecting UDP sends nothing.
@@ -31,6 +29,8 @@ bool is_own_address(const SocketAddress& address) {
                 ? source.v4.sin_addr.s_addr == address.v4.sin_addr.s_addr
                 : std::memcmp(&source.v6.sin6_addr, &address.v6.sin6_addr, sizeof(in6_addr)) == 0);
 }
+
+namespace {
 
 // The kernel looks the socket up as it would for a new connection, so a wildcard counts.
 bool has_tcp_listener(const SocketAddress& address) {
