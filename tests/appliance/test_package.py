@@ -123,7 +123,7 @@ def service_of_the_page(debian: Container, links: LinkServices) -> Instance:
             shutil.copytree(npm.packages(), debian.root / "opt/mcp/node_modules", symlinks=True)
         except npm.MissingProgram as missing:
             pytest.skip(str(missing))
-    settings, commands = code_blocks(MANUAL / "mcp.md", "As a service")
+    settings, commands, _ = code_blocks(MANUAL / "mcp.md", "As a service")
     server = links.configure("everything", settings)
     links.list_ids("callers.txt")
     links.list_ids("servers.txt", debian.output(commands))
@@ -371,6 +371,35 @@ def test_the_command_of_a_link_is_confined(links: LinkServices) -> None:
     assert user not in ("0", caller.shown("UID"))
     assert rest == ["own", "/var/lib/posthaste-link/shell/key.pem", f"CapBnd:\t{0:016}",
                     "NoNewPrivs:\t1", "Seccomp:\t2"]
+
+
+def test_the_command_of_a_link_cannot_read_its_key(links: LinkServices) -> None:
+    links.start("shell", "expose test/shell --allow-anyone -- /bin/sh")
+    links.start("caller", "connect test/shell --listen 3001")
+    with links.connection(3001) as stream, stream.makefile() as output:
+        stream.sendall(b"mv ../key.pem moved; grep -rs PRIVATE /proc/$PPID/fd/0 .. "
+                       b"/var/lib/private /run/posthaste-link /run/credentials; echo searched\n")
+        assert output.readline() == "searched\n"
+
+
+def test_a_second_instance_with_the_key_serves_while_the_first_drains(
+        debian: Container, links: LinkServices, everything: Instance) -> None:
+    successor = links.configure("next", "")
+    with links.connection(3001) as session:
+        assert call_echo(session, "before") == "Echo: before"
+        debian.shell(code_blocks(MANUAL / "mcp.md", "As a service")[2])
+        assert successor.ids() == everything.ids()
+        everything.await_line("draining 1 stream")
+        with links.connection(3001) as stream:
+            assert call_echo(stream, "new") == "Echo: new"
+        assert call_echo(session, "after") == "Echo: after"
+
+
+def test_a_reload_of_the_link_fails_with_a_wrong_line(
+        debian: Container, links: LinkServices, everything: Instance) -> None:
+    links.list_ids("callers.txt", "typo")
+    assert debian.shell(f"systemctl reload {everything.unit}", check=False).returncode != 0
+    assert everything.shown("ActiveState") == "active"
 
 
 def test_a_link_asks_the_kernel_about_its_server(debian: Container, links: LinkServices) -> None:

@@ -85,6 +85,7 @@ def test_two_machines_with_stdio_and_http(lab: Laboratory) -> None:
     client.type(trust.replace("SERVER-ID", server_id))
     assert client.use_entry(entry) == ["ok"]
     assert client.use_entry(entry.replace("client.pem", "stranger.pem")) != ["ok"]
+    assert server.run('"${confined[@]}" ls').startswith("node_modules\n[status"), "no key"
 
     serve, connect = code_blocks(PAGE, "HTTP servers")
     web_id, = re.findall(rf"offering \S+ as ({ID})", server.type(serve))

@@ -32,6 +32,7 @@ LINK_FILES = {
     "/etc/posthaste-link/INSTANCE.conf": "The settings of posthaste-link@INSTANCE.service.",
     "/etc/posthaste-link/INSTANCE.secret": "The tenant's secret, if the router asks for a token. "
     "Only root needs to read it.",
+    "/etc/posthaste-link/INSTANCE.key": "A key that replicas share, with the mode 600.",
     "/var/lib/posthaste-link/INSTANCE/key.pem": "The key of the instance, made at its first start.",
     "/var/lib/posthaste-link/INSTANCE/home/": "The home and working folder of its commands.",
     "/usr/share/doc/posthaste-link/": "A guide for MCP and A2A servers, and the reference."}
