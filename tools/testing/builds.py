@@ -90,6 +90,7 @@ BENCHMARKS = (BENCH, "tools/benchmark/forward-worker", "tools/benchmark/request-
               "tools/benchmark/path-relay", "tools/benchmark/crowd/posthaste-crowd",
               "tools/benchmark/crowd/crowd-peer")
 SLOW_SUITES = ("benchmark", "slow")
+LINK_CROWD = "tests/e2e/link_crowd/link-crowd"
 # As users build it, but with assertions. It is not build/, from which users install.
 OPTIMIZED = Build(ROOT / "build-test", "g++", (),
                   ("unit", "component", "property", "sim", "memory", "optimized"), linker="bfd")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -17,6 +18,7 @@ from testing.report import ROOT, Cases, Repeat, Report, Skip, command_line, juni
 # Parts that pytest runs: their names in the report, and their files in tests/.
 PYTEST_PARTS = {"vm": ("emulated cards", "vm/test_*.py"),
                 "numa": ("NUMA nodes", "vm/numa_matrix.py"),
+                "link": ("limits of the link", "e2e/link_limits.py"),
                 "package": ("Debian packages", "appliance/test_package.py"),
                 "image": ("disk image", "appliance/test_image.py"),
                 "container": ("container image", "appliance/test_container.py")}
@@ -78,13 +80,13 @@ def build_earlier_releases(report: Report) -> None:
 
 
 def run_pytest(report: Report, what: str, log: str, arguments: Sequence[str], *,
-               privileged: bool = True) -> None:
-    """Runs Python tests with the programs of the optimised build. A `privileged` run is made as
+               privileged: bool = True, build: pathlib.Path = OPTIMIZED.folder) -> None:
+    """Runs Python tests with the programs of a build folder. A `privileged` run is made as
     root where that is possible; elsewhere its tests that need root are skipped."""
     results = OPTIMIZED.folder / f"{log}.junit.xml"
     prefix = (as_root() or []) if privileged else []
     # sudo drops the environment, and root has another cache of earlier releases.
-    variables = {**PYTHON_VARIABLES, "POSTHASTE_BUILD": str(OPTIMIZED.folder),
+    variables = {**PYTHON_VARIABLES, "POSTHASTE_BUILD": str(build),
                  "XDG_CACHE_HOME": str(earlier_release.cache_home())}
     if "POSTHASTE_WRITE_GOLDEN" in os.environ:
         variables["POSTHASTE_WRITE_GOLDEN"] = "1"

@@ -20,8 +20,9 @@ from collections.abc import Callable
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from testing.builds import (ADDRESS, BENCH, BENCHMARKS, OPTIMIZED, PROCESSORS,  # noqa: E402
-                            PYTHON_SUITE, SLOW_SUITES, THREAD)
+from testing.arm64 import run_arm64  # noqa: E402
+from testing.builds import (ADDRESS, BENCH, BENCHMARKS, LINK_CROWD, OPTIMIZED,  # noqa: E402
+                            PROCESSORS, PYTHON_SUITE, SLOW_SUITES, THREAD)
 from testing.fuzzing import fuzz_targets, run_fuzzer  # noqa: E402
 from testing.meson_suites import run_suites, run_timed_cases, skip_timed_cases  # noqa: E402
 from testing.one import run_one  # noqa: E402
@@ -40,12 +41,12 @@ REST = ("record", "asan", "fuzz", "tsan", "vm", "slow", "timed")
 GROUPS = {"quick": QUICK, "rest": REST}
 # They download a Debian system, so they run only by name.
 APPLIANCE = ("package", "image", "container")
-NAMED = ("release", *APPLIANCE, "numa", "history", "search")
+NAMED = ("release", *APPLIANCE, "numa", "history", "search", "link", "arm64")
 CHROOT_STEPS = (*FIRST_STEPS, *GROUPS, "package", "image")  # unless others are named
 # The option of tools/bootstrap for each part that needs more than the quick ones.
 PACKAGES = {**dict.fromkeys((*REST, "numa", "history"), "--rest"), "package": "--appliance",
-            "image": "--appliance", "container": "--podman"}
-RUN_PROGRAMS = {"e2e", "vm", "slow", "timed", "numa", "history", *APPLIANCE}
+            "image": "--appliance", "container": "--podman", "arm64": "--arm64"}
+RUN_PROGRAMS = {"e2e", "vm", "slow", "timed", "numa", "history", "link", "arm64", *APPLIANCE}
 
 EPILOG = """\
 quick parts, which run by default:
@@ -68,6 +69,8 @@ only by name:
   numa       starts in emulated servers with up to eight NUMA nodes
   history    an hour of faults on a whole site, with goals for the gaps
   search     ten minutes of new seeds in tools/simulate
+  link       posthaste-link with 4 096 callers, and through nine minutes of outage
+  arm64      the C library and posthaste-link under qemu-user
   debian12, debian13
              bootstrap, quickstart, tests, packages and image in a chroot
 
@@ -119,8 +122,8 @@ class Plan:
             self.start(check_record)
         suites = [*(OPTIMIZED.suites if parts & {"build", "timed"} else ()),
                   *([PYTHON_SUITE] if parts & RUN_PROGRAMS else ())]
-        files: tuple[str, ...] = ()
-        if parts & {"slow", "timed"}:
+        files: tuple[str, ...] = (LINK_CROWD,) if "link" in parts else ()
+        if parts & {"slow", "timed", "arm64"}:
             self.start(build_earlier_releases)
             suites, files = [*suites, *SLOW_SUITES], BENCHMARKS
         if suites and OPTIMIZED.compile(self.report, suites=suites, files=files):
@@ -172,6 +175,10 @@ class Plan:
         if OPTIMIZED.name in self.compiled and "history" in self.parts:
             run_history(self.report, f"--seconds={self.options.history_seconds}",
                         f"--seed={self.options.history_seed}")
+        if OPTIMIZED.name in self.compiled and "link" in self.parts:
+            run_part(self.report, "link", "-s")
+        if OPTIMIZED.name in self.compiled and "arm64" in self.parts:
+            run_arm64(self.report)
         if "search" in self.parts:
             self.report.run("search", [ROOT / "tools/simulate", f"--minutes={SEARCH_MINUTES}",
                                        f"--seed={random.randrange(10**9)}"],
@@ -192,6 +199,9 @@ def skip_named_parts(report: Report) -> None:
     for part in APPLIANCE:
         skip_pytest(report, part, "they download a Debian system")
     skip_pytest(report, "numa", "they boot seven emulated servers")
+    skip_pytest(report, "link", "they take a quarter of an hour")
+    reason = "it downloads Debian's libraries for arm64 (run: tools/test --only arm64)"
+    report.count("arm64", Cases(skipped=(Skip("arm64", reason),)))
     reason = "it compiles the router again (run: tools/test --only release)"
     report.count("release", Cases(skipped=(Skip("release: compile", reason),)))
     reason = "it takes an hour (run: sudo tools/test --only history)"

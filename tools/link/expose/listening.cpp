@@ -6,8 +6,13 @@
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
+#include <fstream>
+#include <string>
 
 #include "controlplane/files/descriptor.h"
 
@@ -31,6 +36,40 @@ bool is_own_address(const SocketAddress& address) {
 }
 
 namespace {
+
+// As /proc/net/tcp and tcp6 show a socket that listens (proc(5)).
+std::string row_of(const SocketAddress& address) {
+    const bool is_v4 = address.any.sa_family == AF_INET;
+    std::array<char, 16> text{};
+    std::string row = ": ";
+    for (std::size_t word = 0; word < (is_v4 ? 1U : 4U); ++word) {
+        std::snprintf(text.data(),
+                      text.size(),
+                      "%08X",
+                      is_v4 ? address.v4.sin_addr.s_addr : address.v6.sin6_addr.s6_addr32[word]);
+        row += text.data();
+    }
+    std::snprintf(text.data(), text.size(), ":%04X ", ntohs(address.v4.sin_port));
+    return row + text.data() + std::string(is_v4 ? 8 : 32, '0') + ":0000 0A";
+}
+
+// For kernels and emulators without sock_diag(7). It takes longer.
+bool is_listed_in_proc(const SocketAddress& address) {
+    const auto wildcard = [&](sa_family_t family) {
+        return row_of({.v6 = {.sin6_family = family, .sin6_port = address.v4.sin_port}});
+    };
+    const std::array rows = {row_of(address), wildcard(address.any.sa_family), wildcard(AF_INET6)};
+    for (const char* const path : {"/proc/net/tcp", "/proc/net/tcp6"}) {
+        std::ifstream table(path);
+        for (std::string line; std::getline(table, line);) {
+            if (std::ranges::any_of(
+                    rows, [&](const std::string& row) { return line.find(row) != line.npos; })) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
 
 // The kernel looks the socket up as it would for a new connection, so a wildcard counts.
 bool has_tcp_listener(const SocketAddress& address) {
@@ -60,6 +99,9 @@ bool has_tcp_listener(const SocketAddress& address) {
     } answer{};
 
     const Descriptor kernel(::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
+    if (!kernel.is_open()) {
+        return is_listed_in_proc(address);
+    }
     return ::send(kernel.get(), &question, sizeof question, 0) > 0 &&
            ::recv(kernel.get(), &answer, sizeof answer, MSG_DONTWAIT) == sizeof answer &&
            answer.header.nlmsg_type == SOCK_DIAG_BY_FAMILY &&

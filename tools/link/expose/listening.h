@@ -10,7 +10,7 @@ namespace posthaste::link {
 // The address is one of this host, in this network namespace.
 [[nodiscard]] bool is_own_address(const SocketAddress& address);
 
-// False also for an address of another host, and if the kernel does not tell (sock_diag(7)).
+// False also for an address of another host, and if the kernel does not tell.
 [[nodiscard]] bool has_listener(const SocketAddress& address);
 
 }  // namespace posthaste::link
