@@ -2,12 +2,14 @@
 """posthaste-link with standard input and output, and the commands that `expose` starts."""
 import os
 import pathlib
+import signal
+import socket
 
 import pytest
 
 from lab.link import await_offers, key_id
 from lab.namespaces import wait_until
-from link_ends import DICE, NAME, receive, reset
+from link_ends import DICE, NAME, Key, receive, reset
 
 
 def runs(pid):
@@ -133,6 +135,32 @@ def test_the_last_provider_pauses_only_for_failures_that_no_caller_has_caused(la
     fault.touch()
     assert [laptop.call(data=b"good")[0] for _ in range(3)] == [1, 1, 1]
     assert provider.await_line("^not offering .* failed at 3 starts")
+
+
+def test_a_caller_that_the_command_turns_away_pauses_nothing(lab, laptop):
+    key = Key(lab, "unwanted")
+    provider = laptop.expose("--", "sh", "-c", f"test $POSTHASTE_CALLER != {key.id}")
+    assert [laptop.call(*words, data=b"x")[0] for words in [(), *4 * [key.option], ()]] == [
+        0, 1, 1, 1, 1, 0]
+    assert not provider.lines("^not offering")
+
+
+@pytest.mark.parametrize("how", ["removed", "killed"])
+def test_input_that_waits_keeps_no_command_alive_after_its_caller(lab, laptop, how):
+    key = Key(lab, "caller")
+    provider = laptop.expose("--allow", key.list, "--", "sh", "-c",
+                             "head -c 70000 >/dev/null; printf %9d $$; exec sleep 100")
+    caller = laptop.caller(*key.option)
+    near = caller.dial(bytes(150_000))
+    near.shutdown(socket.SHUT_WR)
+    command = int(receive(near, 9))
+    receive(caller.dial(bytes(150_000)), 9)  # by now the first stream has all its input
+    if how == "killed":
+        caller.link.kill()
+    else:
+        key.list.write_text("")
+        provider.signal(signal.SIGHUP)
+    wait_until(lambda: not runs(command), what=provider.text)
 
 
 def test_a_command_gets_only_the_variables_that_are_named(laptop):

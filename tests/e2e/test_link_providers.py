@@ -111,10 +111,11 @@ def test_a_provider_that_restarts_with_its_key_is_kept(laptop, tmp_path):
     server, caller = laptop.provider(*key), laptop.caller()
     near, _ = caller.ends(server)
     other = laptop.provider(name=f"{NAME}@1000")
-    server.link.signal(signal.SIGSTOP)
-    for agent in (server.link.id, server.link.await_line(r"with the agent (\S+)")[1]):
-        laptop.router.command("agent", "remove", agent)  # as at the end of their leases
+    caller.link.signal(signal.SIGSTOP)  # so no router learns that the port is closed
+    server.link.kill()
+    laptop.router.command("agent", "remove", server.link.await_line(r"with the agent (\S+)")[1])
     laptop.expose(*key, server.port)
+    caller.link.signal(signal.SIGCONT)
     await_reset(near)
     assert caller.link.await_line("it has restarted")
     assert caller.reach(server, other)[0] is server

@@ -47,19 +47,22 @@ def test_a_successor_serves_while_its_predecessor_drains(laptop, key):
 
 
 @pytest.mark.timed
-def test_a_silent_replica_loses_the_id_but_not_its_streams(laptop, key):
-    holder, caller = laptop.provider(*key.option), laptop.caller("--trust", key.list)
-    session = caller.ends(holder)
-    laptop.provider(*key.option)
-    both_ways(*session)
+def test_a_silent_replica_loses_the_id_but_not_its_streams(lab, key):
+    """A replica on its host and one on another are asked whether it has ended."""
+    home, away = two_hosts(lab)
+    holder, caller = home.provider(*key.option), home.caller("--trust", key.list)
+    near, far = caller.ends(holder)
     holder.link.signal(signal.SIGSTOP)
+    near.sendall(b"!")
     for agent in (key.id, holder.link.await_line(r"with the agent (\S+)")[1]):
-        laptop.router.command("agent", "remove", agent)
-    wait_until(lambda: key.id in laptop.router.agents())
-    session[0].sendall(b"!")
+        home.router.command("agent", "remove", agent)
+    for host in (home, away):
+        host.provider(*key.option)
+    wait_until(lambda: key.id in home.router.agents())
     caller.link.await_line("^no answer from")
     holder.link.signal(signal.SIGCONT)
-    assert session[1].recv(1) == b"!"
+    assert far.recv(1) == b"!"
+    both_ways(near, far)
 
 
 @pytest.mark.timed

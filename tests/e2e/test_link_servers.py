@@ -5,7 +5,8 @@ import socket
 
 import pytest
 
-from link_ends import NAME, both_ways, receive, two_hosts
+from lab.namespaces import wait_until
+from link_ends import NAME, both_ways, dropping, receive, reset, two_hosts
 
 
 def listener(host, address, family=socket.AF_INET, backlog=100):
@@ -55,6 +56,20 @@ def test_servers_with_a_full_backlog_are_waited_for(lab):
     for server in servers.values():
         assert any(receive(home.keep(server.accept()[0]), 5) == b"waits" for _ in range(3))
     assert not any(provider.lines("^not offering") for provider in providers)
+
+
+@pytest.mark.slow
+def test_a_dead_host_is_noticed_although_its_client_gives_up_first(lab):
+    home, away = two_hosts(lab)
+    server = listener(away, ("", 3003))
+    provider, caller = home.expose("10.9.0.2:3003"), home.caller()
+    server.accept()[0].close()
+    both_ways(caller.dial(), home.keep(server.accept()[0]))
+    with dropping(away.space, "meta l4proto tcp"):
+        near = caller.dial()
+        wait_until(lambda: home.space.run("ss", "-Htn", "state", "syn-sent").stdout)
+        reset(near)
+        assert provider.await_line("^not offering .*timed out")
 
 
 def test_a_unix_socket_is_offered_while_it_listens(laptop, lab):

@@ -33,6 +33,7 @@ link_parts = declare_dependency(
         'expose/exposer.cpp',
         'expose/listening.cpp',
         'expose/offer.cpp',
+        'expose/presence.cpp',
         'expose/process.cpp',
         'expose/service_id.cpp',
         'expose/socket_server.cpp',

@@ -40,6 +40,7 @@ tl::expected<std::unique_ptr<Role>, std::string> Program::make_role() {
     }
     const RoleContext context{.agent = agent_,
                               .credentials = credentials_,
+                              .own_id = id_of(ph_key_id(keys_.own.public_key)),
                               .listed_as = keys_.listed_as(),
                               .silence_max = options_.silence_timeout,
                               .less_work = [this] { advance_.schedule(); },

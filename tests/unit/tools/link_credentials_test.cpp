@@ -94,7 +94,7 @@ TEST(LinkIntroduction, counts_only_from_the_service_or_with_its_certificate) {
     Introduction own{Code::draining,
                      id_of(ph_key_id(process.public_key)),
                      id_of(ph_key_id(service.public_key)),
-                     3s,
+                     id_of({{2}}),
                      Credentials::make(process, service)->chain()};
     const std::string answer = own.to_answer();
     EXPECT_EQ(Introduction::from_answer(answer, own.process).value().to_answer(), answer);

@@ -2,7 +2,6 @@
 #include "tools/link/base/events.h"
 
 #include <algorithm>
-#include <ctime>
 
 namespace posthaste::link {
 
@@ -13,12 +12,6 @@ ev_tstamp in_seconds(Duration time) {
 }
 
 }  // namespace
-
-Duration time_since_boot() {
-    timespec time{};
-    ::clock_gettime(CLOCK_BOOTTIME, &time);
-    return time.tv_sec * 1s + time.tv_nsec * 1ns;
-}
 
 void Timer::in(Duration time) {
     stop();

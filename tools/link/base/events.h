@@ -20,9 +20,6 @@ using std::chrono_literals::operator""us;
 using std::chrono_literals::operator""ms;
 using std::chrono_literals::operator""s;
 
-// Unlike Clock, it goes on while the machine sleeps.
-[[nodiscard]] Duration time_since_boot();
-
 // The order of callbacks within one turn of the loop. So all that has come is read before a timer
 // takes it for lost, and all that is to be sent leaves together.
 enum class Turn : int { input = 1, timers = 0, packets = -1, frames = -2 };

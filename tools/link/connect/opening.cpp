@@ -19,6 +19,7 @@ constexpr Duration kFullMax = 1s;  // a place may be about to become free
 constexpr Duration kGone = 500ms;
 constexpr Duration kSilent = 3s;
 constexpr Duration kRouterAway = 6s;
+constexpr Duration kSilentWithBytes = 10s;  // then the opening fails
 
 }  // namespace
 
@@ -199,6 +200,9 @@ void Opening::follow_stream(Time now) {
                                       : "its server has reset the connection; see its log"));
     } else if (may_repeat && seems_lost(now)) {
         give_up_provider({connection_->ending_by_silence().text}, true);
+    } else if (connection_->liveness().unexplained_silence(now) >= kSilentWithBytes) {
+        result_ = tl::unexpected(provider_.service.to_text() + ": " +
+                                 connection_->ending_by_silence().text);
     }
 }
 

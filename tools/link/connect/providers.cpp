@@ -8,7 +8,7 @@ namespace posthaste::link {
 
 namespace {
 
-constexpr Duration kRestartCheck = 2s;
+constexpr Duration kRestartCheck = 1s;
 
 }  // namespace
 
@@ -52,7 +52,7 @@ std::shared_ptr<Connection> Providers::connection_to(const Provider& provider) {
         if (!connection) {
             return nullptr;
         }
-        known_[provider.process] = {std::move(connection), provider.service};
+        known_[provider.process] = {std::move(connection), provider.service, provider.host};
     }
     Known& known = known_.at(provider.process);
     known.used = true;
@@ -102,27 +102,27 @@ void Providers::report() const {
     say(counted(all.size(), "provider") + " in all");
 }
 
-// We may have slept through the end of a provider, or its host may have lost power. It has been
-// replaced if routers do not know it, and its key's id is with a process that has started since.
+// We may have slept through the end of a provider, or its host may have lost power. Its successor
+// on that host knows. Routers choose at random, so each replica is asked in time.
 void Providers::look_for_restarts() {
     for (const auto& [process, known] : known_) {
-        if (!known.connection->is_ready() || process == known.service ||
-            known.connection->liveness().gone_for() < kRestartCheck) {
+        if (!known.connection->is_ready() || known.connection->liveness().gone_for() == 0s) {
             continue;
         }
-        agent_.ask(ph_to_agent(for_library(known.service)),
-                   kQuestion2,
-                   kRestartCheck,
-                   [this, connection = known.connection](
-                       ph_error error, const Id& from, std::string_view data) {
-                       const auto holder =
-                           error == PH_OK ? Introduction::from_answer(data, from) : std::nullopt;
-                       if (holder && holder->process != connection->peer() &&
-                           holder->age < time_since_boot() - connection->heard_at()) {
-                           connection->close({Code::reset, "it has restarted; connect again"});
-                           changed_();
-                       }
-                   });
+        agent_.ask(
+            ph_to_any(name_.c_str(), PH_WEIGHTED),
+            QuestionAboutEnd{process, known.host}.to_text(),
+            kRestartCheck,
+            [this, connection = known.connection](
+                ph_error error, const Id& from, std::string_view data) {
+                const auto told =
+                    error == PH_OK ? Introduction::from_answer(data, from) : std::nullopt;
+                if (told && told->refusal == Code::stopped && trusted_.has(told->service)) {
+                    connection->close(
+                        {Code::reset, "its process has ended, or it has restarted; connect again"});
+                    changed_();
+                }
+            });
     }
 }
 

@@ -49,6 +49,7 @@ class Providers final : ConnectionUser {
     struct Known {
         std::shared_ptr<Connection> connection;
         Id service;
+        Id host;
         bool used = true;  // since the last tidy()
     };
 

@@ -125,7 +125,7 @@ void Search::take_answer(ph_error error,
     } else if (told->refusal != Code::done) {
         note({service.to_text() + ": " + refusal_text(told->refusal)});
     } else if (!tried_.contains(told->process)) {
-        answered_ = {told->process, service, from};
+        answered_ = {told->process, service, from, told->host};
         return;
     }
     tried_.insert(*offerer);

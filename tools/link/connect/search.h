@@ -18,11 +18,13 @@
 
 namespace posthaste::link {
 
-// One process of `expose`. Without a key file, and in earlier releases, the three are the same.
+// One process of `expose`. Without a key file, and in earlier releases, the first three are the
+// same.
 struct Provider {
     Id process;  // the agent to connect to
     Id service;  // the id in lists
     Id offerer;  // the one of these two that offers the name
+    Id host;     // as its Introduction says
 };
 
 // Why an opening has no provider.

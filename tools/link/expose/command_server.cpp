@@ -84,8 +84,8 @@ void CommandServer::start_waiting() {
     }
 }
 
-void CommandServer::judge(Start start) {
-    const Starts::Verdict verdict = starts_.note(start);
+void CommandServer::judge(Start start, const Id& caller) {
+    const Starts::Verdict verdict = starts_.note(start, caller);
     if (verdict == Starts::Verdict::broken) {
         pause();
     } else if (verdict == Starts::Verdict::suspect) {
@@ -104,7 +104,8 @@ void CommandServer::pause() {
 }
 
 tl::expected<std::unique_ptr<Endpoint>, Code> CommandServer::start(const Id& caller) {
-    const auto process = processes_.emplace(processes_.end(), [this](Start how) { judge(how); });
+    const auto process =
+        processes_.emplace(processes_.end(), [this, caller](Start how) { judge(how, caller); });
     auto endpoint = process->start(command_, caller, [this, process] {
         processes_.erase(process);
         start_.schedule();

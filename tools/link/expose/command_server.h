@@ -32,7 +32,7 @@ class CommandServer final : public Server {
     void start_waiting();
     [[nodiscard]] tl::expected<std::unique_ptr<Endpoint>, Code> start(const Id& caller);
     void check();
-    void judge(Start start);
+    void judge(Start start, const Id& caller);
     void pause();
 
     Command command_;

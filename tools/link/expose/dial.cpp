@@ -5,13 +5,18 @@
 
 namespace posthaste::link {
 
-Dial::Dial(const SocketAddress& address, Duration patience, Done done)
+Dial::Dial(const SocketAddress& address, std::function<bool(Duration)> waits, Done done)
     : address_(address),
       done_(std::move(done)),
       writable_([this] { take_result(); }),
       again_([this] { begin(); }),
-      timeout_([this] { finish(); }) {
-    timeout_.in(patience);
+      failed_([this] { finish(); }),
+      timeout_([this, waits = std::move(waits), begun_at = Clock::now()] {
+          if (!waits(Clock::now() - begun_at)) {
+              finish();
+          }
+      }) {
+    timeout_.every(1s);
     begin();
 }
 
@@ -27,7 +32,7 @@ void Dial::begin() {
         again_.in(50ms);  // no event tells of room in its backlog
     } else {
         error_ = errno;
-        timeout_.in(0s);
+        failed_.schedule();
     }
 }
 

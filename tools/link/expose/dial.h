@@ -15,8 +15,9 @@ class Dial final : public Server::Attempt {
     // It may destroy the dial.
     using Done = std::function<void(Descriptor, int error)>;
 
-    // A server whose backlog is full is tried again. After `patience` the error is ETIMEDOUT.
-    Dial(const SocketAddress& address, Duration patience, Done done);
+    // A server whose backlog is full is tried again. `waits` is asked each second, with the time so
+    // far. When it says no, the error is ETIMEDOUT.
+    Dial(const SocketAddress& address, std::function<bool(Duration)> waits, Done done);
 
   private:
     void begin();
@@ -29,6 +30,7 @@ class Dial final : public Server::Attempt {
     int error_ = 0;
     DescriptorWatch writable_;
     Timer again_;
+    Task failed_;
     Timer timeout_;
 };
 

@@ -59,7 +59,7 @@ void Offer::update() {
     if (serves && is_settled && (service != nullptr ? of_service_ : of_own_) == State::offered &&
         !std::exchange(announced_, true)) {
         say("offering " + name_ + " as " + context_.listed_as.to_text() +
-            (service_id_ ? ", with the agent " + context_.agent.id().to_text() : ""));
+            (service_id_ ? ", with the agent " + context_.own_id.to_text() : ""));
     }
 }
 
@@ -100,12 +100,13 @@ void Offer::offer_answered(Agent& agent, State& state, ph_error error) {
 void Offer::answer(Agent& agent, const ph_message& request) const {
     const std::string_view data(reinterpret_cast<const char*>(request.data), request.bytes);
     const bool has_listed_id = agent.id() == context_.listed_as;
-    if (data == kQuestion2) {
+    const auto about = QuestionAboutEnd::from_text(data);
+    if (data == kQuestion2 || about) {
         const Introduction own{
-            refusal_,
-            context_.agent.id(),
+            about && presence_.knows_ended(about->process, about->host) ? Code::stopped : refusal_,
+            context_.own_id,
             context_.listed_as,
-            time_since_boot() - started_at_,
+            presence_.host(),
             has_listed_id ? std::vector<Certificate>() : context_.credentials.chain()};
         agent.reply(request, own.to_answer(), false);
     } else if (data != kQuestion) {
@@ -123,7 +124,7 @@ void Offer::answer(Agent& agent, const ph_message& request) const {
 
 void Offer::if_replica_serves(Callback callback) {
     const auto is_other = [this](const ph_provider& provider) {
-        return id_of(provider.id) != context_.agent.id() &&
+        return id_of(provider.id) != context_.own_id &&
                (id_of(provider.id) != context_.listed_as || of_service_ == State::withdrawn);
     };
     context_.agent.list_providers(

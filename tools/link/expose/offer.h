@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "tools/link/expose/presence.h"
 #include "tools/link/expose/service_id.h"
 #include "tools/link/relay/role.h"
 
@@ -46,7 +47,7 @@ class Offer {
 
     RoleContext context_;
     std::string name_;
-    Duration started_at_ = time_since_boot();
+    Presence presence_{context_.own_id};
     Code refusal_ = Code::server_down;
     State of_own_ = State::withdrawn;
     State of_service_ = State::withdrawn;

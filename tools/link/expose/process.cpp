@@ -2,6 +2,7 @@
 #include "tools/link/expose/process.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <spawn.h>
 #include <sys/ioctl.h>
 #include <sys/wait.h>
@@ -28,6 +29,7 @@ constexpr Duration kStart = 10s;
 // After the end of a process, a child such as tee may still pass on its output, within these
 // limits.
 constexpr Duration kLateOutput = 500ms;
+constexpr Duration kLateOutputAfterSuccess = 2s;
 constexpr std::uint64_t kLateOutputBytes = 2 << 20;
 
 std::uint64_t bytes_in(const Descriptor& pipe) {
@@ -139,8 +141,14 @@ class Process::Pipes final : public Endpoint {
     void on_exit(const Callback& callback) override { process_.on_exit_ = callback; }
 
     [[nodiscard]] bool is_exhausted() const override {
-        return exit_code() && Clock::now() - exited_at_ >= kLateOutput &&
-               (bytes_in(input_) == 0 || traffic.read - read_at_exit_ >= kLateOutputBytes);
+        if (!exit_code() ||
+            Clock::now() - exited_at_ <
+                (exit_code() == Code::done ? kLateOutputAfterSuccess : kLateOutput)) {
+            return false;
+        }
+        pollfd pipe{.fd = input_.get(), .events = POLLIN};
+        return ::poll(&pipe, 1, 0) == 0 ||
+               ((pipe.revents & POLLHUP) == 0 && traffic.read - read_at_exit_ >= kLateOutputBytes);
     }
 
     void note_exit() {

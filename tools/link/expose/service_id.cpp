@@ -38,9 +38,11 @@ void ServiceId::step() {
         if (wanted_) {
             ask_holder();
         }
-    } else if (state_ == State::held && !wanted_ && streams() != 0) {
+    } else if (state_ != State::held || (wanted_ && agent_->is_registered())) {
+        return;
+    } else if (streams() != 0) {
         step_.in(kIdleCheck);
-    } else if (state_ == State::held && !wanted_) {
+    } else {
         give_up();
         changed_();
     }
@@ -89,6 +91,8 @@ void ServiceId::claim() {
 void ServiceId::follow_state(ph_state state, ph_error error) {
     if (state == PH_REGISTERED && state_ == State::registering) {
         settle(State::held, 0s);
+    } else if (state == PH_LOST && !step_.is_running()) {
+        step_.in(kHolderSilenceMax);  // by then another process may have the id
     } else if (state == PH_ENDED) {
         state_ = State::absent;
         step_.in(0s);

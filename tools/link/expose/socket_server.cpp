@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/link/expose/socket_server.h"
 
+#include <netinet/tcp.h>
+
 #include <algorithm>
 #include <cerrno>
 
@@ -16,10 +18,17 @@ constexpr Duration kCheck = 250ms;
 constexpr Duration kProbe = 1s;     // between two connections to a server that is down
 constexpr Duration kLookup = 2s;    // between two lookups of it
 constexpr Duration kProbeMax = 4s;  // for a SYN and two repetitions
-// On another host, a full backlog is as silent as a dead host. Open connections speak for the
-// first.
-constexpr Duration kSilentMax = 20s;
-constexpr Duration kSilentInUseMax = 130s;  // as long as Linux tries
+// On another host, a full backlog is as silent as a dead host. After so long, a probe decides.
+constexpr Duration kSilentMax = 12s;
+
+// A host that lives answers the keepalive probes of an idle connection, every 15 s.
+bool has_heard_host(int socket) {
+    constexpr unsigned kRecentMs = 16'000;
+    tcp_info info{};
+    socklen_t size = sizeof info;
+    return ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+           std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv) < kRecentMs;
+}
 
 // The server may have accepted, answered and reset before we have looked.
 bool has_connected(int error) {
@@ -47,20 +56,20 @@ std::string SocketServer::to_text() const {
 }
 
 std::unique_ptr<Server::Attempt> SocketServer::open(const Id& /*caller*/, Opened opened) {
-    const Duration patience = listens_                  ? settings_.busy_max
-                              : in_use_.use_count() > 1 ? kSilentInUseMax
-                                                        : kSilentMax;
+    unanswered_since_ = unanswered_since_.value_or(Clock::now());
     return std::make_unique<Dial>(
         addresses_.front(),
-        patience,
-        [this, patience, opened = std::move(opened)](Descriptor socket, int error) {
+        [this](Duration waited) { return is_up() && waited < settings_.busy_max; },
+        [this, opened = std::move(opened)](Descriptor socket, int error) {
             if (has_connected(error)) {
                 connected_at_ = Clock::now();
-                opened(socket_endpoint(std::move(socket), error, in_use_));
-            } else if (error == ETIMEDOUT &&
-                       (listens_ || Clock::now() - connected_at_ < patience / 2)) {
+                unanswered_since_.reset();
+                const int fd = *connections_.insert(socket.get()).first;
+                opened(socket_endpoint(
+                    std::move(socket), error, [this, fd] { connections_.erase(fd); }));
+            } else if (error == ETIMEDOUT && is_up()) {
                 complain("refused a stream: " + to_text() + " has not accepted it in " +
-                         seconds_text(patience) + "; see why the server is busy");
+                         seconds_text(settings_.busy_max) + "; see why the server is busy");
                 opened(tl::unexpected(Code::server_busy));
             } else if (is_shortage(error)) {
                 complain("cannot connect to " + to_text() + ": " + error_text(error) +
@@ -124,8 +133,10 @@ void SocketServer::check() {
         set_fault("");
     }
     const Duration pause = is_up() ? settings_.probe_interval : kProbe;
+    const bool is_silent = !listens_ && now - unanswered_since_.value_or(now) >= kSilentMax &&
+                           std::ranges::none_of(connections_, has_heard_host);
     // Without a listener, a rule of the firewall may still lead to the server.
-    if (!fault() || has_closed ||
+    if (!fault() || has_closed || is_silent ||
         (pause != 0s && now - std::max(connected_at_, probed_at_) >= pause)) {
         probe(0);
     }
@@ -133,10 +144,16 @@ void SocketServer::check() {
 
 void SocketServer::probe(std::size_t index) {
     probed_at_ = Clock::now();
-    probe_ =
-        std::make_unique<Dial>(addresses_[index], kProbeMax, [this, index](Descriptor, int error) {
+    probe_ = std::make_unique<Dial>(
+        addresses_[index],
+        [](Duration waited) { return waited < kProbeMax; },
+        [this, index](Descriptor, int error) {
             probe_.reset();
-            if (has_connected(error) || (error == ETIMEDOUT && has_listener(addresses_[index]))) {
+            unanswered_since_.reset();
+            const bool is_busy = error == ETIMEDOUT &&
+                                 (has_listener(addresses_[index]) ||
+                                  (is_up() && std::ranges::any_of(connections_, has_heard_host)));
+            if (has_connected(error) || is_busy) {
                 std::swap(addresses_.front(), addresses_[index]);
                 needs_connection_ = false;
                 set_fault("");

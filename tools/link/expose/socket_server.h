@@ -9,6 +9,7 @@
 #include <future>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,7 +25,7 @@ class SocketServer final : public Server {
         std::optional<HostAndPort> name;  // none: it is `path`
         std::optional<SocketAddress> path;
         Duration probe_interval;  // 0: none while it is up
-        Duration busy_max;        // for a server of this host that listens
+        Duration busy_max;        // for a stream at a full backlog
     };
 
     explicit SocketServer(Settings settings);
@@ -47,10 +48,10 @@ class SocketServer final : public Server {
     Time looked_up_at_;
     Time connected_at_;  // by a stream
     Time probed_at_;
-    bool listens_ = false;           // as the kernel has last said
-    bool needs_connection_ = false;  // one has failed although a socket listens
-    // Each open connection has a copy.
-    std::shared_ptr<const void> in_use_ = std::make_shared<bool>();
+    bool listens_ = false;                  // as the kernel has last said
+    bool needs_connection_ = false;         // one has failed although a socket listens
+    std::optional<Time> unanswered_since_;  // also after that stream has given up
+    std::set<int> connections_;
     std::unique_ptr<Attempt> probe_;
     Timer check_;
 };

@@ -2,13 +2,15 @@
 // Starts: concludes from the runs of a command that it is broken. It reads no clock.
 //
 // A caller can make a sound command fail, and must not take it from the others in that way. So the
-// last provider of a name withdraws it only for failures that no caller has caused.
+// last provider of a name withdraws it only for failures that no input has caused.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "tools/link/base/events.h"
+#include "tools/link/base/id.h"
 
 namespace posthaste::link {
 
@@ -23,7 +25,7 @@ class Starts {
   public:
     enum class Verdict : std::uint8_t { sound, suspect, broken };
 
-    [[nodiscard]] Verdict note(Start start) {
+    [[nodiscard]] Verdict note(Start start, const Id& caller) {
         if (start == Start::good) {
             *this = {};
             has_worked_ = true;
@@ -33,9 +35,12 @@ class Starts {
             start == Start::failed_by_itself || (start == Start::failed_at_end && !has_worked_);
         own_failures_ = is_own ? own_failures_ + 1 : 0;
         ++failures_;
-        return own_failures_ >= kInARow ? Verdict::broken
-               : failures_ >= kInARow   ? Verdict::suspect
-                                        : Verdict::sound;
+        // A command that has worked may have turned this caller away.
+        const bool is_another = std::exchange(last_caller_, caller) != caller;
+        if (own_failures_ >= kInARow && (is_another || !has_worked_)) {
+            return Verdict::broken;
+        }
+        return failures_ >= kInARow ? Verdict::suspect : Verdict::sound;
     }
 
     [[nodiscard]] unsigned failures() const { return failures_; }
@@ -50,6 +55,7 @@ class Starts {
     unsigned failures_ = 0;
     unsigned own_failures_ = 0;
     bool has_worked_ = false;
+    Id last_caller_;
     Duration pause_{};
 };
 

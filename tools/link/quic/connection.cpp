@@ -15,7 +15,8 @@ constexpr Duration kOutage = 500ms;   // of silence, besides three round trips
 constexpr Duration kGoneMax = 2s;
 constexpr Duration kLongSilence = 10s;  // it ends a handshake
 constexpr Duration kClosing = 3s;
-constexpr std::size_t kBurstBytes = 60'000;  // with their headers they make one train
+constexpr Duration kClosingInSilence = 3600s;  // the peer may return with its streams
+constexpr std::size_t kBurstBytes = 60'000;    // with their headers they make one train
 
 }  // namespace
 
@@ -82,7 +83,6 @@ void Connection::note_heard(Time now) {
         complain(listed_as_->to_text() + " answers again");
     }
     liveness_.heard(now);
-    heard_at_ = time_since_boot();
 }
 
 // A packet behind a gap gives no data, so a loss is reported at once (RFC 9000, 13.2.1).
@@ -311,6 +311,8 @@ void Connection::close(const Ending& ending) {
 void Connection::end(const Ending& ending, const std::optional<ng::CloseError>& tell) {
     const Time now = Clock::now();
     ending_ = ending;
+    const bool may_return = liveness_.silence(now) >= kOutage && liveness_.dead_for() == 0s;
+    expiry_.in(streams() != 0 && may_return ? kClosingInSilence : kClosing);
     last_sent_.clear();
     if (tell) {
         const ng::RawCloseError error = ng::raw_close_error(*tell);
@@ -333,7 +335,6 @@ void Connection::end(const Ending& ending, const std::optional<ng::CloseError>& 
     session_.reset();
     due_.stop();
     silence_.stop();
-    expiry_.in(kClosing);
     context_.user.ended(*this);
 }
 

@@ -67,9 +67,6 @@ class Connection {
 
     [[nodiscard]] const Liveness& liveness() const { return liveness_; }
 
-    // As time_since_boot() tells it.
-    [[nodiscard]] Duration heard_at() const { return heard_at_; }
-
     [[nodiscard]] std::size_t streams() const { return session_ ? session_->size() : 0; }
 
     // For so long that a new stream may take the place of one of its streams.
@@ -114,7 +111,6 @@ class Connection {
     std::optional<Id> listed_as_;
     std::optional<Ending> ending_;
     Liveness liveness_;
-    Duration heard_at_{};
     bool has_told_of_silence_ = false;
     QuicClock clock_{Clock::now()};
     AckDelay ack_delay_;

@@ -7,12 +7,18 @@ namespace posthaste::link {
 
 namespace {
 
-constexpr std::size_t kAgeBytes = 5;  // milliseconds: 34 years
 constexpr std::size_t kLengthBytes = 2;
 
 void put_number(std::string& text, std::uint64_t number, std::size_t bytes) {
     while (bytes-- > 0) {
         text += static_cast<char>(number >> 8 * bytes);
+    }
+}
+
+void put_ids(std::string& text, std::initializer_list<Id> ids) {
+    for (const Id& id : ids) {
+        const ph_id raw = for_library(id);
+        text.append(std::begin(raw.bytes), std::end(raw.bytes));
     }
 }
 
@@ -42,10 +48,7 @@ Id take_id(std::string_view& text) {
 std::string Introduction::to_answer() const {
     std::string text(kAnswer2);
     put_number(text, static_cast<std::uint64_t>(refusal), 1);
-    for (const ph_id& id : {for_library(process), for_library(service)}) {
-        text.append(std::begin(id.bytes), std::end(id.bytes));
-    }
-    put_number(text, static_cast<std::uint64_t>(age / 1ms), kAgeBytes);
+    put_ids(text, {process, service, host});
     for (const Certificate& certificate : chain) {
         put_number(text, certificate.size(), kLengthBytes);
         text.append(certificate.begin(), certificate.end());
@@ -57,14 +60,13 @@ std::optional<Introduction> Introduction::from_answer(std::string_view answer, c
     if (answer == kAnswer) {
         return Introduction{.process = from, .service = from};
     }
-    if (take_bytes(answer, kAnswer2.size()) != kAnswer2 ||
-        answer.size() < 1 + 2 * sizeof(ph_id) + kAgeBytes) {
+    if (take_bytes(answer, kAnswer2.size()) != kAnswer2 || answer.size() < 1 + 3 * sizeof(ph_id)) {
         return std::nullopt;
     }
     Introduction told{.refusal = Code{take_number(answer, 1)},
                       .process = take_id(answer),
                       .service = take_id(answer),
-                      .age = take_number(answer, kAgeBytes) * 1ms};
+                      .host = take_id(answer)};
     while (!answer.empty() && told.chain.size() < 2) {
         const std::string_view certificate = take_bytes(answer, take_number(answer, kLengthBytes));
         told.chain.emplace_back(certificate.begin(), certificate.end());
@@ -72,6 +74,19 @@ std::optional<Introduction> Introduction::from_answer(std::string_view answer, c
     const bool is_own = from == told.service ||
                         (from == told.process && proven_id(told.chain, from) == told.service);
     return is_own ? std::optional(std::move(told)) : std::nullopt;
+}
+
+std::string QuestionAboutEnd::to_text() const {
+    std::string text(kQuestion2);
+    put_ids(text, {process, host});
+    return text;
+}
+
+std::optional<QuestionAboutEnd> QuestionAboutEnd::from_text(std::string_view text) {
+    if (take_bytes(text, kQuestion2.size()) != kQuestion2 || text.size() != 2 * sizeof(ph_id)) {
+        return std::nullopt;
+    }
+    return QuestionAboutEnd{take_id(text), take_id(text)};
 }
 
 }  // namespace posthaste::link

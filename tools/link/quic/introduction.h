@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/link/base/events.h"
 #include "tools/link/base/protocol.h"
 #include "tools/link/quic/credentials.h"
 
@@ -17,7 +16,7 @@ struct Introduction {
     Code refusal = Code::done;  // of a new stream; `done`: none
     Id process;                 // the agent to connect to
     Id service;                 // the id in lists
-    Duration age{};             // of the process
+    Id host{};                  // see Presence
     // If another agent than `service` answers, this proves that it belongs to that.
     std::vector<Certificate> chain{};
 
@@ -26,6 +25,15 @@ struct Introduction {
     // others.
     [[nodiscard]] static std::optional<Introduction> from_answer(std::string_view answer,
                                                                  const Id& from);
+};
+
+// Asks whether a process has ended. If so, the answer has the refusal `stopped`.
+struct QuestionAboutEnd {
+    Id process;
+    Id host;
+
+    [[nodiscard]] std::string to_text() const;
+    [[nodiscard]] static std::optional<QuestionAboutEnd> from_text(std::string_view text);
 };
 
 }  // namespace posthaste::link

@@ -15,8 +15,8 @@ namespace {
 
 class SocketEndpoint final : public Endpoint {
   public:
-    SocketEndpoint(Descriptor socket, int error, std::shared_ptr<const void> kept)
-        : socket_(std::move(socket)), error_(error), kept_(std::move(kept)) {
+    SocketEndpoint(Descriptor socket, int error, Callback closing)
+        : socket_(std::move(socket)), error_(error), closing_(std::move(closing)) {
         constexpr int kKeepAliveSeconds = 15;
         set(IPPROTO_TCP, TCP_NODELAY, 1);
         // A socket that was closed looks like one that was half closed, until it answers a probe.
@@ -26,6 +26,9 @@ class SocketEndpoint final : public Endpoint {
     }
 
     ~SocketEndpoint() override {
+        if (closing_) {
+            closing_();
+        }
         if (!ends_well()) {
             set(SOL_SOCKET, SO_LINGER, linger{.l_onoff = 1, .l_linger = 0});
         }
@@ -52,7 +55,7 @@ class SocketEndpoint final : public Endpoint {
 
     Descriptor socket_;
     int error_;
-    std::shared_ptr<const void> kept_;
+    Callback closing_;
 };
 
 // Other processes may share the flags of these files, so it puts them back.
@@ -91,10 +94,8 @@ class StandardEndpoint final : public Endpoint {
 
 }  // namespace
 
-std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket,
-                                          int error,
-                                          std::shared_ptr<const void> kept) {
-    return std::make_unique<SocketEndpoint>(std::move(socket), error, std::move(kept));
+std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket, int error, Callback closing) {
+    return std::make_unique<SocketEndpoint>(std::move(socket), error, std::move(closing));
 }
 
 std::unique_ptr<Endpoint> standard_endpoint() {

@@ -64,11 +64,11 @@ class Endpoint {
     bool ends_well_ = false;
 };
 
-// A connected socket. A failure resets it. `error` is one that it has reported already. It holds
-// `kept` while it is open.
+// A connected socket. A failure resets it. `error` is one that it has reported already. It calls
+// `closing` at its end.
 [[nodiscard]] std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket,
                                                         int error = 0,
-                                                        std::shared_ptr<const void> kept = {});
+                                                        Callback closing = {});
 
 // Standard input and output of this process.
 [[nodiscard]] std::unique_ptr<Endpoint> standard_endpoint();

@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cerrno>
+#include "tools/link/base/log.h"
 
 namespace posthaste::link {
 
@@ -116,6 +117,9 @@ void Relay::read_input() {
 // The stream of a command ends with its process, so that the status can follow the output.
 void Relay::finish_stream() {
     if (input_ == State::open && endpoint_->is_exhausted()) {
+        complain(
+            "a command has ended, and its stream with it, while a child still had its output; let "
+            "the command wait for its children");
         input_ = State::ended;
     }
     const bool runs = endpoint_->is_process() && !endpoint_->exit_code();
@@ -162,8 +166,13 @@ std::optional<Relay::Result> Relay::after_local_failure() {
 }
 
 std::optional<Relay::Result> Relay::after_end_of_stream(Code code) {
-    const bool is_whole = stream_->is_complete() && code != Code::reset;
-    const bool ends_well = is_whole && (code == Code::done || command_status(code) != 0);
+    if (code == Code::not_listed) {
+        return Result{code};
+    }
+    const bool ends_well =
+        stream_->is_complete() && (code == Code::done || command_status(code) != 0);
+    // Nobody reads the output of a command any more, so it might never take the rest of its input.
+    const bool is_whole = stream_->is_complete() && code != Code::reset && !endpoint_->is_process();
     if (is_whole && !stream_->received().empty()) {
         return std::nullopt;
     }

@@ -13,6 +13,7 @@ namespace posthaste::link {
 struct RoleContext {
     Agent& agent;
     const Credentials& credentials;
+    Id own_id;
     Id listed_as;
     Duration silence_max;
     // A stream, a process or an agent has ended.
