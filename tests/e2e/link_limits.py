@@ -29,7 +29,7 @@ def test_a_session_of_the_official_sdk_outlives_its_network(lab, seconds):
     sessions = sdk.start("mcp_idle_sessions", ways=[sdk.over_stdio("mcp/stdio")] * 3)
     assert sessions.read() == "ready"
     with dropping(site.callers.space):
-        time.sleep(seconds)
+        lab.clock.let_pass(seconds)
     back_at = time.monotonic()
     sessions.proceed()
     assert sessions.read() == ["ok"] * 3
@@ -38,11 +38,12 @@ def test_a_session_of_the_official_sdk_outlives_its_network(lab, seconds):
 
 def test_one_id_may_have_all_connections_until_another_comes(lab, laptop):
     key, server = Key(lab, "crowd"), laptop.provider()
-    crowd = Program(lab, laptop.space, lab.build / "tests/e2e/link_crowd/link-crowd",
-                    server.link.id, key.file, CALLERS_MAX + 1)
-    server.link.await_line(f"^refused {key.id}: the limit of {CALLERS_MAX} conn", seconds=300)
+    for count in (1, *4 * [CALLERS_MAX // 4]):  # each caller takes five descriptors
+        Program(lab, laptop.space, lab.build / "tests/e2e/link_crowd/link-crowd", server.link.id,
+                key.file, count)
+    server.link.await_line(f"^refused {key.id}: the limit of {CALLERS_MAX} conn", seconds=120)
     both_ways(*laptop.caller().ends(server), 10_000_000)
-    assert len(server.link.lines("has gone")) == 1, crowd.text()
+    assert len(server.link.lines("has gone")) == 1
     server.link.signal(signal.SIGUSR1)
     server.link.await_line(f"^{CALLERS_MAX} callers in all")
     print(f"\nmeasured: {CALLERS_MAX} callers take {server.link.memory_kib('VmHWM') >> 10} MiB")

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """posthaste-link on networks that fail, come late, are narrow or lose much."""
 import signal
-import time
 
 import pytest
 
@@ -113,7 +112,7 @@ def test_a_long_and_fast_path_may_lose_every_other_packet_for_a_second(lab):
     def lose():
         path.host.run("nft", "table ip loss { chain in { type filter hook input priority 0; "
                       "udp length > 1000 numgen inc mod 2 0 drop; }; }")
-        time.sleep(1)
+        lab.clock.let_pass(1)
         path.host.run("nft", "delete table ip loss")
     transfer(far, near, 20_000_000)
     transfer(far, near, 20_000_000, lose)
