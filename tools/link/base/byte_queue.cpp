@@ -26,7 +26,9 @@ std::span<std::uint8_t> ByteQueue::space() {
 
 void ByteQueue::commit(std::size_t count) {
     size_ += count;
-    drop(0);
+    if (size_ == 0) {
+        drop(0);
+    }
 }
 
 std::span<iovec> ByteQueue::describe(std::size_t offset, std::span<iovec> parts) const {

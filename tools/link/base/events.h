@@ -58,7 +58,11 @@ class Task : Watcher<ev_idle> {
 
     ~Task() { ev_clear_pending(EV_DEFAULT, &raw_); }
 
-    void schedule() { ev_feed_event(EV_DEFAULT, &raw_, EV_CUSTOM); }
+    void schedule() {
+        if (!ev_is_pending(&raw_)) {
+            ev_feed_event(EV_DEFAULT, &raw_, EV_CUSTOM);
+        }
+    }
 };
 
 class Timer : Watcher<ev_timer> {

@@ -18,6 +18,10 @@ constexpr Duration kClosing = 3s;
 constexpr Duration kClosingInSilence = 3600s;  // the peer may return with its streams
 constexpr std::size_t kBurstBytes = 60'000;    // with their headers they make one train
 
+bool is_short(const ng::Statistics& path) {
+    return path.min_rtt < static_cast<ngtcp2_duration>(kShortPath / 1ns);
+}
+
 }  // namespace
 
 Connection::Connection(const ConnectionContext& context,
@@ -87,12 +91,13 @@ void Connection::note_heard(Time now) {
 
 // A packet behind a gap gives no data, so a loss is reported at once (RFC 9000, 13.2.1).
 void Connection::plan_acknowledgement(bool gave_data, Time now) {
-    const bool may_wait = gave_data && is_path_short() && !session_->has_unsent() &&
-                          ng::statistics(session_->conn()).bytes_in_flight == 0;
-    if (const Time due = may_wait ? ack_delay_.received(now) : now; due > now) {
-        due_.in(due - now);
-    } else {
+    const ng::Statistics path = ng::statistics(session_->conn());
+    const bool may_wait =
+        gave_data && is_short(path) && path.bytes_in_flight == 0 && !session_->has_unsent();
+    if (const Time due = may_wait ? ack_delay_.received(now) : now; due <= now) {
         send_.schedule();
+    } else if (std::exchange(ack_due_, due) != due) {
+        due_.in(due - now);
     }
 }
 
@@ -101,8 +106,7 @@ Duration Connection::round_trip() const {
 }
 
 bool Connection::is_path_short() const {
-    return ng::statistics(session_->conn()).min_rtt <
-           static_cast<ngtcp2_duration>(kShortPath / 1ns);
+    return is_short(ng::statistics(session_->conn()));
 }
 
 // A provider checks before it confirms the handshake, and a caller opens no stream before that.

@@ -114,6 +114,7 @@ class Connection {
     bool has_told_of_silence_ = false;
     QuicClock clock_{Clock::now()};
     AckDelay ack_delay_;
+    Time ack_due_;  // for which `due_` runs
     Time sent_at_;
     Packet last_sent_;
     bool may_be_narrow_ = false;       // so the handshake also leaves in pieces

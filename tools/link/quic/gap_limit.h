@@ -19,9 +19,8 @@ class GapLimit {
     // A frame has left with so many new bytes.
     void sent(std::size_t bytes) {
         end_ += bytes;
-        if (++unmarked_ == kFramesPerMark) {
+        if (++frames_ % kFramesPerMark == 0) {
             marks_.push_back(end_);
-            unmarked_ = 0;
         }
     }
 
@@ -30,13 +29,13 @@ class GapLimit {
         begin_ += bytes;
         while (!marks_.empty() && marks_.front() <= begin_) {
             marks_.pop_front();
+            frames_ -= kFramesPerMark;
         }
     }
 
     // `bytes_in_flight()` counts for the whole connection.
     [[nodiscard]] bool allows_frame(const auto& bytes_in_flight) const {
-        const std::size_t frames = marks_.size() * kFramesPerMark + unmarked_;
-        return frames < 2 * kGaps || bytes_in_flight() < kGaps * ((end_ - begin_) / frames);
+        return frames_ < 2 * kGaps || bytes_in_flight() < kGaps * ((end_ - begin_) / frames_);
     }
 
   private:
@@ -44,7 +43,7 @@ class GapLimit {
     static constexpr std::size_t kGaps = ng::kGapsMax - 40;  // a repetition may divide a frame
 
     std::deque<std::uint64_t> marks_;  // offsets in the stream
-    std::size_t unmarked_ = 0;
+    std::size_t frames_ = 0;           // since the last mark that is acknowledged
     std::uint64_t begin_ = 0;
     std::uint64_t end_ = 0;
 };

@@ -275,11 +275,6 @@ void StreamTable::queue(Stream& stream) {
     }
 }
 
-void StreamTable::release_held() {
-    sending_.insert(sending_.end(), held_.begin(), held_.end());
-    held_.clear();
-}
-
 Stream* StreamTable::next_to_send() {
     for (; !sending_.empty(); sending_.pop_front()) {
         Stream& stream = *sending_.front();
@@ -337,10 +332,12 @@ ngtcp2_ssize StreamTable::write_stream(Stream& stream,
         stream.changed_.schedule();
     }
     stream.queued_ = !blocked;
-    if (!blocked) {
+    if (blocked) {
+        sending_.pop_front();
+    } else if (sending_.size() > 1) {
         sending_.push_back(std::move(sending_.front()));
+        sending_.pop_front();
     }
-    sending_.pop_front();
     return blocked || refused ? NGTCP2_ERR_WRITE_MORE : result;
 }
 

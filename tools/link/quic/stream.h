@@ -150,8 +150,14 @@ class StreamTable {
 
     // Fills a packet; the streams take turns. Returns its length, 0, or an error of ngtcp2.
     [[nodiscard]] ngtcp2_ssize write_packet(std::span<std::uint8_t> packet, ngtcp2_tstamp now);
+
     // A packet has come. Streams that their GapLimit has held try again.
-    void release_held();
+    void release_held() {
+        for (; !held_.empty(); held_.pop_back()) {
+            sending_.push_back(std::move(held_.back()));
+        }
+    }
+
     // The connection has ended.
     void close_all(Code code);
 

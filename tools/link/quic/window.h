@@ -20,7 +20,7 @@ class Window {
     [[nodiscard]] std::size_t bytes() const { return allowance_.bytes(); }
 
     // See Allowance::cover().
-    [[nodiscard]] bool cover(std::size_t held) { return allowance_.cover(held); }
+    [[nodiscard]] bool cover(std::size_t held) { return held <= bytes() || allowance_.cover(held); }
 
     // The program has taken bytes. Returns how many more the peer may send.
     [[nodiscard]] std::size_t consume(std::size_t count, Duration round_trip, Time now) {
