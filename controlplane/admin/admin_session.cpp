@@ -21,6 +21,7 @@ struct Call {
     std::vector<std::string> words;
     NamedValues named;
     Caller caller;
+    bool takes_long_text = false;
 };
 
 OperationError bad_request(std::string why) {
@@ -81,6 +82,7 @@ std::optional<OperationError> read_call(std::string_view line, Call& call) {
         return bad_request("command is required and must be an array of strings");
     }
     command->get_to(call.words);
+    call.takes_long_text = request.contains("long_text") && request["long_text"] == true;
     if (const auto patience = request.find("patience_ms"); patience != request.end()) {
         if (!patience->is_number_unsigned() || *patience > kPatienceMsMax) {
             return bad_request("patience_ms must be a number of milliseconds, at most " +
@@ -216,6 +218,7 @@ void AdminSession::answer(std::string_view line) {
         put(call.id, tl::unexpected(std::move(*error)), false);
         return;
     }
+    takes_long_text_ = call.takes_long_text;
     Reply reply = execute_(call.words, call.named, call.caller);
     waits_for_reader_ = reply.ongoing != nullptr && reply.ongoing->waits_for_reader();
     if (reply.ongoing == nullptr) {
@@ -227,12 +230,15 @@ void AdminSession::answer(std::string_view line) {
 }
 
 void AdminSession::put(const Json& id, Outcome outcome, bool more) {
+    const bool is_text = outcome && outcome->contains("text");
     std::string text = to_answer(id, std::move(outcome), more);
-    if (text.size() > kAnswerBytesMax) {
-        text = to_answer(id,
-                         refuse(code::too_large,
-                                "the answer has " + std::to_string(text.size()) +
-                                    " bytes, more than allowed; request fewer rows with --limit"));
+    if (text.size() > (is_text && takes_long_text_ ? kLongTextBytesMax : kAnswerBytesMax)) {
+        text = to_answer(
+            id,
+            refuse(code::too_large,
+                   "the answer has " + std::to_string(text.size()) + " bytes, more than allowed; " +
+                       (is_text ? "the posthastectl of this release takes 256 MiB"
+                                : "request fewer rows with --limit")));
     }
     output_.append(text);
 }

@@ -3,7 +3,7 @@
 //
 // It takes requests as bytes and returns answers as bytes (controlplane/command/protocol.h). A
 // request line has at most kRequestBytesMax bytes. While kOutputHighBytes of answers wait, no
-// request is served. So at most one answer of kAnswerBytesMax comes on top of that.
+// request is served. So at most one answer comes on top of that.
 #pragma once
 
 #include <cstddef>
@@ -89,6 +89,7 @@ class AdminSession {
     bool input_ended_ = false;
     std::unique_ptr<StreamingReply> ongoing_;  // while set, no new request is served
     Json ongoing_id_;
+    bool takes_long_text_ = false;  // as its last request says
     bool waits_for_reader_ = false;
 };
 

@@ -15,6 +15,8 @@
 // `patience_ms`, optional, is how long the client waits for the answer; without it 5000 is assumed.
 // A command that takes longer then answers what has become of it so far.
 //
+// With `"long_text": true`, the client takes an answer with a `text` of up to kLongTextBytesMax.
+//
 // `command` may hold the whole line as words, parameters and options included, as a person types
 // it: ["agent", "add", UUID, "--port", "edge0"]. Programs may name them in `arguments` instead, by
 // the names the tree gives. `id` is optional, a string or an integer, and comes back as it was.
@@ -41,6 +43,7 @@ inline constexpr std::string_view kSocketVariable = "POSTHASTE_SOCKET";
 inline constexpr std::size_t kRequestBytesMax = 64 * 1024;
 // Longest answer line. A command with a longer answer returns pages, or the error too_large.
 inline constexpr std::size_t kAnswerBytesMax = 4 * 1024 * 1024;
+inline constexpr std::size_t kLongTextBytesMax = 256 * 1024 * 1024;
 
 // Longest payload for a test of policies. As hexadecimal digits it must fit into a request.
 inline constexpr std::size_t kPayloadBytesMax = 32'000;

@@ -8,8 +8,8 @@ import uuid
 import pytest
 
 from lab.cluster import Cluster
-from lab.laboratory import port
-from lab.namespaces import link, wait_until
+from lab.laboratory import port, program
+from lab.namespaces import link, run, wait_until
 
 MANUAL = pathlib.Path(__file__).resolve().parents[2] / "tools/docs/reference/reasons.md"
 
@@ -74,6 +74,16 @@ def test_a_path_without_room_is_logged_and_comes_with_a_larger_table(start):
     router.command("reload")
     assert len(router.command("show", "paths")) == 17
     assert "table_full" not in router.findings()
+
+
+def test_a_configuration_that_is_longer_than_an_answer_is_shown(start, build):
+    agents = [(f"agent {uuid.uuid4()}", {"port": "edge", "address": address(1, 0), "udp_port": udp,
+                                         "name": f"{udp:060}"})
+              for udp in range(1, 30_001)]
+    router = start(("agents", {"agents_max": 30_000}), *agents)
+    shown = run(program(build, "posthastectl"), "--socket", router.socket, "--timeout", 60,
+                "show", "config").stdout
+    assert len(shown) > 4 << 20 and shown.count("\n[agent ") == 30_000
 
 
 def test_long_answers_are_whole_on_the_socket_and_over_http(start):

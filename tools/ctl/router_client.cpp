@@ -55,7 +55,7 @@ tl::expected<Json, std::string> RouterClient::ask(const std::vector<std::string>
             return tl::unexpected(std::move(connected.error()));
         }
     }
-    Json request = {{"command", words}};
+    Json request = {{"command", words}, {"long_text", true}};
     if (waits_ms_ >= 0) {
         request["patience_ms"] = waits_ms_;
     }
@@ -144,7 +144,7 @@ tl::expected<std::string, std::string> RouterClient::receive(long deadline_ms) {
             return line;
         }
         scanned = input_.size();
-        if (scanned > controlplane::kAnswerBytesMax) {
+        if (scanned > controlplane::kLongTextBytesMax) {
             return tl::unexpected(path_ + " returned an invalid answer");
         }
         const ssize_t got = ::recv(socket_.get(), buffer.data(), buffer.size(), 0);
