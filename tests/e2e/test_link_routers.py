@@ -5,6 +5,7 @@ import uuid
 import pytest
 
 from lab.laboratory import TwoRouters, program
+from lab.namespaces import wait_until
 from lab.site import FORBIDDEN, R1, R2, R3, SHARED, Site
 from link_ends import NAME, Host, Key, await_reset, both_ways, receive, transfer
 
@@ -76,7 +77,7 @@ def test_expose_gets_the_id_of_its_key_under_the_rules_of_a_tenant(lab, rule):
     tenant = {"accept_from": "b", "ids": key.id} if rule == "ids" else {"accept_from": "b"}
     site = Site(lab, {"tenant a": tenant}, count=1).start()
     server = host_of(site, site.host(), R1).provider(*key.option)
-    assert key.id in site.routers[1].agents()
+    wait_until(lambda: key.id in site.routers[1].agents())
     both_ways(*host_of(site, site.host(), R1, tenant="b").caller("--trust", key.list).ends(server))
 
 
