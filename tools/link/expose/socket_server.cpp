@@ -24,7 +24,8 @@ constexpr Duration kSilentMax = 12s;
 // A host that lives answers the keepalive probes of an idle connection, every 15 s.
 bool has_heard_host(int socket) {
     constexpr unsigned kRecentMs = 16'000;
-    tcp_info info{};
+    // qemu-user fills in only the first bytes.
+    tcp_info info{.tcpi_last_data_recv = kRecentMs, .tcpi_last_ack_recv = kRecentMs};
     socklen_t size = sizeof info;
     return ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
            std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv) < kRecentMs;
