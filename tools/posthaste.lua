@@ -65,6 +65,10 @@ local f = {
     priority = ProtoField.uint8("posthaste.priority", "Priority", base.DEC, priorities, 0xf0),
     follows_redirect = ProtoField.bool("posthaste.follows_redirect", "Follows a redirect", 8,
                                        nil, 1),
+    offers_sharing = ProtoField.bool("posthaste.offers_sharing", "Offers sharing", 8, nil, 2),
+    shared = ProtoField.bool("posthaste.shared", "Begins a shared datagram", 8, nil, 4),
+    asks_again = ProtoField.bool("posthaste.asks_again", "The caller asks again", 8, nil, 8),
+    padding = ProtoField.bytes("posthaste.padding", "Padding"),
     hop_limit = ProtoField.uint8("posthaste.hop_limit", "Hop limit"),
     flags = ProtoField.uint16("posthaste.flags", "Flags", base.HEX),
     want_error = ProtoField.bool("posthaste.flags.want_error", "Want error", 16, nil, 1),
@@ -311,8 +315,10 @@ local function add_fixed(buffer, tree, kind)
     tree:add(f.strategy, buffer(5, 1))
     tree:add(f.addressing, buffer(5, 1))
     tree:add(f.priority, buffer(6, 1))
-    if buffer(6, 1):uint() % 2 == 1 then
-        tree:add(f.follows_redirect, buffer(6, 1))
+    for i, field in ipairs({ f.follows_redirect, f.offers_sharing, f.shared, f.asks_again }) do
+        if bit.band(buffer(6, 1):uint(), bit.lshift(1, i - 1)) ~= 0 then
+            tree:add(field, buffer(6, 1))
+        end
     end
     tree:add(f.hop_limit, buffer(7, 1))
     local flags = tree:add(f.flags, buffer(8, 2))
@@ -412,11 +418,12 @@ local function control_summary(buffer, tree, kind, told)
     return summary
 end
 
-function posthaste.dissector(buffer, packet, root)
-    if buffer:len() < kHeaderBytesMin or buffer(0, 2):uint() ~= kMagic then
-        return 0
-    end
-    packet.cols.protocol = "Posthaste"
+local function begins_frame(buffer, at)
+    return buffer:len() >= at + kHeaderBytesMin and buffer(at, 2):uint() == kMagic
+end
+
+-- Returns its summary.
+local function add_frame(buffer, packet, root)
     local on_detour = detoured[buffer(3, 1):uint()]
     local kind = on_detour or buffer(3, 1):uint()
     local tree = root:add(posthaste, buffer())
@@ -439,11 +446,37 @@ function posthaste.dissector(buffer, packet, root)
             end
         end
     end
-    packet.cols.info = kind == 1 and message_summary(buffer, packet, tree, told) or
+    local summary = kind == 1 and message_summary(buffer, packet, tree, told) or
         control_summary(buffer, tree, kind, told)
-    if on_detour then
-        packet.cols.info:append(", on a detour")
+    return summary .. (on_detour and ", on a detour" or "")
+end
+
+-- On loopback, a capture has a whole train of shared datagrams as one.
+local function add_shared_frames(buffer, packet, root)
+    local summaries, at = {}, 0
+    while begins_frame(buffer, at) do
+        local bytes = bit.band(buffer(at + 2, 1):uint(), 0x0f) * 16 + buffer(at + 10, 2):uint()
+        local from = at
+        at = math.min(at + math.max(bytes, kHeaderBytesMin), buffer:len())
+        table.insert(summaries, add_frame(buffer(from, at - from):tvb(), packet, root))
+        from = at
+        while at < buffer:len() and buffer(at, 1):uint() == 0 do
+            at = at + 1
+        end
+        if at > from then
+            root:add(f.padding, buffer(from, at - from))
+        end
     end
+    return table.concat(summaries, "; ")
+end
+
+function posthaste.dissector(buffer, packet, root)
+    if not begins_frame(buffer, 0) then
+        return 0
+    end
+    packet.cols.protocol = "Posthaste"
+    local is_shared = bit.band(buffer(6, 1):uint(), 4) ~= 0
+    packet.cols.info = (is_shared and add_shared_frames or add_frame)(buffer, packet, root)
     return buffer:len()
 end
 

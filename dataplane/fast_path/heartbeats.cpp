@@ -6,6 +6,7 @@
 #include "dataplane/stages/heartbeat.h"
 #include "dataplane/stages/segments.h"
 #include "routing/frame/answer_flags.h"
+#include "routing/frame/shared_datagram.h"
 
 namespace posthaste::dataplane {
 
@@ -78,7 +79,8 @@ std::uint32_t write_ack(std::uint8_t* frame,
         std::uint64_t{routing::kVersion << 4 | routing::kHeaderBytesMin / 16} << 40 |
         std::uint64_t(routing::Type::ack) << 32 | std::uint64_t(routing::Type::heartbeat) << 24 |
         routing::kHopLimitDefault);
-    const std::uint64_t priority = message[offsetof(WireHeader, priority)] & 0xf0U;
+    const std::uint64_t priority =
+        message[offsetof(WireHeader, priority)] & (0xf0U | routing::kOffersSharing);
     outer::store(message, kStart | priority << 8 * offsetof(WireHeader, priority));
     outer::store(message + offsetof(WireHeader, flags),
                  std::uint64_t{__builtin_bswap16(payload)} << 16);  // and payload length, lifetime

@@ -37,6 +37,7 @@ struct SocketDevice::Parts {
     std::vector<std::unique_ptr<UdpSocket>> sockets;
     std::vector<std::vector<UdpSocket*>> by_queue;
     LocalAddresses locals;
+    SharingPeers sharing;
     std::vector<std::unique_ptr<SocketReader>> readers;
     std::vector<std::unique_ptr<SocketWriter>> writers;
     QueueCallbacks callbacks;
@@ -95,7 +96,7 @@ bool SocketDevice::add_queues(const Options& options) {
     }
     for (std::uint16_t queue = 0; queue < options.tx_queues; ++queue) {
         const auto& writer = parts.writers.emplace_back(std::make_unique<SocketWriter>(
-            parts.by_queue[queue % options.rx_queues], parts.locals));
+            parts.by_queue[queue % options.rx_queues], parts.locals, parts.sharing));
         if (!parts.callbacks.on_transmit(ethdev_, queue, write_to_sockets, writer.get())) {
             return false;
         }

@@ -15,6 +15,7 @@
 #include "dataplane/sockets/socket_macs.h"
 #include "dataplane/trains/queue_room.h"
 #include "routing/frame/outer_layout.h"
+#include "routing/frame/shared_datagram.h"
 
 namespace posthaste::dataplane {
 
@@ -111,6 +112,21 @@ bool SocketReader::read_batch() noexcept {
     return filled_ > 0;
 }
 
+// Takes it out of the current datagram or train.
+inline std::span<const std::uint8_t> SocketReader::next_frame(
+    std::uint32_t segment_bytes) noexcept {
+    std::uint8_t* const at = &slots_[current_ * kSlotBytes + offset_];
+    if (offset_ == datagram_end_) {
+        datagram_end_ = std::min(offset_ + segment_bytes, messages_[current_].msg_len);
+        is_shared_ = routing::take_shared_mark({at, datagram_end_ - offset_});
+    }
+    const std::span rest(at, datagram_end_ - offset_);
+    const routing::FramePlace place =
+        is_shared_ ? routing::first_frame_in(rest) : routing::FramePlace{rest.size(), rest.size()};
+    offset_ += static_cast<std::uint32_t>(place.next);
+    return rest.first(place.bytes);
+}
+
 unsigned SocketReader::cut(std::span<rte_mbuf*> frames) noexcept {
     unsigned count = 0;
     while (count < frames.size() && current_ < filled_) {
@@ -119,10 +135,11 @@ unsigned SocketReader::cut(std::span<rte_mbuf*> frames) noexcept {
         const std::uint32_t segment = details.segment_bytes != 0 ? details.segment_bytes : total;
         const auto headers =
             static_cast<std::uint32_t>(routing::outer_bytes(details.arrival.peer.family, false));
-        std::array<std::uint8_t, 64> head{};  // the same for all segments but the last
+        std::array<std::uint8_t, 64> head{};  // the same for frames of one length
         std::uint32_t head_is_for = UINT32_MAX;
         do {
-            const std::uint32_t bytes = std::min(segment, total - offset_);
+            const std::span next = next_frame(segment);
+            const auto bytes = static_cast<std::uint32_t>(next.size());
             if (std::exchange(head_is_for, bytes) != bytes) {
                 write_datagram_headers(head.data(), details.arrival, bytes);
             }
@@ -131,7 +148,7 @@ unsigned SocketReader::cut(std::span<rte_mbuf*> frames) noexcept {
                 const std::uint32_t kept = std::min(bytes, rte_pktmbuf_tailroom(frame) - headers);
                 auto* const start = rte_pktmbuf_mtod(frame, std::uint8_t*);
                 routing::outer::store(start, head);
-                std::memcpy(start + headers, &slots_[current_ * kSlotBytes + offset_], kept);
+                std::memcpy(start + headers, next.data(), kept);
                 frame->ol_flags |= flags_;
                 frame->pkt_len = headers + kept;
                 frame->data_len = static_cast<std::uint16_t>(headers + kept);
@@ -140,10 +157,9 @@ unsigned SocketReader::cut(std::span<rte_mbuf*> frames) noexcept {
             } else {
                 counters_.no_mbuf.add(1);
             }
-            offset_ += bytes;
         } while (offset_ < total && count < frames.size());
         if (offset_ == total) {
-            offset_ = 0;
+            offset_ = datagram_end_ = 0;
             ++current_;
         }
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SocketReader: one receive queue of a socket port. It reads datagrams in batches, cuts trains
-// apart, and makes a frame of each datagram and of each error. One worker owns it.
+// SocketReader: one receive queue of a socket port. It reads datagrams in batches, cuts trains and
+// shared datagrams apart, and makes a frame of each error. One worker owns it.
 #pragma once
 
 #include <sys/socket.h>
@@ -63,6 +63,7 @@ class SocketReader {
     };
 
     [[nodiscard]] bool read_batch() noexcept;
+    [[nodiscard]] std::span<const std::uint8_t> next_frame(std::uint32_t segment_bytes) noexcept;
     [[nodiscard]] unsigned cut(std::span<rte_mbuf*> frames) noexcept;
     [[nodiscard]] Details details_of(const UdpSocket& socket, msghdr& message) noexcept;
     [[nodiscard]] unsigned read_errors(UdpSocket& socket, std::span<rte_mbuf*> frames) noexcept;
@@ -83,7 +84,9 @@ class SocketReader {
     unsigned filled_ = 0;       // messages in the batch
     unsigned current_ = 0;      // the next one to cut
     std::uint32_t offset_ = 0;  // in that one
-    std::uint64_t flags_ = 0;   // for the frames of the batch
+    std::uint32_t datagram_end_ = 0;
+    bool is_shared_ = false;   // that datagram
+    std::uint64_t flags_ = 0;  // for the frames of the batch
     std::uint64_t errors_due_tsc_ = 0;
     std::uint64_t error_interval_tsc_;
     Counters counters_;

@@ -8,22 +8,40 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include "dataplane/burst/tsc.h"
 #include "dataplane/sockets/socket_macs.h"
+#include "routing/frame/client_flags.h"
 #include "routing/frame/frame.h"
 #include "routing/frame/outer_layout.h"
+#include "routing/frame/shared_datagram.h"
 
 namespace posthaste::dataplane {
 
 using routing::Family;
+using routing::Type;
+using routing::WireHeader;
 namespace outer = routing::outer;
 
 namespace {
 
-constexpr std::uint32_t kTrainBytesMax = 65'507;  // of any UDP payload
-constexpr std::uint32_t kTrainSegmentsMax = 64;   // UDP_MAX_SEGMENTS before Linux 6.9
-constexpr std::uint64_t kCareMs = 10'000;         // after the last trouble with a host
+constexpr std::uint64_t kCareMs = 10'000;  // after the last trouble with a host
+
+// No datagram is longer.
+constinit std::array<std::uint8_t, SocketWriter::kPayloadBytesMax> zeros{};
+
+// Null: the payload is too short.
+WireHeader* header_of(const iovec& payload) noexcept {
+    return payload.iov_len >= sizeof(WireHeader) ? static_cast<WireHeader*>(payload.iov_base)
+                                                 : nullptr;
+}
+
+// Probes and path tests try the size of a path, and a frame on a detour does not tell its length.
+bool may_share(const WireHeader* header) noexcept {
+    return header != nullptr && static_cast<Type>(header->type) == Type::message &&
+           (header->flags & routing::flag::probe) == 0;
+}
 
 template <typename T>
 void add_control(msghdr& message, int level, int type, const T& value) noexcept {
@@ -52,21 +70,19 @@ int send_messages(int fd, std::span<mmsghdr> messages) noexcept {
 
 }  // namespace
 
-SocketWriter::SocketWriter(std::span<UdpSocket* const> sockets, const LocalAddresses& locals)
+SocketWriter::SocketWriter(std::span<UdpSocket* const> sockets,
+                           const LocalAddresses& locals,
+                           SharingPeers& sharing)
     : sockets_(sockets),
       locals_(locals),
+      sharing_(sharing),
       uses_gso_(std::ranges::all_of(sockets_, &UdpSocket::has_gso)) {
     for (const UdpSocket* const socket : sockets_) {
         spares_of(*socket).open(*socket);
     }
 }
 
-void SocketWriter::read_clock() noexcept {
-    now_ms_ = read_tsc() / (rte_get_tsc_hz() / 1'000);
-}
-
 void SocketWriter::begin_care() noexcept {
-    read_clock();
     care_until_ms_ = now_ms_ + kCareMs;
 }
 
@@ -100,9 +116,7 @@ unsigned SocketWriter::send(std::span<rte_mbuf*> frames) noexcept {
     if (chain != frames.end()) [[unlikely]] {
         frames = frames.first(std::max<std::size_t>(chain - frames.begin(), 1));
     }
-    if (takes_care()) [[unlikely]] {
-        read_clock();
-    }
+    now_ms_ = read_tsc() / (rte_get_tsc_hz() / 1'000);
     form_trains(frames);
     refused_ = 0;
     const unsigned trains = send_trains();
@@ -145,38 +159,89 @@ SocketWriter::Way SocketWriter::way_of(const rte_mbuf& frame) const noexcept {
     return way;
 }
 
-// A datagram joins only the newest train to its peer, so it overtakes none.
-std::uint16_t SocketWriter::join_train(const Way& way, std::uint32_t bytes) noexcept {
+LinkSpeed& SocketWriter::speed_to(const routing::IpAddress& ip) noexcept {
+    HostSpeed& host = speeds_[routing::IpAddressHash{}(ip) % speeds_.size()];
+    if (host.ip != ip) {
+        host = {ip, {}};
+    }
+    return host.speed;
+}
+
+// Only here is it known that a frame leaves by a socket, whose reader takes shared datagrams.
+void SocketWriter::agree_on_sharing(const Way& way, WireHeader& header) noexcept {
+    const auto type = static_cast<Type>(header.type);
+    if (type == Type::path_test) {
+        header.priority |= routing::kOffersSharing;
+    } else if (type == Type::ack || type == Type::path_reply) {
+        const bool is_offered = (header.priority & routing::kOffersSharing) != 0;
+        sharing_.set({way.peer, way.peer_port}, is_offered, now_ms_);
+        header.priority |= is_offered ? routing::kBeginsSharedDatagram : 0;
+    }
+}
+
+// A frame joins only the newest train to its peer, so it overtakes none.
+void SocketWriter::join_train(const Way& way, Payload& payload) noexcept {
+    using Sharing = TrainLayout::Sharing;
+    const auto bytes = static_cast<std::uint32_t>(payload.bytes.iov_len);
+    WireHeader* const header = header_of(payload.bytes);
+    const bool is_shareable = may_share(header);
+    if (!is_shareable && header != nullptr) {
+        agree_on_sharing(way, *header);
+    }
     const std::uint32_t peer = outer::load<std::uint32_t>(way.peer.bytes.data()) ^
                                outer::load<std::uint32_t>(&way.peer.bytes[12]) ^ way.peer_port;
     std::uint16_t& last = last_train_[(peer * 0x9e37'79b1U >> 16) % last_train_.size()];
-    if (last < train_count_) {
-        Train& train = trains_[last];
-        if (train.room > 0 && bytes > 0 && bytes <= train.segment_bytes && train.way == way) {
-            train.room = bytes < train.segment_bytes ? 0 : train.room - 1;
-            ++train.count;
-            return last;
+    if (last < train_count_ && trains_[last].way == way) {
+        TrainLayout& layout = trains_[last].layout;
+        const bool is_alike = layout.shares() == (is_shareable && trains_[last].peer_shares);
+        const auto place = is_alike ? layout.add(bytes) : TrainLayout::Place::none;
+        if (place != TrainLayout::Place::none) {
+            payload.train = last;
+            payload.place = static_cast<std::uint16_t>(layout.frames() - 1);
+            payload.begins_datagram = place == TrainLayout::Place::next_datagram;
+            return;
         }
     }
     last = static_cast<std::uint16_t>(train_count_++);
     Train& train = trains_[last];
     train.way = way;
-    train.segment_bytes = bytes;
-    train.count = 1;
-    const bool grows = bytes > 0 && takes_trains(way);
-    train.room = static_cast<std::uint16_t>(
-        grows ? std::min(kTrainSegmentsMax, kTrainBytesMax / bytes) - 1 : 0);
-    return last;
+    train.peer_shares = sharing_.has({way.peer, way.peer_port}, now_ms_);
+    const Sharing sharing = !is_shareable || !train.peer_shares          ? Sharing::none
+                            : speed_to(way.peer).allows_padding(now_ms_) ? Sharing::any_padding
+                                                                         : Sharing::little_padding;
+    train.layout = TrainLayout(bytes, sharing, bytes > 0 && takes_trains(way));
+    payload = {payload.bytes, last, 0, true};
+}
+
+// Marks the shared datagrams of a train, and pads them. Returns the part of `room` that it uses.
+std::span<iovec> SocketWriter::lay_out(const TrainLayout& layout,
+                                       std::span<const Payload* const> payloads,
+                                       std::span<iovec> room) noexcept {
+    const bool is_shared = layout.shares() && payloads.size() > 1;
+    std::size_t parts = 0;
+    std::size_t left = 0;  // in the datagram
+    for (const Payload* const payload : payloads) {
+        if (payload->begins_datagram) {
+            if (left != 0) {
+                room[parts++] = {zeros.data(), left};
+            }
+            if (is_shared) {
+                header_of(payload->bytes)->priority |= routing::kBeginsSharedDatagram;
+            }
+            left = layout.segment_bytes();
+        }
+        room[parts++] = payload->bytes;
+        left -= payload->bytes.iov_len;
+    }
+    return room.first(parts);
 }
 
 void SocketWriter::form_trains(std::span<rte_mbuf* const> frames) noexcept {
-    std::array<iovec, kFramesMax> payloads;
-    std::array<std::uint16_t, kFramesMax> train_of;
-    std::array<std::uint16_t, kFramesMax> place;  // in its train
+    std::array<Payload, kFramesMax> payloads;
     train_count_ = 0;
     for (std::size_t i = 0; i < frames.size(); ++i) {
         Way way = way_of(*frames[i]);
-        payloads[i] = {};
+        payloads[i].bytes = {};
         if (way.socket != nullptr) [[likely]] {
             // By the UDP header, since a short frame may be padded.
             const auto at =
@@ -188,23 +253,34 @@ void SocketWriter::form_trains(std::span<rte_mbuf* const> frames) noexcept {
             const void* const payload =
                 bytes > joined_.size() ? nullptr
                                        : rte_pktmbuf_read(frames[i], at, bytes, joined_.data());
-            payloads[i] = {const_cast<void*>(payload), payload == nullptr ? 0 : bytes};
+            payloads[i].bytes = {const_cast<void*>(payload), payload == nullptr ? 0 : bytes};
             way.socket = payload == nullptr ? nullptr : way.socket;
         }
-        train_of[i] = join_train(way, static_cast<std::uint32_t>(payloads[i].iov_len));
-        place[i] = trains_[train_of[i]].count - 1;
+        join_train(way, payloads[i]);
     }
-    std::uint16_t next = 0;
-    for (unsigned i = 0; i < train_count_; ++i) {
-        Train& train = trains_[i];
-        train.first = next;
-        next += train.count;
-        address(train, std::span(parts_).subspan(train.first, train.count), messages_[i].msg_hdr);
+    const std::span trains = std::span(trains_).first(train_count_);
+    std::uint32_t next = 0;
+    for (Train& train : trains) {
+        train.first = static_cast<std::uint16_t>(std::exchange(next, next + train.layout.frames()));
     }
+    std::array<const Payload*, kFramesMax> by_train;
     for (std::size_t i = 0; i < frames.size(); ++i) {
-        const unsigned at = trains_[train_of[i]].first + place[i];
-        parts_[at] = payloads[i];
+        const unsigned at = trains[payloads[i].train].first + payloads[i].place;
+        by_train[at] = &payloads[i];
         ordered_[at] = frames[i];
+    }
+    std::span<iovec> room = parts_;
+    for (std::size_t i = 0; i < trains.size(); ++i) {
+        Train& train = trains[i];
+        const TrainLayout& layout = train.layout;
+        train.parts = lay_out(layout, {&by_train[train.first], layout.frames()}, room);
+        room = room.subspan(train.parts.size());
+        address(train, train.parts, messages_[i].msg_hdr);
+        if (layout.shares()) {
+            speed_to(train.way.peer).count(layout.bytes(), now_ms_, [&train] {
+                return train.way.socket->unsent_bytes();
+            });
+        }
     }
 }
 
@@ -227,8 +303,9 @@ void SocketWriter::address(Train& train,
                .msg_control = train.control.data(),
                .msg_controllen = 0,
                .msg_flags = 0};
-    if (parts.size() > 1) {
-        add_control(message, SOL_UDP, UDP_SEGMENT, static_cast<std::uint16_t>(train.segment_bytes));
+    if (parts.size() > 1 && train.layout.datagrams() > 1) {
+        const auto segment = static_cast<std::uint16_t>(train.layout.segment_bytes());
+        add_control(message, SOL_UDP, UDP_SEGMENT, segment);
     }
     if (way.traffic_class != 0) {
         add_control(
@@ -251,16 +328,16 @@ unsigned SocketWriter::send_trains() noexcept {
     unsigned end = 0;  // of the trains that can go in one call
     while (done < train_count_) {
         Train& train = trains_[done];
+        const std::uint32_t frames = train.layout.frames();
         if (train.way.socket == nullptr) [[unlikely]] {
-            refused_ += train.count;
-            counters_.errors.add(train.count);
+            refused_ += frames;
+            counters_.errors.add(frames);
             ++done;
             continue;
         }
-        const std::span parts = std::span(parts_).subspan(train.first, train.count);
         int error = 0;
         if (needs_spare(train.way)) [[unlikely]] {
-            error = send_by_spare(train, parts);
+            error = send_by_spare(train, train.parts);
         } else {
             end = std::max(end, done + 1);
             while (end < train_count_ && trains_[end].way.socket == train.way.socket &&
@@ -273,21 +350,21 @@ unsigned SocketWriter::send_trains() noexcept {
                 done += static_cast<unsigned>(sent);
                 continue;
             }
-            error = recover(train, parts, errno);
+            error = recover(train, train.parts, errno);
         }
         if (error == EAGAIN) {
             break;
         }
         // udp_send_skb() refuses a train whose segments exceed the route's MTU. It gives EIO if the
         // route cannot have trains: with IPsec, or before Linux 6.11 without checksum offload.
-        if (train.count > 1 && (error == EINVAL || error == EMSGSIZE || error == EIO)) {
+        if (frames > 1 && (error == EINVAL || error == EMSGSIZE || error == EIO)) {
             if (error == EIO) {
                 begin_care();
                 gso_place_of(train.way.peer) = {train.way.peer, care_until_ms_};
             }
             send_singly(train);
         } else if (error != 0) {
-            count_refused(train.way, error, train.count);
+            count_refused(train.way, error, frames);
         }
         ++done;
     }
@@ -314,7 +391,10 @@ int SocketWriter::recover(Train& train, std::span<iovec> parts, int error) noexc
 }
 
 void SocketWriter::send_singly(Train& train) noexcept {
-    for (iovec& part : std::span(parts_).subspan(train.first, train.count)) {
+    for (iovec& part : train.parts) {
+        if (part.iov_base == zeros.data()) {
+            continue;
+        }
         mmsghdr one{};
         address(train, {&part, 1}, one.msg_hdr);
         int error = 0;
@@ -333,7 +413,6 @@ void SocketWriter::count_refused(const Way& way, int error, unsigned frames) noe
     refused_ += frames;
     counters_.errors.add(frames);
     if (error == ENOBUFS) {  // also if the queue of the host's link is full
-        read_clock();
         counters_.stuck_host[0].set(outer::load<std::uint64_t>(way.peer.bytes.data()));
         counters_.stuck_host[1].set(outer::load<std::uint64_t>(&way.peer.bytes[8]));
         counters_.stuck_family.set(static_cast<std::uint64_t>(way.peer.family));

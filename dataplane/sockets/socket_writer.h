@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // SocketWriter: one transmit queue of a socket port. It takes the outer headers off the frames,
-// joins those for one peer into trains (GSO), and sends all in one call. One worker owns it.
+// joins those for one peer into shared datagrams and trains (GSO), and sends all in one call. One
+// worker owns it.
 #pragma once
 
 #include <sys/socket.h>
@@ -9,10 +10,14 @@
 #include <cstdint>
 #include <span>
 
+#include "dataplane/sockets/link_speed.h"
 #include "dataplane/sockets/local_addresses.h"
+#include "dataplane/sockets/sharing_peers.h"
 #include "dataplane/sockets/spare_sockets.h"
+#include "dataplane/sockets/train_layout.h"
 #include "dataplane/sockets/udp_socket.h"
 #include "routing/base/counter.h"
+#include "routing/frame/message.h"
 
 struct rte_mbuf;
 
@@ -21,6 +26,7 @@ namespace posthaste::dataplane {
 class SocketWriter {
   public:
     static constexpr unsigned kFramesMax = 256;  // in one call
+    static constexpr unsigned kPayloadBytesMax = 9'000;
 
     struct Counters {
         routing::Counter frames;
@@ -33,7 +39,9 @@ class SocketWriter {
     };
 
     // `sockets` has one for each address of the port. All arguments outlive the writer.
-    SocketWriter(std::span<UdpSocket* const> sockets, const LocalAddresses& locals);
+    SocketWriter(std::span<UdpSocket* const> sockets,
+                 const LocalAddresses& locals,
+                 SharingPeers& sharing);
 
     // Returns how many frames are done with; the caller frees them. These are all, unless the send
     // buffer is full and there are no spares. The others are then moved behind them. Frames to one
@@ -58,10 +66,10 @@ class SocketWriter {
     // Datagrams of one size; only the last one may be shorter. It may have just one.
     struct Train {
         Way way;
-        std::uint32_t segment_bytes = 0;
-        std::uint16_t first = 0;  // in parts_
-        std::uint16_t count = 0;
-        std::uint16_t room = 0;  // for further datagrams
+        bool peer_shares = false;
+        TrainLayout layout;
+        std::uint16_t first = 0;  // in ordered_
+        std::span<iovec> parts;   // frames and padding
         SocketName to;
         alignas(cmsghdr) std::array<std::uint8_t, 96> control;
     };
@@ -71,7 +79,19 @@ class SocketWriter {
         std::uint64_t until_ms = 0;
     };
 
-    void read_clock() noexcept;
+    struct HostSpeed {
+        routing::IpAddress ip;
+        LinkSpeed speed;
+    };
+
+    // A frame without its outer headers.
+    struct Payload {
+        iovec bytes;
+        std::uint16_t train;
+        std::uint16_t place;  // in that train
+        bool begins_datagram;
+    };
+
     void begin_care() noexcept;
 
     // Whether some host may need a spare, or single datagrams.
@@ -82,7 +102,12 @@ class SocketWriter {
     [[nodiscard]] bool takes_trains(const Way& way) noexcept;
     [[nodiscard]] bool needs_spare(const Way& way) noexcept;
     [[nodiscard]] Way way_of(const rte_mbuf& frame) const noexcept;
-    [[nodiscard]] std::uint16_t join_train(const Way& way, std::uint32_t bytes) noexcept;
+    [[nodiscard]] LinkSpeed& speed_to(const routing::IpAddress& ip) noexcept;
+    void agree_on_sharing(const Way& way, routing::WireHeader& header) noexcept;
+    void join_train(const Way& way, Payload& payload) noexcept;
+    [[nodiscard]] static std::span<iovec> lay_out(const TrainLayout& layout,
+                                                  std::span<const Payload* const> payloads,
+                                                  std::span<iovec> room) noexcept;
     void form_trains(std::span<rte_mbuf* const> frames) noexcept;
     void address(Train& train,
                  std::span<iovec> parts,
@@ -98,19 +123,21 @@ class SocketWriter {
 
     std::span<UdpSocket* const> sockets_;
     const LocalAddresses& locals_;
+    SharingPeers& sharing_;
     bool uses_gso_;
-    std::uint64_t now_ms_ = 0;  // stands still unless takes_care()
+    std::uint64_t now_ms_ = 0;
     std::uint64_t care_until_ms_ = 0;
     unsigned train_count_ = 0;
     std::uint64_t refused_ = 0;  // frames of this call
     std::array<Train, kFramesMax> trains_{};
     std::array<mmsghdr, kFramesMax> messages_{};              // by train
-    std::array<iovec, kFramesMax> parts_{};                   // train by train
+    std::array<iovec, 2 * kFramesMax> parts_{};               // train by train
     std::array<rte_mbuf*, kFramesMax> ordered_{};             // the same
     std::array<std::uint16_t, 2 * kFramesMax> last_train_{};  // by a hash of the peer
-    std::array<std::uint8_t, 9'000> joined_{};                // the payload of a chain
+    std::array<std::uint8_t, kPayloadBytesMax> joined_{};     // the payload of a chain
     std::array<SpareSockets, 2> spares_;                      // IPv4, IPv6
     std::array<HostWithoutGso, 61> without_gso_{};            // by a hash of the host
+    std::array<HostSpeed, 251> speeds_{};                     // the same
     Counters counters_;
 };
 

@@ -4,6 +4,7 @@
 
 #include "routing/frame/answer_flags.h"
 #include "routing/frame/outer_layout.h"
+#include "routing/frame/shared_datagram.h"
 
 namespace posthaste::routing {
 
@@ -178,7 +179,8 @@ WireHeader answer_header(const WireHeader& request, Type type, ErrorCode code) n
     if (type == Type::path_reply) {
         answer.performative = request.performative;
     }
-    answer.priority = request.priority & 0xf0;
+    const bool accepts = type == Type::ack || type == Type::path_reply;
+    answer.priority = request.priority & (accepts ? 0xf0 | kOffersSharing : 0xf0);
     answer.hop_limit = kHopLimitDefault;
     answer.destination = request.source;
     answer.source = kRouterId;

@@ -13,6 +13,7 @@ test(
       'ports/interface_watch_test.cpp',
       'ports/local_addresses_test.cpp',
       'ports/reconnect_test.cpp',
+      'ports/sharing_test.cpp',
       'ports/transmit_rings_test.cpp',
       'ports/vdev_test.cpp',
       'stages/ask_routers_test.cpp',

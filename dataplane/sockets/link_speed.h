@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// LinkSpeed: tells whether the way to a host is so fast that system calls cost more than padding.
+// Only a sender that pads can reach such a rate, so a busy one tries it twice a second.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace posthaste::dataplane {
+
+class LinkSpeed {
+  public:
+    [[nodiscard]] bool allows_padding(std::uint64_t now_ms) const noexcept {
+        return now_ms < pads_until_ms_;
+    }
+
+    // Before the bytes are sent. `unsent()` returns those that wait in the socket for the link.
+    template <typename Unsent>
+    void count(std::uint32_t bytes, std::uint64_t now_ms, const Unsent& unsent) noexcept {
+        if (now_ms >= period_ends_ms_) {
+            period_ends_ms_ = now_ms + kPeriodMs;
+            sent_ = 0;
+        }
+        sent_ += bytes;
+        if (sent_ >= kFastBytes && unsent() < kQueueBytes) {
+            pads_until_ms_ = now_ms + kFastForMs;
+            trial_at_ms_ = period_ends_ms_ = 0;
+        } else if (sent_ >= kBusyBytes && now_ms >= std::max(trial_at_ms_, pads_until_ms_) &&
+                   unsent() < kQueueBytes) {
+            pads_until_ms_ = now_ms + kTrialMs;
+            trial_at_ms_ = now_ms + kBetweenTrialsMs;
+        }
+    }
+
+  private:
+    static constexpr std::uint64_t kPeriodMs = 10;
+    static constexpr std::uint64_t kBusyBytes = 312'500;    // in a period: 250 Mbit/s
+    static constexpr std::uint64_t kFastBytes = 1'875'000;  // 1.5 Gbit/s
+    static constexpr std::uint32_t kQueueBytes = 32 << 10;
+    static constexpr std::uint64_t kFastForMs = 50;
+    static constexpr std::uint64_t kTrialMs = 20;
+    static constexpr std::uint64_t kBetweenTrialsMs = 500;
+
+    std::uint64_t sent_ = 0;
+    std::uint64_t period_ends_ms_ = 0;
+    std::uint64_t pads_until_ms_ = 0;
+    std::uint64_t trial_at_ms_ = 0;
+};
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// SharingPeers: the agents and routers that take shared datagrams from a socket port.
+//
+// The writers learn it from the answers that they send, so only a request that the router has
+// accepted counts. Any worker may use the table, without a lock. A peer that loses its slot to
+// another one gets single frames until its next heartbeat or path test.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+
+#include "routing/base/address.h"
+#include "routing/frame/outer_layout.h"
+
+namespace posthaste::dataplane {
+
+class SharingPeers {
+  public:
+    // Longer than the interval between the heartbeats of an idle agent.
+    static constexpr std::uint64_t kValidMs = 20'000;
+
+    class Key {
+      public:
+        Key(const routing::IpAddress& ip, std::uint16_t port) noexcept : hash_(port) {
+            for (const std::size_t at : {0U, 4U, 8U, 12U}) {
+                hash_ = (hash_ ^ hash_ >> 29) * kOdd;
+                hash_ ^= routing::outer::load<std::uint32_t>(&ip.bytes[at]);
+            }
+            hash_ *= kOdd;
+        }
+
+      private:
+        friend SharingPeers;
+        static constexpr std::uint64_t kOdd = 0x9e37'79b9'7f4a'7c15;
+
+        [[nodiscard]] std::size_t slot() const noexcept { return hash_ >> (64 - kSlotBits); }
+
+        [[nodiscard]] std::uint64_t tag() const noexcept { return hash_ << kSlotBits & ~kTimeMask; }
+
+        std::uint64_t hash_;
+    };
+
+    void set(Key peer, bool shares, std::uint64_t now_ms) noexcept {
+        if (shares || has(peer, now_ms)) {
+            slots_[peer.slot()].store(shares ? peer.tag() | seconds(now_ms + kValidMs) : 0,
+                                      std::memory_order_relaxed);
+        }
+    }
+
+    [[nodiscard]] bool has(Key peer, std::uint64_t now_ms) const noexcept {
+        const std::uint64_t slot = slots_[peer.slot()].load(std::memory_order_relaxed);
+        const std::uint64_t left = (slot - seconds(now_ms)) & kTimeMask;
+        return (slot & ~kTimeMask) == peer.tag() && left <= seconds(kValidMs) + 1;
+    }
+
+  private:
+    static constexpr unsigned kSlotBits = 15;
+    // A slot has the rest of the hash, and the second in which it ends.
+    static constexpr std::uint64_t kTimeMask = (1U << 24) - 1;
+
+    [[nodiscard]] static std::uint64_t seconds(std::uint64_t ms) noexcept {
+        return ms / 1'000 & kTimeMask;
+    }
+
+    std::array<std::atomic<std::uint64_t>, 1U << kSlotBits> slots_{};
+};
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// TrainLayout: puts the frames for one peer into the datagrams of a train. All datagrams but the
+// last need one length, so shorter ones are padded. routing/wire-format.md has the rules.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace posthaste::dataplane {
+
+class TrainLayout {
+  public:
+    enum class Sharing : std::uint8_t { none, little_padding, any_padding };
+    enum class Place : std::uint8_t { none, same_datagram, next_datagram };
+
+    TrainLayout() = default;
+
+    // Begins with one frame. Without GSO there is only one datagram.
+    TrainLayout(std::uint32_t bytes, Sharing sharing, bool has_gso) noexcept
+        : sharing_(sharing),
+          has_gso_(has_gso),
+          room_(std::max(bytes, kFitsAnyPath)),
+          segment_(bytes),
+          last_(bytes) {}
+
+    [[nodiscard]] Place add(std::uint32_t bytes) noexcept {
+        const bool joins = shares() && last_ + bytes <= room_;
+        TrainLayout grown = *this;
+        grown.room_ = std::max(room_, bytes);
+        grown.before_last_ += joins ? 0 : last_;
+        grown.last_ = joins ? last_ + bytes : bytes;
+        grown.segment_ = std::max(segment_, grown.last_);
+        grown.datagrams_ += joins ? 0 : 1;
+        ++grown.frames_;
+        if (bytes == 0 || !grown.is_allowed()) {
+            return Place::none;
+        }
+        *this = grown;
+        return joins ? Place::same_datagram : Place::next_datagram;
+    }
+
+    [[nodiscard]] bool shares() const noexcept { return sharing_ != Sharing::none; }
+
+    [[nodiscard]] std::uint32_t frames() const noexcept { return frames_; }
+
+    [[nodiscard]] std::uint32_t datagrams() const noexcept { return datagrams_; }
+
+    [[nodiscard]] std::uint32_t segment_bytes() const noexcept { return segment_; }
+
+    // With the padding.
+    [[nodiscard]] std::uint32_t bytes() const noexcept {
+        return (datagrams_ - 1) * segment_ + last_;
+    }
+
+  private:
+    static constexpr std::uint32_t kFitsAnyPath = 548;
+    static constexpr std::uint32_t kBytesMax = 65'507;  // of any UDP payload
+    static constexpr std::uint32_t kDatagramsMax = 64;  // UDP_MAX_SEGMENTS before Linux 6.9
+    static constexpr std::uint32_t kOuterBytes = 42;    // that a frame saves by sharing
+    static constexpr std::uint32_t kPaddingShare = 16;
+
+    [[nodiscard]] bool is_allowed() const noexcept {
+        const std::uint32_t useful = before_last_ + last_;
+        const std::uint32_t little =
+            shares() ? useful / kPaddingShare + (frames_ - datagrams_) * kOuterBytes : 0;
+        return datagrams_ <= (has_gso_ ? kDatagramsMax : 1) && bytes() <= kBytesMax &&
+               (sharing_ == Sharing::any_padding || bytes() - useful <= little);
+    }
+
+    Sharing sharing_ = Sharing::none;
+    bool has_gso_ = false;
+    // A datagram is no longer than the longest frame, so sharing needs no MTU of its own.
+    std::uint32_t room_ = 0;
+    std::uint32_t segment_ = 0;      // the longest datagram
+    std::uint32_t before_last_ = 0;  // bytes of the frames in the other datagrams
+    std::uint32_t last_ = 0;
+    std::uint32_t datagrams_ = 1;
+    std::uint32_t frames_ = 1;
+};
+
+}  // namespace posthaste::dataplane

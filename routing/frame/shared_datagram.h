@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A shared datagram has several frames, and perhaps zeros behind them (routing/wire-format.md).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+
+#include "routing/frame/message.h"
+
+namespace posthaste::routing {
+
+// In the byte of the priority. The sender of a register, heartbeat or path test offers to take
+// shared datagrams, and the answer repeats that.
+inline constexpr std::uint8_t kOffersSharing = 2;
+// The frame begins a shared datagram.
+inline constexpr std::uint8_t kBeginsSharedDatagram = 4;
+
+// Whether the datagram is a shared one. Its mark is then removed, since no tag covers it.
+[[nodiscard]] inline bool take_shared_mark(std::span<std::uint8_t> datagram) noexcept {
+    if (datagram.size() < kHeaderBytesMin) {
+        return false;
+    }
+    auto& header = *reinterpret_cast<WireHeader*>(datagram.data());
+    if ((header.priority & kBeginsSharedDatagram) == 0 || header.magic != kMagic ||
+        header.version() != kVersion) {
+        return false;
+    }
+    header.priority ^= kBeginsSharedDatagram;
+    return true;
+}
+
+struct FramePlace {
+    std::size_t bytes = 0;
+    std::size_t next = 0;  // where the next frame begins, or the datagram ends
+};
+
+// The first frame in the rest of a shared datagram. A rest without a right length counts as one
+// frame, which the parser then drops.
+[[nodiscard]] inline FramePlace first_frame_in(std::span<const std::uint8_t> rest) noexcept {
+    if (rest.size() > kHeaderBytesMin) {
+        const auto& header = *reinterpret_cast<const WireHeader*>(rest.data());
+        const std::size_t bytes = header.header_bytes() + header.payload_length;
+        if (header.header_bytes() >= kHeaderBytesMin && bytes < rest.size()) {
+            return {bytes, rest[bytes] == 0 ? rest.size() : bytes};
+        }
+    }
+    return {rest.size(), rest.size()};
+}
+
+}  // namespace posthaste::routing
