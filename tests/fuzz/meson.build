@@ -38,6 +38,7 @@ fuzz_targets = {
   'sealed_stream': [gossip_seal],
   'serf_layer': [gossip_membership],
   'serf_message': [gossip_membership],
+  'shared_datagram': [client_in_test, routing],
 }
 # Folders whose files are inputs too.
 fuzz_seeds = {

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Cores that exchange their datagrams in steps, without a router: room, bursts and windows."""
+import ctypes
 import random
 import struct
 import time
@@ -173,6 +174,18 @@ def test_a_train_has_one_length_and_its_limits(core, sizes, flags, count):
                                      size - 64, 0, RECEIVER, RECEIVER, 0, 0).ljust(size, b"\0")
                          for size in sizes)
     assert core.c.first_train_of(datagrams, len(datagrams)) == count
+
+
+@pytest.mark.parametrize("sizes, pads, frames, datagrams, length", [
+    ([274, 274, 64], True, 3, 2, 548 + 64), ([64, 1_000, 500, 500], True, 4, 3, 3_000),
+    ([1_000, 900, 700, 1_000], False, 3, 3, 2_700), ([1_000, 700, 1_000], True, 3, 3, 3_000),
+    ([400] * 70, True, 64, 64, 25_600), ([1_400, 800] * 30, True, 46, 46, 63_800)])
+def test_frames_share_datagrams_with_padding(core, sizes, pads, frames, datagrams, length):
+    given = b"".join(HEADER.pack(0x5048, 0x14, MESSAGE, 0, 0, 0x50, 8, EXTENDED, size - 64, 0,
+                                 RECEIVER, RECEIVER, 0, 0).ljust(size, b"\0") for size in sizes)
+    counts = (ctypes.c_uint * 2)()
+    assert core.c.first_shared_train_of(given, len(given), pads, counts) == length
+    assert [*counts] == [frames, datagrams]
 
 
 @pytest.mark.parametrize("least_ms, factor", [(90, 0.9), (10, 0.7), (500, 0.7), (0, 0.7)])

@@ -52,6 +52,7 @@ PROTOTYPES = {
     "send_with_receipt": (TIME, P, P, P, SIZE, P, TIME, TIME), "ph_wait_for": (Address, Address),
     "next_event_is_undelivered": (c_bool, P), "serve_a_binding": (None, P),
     "first_train_of": (c_uint, P, SIZE), "has_ended": (c_bool, P),
+    "first_shared_train_of": (SIZE, P, SIZE, c_bool, P), "indexed_deliveries_of": (SIZE, P),
     "siphash_of": (c_uint64, P, c_uint64),
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
     "window_after_loss": (ctypes.c_double, ctypes.c_double, ctypes.c_double)}

@@ -62,11 +62,32 @@ bool next_event_is_undelivered(const ph_core* core) {
 /* How many of these datagrams leave in the first train. */
 unsigned first_train_of(const uint8_t* datagrams, size_t bytes) {
     const size_t each = datagram_length(datagrams);
-    struct train train = {datagrams, each, each, 1};
-    while (train.bytes < bytes &&
-           train_add(&train, datagrams + train.bytes, datagram_length(datagrams + train.bytes))) {
+    struct train train = train_of(datagrams, each);
+    while (train.bytes < bytes && train_add(&train,
+                                            datagrams + train.bytes,
+                                            datagram_length(datagrams + train.bytes),
+                                            NO_SHARING,
+                                            true) != NOT_IN_TRAIN) {
     }
-    return train.count;
+    return train.datagrams;
+}
+
+/* Puts frames into the first train. Returns its bytes with the padding. */
+size_t first_shared_train_of(const uint8_t* frames, size_t bytes, bool pads, unsigned counts[2]) {
+    struct train train = train_of(frames, datagram_length(frames));
+    while (train.bytes < bytes && train_add(&train,
+                                            frames + train.bytes,
+                                            datagram_length(frames + train.bytes),
+                                            pads ? ANY_PADDING : LITTLE_PADDING,
+                                            true) != NOT_IN_TRAIN) {
+    }
+    counts[0] = train.frames;
+    counts[1] = train.datagrams;
+    return train_bytes(&train);
+}
+
+size_t indexed_deliveries_of(const ph_core* core) {
+    return core->deliveries.by_ids.count;
 }
 
 /* The size of a new window after one loss on a path with a queue. */

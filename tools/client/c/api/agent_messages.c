@@ -8,23 +8,21 @@ enum { TAKEN_MAX = 2048 }; /* messages of a batch */
 
 /* Waits while very much is on its way. Without any lock, so that all else goes on. Returns why no
  * message can be sent. */
-static ph_error await_room(ph_agent* agent, const ph_address* to) {
+static ph_error prepare_send(ph_agent* agent, const ph_address* to) {
     if (agent->transport.forked) {
         return PH_FORKED;
     }
     ph_error error = PH_OK;
     if (atomic_load_explicit(&agent->full, memory_order_relaxed)) {
         pthread_mutex_lock(&agent->lock);
-        while (error == PH_OK && !has_room_for(agent->core, to) && is_open(agent)) {
-            error = await(agent, FOR_ROOM, NEVER);
-        }
+        error = await_room(agent, to, NEVER);
         pthread_mutex_unlock(&agent->lock);
     }
     return is_open(agent) ? error : PH_CLOSED;
 }
 
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags) {
-    const ph_error error = await_room(agent, &to);
+    const ph_error error = prepare_send(agent, &to);
     return error != PH_OK ? error : queue_send(agent, &to, data, bytes, flags);
 }
 
@@ -43,7 +41,7 @@ ph_error ph_send_in(ph_agent* agent,
                     size_t bytes,
                     const ph_context* context,
                     ph_flags flags) {
-    ph_error error = await_room(agent, &to);
+    ph_error error = prepare_send(agent, &to);
     if (error != PH_OK) {
         return error;
     }
@@ -64,10 +62,7 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
     const uint64_t deadline = deadline_in(timeout_ms);
     send_held_back(agent);
     pthread_mutex_lock(&agent->lock);
-    if (agent->core->feeds.queued != 0 || agent->core->feeds.unsettled != 0) {
-        feeds_hurry(agent->core, now_us());
-        agent_work(agent, now_us());
-    }
+    hurry_reports(agent);
     ph_error waited = PH_OK;
     while (waited == PH_OK && !all_sent(agent->core)) {
         waited = await(agent, FOR_CHANGE, deadline);

@@ -52,6 +52,7 @@ ph_error ph_drain(ph_agent* agent, int timeout_ms) {
     }
     queue_flush(agent);
     pthread_mutex_lock(&agent->lock);
+    hurry_reports(agent);
     while (error == PH_OK && !all_sent(agent->core)) {
         error = await(agent, FOR_CHANGE, deadline);
     }

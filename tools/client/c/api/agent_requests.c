@@ -28,7 +28,7 @@ static ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_
     waiter_add(agent, &waiter);
     /* The reports that wait would have to wake this thread before the answer does. */
     if (now + 2 * agent->polling.last_wait > agent->core->arrivals.report_at) {
-        reports_flush(agent->core, now);
+        reports_hurry(agent->core, now);
     }
     if (!waiter_sleep(&waiter) && waiter.listed) {
         now = now_us();
@@ -105,12 +105,13 @@ ph_error ph_request_stream(ph_agent* agent,
     if (made == NULL) {
         return error != PH_OK ? error : PH_NO_MEMORY;
     }
+    const uint64_t deadline = deadline_in(timeout_ms);
     pthread_mutex_lock(&agent->lock);
+    await_room(agent, &to, deadline); /* if that fails, the request waits in the core */
     const uint64_t now = now_us();
+    const uint64_t timeout = deadline != NEVER ? deadline - earlier(deadline, now) : NEVER;
     *made = (ph_stream){
-        agent,
-        ph_core_stream(agent->core, &to, data, bytes, context, timeout_of(timeout_ms), now),
-        PH_OK};
+        agent, ph_core_stream(agent->core, &to, data, bytes, context, timeout, now), PH_OK};
     agent_work(agent, now);
     pthread_mutex_unlock(&agent->lock);
     if (made->ticket == 0) {

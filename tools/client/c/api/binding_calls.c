@@ -137,6 +137,7 @@ static int64_t control(struct connection* connection, const struct arguments* gi
     ph_core* const core = connection->core;
     if (given->verb == VERB_ALL_SENT) {
         feeds_hurry(core, given->now);
+        kept_answers_hurry(core, given->now);
     } else if (given->verb == VERB_SERVE_ID || given->verb == VERB_LEAVE_ID) {
         core->inbox.serves_id = given->verb == VERB_SERVE_ID;
     } else if (given->verb == VERB_BEGIN_CLOSING) {

@@ -19,7 +19,7 @@ bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes) {
     frame->type = datagram[3];
     frame->performative = datagram[4];
     frame->addressing = datagram[5];
-    frame->follows = (datagram[6] & 1) != 0;
+    frame->marks = datagram[6] & 15;
     frame->flags = read16(datagram + 8);
     frame->lifetime_ms = read32(datagram + 12);
     memcpy(&frame->to, datagram + 16, sizeof frame->to);

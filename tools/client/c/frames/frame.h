@@ -13,8 +13,10 @@
 enum {
     HEADER = 64,
     MESSAGE_MAX = 10 << 20,
-    DATAGRAM_SMALL = 1232,  /* fits any IPv6 network */
-    DATAGRAM_MIN = 548,     /* fits any IPv4 network */
+    DATAGRAM_SMALL = 1232, /* fits any IPv6 network */
+    DATAGRAM_MIN = 548,    /* fits any IPv4 network */
+    MTU_MIN = 1280,
+    MTU_MAX = 9216,
     FIRST_FRAGMENTS = 32,   /* sent before the receiver has said anything */
     FRAGMENTS_AHEAD = 8000, /* of the first missing one; so many bits fit a report */
     HEADERS_MAX = 16384,
@@ -35,6 +37,14 @@ enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, 
 enum { EXTENDED = 256, REPEATED = 512, PROBE = 1024, HEADERS = 2048, PART = 32768 };
 
 enum { ATTEMPT_SHIFT = 12, ATTEMPT_MAX = 7, ATTEMPT_BITS = ATTEMPT_MAX << ATTEMPT_SHIFT };
+
+/* Bits beside the priority. */
+enum {
+    FOLLOWS = 1,        /* a redirect */
+    OFFERS_SHARING = 2, /* in a register or heartbeat: the agent takes shared datagrams */
+    SHARED = 4,         /* the frame begins a shared datagram */
+    ASKS_AGAIN = 8, /* in a request: its caller does, for a lost answer. In an answer: it must */
+};
 
 /* Flags of a router's errors and query replies. */
 enum { UNREACHABLE = 512, UNSETTLED = 1024, ID_TAKEN = 2048, FINAL = 32768 };
@@ -125,7 +135,7 @@ struct frame {
     uint8_t type;
     uint8_t performative;
     uint8_t addressing;
-    bool follows; /* a redirect */
+    uint8_t marks; /* the bits beside the priority */
     const uint8_t* tlvs;
     size_t tlv_bytes;
     const uint8_t* data;
@@ -197,8 +207,8 @@ static inline void write_header(const struct frame* frame,
     at[3] = frame->type;
     at[4] = frame->performative;
     at[5] = frame->addressing;
-    at[6] = 5 << 4 | (frame->follows ? 1 : 0); /* normal priority */
-    at[7] = 8;                                 /* hop limit */
+    at[6] = 5 << 4 | frame->marks; /* normal priority */
+    at[7] = 8;                     /* hop limit */
     write16(at + 8, frame->flags);
     write16(at + 10, (uint16_t)frame->bytes);
     write32(at + 12, frame->lifetime_ms);

@@ -1,6 +1,7 @@
 # Frames and their parts, as bytes.
 client_sources += files(
   'address.c',
+  'cutting.c',
   'errors.c',
   'frame.c',
   'headers.c',

@@ -12,6 +12,7 @@ client_sources += files(
   'credentials.c',
   'key_files.c',
   'libcrypto.c',
+  'link_speed.c',
   'lookup.c',
   'process.c',
   'system_linux.c',

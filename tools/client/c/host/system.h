@@ -46,6 +46,8 @@ struct train_control {
 int system_socket(int family, int buffer_bytes);
 /* Of the route of a connected socket. 0: not known. */
 unsigned system_mtu(int fd, int family);
+/* Bytes that wait in the socket for the link. 0: none, or not known. */
+size_t system_unsent(int fd);
 /* Makes `fd` a descriptor of the socket `other`. */
 bool system_replace_socket(int fd, int other);
 /* Both return how many messages they have passed, at least 1. Else -1: see errno. */

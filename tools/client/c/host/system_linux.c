@@ -8,6 +8,7 @@
 #if SYSTEM_LINUX
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
 #include <stdlib.h>
@@ -48,6 +49,12 @@ unsigned system_mtu(int fd, int family) {
     int mtu = 0;
     getsockopt(fd, v6 ? SOL_IPV6 : SOL_IP, v6 ? IPV6_MTU : IP_MTU, &mtu, &(socklen_t){sizeof mtu});
     return (unsigned)mtu;
+}
+
+size_t system_unsent(int fd) {
+    uint32_t memory[SK_MEMINFO_VARS] = {0};
+    getsockopt(fd, SOL_SOCKET, SO_MEMINFO, memory, &(socklen_t){sizeof memory});
+    return memory[SK_MEMINFO_WMEM_ALLOC];
 }
 
 bool system_replace_socket(int fd, int other) {

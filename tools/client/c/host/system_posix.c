@@ -54,6 +54,11 @@ unsigned system_mtu(int fd, int family) {
     return 0;
 }
 
+size_t system_unsent(int fd) {
+    (void)fd;
+    return 0;
+}
+
 bool system_replace_socket(int fd, int other) {
     return dup2(other, fd) >= 0 && set_flags(fd, O_NONBLOCK);
 }

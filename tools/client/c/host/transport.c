@@ -220,6 +220,7 @@ bool transport_open(struct transport* transport,
     if (!with_poller) { /* until a router has IPv6; the core's buffers cannot grow later */
         core->deliveries.datagram_bytes = core->deliveries.datagram_max += IPV4_SAVES;
     }
+    core->out.offers_sharing = true;
     core->out.drain = send_early;
     core->out.context = transport;
     lock_lists();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "host/addresses.h"
+#include "host/link_speed.h"
 #include "host/lookup.h"
 #include "host/system.h"
 #include "protocol/core.h"
@@ -39,6 +40,7 @@ struct transport {
     uint64_t former_until;
     bool mtu_is_stale;
     struct trains trains; /* to the router that has the registration */
+    struct link_speed speed;
     unsigned ipv6_bytes;  /* of the longest datagram over IPv6 */
     size_t buffer_bytes;  /* that the kernel has granted for receiving */
     size_t backlog_bytes; /* of the core's output that the socket has not taken */

@@ -67,6 +67,7 @@ static void take_join(struct transport* transport) {
     if (transport->moving) {
         transport->joined ^= 1;
         transport->trains = (struct trains){0};
+        transport->speed = (struct link_speed){0};
         transport->mtu_is_stale = true;
         if (transport->connected) {
             wakeup_set(&transport->poller.reader); /* it may be waiting for the other channel */

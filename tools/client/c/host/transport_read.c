@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/time.h>
 
+#include "frames/cutting.h"
 #include "host/transport.h"
 
 enum {
@@ -130,21 +131,20 @@ static bool is_router(const struct transport* transport, const struct socket_add
 
 /* A datagram, or a train of them. */
 static void give_to_core(struct transport* transport,
-                         const uint8_t* first,
-                         size_t bytes,
-                         size_t each,
+                         struct datagrams all,
                          uint64_t came_at,
                          uint64_t now) {
-    for (size_t at = each; at < bytes; at += each) {
-        seen_prefetch(transport->core, first + at, earlier(each, bytes - at));
+    const uint8_t* frame;
+    struct datagrams ahead = all;
+    for (next_frame(&ahead, &frame); has_frames(&ahead);) {
+        const size_t bytes = next_frame(&ahead, &frame);
+        seen_prefetch(transport->core, frame, bytes);
     }
-    size_t at = 0;
     do {
-        transport->malformed += !ph_core_input_late(
-            transport->core, first + at, earlier(each, bytes - at), came_at, now);
+        const size_t bytes = next_frame(&all, &frame);
+        transport->malformed += !ph_core_input_late(transport->core, frame, bytes, came_at, now);
         ++transport->datagrams;
-        at += each;
-    } while (at < bytes);
+    } while (has_frames(&all));
 }
 
 uint64_t transport_read_channel(struct transport* transport, unsigned index) {
@@ -168,7 +168,10 @@ uint64_t transport_read_channel(struct transport* transport, unsigned index) {
             earlier(real_now - earlier(real_now, notes.came_at), now - transport->empty_at);
         if (transport->connected || is_router(transport, &buffer->slot[i].source)) {
             longest_wait = latest(longest_wait, late);
-            give_to_core(transport, buffer->bytes[i], message->bytes, notes.each, now - late, now);
+            give_to_core(transport,
+                         datagrams_of(buffer->bytes[i], message->bytes, notes.each),
+                         now - late,
+                         now);
         } else {
             transport->foreign += notes.each != 0 ? (message->bytes - 1) / notes.each + 1 : 1;
         }

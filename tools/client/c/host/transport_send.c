@@ -6,7 +6,8 @@
 #include "host/transport.h"
 
 enum {
-    BATCH = 64,                    /* datagrams or trains of one system call */
+    BATCH = 64, /* datagrams or trains of one system call */
+    BATCH_DATAGRAMS = 4 * TRAIN_DATAGRAMS,
     BATCH_BYTES = 8 * TRAIN_BYTES, /* what the socket does not take is tagged again */
     /* What the kernel counts for a datagram of an Ethernet frame, besides its bytes. */
     OVERHEAD_ALONE = 852,
@@ -14,9 +15,44 @@ enum {
 };
 
 struct batch {
-    unsigned count;
+    unsigned count, datagrams;
     struct train train[BATCH];
+    const uint8_t* datagram[BATCH_DATAGRAMS]; /* where each begins */
+    bool shares;
 };
+
+static void batch_clear(struct batch* batch, bool shares) {
+    batch->count = batch->datagrams = 0;
+    batch->shares = shares;
+}
+
+static void batch_begin_train(struct batch* batch, const uint8_t* frame, size_t bytes) {
+    batch->train[batch->count++] = train_of(frame, bytes);
+    batch->datagram[batch->datagrams++] = frame;
+}
+
+/* Marks the shared datagrams of a train, and pads them. Returns the number of parts. */
+static size_t lay_out(const struct train* train,
+                      const uint8_t* const* datagram,
+                      bool shares,
+                      struct iovec* part) {
+    static uint8_t zeros[MTU_MAX];
+    size_t parts = 0;
+    const uint8_t* from = train->first;
+    for (unsigned i = 0; i < train->datagrams; ++i) {
+        if (shares && train->frames > 1) {
+            ((uint8_t*)datagram[i])[6] |= SHARED;
+        }
+        const size_t before = i != 0 ? (size_t)(datagram[i] - datagram[i - 1]) : train->each;
+        if (before != train->each) {
+            part[parts++] = (struct iovec){(void*)from, (size_t)(datagram[i] - from)};
+            part[parts++] = (struct iovec){zeros, train->each - before};
+            from = datagram[i];
+        }
+    }
+    part[parts] = (struct iovec){(void*)from, (size_t)(train->first + train->bytes - from)};
+    return parts + 1;
+}
 
 /* BSD kernels report a full queue of the device by ENOBUFS. The socket stays writable then. */
 static bool is_full(int error) {
@@ -30,25 +66,25 @@ static bool refuses_trains(int error) {
 }
 
 /* Returns how many are done with. If not all are, errno means a full socket or a refused train. */
-static unsigned send_batch(struct transport* transport,
-                           unsigned index,
-                           const struct train* train,
-                           unsigned count) {
+static unsigned send_batch(struct transport* transport, unsigned index, const struct batch* batch) {
+    const struct train* const train = batch->train;
+    const unsigned count = batch->count;
     const struct channel* const channel = &transport->channel[index];
     struct socket_address to = {.bytes = 0};
     struct system_message message[BATCH];
-    struct iovec part[BATCH];
+    struct iovec part[2 * BATCH_DATAGRAMS];
     struct train_control control[BATCH];
     if (!transport->connected) {
         to = socket_address_of(&channel->router, channel->family);
     }
-    for (unsigned i = 0; i < count; ++i) {
-        part[i] = (struct iovec){(void*)train[i].first, train[i].bytes};
-        message[i].header = (struct msghdr){.msg_name = to.bytes != 0 ? &to.any : NULL,
-                                            .msg_namelen = to.bytes,
-                                            .msg_iov = &part[i],
-                                            .msg_iovlen = 1};
-        if (train[i].count > 1) {
+    for (unsigned i = 0, first = 0; i < count; first += train[i++].datagrams) {
+        struct iovec* const parts = &part[2 * first];
+        message[i].header = (struct msghdr){
+            .msg_name = to.bytes != 0 ? &to.any : NULL,
+            .msg_namelen = to.bytes,
+            .msg_iov = parts,
+            .msg_iovlen = lay_out(&train[i], &batch->datagram[first], batch->shares, parts)};
+        if (train[i].datagrams > 1) {
             system_mark_train(&message[i].header, &control[i], train[i].each);
         }
     }
@@ -56,13 +92,30 @@ static unsigned send_batch(struct transport* transport,
     while (sent < count) {
         const int done = system_send(channel->fd, message + sent, count - sent);
         transport->mtu_is_stale |= done < 0 && errno == EMSGSIZE;
-        if (done < 0 && (is_full(errno) || (train[sent].count > 1 && refuses_trains(errno)))) {
+        if (done < 0 && (is_full(errno) || (train[sent].frames > 1 && refuses_trains(errno)))) {
             break;
         }
         /* No route now, or an ICMP error: what matters is sent again. */
         sent += done > 0 ? (unsigned)done : 1;
     }
     return sent;
+}
+
+/* Sends copies of a frame that lie one behind the other, as one train. Else like send_batch(). */
+static bool send_copies(struct transport* transport,
+                        unsigned index,
+                        const uint8_t* first,
+                        size_t bytes,
+                        unsigned count) {
+    struct batch batch;
+    batch_clear(&batch, false);
+    batch_begin_train(&batch, first, bytes);
+    for (; batch.datagrams < count; ++batch.datagrams) {
+        batch.datagram[batch.datagrams] = first + batch.datagrams * bytes;
+    }
+    batch.train->bytes *= count;
+    batch.train->frames = batch.train->datagrams = count;
+    return send_batch(transport, index, &batch) == 1;
 }
 
 /* False: it has not left. */
@@ -73,8 +126,7 @@ static bool send_probe(struct transport* transport,
     uint8_t twice[2 * DATAGRAM_SMALL];
     memcpy(twice, beat, bytes);
     memcpy(twice + bytes, beat, bytes);
-    const struct train train = {twice, bytes, 2 * bytes, 2};
-    if (send_batch(transport, transport->joined, &train, 1) == 1) {
+    if (send_copies(transport, transport->joined, twice, bytes, 2)) {
         return true;
     }
     if (is_full(errno)) {
@@ -86,26 +138,52 @@ static bool send_probe(struct transport* transport,
     return false;
 }
 
-/* Takes datagrams from the core until the batch is full. Some leave at once, ahead of it. */
+/* False: the frame does not fit the last train. */
+static bool join_train(struct transport* transport,
+                       struct batch* batch,
+                       const uint8_t* frame,
+                       size_t bytes,
+                       uint64_t now) {
+    const enum sharing sharing = !batch->shares                      ? NO_SHARING
+                                 : now < transport->speed.pads_until ? ANY_PADDING
+                                                                     : LITTLE_PADDING;
+    const enum train_place place =
+        batch->count != 0
+            ? train_add(
+                  &batch->train[batch->count - 1], frame, bytes, sharing, transport->trains.pass)
+            : NOT_IN_TRAIN;
+    if (place == NEXT_DATAGRAM) {
+        batch->datagram[batch->datagrams++] = frame;
+        transport->trains.used = true;
+    }
+    return place != NOT_IN_TRAIN;
+}
+
+/* Takes frames from the core until the batch is full. Some leave at once, ahead of it. */
 static void fill(struct transport* transport, struct batch* batch, uint64_t now) {
     const struct output* const out = &transport->core->out;
     const size_t end = earlier(out->used, out->taken + BATCH_BYTES);
-    batch->count = 0;
-    while (batch->count < BATCH && out->taken < end) {
-        const uint8_t* datagram;
-        const size_t bytes = ph_core_output(transport->core, &datagram);
-        if (transport->moving && !output_is_for_old_router(transport->core, datagram)) {
-            send_batch(
-                transport, transport->joined ^ 1, &(struct train){datagram, bytes, bytes, 1}, 1);
-        } else if (transport->trains.pass && batch->count != 0 &&
-                   train_add(&batch->train[batch->count - 1], datagram, bytes)) {
-            transport->trains.used = true;
-        } else if (datagram[3] != TYPE_HEARTBEAT ||
-                   !trains_take_heartbeat(&transport->trains, transport->core) ||
-                   !send_probe(transport, datagram, bytes, now)) {
-            batch->train[batch->count++] = (struct train){datagram, bytes, bytes, 1};
+    batch_clear(batch, transport->core->registration.shares);
+    while (batch->count < BATCH && batch->datagrams < BATCH_DATAGRAMS && out->taken < end) {
+        const uint8_t* frame;
+        const size_t bytes = ph_core_output(transport->core, &frame);
+        if (transport->moving && !output_is_for_old_router(transport->core, frame)) {
+            send_copies(transport, transport->joined ^ 1, frame, bytes, 1);
+        } else if (!join_train(transport, batch, frame, bytes, now) &&
+                   (frame[3] != TYPE_HEARTBEAT ||
+                    !trains_take_heartbeat(&transport->trains, transport->core) ||
+                    !send_probe(transport, frame, bytes, now))) {
+            batch_begin_train(batch, frame, bytes);
         }
     }
+}
+
+static void count_bytes(struct transport* transport, const struct batch* batch, uint64_t now) {
+    size_t bytes = 0;
+    for (unsigned i = 0; i < batch->count; ++i) {
+        bytes += train_bytes(&batch->train[i]);
+    }
+    link_speed_count(&transport->speed, transport_fd(transport), bytes, now);
 }
 
 static void send_output(struct transport* transport, uint64_t now) {
@@ -114,8 +192,10 @@ static void send_output(struct transport* transport, uint64_t now) {
     out->blocked = transport->awaits_room = false;
     while (out->taken < out->used) {
         fill(transport, &batch, now);
-        const unsigned sent = send_batch(transport, transport->joined, batch.train, batch.count);
+        count_bytes(transport, &batch, now);
+        const unsigned sent = send_batch(transport, transport->joined, &batch);
         if (sent < batch.count && !is_full(errno)) {
+            transport->core->registration.shares &= batch.train[sent].datagrams > 1;
             trains_failed(&transport->trains, now);
             output_put_back(transport->core, batch.train[sent].first);
         } else if (sent < batch.count && !transport->moving) {
@@ -134,7 +214,7 @@ static void send_output(struct transport* transport, uint64_t now) {
 static void probe_for_trains(struct transport* transport, uint64_t now) {
     struct output* const out = &transport->core->out;
     const struct output waiting = *out;
-    *out = (struct output){0};
+    *out = (struct output){.offers_sharing = true};
     registration_check(transport->core, now);
     transport->trains.used = out->used != 0;
     send_output(transport, now);
@@ -174,7 +254,7 @@ void transport_send(struct transport* transport, uint64_t now) {
     }
     send_output(transport, now);
     allow_cancel(before);
-    transport->core->out.in_trains = transport->trains.pass;
+    transport->core->out.pads = transport->trains.pass && now < transport->speed.pads_until;
     /* The kernel gives back what was read in steps of a quarter of the buffer. */
     const size_t each =
         all->datagram_bytes + (transport->trains.pass ? OVERHEAD_IN_TRAIN : OVERHEAD_ALONE);

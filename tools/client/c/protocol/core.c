@@ -7,7 +7,7 @@
 #include "frames/ids.h"
 #include "protocol/feedback/feedback.h"
 
-enum { MTU_MIN = 1280, MTU_MAX = 9216, IP_UDP = 48 };
+enum { IP_UDP = 48 };
 
 /* --- life --- */
 
@@ -206,6 +206,7 @@ static bool take_from_router(ph_core* core, const struct frame* frame) {
         registration_answer(core, frame, now);
         if (core->registration.joins != joins) {
             report_chosen_again(core);
+            kept_answers_hurry(core, now);
         }
         follow_registration(core, before);
     } else if (frame->type == TYPE_ERROR) {

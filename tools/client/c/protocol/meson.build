@@ -63,6 +63,7 @@ client_sources += files(
   'registration/trials.c',
   'transport/delivery.c',
   'transport/framing.c',
+  'transport/kept_answers.c',
   'transport/paths.c',
   'transport/reporting.c',
   'transport/sizing.c',

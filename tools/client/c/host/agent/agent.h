@@ -9,8 +9,10 @@
 
 enum {
     QUEUE_BYTES = 56 << 10, /* its messages make about one train */
-    LINGER_US = 200,        /* a message that follows another one sooner waits for others */
-    ALARM_NEAR_US = 100,    /* a needless alarm is put off when it is this near */
+    FOLLOWS_US = 20,        /* a message that comes so soon after the last call waits for others */
+    FIRST_LINGER_US = 50,   /* for so long, until the queue has been filled once */
+    LINGER_US = 200,
+    ALARM_NEAR_US = 100, /* a needless alarm is put off when it is this near */
     GRACE_US = 1000, /* after a caller has read the socket, the agent's thread leaves it alone */
     READER_LATE_US = 50000, /* then a caller is held up, perhaps in a signal handler */
     SPIN_US = 60, /* that a caller stays awake at most, and only if its previous wait was shorter */
@@ -48,7 +50,7 @@ struct waiter {
 struct send_queue {
     ph_address to;
     ph_flags flags;
-    uint64_t sent_at;
+    uint64_t called_at; /* the end of the last call that found the queue empty or full */
     size_t used;
     uint8_t* bytes; /* the length of each, and its data; NULL until the first one */
 };
@@ -173,6 +175,8 @@ void agent_note_messages(ph_agent* agent);
 void agent_work_without_alarm(ph_agent* agent, uint64_t now);
 /* The same, and sets the alarm. It follows each use of the core by a thread of the program. */
 void agent_work(ph_agent* agent, uint64_t now);
+/* The program waits until all is reported, so receivers are to report at once. */
+void hurry_reports(ph_agent* agent);
 /* Reads the socket in a call that does not wait, unless another thread needs its datagrams. Returns
  * the time. agent_work() must follow. */
 uint64_t agent_read(ph_agent* agent);
@@ -200,6 +204,8 @@ bool waiter_sleep(struct waiter* waiter);
  * deadline has passed. Or PH_INTERRUPTED. */
 ph_error await(ph_agent* agent, enum topic topic, uint64_t deadline);
 ph_error await_despite_signals(ph_agent* agent, enum topic topic, uint64_t deadline);
+/* Waits while very much is on its way to the destination. Returns like await(). */
+ph_error await_room(ph_agent* agent, const ph_address* to, uint64_t deadline);
 
 /* --- threads.c: without the lock --- */
 /* Opens the sockets and starts the agent's thread. NULL: see errno. */

@@ -27,6 +27,9 @@ ph_error queue_flush_locked(ph_agent* agent) {
         at += bytes;
         assert(at <= queue->used);
     }
+    if (queue->used <= QUEUE_BYTES / 2) { /* they have waited once */
+        packs_due(agent->core, NEVER, now);
+    }
     queue->used = 0;
     agent->polling.flush_at = NEVER;
     agent_work(agent, now);
@@ -41,9 +44,9 @@ void queue_flush(ph_agent* agent) {
 }
 
 /* The thread sends what is left in the queue soon. */
-static void wake_soon(ph_agent* agent, uint64_t now) {
+static void wake_soon(ph_agent* agent, uint64_t wait, uint64_t now) {
     pthread_mutex_lock(&agent->lock);
-    agent->polling.flush_at = now + LINGER_US;
+    agent->polling.flush_at = now + wait;
     atomic_store_explicit(&agent->holds_back, true, memory_order_relaxed);
     alarm_update(agent, now);
     pthread_mutex_unlock(&agent->lock);
@@ -86,26 +89,29 @@ ph_error queue_send(
     const bool streams = queue->used > QUEUE_BYTES / 2;
     ph_error error = queue_flush_locked(agent);
     const uint64_t now = now_us();
+    const bool follows = streams || now - queue->called_at < FOLLOWS_US;
     queue->to = *to;
     queue->flags = flags;
     /* A single message does not wait. */
-    if (error == PH_OK && (streams || now - queue->sent_at < LINGER_US) &&
-        enqueue(queue, to, data, bytes, flags)) {
-        wake_soon(agent, now);
+    if (error == PH_OK && follows && enqueue(queue, to, data, bytes, flags)) {
+        wake_soon(agent, streams ? LINGER_US : FIRST_LINGER_US, now);
     } else if (error == PH_OK) {
         pthread_mutex_lock(&agent->lock);
         error = ph_core_send(agent->core, to, data, bytes, flags, now);
+        if (!follows) {
+            packs_due(agent->core, NEVER, now);
+        }
         agent_work(agent, now);
         pthread_mutex_unlock(&agent->lock);
     }
-    queue->sent_at = now;
+    queue->called_at = now_us();
     pthread_mutex_unlock(&agent->queue_lock);
     return error;
 }
 
 void send_held_back(ph_agent* agent) {
     pthread_mutex_lock(&agent->queue_lock);
-    agent->queue.sent_at = 0;
+    agent->queue.called_at = 0;
     if (atomic_load_explicit(&agent->holds_back, memory_order_relaxed)) {
         queue_flush_locked(agent);
         pthread_mutex_lock(&agent->lock);

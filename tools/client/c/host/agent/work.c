@@ -67,6 +67,15 @@ void agent_work(ph_agent* agent, uint64_t now) {
     alarm_update(agent, now);
 }
 
+void hurry_reports(ph_agent* agent) {
+    if (!all_sent(agent->core)) {
+        const uint64_t now = now_us();
+        feeds_hurry(agent->core, now);
+        kept_answers_hurry(agent->core, now);
+        agent_work(agent, now);
+    }
+}
+
 uint64_t agent_read(ph_agent* agent) {
     struct polling* const polling = &agent->polling;
     if (polling->reader != NULL || !allows_grace(agent)) {

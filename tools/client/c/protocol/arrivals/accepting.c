@@ -5,8 +5,6 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kReportWait = 5 * MS; /* an answer within this time makes a report needless */
-
 static bool is_among_last(ph_core* core, const struct frame* frame, uint64_t hash) {
     const struct path* const peer = path_find(core, &frame->from);
     bool found = false;
@@ -22,12 +20,20 @@ bool arrival_is_known(ph_core* core, const struct frame* frame, uint64_t hash) {
             job_find(core, &frame->from, frame->conversation, frame->number) != NULL);
 }
 
+static struct taken taken_of(const struct arrival* arrival) {
+    struct taken taken = {.attempt = (uint8_t)attempt_of(&arrival->frame)};
+    if (arrival->order != NULL) {
+        write32(write32(taken.run, (uint32_t)arrival->order->key.number), arrival->order->next);
+        taken.bytes = sizeof taken.run;
+    }
+    return taken;
+}
+
 void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait) {
     const struct frame* const frame = &arrival->frame;
-    uint8_t run[RUN_BYTES];
     if (arrival->order != NULL) {
-        write32(write32(run, (uint32_t)arrival->order->key.number), arrival->order->next);
-        report(core, frame, TAKEN, run, sizeof run, wait);
+        const struct taken taken = taken_of(arrival);
+        report(core, frame, TAKEN, taken.run, taken.bytes, wait);
     } else if ((frame->flags & (FRAGMENT | EXTENDED)) == FRAGMENT) {
         const struct basic_report all = {.received = arrival->count, .granted = arrival->count};
         report_basic(core, frame, &all, wait);
@@ -140,5 +146,14 @@ void arrival_complete(ph_core* core, struct arrival* arrival) {
         order_release(core, arrival->order);
     }
     note_chosen(core, frame);
-    report_taken(core, arrival, soon ? kReportWait : 0);
+    const bool asks_again = (frame->marks & ASKS_AGAIN) != 0 && (frame->flags & EXTENDED) != 0;
+    if (soon && arrival->job != NULL) {
+        arrival->job->taken = taken_of(arrival);
+        arrival->job->asks_again = asks_again;
+        report_defer(core, arrival->job);
+    } else if (soon && asks_again && is_answer(frame->performative)) {
+        report_taken(core, arrival, REPORT_LATE);
+    } else {
+        report_taken(core, arrival, soon ? REPORT_SOON : 0);
+    }
 }

@@ -181,13 +181,14 @@ static bool accept_packed(ph_core* core, const struct arrival* pack) {
     return true;
 }
 
-static bool add_job(ph_core* core, const struct arrival* request) {
+static bool add_job(ph_core* core, struct arrival* request) {
     const uint32_t lifetime_ms = request->frame.lifetime_ms;
     struct job* const job = job_add(core,
                                     path_of(request->sender),
                                     request->message,
                                     lifetime_ms != 0 ? request->came_at + lifetime_ms * MS : NEVER);
     if (job != NULL) {
+        request->job = job;
         job->extended = true;
         list_append(&request->sender->unanswered, &job->unanswered);
         job->takes_parts = (request->frame.flags & PART) != 0;

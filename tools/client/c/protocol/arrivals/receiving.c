@@ -17,7 +17,8 @@ void arrivals_open(struct arrivals* all) {
     list_clear(&all->jobs_by_age);
     list_clear(&all->reporting);
     list_clear(&all->urgent);
-    all->check_at = all->report_at = NEVER;
+    list_clear(&all->reporting_late);
+    all->check_at = all->report_at = all->report_late_at = NEVER;
 }
 
 static bool was_returned(ph_core* core, const struct frame* request) {
@@ -40,6 +41,9 @@ static void probe(ph_core* core, struct arrival* arrival) {
             return;
         }
         fail_given_up(core, &frame->from);
+        if (same_id(&frame->to, &core->id) && (frame->flags & PART) == 0) {
+            kept_answers_repeat(core, path_of(arrival->sender));
+        }
     } else if (frame->data[0] == ASK || frame->data[0] == CANCEL) {
         const struct frame about = {.from = frame->from,
                                     .conversation = frame->conversation,
@@ -49,6 +53,7 @@ static void probe(ph_core* core, struct arrival* arrival) {
         const uint64_t hash = hash_key(core, &about.from, about.conversation, about.number);
         if (frame->data[0] == ASK && arrival_is_known(core, &about, hash) &&
             !was_returned(core, &about)) {
+            answer_asked_again(core, &about);
             report(core, &about, TAKEN, NULL, 0, 0);
             return;
         }
@@ -130,7 +135,8 @@ void arrivals_frame(ph_core* core,
         return;
     }
     if ((core->now > came_at + kLate || !same_id(&frame->to, &core->id)) &&
-        (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) && !frame->follows &&
+        (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) &&
+        (frame->marks & FOLLOWS) == 0 &&
         pace_may_have_lapsed(&core->registration.pace, core->now)) {
         /* Its sender may take this agent for gone, and give it to another one. One that follows a
          * redirect could not send it to this agent's id. */
@@ -145,6 +151,9 @@ void arrivals_frame(ph_core* core,
         report(core, frame, RETURNED, NULL, 0, 0);
         arrival_refuse(core, frame, DRAINING);
         return;
+    }
+    if (frame->performative == REQUEST && attempt_of(frame) > 1) {
+        answer_asked_again(core, frame);
     }
     if ((frame->flags & FRAGMENT) != 0 && !read_position(&arrival)) {
         return;

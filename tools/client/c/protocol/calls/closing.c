@@ -70,6 +70,7 @@ void closing_begin(ph_core* core) {
 void closing_deliver(ph_core* core, uint64_t timeout, enum closing_wait wait, uint64_t now) {
     closing_begin(core);
     if (core->end.step != GIVEN_UP) {
+        kept_answers_hurry(core, now);
         core->end = (struct ending){.step = DELIVERING,
                                     .wait = wait,
                                     .begun_at = now,

@@ -187,10 +187,9 @@ static void cancel(ph_core* core, const struct delivery* request) {
 }
 
 void request_forget(ph_core* core, uint64_t ticket) {
-    struct entry* const found = table_find_number(&core->deliveries.by_ticket, ticket);
+    struct delivery* const request = request_find(core, ticket);
     struct stream* const stream = stream_find(core, ticket);
-    if (found != NULL) {
-        struct delivery* const request = OWNER(found, struct delivery, by_ticket);
+    if (request != NULL) {
         cancel(core, request);
         delivery_finish(core, request, PH_CANCELLED, NULL);
     } else {

@@ -10,7 +10,6 @@
 
 enum { RECORD_ROOM = 20, ORDER_ROOM = 16, FILLER_SHARE = 3 /* at most this part of a pack */ };
 
-static const uint64_t kPackWait = 200;      /* a message that follows this soon waits for others */
 static const uint64_t kAskPeer = 1000 * MS; /* between two questions whether an agent reports */
 
 /* The router may ask for tags before a pack has arrived. */
@@ -32,7 +31,6 @@ static bool start_message(ph_core* core, struct delivery* message, bool ordered)
 static void send_pack(ph_core* core, struct path* peer, bool acknowledge) {
     struct pack* const pack = &peer->pack[acknowledge];
     const ph_address to = ph_to_agent(peer->id);
-    peer->packed_at = core->now;
     if (acknowledge) {
         struct delivery* const delivery =
             delivery_new(A_MESSAGE, &to, pack->bytes, pack->used, NULL);
@@ -69,8 +67,7 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge) {
  * that nobody waits for. */
 static void fill_pack(ph_core* core, struct pack* pack, size_t room, bool acknowledge) {
     const size_t bytes = room - earlier(room, pack->used);
-    if (core->out.in_trains && pack->uneven && bytes >= RECORD_HEAD &&
-        bytes <= room / FILLER_SHARE) {
+    if (core->out.pads && pack->uneven && bytes >= RECORD_HEAD && bytes <= room / FILLER_SHARE) {
         uint8_t* const filler = memset(pack->bytes + pack->used, 0, bytes);
         *write16(filler, (uint16_t)(OWN_IDS | (bytes - RECORD_HEAD))) = INFORM;
         pack->used = room;
@@ -88,7 +85,7 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
         return PH_NO_MEMORY;
     }
     const bool differs = bytes != pack->last_bytes;
-    const size_t kept = core->out.in_trains && (pack->uneven || differs) ? RECORD_HEAD : 0;
+    const size_t kept = core->out.pads && (pack->uneven || differs) ? RECORD_HEAD : 0;
     if (pack->records != 0 &&
         (pack->used + bytes + 2 + kept > room || pack->conversation != message->conversation ||
          (acknowledge && !is_same_timeout(pack->timeout, message->timeout)))) {
@@ -101,8 +98,9 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
         pack->number = next_ticket(core);
         pack->conversation = message->conversation;
         pack->timeout = message->timeout;
-        pack->due_at = now - peer->packed_at < kPackWait ? now + kPackWait : now;
+        pack->due_at = now - peer->packed_at < PACK_GAP ? now + PACK_WAIT : now;
     }
+    peer->packed_at = now;
     if (acknowledge && message->receipt != NULL) {
         receipt_enter(core, message, pack->number + pack->records);
     }

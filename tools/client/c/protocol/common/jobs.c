@@ -69,6 +69,7 @@ void job_forget(ph_core* core, struct job* job) {
         list_remove(&job->unanswered);
         list_remove(&job->owed);
         list_remove(&job->blocked);
+        list_remove(&job->unreported);
         list_remove(&job->by_age);
         table_remove(&core->arrivals.jobs, &job->entry);
         job_release(job);

@@ -29,6 +29,7 @@ void sender_open(struct shares* all, struct sender* sender) {
     sender->tenant = &all->unknown;
     list_clear(&sender->unanswered);
     list_clear(&sender->owed);
+    list_clear(&sender->unreported);
 }
 
 bool sender_is_idle(const struct sender* sender) {

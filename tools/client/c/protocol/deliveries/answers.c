@@ -31,8 +31,6 @@ ph_error answer_start(ph_core* core,
     if (!last) {
         ++job->parts;
         job->part_bytes += bytes;
-    } else if (answer->fragments.sent != 0) {
-        report_withdraw(core, &request->from, request->conversation, request->number);
     }
     return PH_OK;
 }

@@ -20,7 +20,6 @@ enum {
     LONG_STREAM = 100, /* leads that were reported */
 };
 
-static const uint64_t kBatchWait = 200;     /* a message that follows this soon waits for others */
 static const uint64_t kStreamGap = 5 * MS;  /* ends a stream, unless messages are on their way */
 static const uint64_t kLeadIsLate = 5 * MS; /* and two round trips */
 static const uint64_t kLeadOfLongStreamIsLate = 100 * MS;
@@ -121,7 +120,7 @@ static struct batch* begin_batch(ph_core* core, const struct batch* like) {
         *batch = *like;
         batch->salt = random_id(core);
         batch->number = next_ticket(core);
-        batch->due_at = core->now + kBatchWait;
+        batch->due_at = core->now + PACK_WAIT;
         batch->records_max = records;
         batch->room = room;
         ++batch->origin->users;
@@ -138,7 +137,7 @@ static bool count_in_stream(struct path* origin, uint64_t now) {
     flow->count = begins ? 1 : flow->count + 1;
     flow->leads = begins ? 0 : flow->leads;
     flow->last_at = now;
-    return gap < kBatchWait;
+    return gap < PACK_GAP;
 }
 
 bool batch_add(ph_core* core, struct outgoing* message) {

@@ -42,7 +42,9 @@ void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiv
     }
     delivery->fragments.payload_bytes = delivery->bytes + delivery->header_bytes;
     delivery->flags |= delivery->header_bytes != 0 ? HEADERS : 0;
-    transmit_first(core, delivery);
+    if (!answer_send_and_keep(core, delivery)) {
+        transmit_first(core, delivery);
+    }
 }
 
 bool probe_start(ph_core* core, struct delivery* probe) {
@@ -99,10 +101,7 @@ void delivery_unbind(ph_core* core, struct delivery* delivery) {
 
 void delivery_close(ph_core* core, struct delivery* delivery, bool arrived) {
     struct deliveries* const all = &core->deliveries;
-    table_remove(&all->by_ids, &delivery->by_ids);
-    if (delivery->role == A_REQUEST) {
-        table_remove(&all->by_ticket, &delivery->by_ticket);
-    }
+    delivery_unindex(core, delivery);
     delivery_unbind(core, delivery);
     timer_close(&all->timers, &delivery->timer);
     list_append(&all->ended, &delivery->in_core);

@@ -75,6 +75,9 @@ static void ping(ph_core* core, struct path* peer, uint16_t flags) {
         probe->flags |= flags;
         probe->deadline = now + kPing;
         peer->pinged_at = now;
+        if (is_listed(&peer->reporting_late)) { /* else the ping asks for those answers again */
+            reports_send_to(core, peer);
+        }
         peer->ping = probe_start(core, probe) ? probe : NULL;
     }
 }

@@ -85,7 +85,7 @@ static void wake(ph_core* core, struct delivery* delivery) {
     if (delivery->state == ENDED) {
         return;
     }
-    if (now >= delivery->retry.at && delivery->state == BACKING_OFF) {
+    if (now >= delivery->retry.at && (delivery->state == BACKING_OFF || delivery->state == KEPT)) {
         delivery_resend(core, delivery, true);
     } else if (now >= delivery->retry.at) {
         if (delivery->state == REPEATING && !is_direct(delivery) && !is_redirected(delivery)) {

@@ -9,7 +9,7 @@ static const uint64_t kAloneAtOldRouter = 60000 * MS;
 
 enum { ALONE = 0x8000 }; /* in the place of a struck record: it is not dropped, but redirected */
 
-enum fate { KEPT, DROPPED, REDIRECTED };
+enum fate { STAYS, DROPPED, REDIRECTED };
 
 /* Lists the record's message by its link `picked`. It has a new message id, so that no late error
  * for the pack is taken for its own. */
@@ -43,7 +43,7 @@ static enum fate fate_of(unsigned place, const uint8_t* struck, size_t bytes) {
             return (read16(struck + at) & ALONE) != 0 ? REDIRECTED : DROPPED;
         }
     }
-    return KEPT;
+    return STAYS;
 }
 
 /* The pack keeps its number in the order, so the receiver takes only one of its forms. It loses its
@@ -64,7 +64,7 @@ void pack_remove_struck(ph_core* core, struct delivery* pack, const uint8_t* str
         const enum fate fate = fate_of(place, struck, bytes);
         struct record record;
         next_record(&records, &record);
-        if (fate == KEPT) {
+        if (fate == STAYS) {
             const size_t size = (size_t)(records.next.data - head);
             memmove(pack->data + end, head, size);
             end += size;
@@ -80,7 +80,7 @@ void pack_remove_struck(ph_core* core, struct delivery* pack, const uint8_t* str
         delivery_resend(core, pack, true);
         delivery_rewrite(core, pack, end, kept);
         for (unsigned place = 0, index = 0; place < count && !is_batch(pack); ++place) {
-            if (fate_of(place, struck, bytes) == KEPT) { /* its id follows from its place */
+            if (fate_of(place, struck, bytes) == STAYS) { /* its id follows from its place */
                 receipt_move(core, first + place, pack->number + index++);
             }
         }

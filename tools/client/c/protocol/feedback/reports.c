@@ -115,6 +115,10 @@ static void taken(ph_core* core, struct delivery* delivery, const struct report*
         fragments_arrived(core, delivery, NULL, r->attempt, r->delay);
     } else if (r->peer->basic && delivery->state == REPEATING) {
         count_loss(delivery);
+    } else if (delivery->state == KEPT && r->delay < (uint64_t)UINT16_MAX * DELAY_UNIT) {
+        trip_sample(&delivery->path->trip,
+                    (double)(core->now - delivery->copies.first_at),
+                    (double)r->delay);
     }
     if (is_redirected(delivery) && delivery->redirect.has_former &&
         !same_id(&delivery->redirect.former, &r->peer->id)) {
@@ -130,6 +134,9 @@ static void taken(ph_core* core, struct delivery* delivery, const struct report*
                precedes(first->place.turn, read32(r->details + 4))) {
             fragments_arrived(core, first, NULL, 1, r->delay);
             conclude(core, first);
+            if (first != delivery && asks_again(first)) { /* its answer may be lost */
+                provider_ping(core, r->peer);
+            }
         }
     }
     conclude(core, delivery);
@@ -444,6 +451,7 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
 void reports_frame(ph_core* core, const struct frame* frame, struct path* peer) {
     const bool is_extended = (frame->flags & EXTENDED) != 0;
     peer->heard_at = core->now;
+    peer->long_kept = 0;
     if (is_extended && !is_current(core, peer, (uint32_t)frame->conversation)) {
         return;
     }

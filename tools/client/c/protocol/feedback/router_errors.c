@@ -236,7 +236,7 @@ void errors_frame(ph_core* core, const struct frame* frame) {
         too_large(core, delivery, error_limit(frame));
     } else if (!is_transient(code)) {
         delivery_fail(core, delivery, code < PH_NO_ANSWER ? code : MALFORMED);
-    } else if (delivery->state == SENDING) {
+    } else if (delivery->state == SENDING || delivery->state == KEPT) {
         delivery->retry.refusal = (uint8_t)code;
         if (code == OVERLOADED || code == RATE_LIMITED) {
             count_loss(delivery);

@@ -17,6 +17,7 @@ struct arrival {
     uint64_t request;     /* of a part */
     uint32_t incarnation; /* of a part's sender */
     const char* name;     /* of the capability, once it is admitted */
+    struct job* job;      /* of a request, once it is taken */
     ph_message* message;  /* has the data; NULL: they lie in the datagram */
 };
 
@@ -75,9 +76,10 @@ struct arrivals {
     size_t next_bytes;
     size_t jobs_tidy_at;
     uint64_t early_tidy_at;
-    uint64_t check_at;             /* nothing is due before, but for reports */
-    struct link reporting, urgent; /* paths */
-    uint64_t report_at;            /* then all reports leave */
+    uint64_t check_at;                             /* nothing is due before, but for reports */
+    struct link reporting, urgent, reporting_late; /* paths */
+    uint64_t report_at;                            /* no report of `reporting` is due before */
+    uint64_t report_late_at;                       /* then all of `reporting_late` leave */
     unsigned chosen_count;
     struct chosen chosen[CHOSEN_MAX]; /* a ring of the last ones */
 };

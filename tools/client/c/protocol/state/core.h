@@ -14,8 +14,9 @@ enum { OUTPUT_SLICE = 65000 }; /* bytes; as many as a train has */
 struct output {
     uint8_t* bytes;
     size_t used, size, taken;
-    bool blocked;   /* the socket is full: repetitions would only queue up */
-    bool in_trains; /* datagrams of equal length are cheaper */
+    bool blocked;        /* the socket is full: repetitions would only queue up */
+    bool pads;           /* datagrams of equal length are cheaper, and their bytes cost little */
+    bool offers_sharing; /* the host reads shared datagrams */
     /* Sends the datagrams before they exceed OUTPUT_SLICE, while they are in the processor's cache.
      * The receiver then reads them while the next ones are written. May be NULL. */
     void (*drain)(void* context);

@@ -29,6 +29,7 @@ enum ONE_BYTE delivery_state {
     BACKING_OFF, /* was refused; its timer puts it back into the window */
     REPEATING,   /* its timer repeats the first frame, outside the window */
     EARLY,       /* is complete at the receiver, and waits there for its turn */
+    KEPT,        /* an answer that was sent once; its caller asks again if it is lost */
     IN_HAND,     /* a request that its provider has taken */
     ENDED,
 };
@@ -139,6 +140,7 @@ struct retry {
 struct delivery {
     struct entry by_ids;
     struct entry by_ticket; /* of a request */
+    struct link unindexed;  /* a request that is in neither table yet */
     struct link in_core;    /* open; or ended, until it is freed */
     struct link picked;     /* in the list of a function that changes the others */
     struct timer timer;
@@ -193,6 +195,9 @@ static inline bool may_become(const struct delivery* delivery, enum delivery_sta
     if (delivery->path == NULL || delivery->state == IN_HAND) {
         return false;
     }
+    if (state == KEPT) {
+        return delivery->state == WAITING && delivery->role == AN_ANSWER;
+    }
     return delivery->state == WAITING ? state == SENDING
                                       : state != IN_HAND || delivery->role == A_REQUEST;
 }
@@ -218,6 +223,12 @@ static inline void count_repeat(struct delivery* delivery) {
 /* The memory of an answer or a part, with its fragments and its job. */
 static inline size_t answer_weight(size_t payload_bytes) {
     return payload_bytes + payload_bytes / 16 + sizeof(struct delivery) + sizeof(struct job);
+}
+
+/* Whether its timer repeats the request until something of its provider comes. */
+static inline bool asks_again(const struct delivery* request) {
+    return request->role == A_REQUEST && request->repeat != PH_NEVER &&
+           request->fragments.count == 1;
 }
 
 /* Whether a router chooses its receiver. */
@@ -348,21 +359,23 @@ struct search {
 struct deliveries {
     struct table by_ids, by_ticket, paths, sequences;
     struct link open, ended, paths_by_age, sequences_by_age;
+    struct link unindexed;
     struct link scheduled; /* paths that deliveries_due() will serve */
     struct link packing;   /* paths with packs */
     struct link batches;   /* that still take messages */
     struct link leads;     /* with followers */
     uint64_t leads_look_at;
     struct timers timers;
-    uint64_t due_at;         /* the first of them, after the last deliveries_due() */
-    uint64_t stalled_until;  /* see has_stalled() */
-    uint64_t paused_until;   /* see throttle.c; 0: it has never paused */
-    unsigned datagram_max;   /* by the option `mtu` */
-    unsigned datagram_bytes; /* the longest that this host can send to the router now */
-    uint64_t busy_timeout;   /* the least for a few frames, while the host is busy; else 0 */
-    unsigned burst_frames;   /* long ones that a socket's buffer holds; 0: not known */
-    uint64_t timeouts;       /* of all paths */
-    unsigned round;          /* the number of the last round of probes */
+    uint64_t due_at;                /* the first of them, after the last deliveries_due() */
+    uint64_t stalled_until;         /* see has_stalled() */
+    uint64_t paused_until;          /* see throttle.c; 0: it has never paused */
+    uint64_t repeats_answers_until; /* see kept_answers.c */
+    unsigned datagram_max;          /* by the option `mtu` */
+    unsigned datagram_bytes;        /* the longest that this host can send to the router now */
+    uint64_t busy_timeout;          /* the least for a few frames, while the host is busy; else 0 */
+    unsigned burst_frames;          /* long ones that a socket's buffer holds; 0: not known */
+    uint64_t timeouts;              /* of all paths */
+    unsigned round;                 /* the number of the last round of probes */
     struct recent recent[RECENT];
     size_t recent_count;
     size_t bytes;        /* of messages that have not arrived, without probes */

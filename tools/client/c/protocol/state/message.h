@@ -11,6 +11,13 @@ struct request_count {
     atomic_uint holders;
 };
 
+/* What the report of a taken message says. */
+struct taken {
+    uint8_t attempt;
+    uint8_t bytes; /* of `run`; 0: the message has no order */
+    uint8_t run[RUN_BYTES];
+};
+
 /* A request that this agent has taken. */
 struct job {
     struct entry entry;
@@ -30,7 +37,9 @@ struct job {
     bool returned; /* to its caller, unbegun */
 
     struct sender* caller; /* NULL: the core has forgotten the job */
-    struct link unanswered, owed, blocked;
+    struct link unanswered, owed, blocked, unreported;
+    struct taken taken; /* for its report */
+    bool asks_again;    /* its caller, if the answer is lost */
     uint64_t came_at;
     size_t weight; /* that it holds of ANSWER_BYTES */
     /* Of its parts. */

@@ -5,6 +5,10 @@
 #include "protocol/base/congestion.h"
 #include "protocol/state/share.h"
 
+/* Microseconds. A message that follows another one within the first time waits for further ones,
+ * at most for the second. */
+enum { PACK_GAP = 50, PACK_WAIT = 200 };
+
 /* Small messages that will leave in one frame. */
 struct pack {
     uint8_t* bytes;
@@ -64,7 +68,7 @@ enum { RECENT = 16 };
 /* An agent or a capability. All messages to it share its window. */
 struct path {
     struct entry entry;
-    struct link by_age, scheduled, packing, reporting;
+    struct link by_age, scheduled, packing, reporting, reporting_late;
     struct timer timer;
     ph_id id;
     size_t users, bytes; /* deliveries whose origin it is, and their unreported data */
@@ -73,7 +77,8 @@ struct path {
     bool unpacks;
     uint32_t incarnation, previous_incarnation; /* 0: not known */
     bool named;                                 /* frames to the capability need its name */
-    uint64_t packed_at, asked_at;               /* whether it unpacks */
+    uint64_t packed_at;                         /* the last message */
+    uint64_t asked_at;                          /* whether it unpacks */
     struct pack pack[2];                        /* messages without and with acknowledgement */
     struct reports* reports;                    /* for the agent */
 
@@ -92,6 +97,10 @@ struct path {
     unsigned timeouts; /* in a row */
     uint64_t sent_at, heard_at, watch_at, pinged_at;
     double paced_until;
+
+    struct link kept;   /* answers, by `route.ready` */
+    unsigned long_kept; /* since the agent's last report */
+    uint64_t repeats_answers_until;
 
     struct delivery* retried; /* routers refuse the destination; only this one is repeated */
     uint64_t retry_wait;

@@ -59,6 +59,7 @@ struct registration {
     unsigned joined; /* the router that has last acknowledged a register; messages go there */
     unsigned joins;  /* counts these acknowledgements */
     bool moving;     /* `router` has not acknowledged yet, and `joined` is still in use */
+    bool shares;     /* `joined` takes shared datagrams, by its last ack */
     char* name;
     size_t offered; /* offers that were sent in this registration */
     uint32_t lease_ms;

@@ -63,6 +63,7 @@ struct sender {
     size_t jobs;
     struct link calling;
     struct link unanswered, owed; /* jobs; the second list has those that hold answer bytes */
+    struct link unreported;       /* jobs whose answers may still take the place of a report */
     uint64_t confirmed_at;        /* its incarnation has reported a ping of this time */
     uint64_t no_streams_until;
 };

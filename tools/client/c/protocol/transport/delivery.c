@@ -125,6 +125,39 @@ void delivery_set_timer(ph_core* core, struct delivery* delivery) {
               earlier(earlier(delivery->deadline, delivery->retry.at), look_at));
 }
 
+void delivery_index(ph_core* core, struct delivery* delivery) {
+    struct deliveries* const all = &core->deliveries;
+    list_remove(&delivery->unindexed);
+    table_add(
+        &all->by_ids, &delivery->by_ids, hash_ids(core, delivery->conversation, delivery->number));
+    if (delivery->role == A_REQUEST) {
+        table_add_number(&all->by_ticket, &delivery->by_ticket, delivery->number);
+    }
+}
+
+void delivery_unindex(ph_core* core, struct delivery* delivery) {
+    struct deliveries* const all = &core->deliveries;
+    if (is_listed(&delivery->unindexed)) {
+        list_remove(&delivery->unindexed);
+        return;
+    }
+    table_remove(&all->by_ids, &delivery->by_ids);
+    if (delivery->role == A_REQUEST) {
+        table_remove(&all->by_ticket, &delivery->by_ticket);
+    }
+}
+
+struct delivery* request_find(ph_core* core, uint64_t ticket) {
+    struct deliveries* const all = &core->deliveries;
+    struct entry* found = table_find_number(&all->by_ticket, ticket);
+    while (found == NULL && !list_is_empty(&all->unindexed)) {
+        struct delivery* const request = OWNER(all->unindexed.next, struct delivery, unindexed);
+        delivery_index(core, request);
+        found = request->number == ticket ? &request->by_ticket : NULL;
+    }
+    return found != NULL ? OWNER(found, struct delivery, by_ticket) : NULL;
+}
+
 bool delivery_enter(ph_core* core, struct delivery* delivery) {
     struct deliveries* const all = &core->deliveries;
     assert(delivery->state == WAITING && !is_listed(&delivery->in_core));
@@ -134,10 +167,10 @@ bool delivery_enter(ph_core* core, struct delivery* delivery) {
         return false;
     }
     ++delivery->origin->users;
-    table_add(
-        &all->by_ids, &delivery->by_ids, hash_ids(core, delivery->conversation, delivery->number));
     if (delivery->role == A_REQUEST) {
-        table_add_number(&all->by_ticket, &delivery->by_ticket, delivery->number);
+        list_append(&all->unindexed, &delivery->unindexed);
+    } else {
+        delivery_index(core, delivery);
     }
     list_append(&all->open, &delivery->in_core);
     count_unreported(core, delivery, true);

@@ -115,8 +115,19 @@ static uint8_t addressing_of(const struct delivery* delivery) {
     return is_batch(delivery) ? TO_PROVIDER : TO_AGENT;
 }
 
+static uint8_t marks_of(const struct delivery* delivery) {
+    if (is_redirected(delivery)) {
+        return FOLLOWS;
+    }
+    const bool is_first_copy = delivery->copies.attempt == 0;
+    return delivery->state == KEPT || (is_first_copy && asks_again(delivery)) ? ASKS_AGAIN : 0;
+}
+
 void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
     const uint64_t now = core->now;
+    if (is_listed(&delivery->unindexed)) {
+        delivery_index(core, delivery);
+    }
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_tlvs(core, delivery, tlvs);
     if (delivery->fragments.count == 1 && !is_one_frame(core, delivery, tlv_bytes)) {
@@ -134,7 +145,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
                           .type = TYPE_MESSAGE,
                           .performative = delivery->performative,
                           .addressing = addressing_of(delivery),
-                          .follows = is_redirected(delivery),
+                          .marks = marks_of(delivery),
                           .tlvs = tlvs,
                           .bytes = delivery->fragments.payload_bytes};
     if (index == 0) {

@@ -14,6 +14,7 @@ void paths_open(struct deliveries* all) {
     list_clear(&all->timers.line);
     list_clear(&all->open);
     list_clear(&all->ended);
+    list_clear(&all->unindexed);
     list_clear(&all->paths_by_age);
     list_clear(&all->sequences_by_age);
     list_clear(&all->scheduled);
@@ -60,6 +61,7 @@ struct path* path_get(ph_core* core, const ph_id* id) {
         sender_open(&core->shares, &path->sender);
         list_clear(&path->flight);
         list_clear(&path->ready);
+        list_clear(&path->kept);
         list_clear(&path->deliveries);
         table_add(&all->paths, &path->entry, hash_id(id, core->seed));
     }
@@ -145,7 +147,7 @@ void paths_tidy(ph_core* core) {
         struct path* const path = OWNER(list_take(&all->paths_by_age), struct path, by_age);
         if (path->users != 0 || path->delivery_count != 0 || path->in_flight != 0 ||
             is_listed(&path->packing) || is_listed(&path->reporting) ||
-            !sender_is_idle(&path->sender)) {
+            is_listed(&path->reporting_late) || !sender_is_idle(&path->sender)) {
             list_append(&all->paths_by_age, &path->by_age);
             break;
         }

@@ -9,22 +9,24 @@
 enum {
     REPORT_ROOM = DATAGRAM_SMALL - HEADER - TAG_ROOM,
     REPORTS_MAX = REPORT_ROOM / REPORT_BYTES,
-    REPORTS_URGENT = 16, /* so many wait for no timer */
+    REPORTS_URGENT = 16, /* so many wait for no timer, unless they may be late */
 };
+
+static const uint64_t kNearlyDue = 1 * MS; /* such reports leave with those that are due */
 
 /* For one agent. */
 struct reports {
     bool extended, urgent;
     unsigned count;
+    uint64_t due_at; /* NEVER: they may be late */
     size_t used;
     uint16_t offset[REPORTS_MAX + 1]; /* of each, and of the end */
     uint64_t at[REPORTS_MAX];         /* when its frame came */
     uint8_t bytes[REPORT_ROOM];
 };
 
-static void send_reports(ph_core* core, struct path* peer) {
+static void send_written(ph_core* core, struct path* peer) {
     struct reports* const all = peer->reports;
-    list_remove(&peer->reporting);
     for (unsigned i = 0; all->extended && i < all->count; ++i) {
         write16(all->bytes + all->offset[i] + 18,
                 (uint16_t)earlier((core->now - earlier(core->now, all->at[i])) / DELAY_UNIT,
@@ -41,7 +43,7 @@ static void send_reports(ph_core* core, struct path* peer) {
         output_frame(core, &frame);
     }
     all->used = all->count = 0;
-    all->urgent = false;
+    all->due_at = NEVER;
 }
 
 /* NULL: there is none about this message. */
@@ -69,40 +71,134 @@ static void remove_at(struct reports* all, unsigned index) {
     --all->count;
 }
 
-void report_withdraw(ph_core* core, const ph_id* to, uint64_t conversation, uint64_t number) {
-    const struct path* const peer = path_find(core, to);
-    unsigned index = 0;
-    if (peer != NULL && find(peer->reports, conversation, number, &index) != NULL) {
-        remove_at(peer->reports, index);
+static struct job* first_unreported(const struct path* peer) {
+    const struct link* const jobs = &peer->sender.unreported;
+    return list_is_empty(jobs) ? NULL : OWNER(jobs->next, struct job, unreported);
+}
+
+static bool is_urgent(const struct path* peer) {
+    return peer->reports != NULL && peer->reports->urgent;
+}
+
+/* NEVER: no report must leave soon. */
+static uint64_t due_at(const struct path* peer) {
+    const struct job* const job = first_unreported(peer);
+    return earlier(
+        job != NULL ? job->came_at + REPORT_SOON : NEVER,
+        peer->reports != NULL && peer->reports->count != 0 ? peer->reports->due_at : NEVER);
+}
+
+static void plan(ph_core* core, struct path* peer, uint64_t wait) {
+    struct arrivals* const all = &core->arrivals;
+    if (is_urgent(peer)) {
+        return;
+    }
+    if (wait == 0) {
+        peer->reports->urgent = true;
+        list_append(&all->urgent, &peer->reporting);
+    } else if (wait == REPORT_LATE) {
+        list_append(&all->reporting_late, &peer->reporting_late);
+        all->report_late_at = earlier(all->report_late_at, core->now + wait);
+    } else {
+        list_append(&all->reporting, &peer->reporting);
+        all->report_at = earlier(all->report_at, core->now + wait);
     }
 }
 
-/* Adds a report of so many bytes; returns where the part after its ids goes, or NULL. */
-static uint8_t* add(
-    ph_core* core, struct path* peer, const struct frame* frame, size_t bytes, uint64_t wait) {
-    struct arrivals* const arrivals = &core->arrivals;
-    if (peer == NULL ||
-        (peer->reports == NULL && (peer->reports = calloc(1, sizeof *peer->reports)) == NULL)) {
+void report_defer(ph_core* core, struct job* job) {
+    list_append(&job->caller->unreported, &job->unreported);
+    plan(core, path_of(job->caller), REPORT_SOON);
+}
+
+void report_withdraw(ph_core* core, const struct delivery* answer) {
+    struct path* const peer = answer->origin;
+    unsigned index = 0;
+    if (answer->job != NULL && is_listed(&answer->job->unreported)) {
+        list_remove(&answer->job->unreported);
+    } else if (find(peer->reports, answer->conversation, answer->number, &index) != NULL) {
+        remove_at(peer->reports, index);
+    }
+    if (!is_urgent(peer) && due_at(peer) == NEVER) { /* so that no timer rings in vain */
+        list_remove(&peer->reporting);
+        core->arrivals.report_at =
+            list_is_empty(&core->arrivals.reporting) ? NEVER : core->arrivals.report_at;
+    }
+}
+
+/* Makes room for a report of so many bytes. Returns where the part after its ids goes, or NULL. */
+static uint8_t* append(
+    ph_core* core, struct path* peer, const struct frame* frame, size_t bytes, uint64_t came_at) {
+    if (peer->reports == NULL && (peer->reports = calloc(1, sizeof *peer->reports)) == NULL) {
         return NULL;
     }
     struct reports* const all = peer->reports;
     const bool extended = (frame->flags & EXTENDED) != 0;
-    if (all->used + bytes > REPORT_ROOM || all->extended != extended) {
-        send_reports(core, peer);
+    if (all->count == 0 || all->used + bytes > REPORT_ROOM || all->extended != extended) {
+        send_written(core, peer);
     }
     assert(all->used + bytes <= REPORT_ROOM && all->count < REPORTS_MAX);
     uint8_t* const one = all->bytes + all->used;
     all->extended = extended;
-    all->at[all->count] = core->now;
+    all->at[all->count] = came_at;
     all->offset[all->count] = (uint16_t)all->used;
     all->used += bytes;
     all->offset[++all->count] = (uint16_t)all->used;
-    if (!all->urgent) {
-        all->urgent = wait == 0 || all->count >= REPORTS_URGENT;
-        list_append(all->urgent ? &arrivals->urgent : &arrivals->reporting, &peer->reporting);
-        arrivals->report_at = earlier(arrivals->report_at, all->urgent ? NEVER : core->now + wait);
-    }
     return write64(write64(one, frame->conversation), frame->number);
+}
+
+static void write_state(
+    uint8_t* at, unsigned state, unsigned attempt, const uint8_t* details, size_t bytes) {
+    if (at != NULL) {
+        *at++ = (uint8_t)state;
+        *at++ = (uint8_t)attempt;
+        write_bytes(write16(at + 2, (uint16_t)bytes), details, bytes);
+    }
+}
+
+static void write_deferred(ph_core* core, struct path* peer) {
+    for (struct job* job; (job = first_unreported(peer)) != NULL;) {
+        const struct frame request = {
+            .conversation = job->key.conversation, .number = job->key.number, .flags = EXTENDED};
+        const struct taken* const taken = &job->taken;
+        list_remove(&job->unreported);
+        write_state(append(core, peer, &request, REPORT_BYTES + taken->bytes, job->came_at),
+                    TAKEN,
+                    taken->attempt,
+                    taken->run,
+                    taken->bytes);
+    }
+}
+
+void reports_send_to(ph_core* core, struct path* peer) {
+    list_remove(&peer->reporting);
+    list_remove(&peer->reporting_late);
+    write_deferred(core, peer);
+    if (peer->reports != NULL) {
+        send_written(core, peer);
+        peer->reports->urgent = false;
+    }
+}
+
+/* Like append(), and has the report sent in time. */
+static uint8_t* add(
+    ph_core* core, struct path* peer, const struct frame* frame, size_t bytes, uint64_t wait) {
+    if (peer == NULL) {
+        return NULL;
+    }
+    if (wait != REPORT_LATE && peer->reports != NULL &&
+        peer->reports->count + 1 >= REPORTS_URGENT) {
+        wait = 0;
+    }
+    if (wait == 0) {
+        write_deferred(core, peer);
+    }
+    uint8_t* const at = append(core, peer, frame, bytes, core->now);
+    if (at != NULL) {
+        peer->reports->due_at =
+            earlier(peer->reports->due_at, wait != REPORT_LATE ? core->now + wait : NEVER);
+        plan(core, peer, wait);
+    }
+    return at;
 }
 
 void report_basic(ph_core* core,
@@ -142,32 +238,53 @@ void report(ph_core* core,
         }
         remove_at(peer->reports, index);
     }
-    uint8_t* at = add(core, peer, frame, REPORT_BYTES + bytes, wait);
-    if (at != NULL) {
-        *at++ = (uint8_t)state;
-        *at++ = (uint8_t)attempt_of(frame);
-        write_bytes(write16(at + 2, (uint16_t)bytes), details, bytes);
-    }
+    write_state(add(core, peer, frame, REPORT_BYTES + bytes, wait),
+                state,
+                attempt_of(frame),
+                details,
+                bytes);
 }
 
-static void send_list(ph_core* core, const struct link* list) {
-    while (!list_is_empty(list)) {
-        send_reports(core, OWNER(list->next, struct path, reporting));
+/* Those of the agents that have a report which is due by then. */
+static void send_due(ph_core* core, uint64_t until) {
+    struct arrivals* const all = &core->arrivals;
+    all->report_at = NEVER;
+    for (struct link *at = all->reporting.next, *next; at != &all->reporting; at = next) {
+        struct path* const peer = OWNER(at, struct path, reporting);
+        const uint64_t due = due_at(peer);
+        next = at->next;
+        if (due == NEVER) {
+            list_remove(at);
+        } else if (due <= until) {
+            reports_send_to(core, peer);
+        } else {
+            all->report_at = earlier(all->report_at, due);
+        }
     }
 }
 
 uint64_t reports_due(ph_core* core) {
     struct arrivals* const all = &core->arrivals;
-    send_list(core, &all->urgent);
-    if (core->now >= all->report_at) {
-        send_list(core, &all->reporting);
-        all->report_at = NEVER;
+    while (!list_is_empty(&all->urgent)) {
+        reports_send_to(core, OWNER(all->urgent.next, struct path, reporting));
     }
-    return all->report_at;
+    if (core->now >= all->report_at) {
+        send_due(core, core->now + kNearlyDue);
+    }
+    while (core->now >= all->report_late_at && !list_is_empty(&all->reporting_late)) {
+        reports_send_to(core, OWNER(all->reporting_late.next, struct path, reporting_late));
+    }
+    all->report_late_at = list_is_empty(&all->reporting_late) ? NEVER : all->report_late_at;
+    return earlier(all->report_at, all->report_late_at);
+}
+
+void reports_hurry(ph_core* core, uint64_t now) {
+    core->now = now;
+    send_due(core, NEVER);
 }
 
 void reports_flush(ph_core* core, uint64_t now) {
-    core->now = now;
-    core->arrivals.report_at = now;
+    reports_hurry(core, now);
+    core->arrivals.report_late_at = now;
     reports_due(core);
 }

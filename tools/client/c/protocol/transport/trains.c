@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "protocol/transport/trains.h"
 
-enum { WORTH_A_PROBE = 8 }; /* datagrams that could have joined a train */
+enum {
+    WORTH_A_PROBE = 8, /* datagrams that could have joined a train */
+    OUTER_BYTES = 42,  /* that a frame saves by sharing a datagram */
+    PADDING_SHARE = 16,
+};
 
 static const uint64_t kAfterSuccess = 100 * MS;
 static const uint64_t kPauseFirst = 250 * MS, kPauseMax = 60000 * MS;
@@ -12,15 +16,31 @@ static bool may_share(const uint8_t* datagram) {
     return datagram[3] == TYPE_MESSAGE && (read16(datagram + 8) & PROBE) == 0;
 }
 
-bool train_add(struct train* train, const uint8_t* datagram, size_t bytes) {
-    if (bytes > train->each || train->bytes != train->count * train->each ||
-        datagram != train->first + train->bytes || train->count == TRAIN_DATAGRAMS ||
-        train->bytes + bytes > TRAIN_BYTES || !may_share(datagram) || !may_share(train->first)) {
-        return false;
+static bool is_allowed(const struct train* train, enum sharing sharing, bool has_gso) {
+    const size_t saved = (size_t)(train->frames - train->datagrams) * OUTER_BYTES;
+    const size_t little = sharing != NO_SHARING ? train->bytes / PADDING_SHARE + saved : 0;
+    return train->datagrams <= (has_gso ? TRAIN_DATAGRAMS : 1) &&
+           train_bytes(train) <= TRAIN_BYTES &&
+           (sharing == ANY_PADDING || train_bytes(train) - train->bytes <= little);
+}
+
+enum train_place train_add(
+    struct train* train, const uint8_t* frame, size_t bytes, enum sharing sharing, bool has_gso) {
+    const bool joins = sharing != NO_SHARING && train->last + bytes <= train->room;
+    const size_t last = joins ? train->last + bytes : bytes;
+    const struct train grown = {.first = train->first,
+                                .bytes = train->bytes + bytes,
+                                .each = latest(train->each, last),
+                                .last = last,
+                                .room = latest(train->room, bytes),
+                                .frames = train->frames + 1,
+                                .datagrams = train->datagrams + (joins ? 0 : 1)};
+    if (frame != train->first + train->bytes || !may_share(frame) || !may_share(train->first) ||
+        !is_allowed(&grown, sharing, has_gso)) {
+        return NOT_IN_TRAIN;
     }
-    train->bytes += bytes;
-    ++train->count;
-    return true;
+    *train = grown;
+    return joins ? SAME_DATAGRAM : NEXT_DATAGRAM;
 }
 
 void trains_failed(struct trains* trains, uint64_t now) {
@@ -29,11 +49,12 @@ void trains_failed(struct trains* trains, uint64_t now) {
     trains->probe_at = now + trains->pause;
 }
 
-void trains_follow(struct trains* trains, const ph_core* core, uint64_t now) {
-    const struct registration* const r = &core->registration;
+void trains_follow(struct trains* trains, ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
     if (trains->timeouts != core->deliveries.timeouts) {
         trains->timeouts = core->deliveries.timeouts;
         trains->pass &= !trains->used;
+        r->shares = false; /* a router of an earlier release may have taken its place */
     }
     if (!trains->probing || r->number != trains->number) {
         trains->probing = false;
@@ -53,15 +74,16 @@ bool trains_want_probe(struct trains* trains, const ph_core* core, uint64_t now)
         core->registration.moving || out->blocked) {
         return false;
     }
+    const enum sharing sharing = core->registration.shares ? ANY_PADDING : NO_SHARING;
     struct train train = {0};
     for (size_t at = out->taken, bytes = 0; at < out->used && trains->missed < WORTH_A_PROBE;
          at += bytes) {
         bytes = datagram_length(out->bytes + at);
-        if (train_add(&train, out->bytes + at, bytes)) {
-            ++trains->missed;
-        } else {
-            train = (struct train){out->bytes + at, bytes, bytes, 1};
-        }
+        const enum train_place place =
+            at != out->taken ? train_add(&train, out->bytes + at, bytes, sharing, true)
+                             : NOT_IN_TRAIN;
+        trains->missed += place != NOT_IN_TRAIN ? 1 : 0;
+        train = place != NOT_IN_TRAIN ? train : train_of(out->bytes + at, bytes);
     }
     return trains->missed == WORTH_A_PROBE;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Whether datagrams may leave in trains (UDP GSO). Some ways lose trains without an error, such as
- * a veth pair to a router of an earlier release. So a heartbeat that is sent as a train tries the
- * way first, and again each second while trains are used. */
+/* How frames leave together: in shared datagrams, and those in trains (UDP GSO). Some ways lose
+ * trains without an error, such as a veth pair to a router of an earlier release. So a heartbeat
+ * that is sent as a train tries the way first, and again each second while trains are used. */
 #pragma once
 
 #include "protocol/transport/transport.h"
@@ -23,18 +23,35 @@ struct trains {
     uint64_t timeouts; /* as last seen in the core */
 };
 
-/* Datagrams that lie one behind the other, and leave as one. */
+enum sharing { NO_SHARING, LITTLE_PADDING, ANY_PADDING };
+
+/* Frames that lie one behind the other, and leave as one. */
 struct train {
     const uint8_t* first;
-    size_t each, bytes; /* only the last one may be shorter than `each` */
-    unsigned count;
+    size_t bytes; /* of the frames */
+    size_t each;  /* the longest datagram; all but the last are padded to it */
+    size_t last;
+    size_t room; /* in a datagram: that of the longest frame, so sharing needs no MTU of its own */
+    unsigned frames, datagrams;
 };
 
-/* Adds the datagram that follows a train. False: it does not fit. */
-bool train_add(struct train* train, const uint8_t* datagram, size_t bytes);
+enum train_place { NOT_IN_TRAIN, SAME_DATAGRAM, NEXT_DATAGRAM };
+
+static inline struct train train_of(const uint8_t* frame, size_t bytes) {
+    return (struct train){frame, bytes, bytes, bytes, latest(bytes, DATAGRAM_MIN), 1, 1};
+}
+
+/* With the padding. */
+static inline size_t train_bytes(const struct train* train) {
+    return (train->datagrams - 1) * train->each + train->last;
+}
+
+/* Adds the frame that follows a train. Without GSO, a train has only one datagram. */
+enum train_place train_add(
+    struct train* train, const uint8_t* frame, size_t bytes, enum sharing sharing, bool has_gso);
 
 /* Learns from the core what has become of the probe, and of the trains. */
-void trains_follow(struct trains* trains, const ph_core* core, uint64_t now);
+void trains_follow(struct trains* trains, ph_core* core, uint64_t now);
 /* Whether the output is worth a heartbeat now, as a probe. */
 bool trains_want_probe(struct trains* trains, const ph_core* core, uint64_t now);
 /* The core sends a heartbeat. Returns whether it is to leave twice, as a train. */

@@ -10,7 +10,8 @@ enum {
     REPEATS_PER_SECOND = 1000, /* to one capability; waits grow beyond kTimeoutMax to keep to it */
     REORDERING_MAX = 1024,
     FEW_FRAMES = 4,
-    BURST_MIN = 96, /* frames; two trains, which any socket holds */
+    NEAR_REQUESTS = 1024, /* on a short path; more would only wait in sockets, and in the tables */
+    BURST_MIN = 96,       /* frames; two trains, which any socket holds */
 };
 
 static const double kBurst = 4 * MS;
@@ -38,6 +39,9 @@ static void flight_send(ph_core* core, struct delivery* delivery, unsigned index
         flight_remove(&delivery->fragments.each[index]);
     }
     send_frame(core, delivery, index); /* it may divide the message */
+    if (delivery->role == AN_ANSWER && index == 0 && !repeated) {
+        report_withdraw(core, delivery);
+    }
     struct fragment* const fragment = &delivery->fragments.each[index];
     list_append(&path->flight, &fragment->link);
     fragment->path = path;
@@ -76,9 +80,11 @@ static unsigned burst_of(const ph_core* core, const struct path* path) {
 
 static bool fills_buffers(const ph_core* core, const struct delivery* delivery) {
     const struct path* const path = delivery->path;
-    const unsigned most = burst_of(core, path);
-    return most != 0 && path->in_flight >= most && path->trip.least < kNear &&
-           delivery->fragments.payload_bytes > DATAGRAM_MIN;
+    const bool is_long = delivery->fragments.payload_bytes > DATAGRAM_MIN;
+    const unsigned most = is_long                       ? burst_of(core, path)
+                          : delivery->role == A_REQUEST ? NEAR_REQUESTS
+                                                        : 0;
+    return most != 0 && path->in_flight >= most && path->trip.least < kNear;
 }
 
 /* Their buffer may be smaller, or others fill it too. The window alone would overflow it again

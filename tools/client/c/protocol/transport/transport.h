@@ -22,6 +22,9 @@ void paths_tidy(ph_core* core);
 void paths_close(ph_core* core);
 
 /* --- reporting.c --- */
+/* For how long a report may wait, in microseconds. Only that of a kept answer waits so long. */
+enum { REPORT_SOON = 5000, REPORT_LATE = 1000000 };
+
 /* Tells the sender of a frame how its message is. The report may `wait` for others. */
 void report(ph_core* core,
             const struct frame* frame,
@@ -42,10 +45,16 @@ void report_basic(ph_core* core,
                   const struct frame* frame,
                   const struct basic_report* what,
                   uint64_t wait);
-/* An answer is on its way, which tells as much as the report. */
-void report_withdraw(ph_core* core, const ph_id* to, uint64_t conversation, uint64_t number);
+/* The report of a request is written only if no answer has taken its place within REPORT_SOON. */
+void report_defer(ph_core* core, struct job* job);
+/* The answer is on its way, which tells as much as the report. */
+void report_withdraw(ph_core* core, const struct delivery* answer);
+void reports_send_to(ph_core* core, struct path* peer);
 /* Call it after all datagrams at hand. */
 uint64_t reports_due(ph_core* core);
+/* Sends those that would leave soon. */
+void reports_hurry(ph_core* core, uint64_t now);
+/* Sends all. */
 void reports_flush(ph_core* core, uint64_t now);
 
 /* --- delivery.c --- */
@@ -66,6 +75,12 @@ struct delivery* delivery_find(ph_core* core,
                                uint64_t conversation,
                                uint64_t number,
                                const struct delivery* previous);
+/* A request enters the tables only when it is sent, or looked for. So a backlog of requests does
+ * not make the tables outgrow the processor's cache. */
+void delivery_index(ph_core* core, struct delivery* delivery);
+void delivery_unindex(ph_core* core, struct delivery* delivery);
+/* NULL: it has ended. */
+struct delivery* request_find(ph_core* core, uint64_t ticket);
 /* Takes over the delivery, but neither sends it nor puts it into its sequence. False: no memory. */
 bool delivery_enter(ph_core* core, struct delivery* delivery);
 void delivery_set_timer(ph_core* core, struct delivery* delivery);
@@ -154,6 +169,18 @@ bool path_prepare(ph_core* core, struct path* path);
  * must then be called again. */
 struct sequence* path_send_ready(ph_core* core, struct path* path);
 void path_check_timeout(ph_core* core, struct path* path);
+
+/* --- kept_answers.c --- */
+/* Sends an answer outside the window, and does not repeat it unasked. False: it is no answer, or
+ * must take the usual way. */
+bool answer_send_and_keep(ph_core* core, struct delivery* answer);
+/* A copy of a request has come, or a question about it. */
+void answer_asked_again(ph_core* core, const struct frame* request);
+/* The caller has not reported them before its ping, so it lacks them. */
+void kept_answers_repeat(ph_core* core, struct path* caller);
+/* Makes all callers report, since the program waits for that, or the agent has changed its router.
+ */
+void kept_answers_hurry(ph_core* core, uint64_t now);
 
 /* --- throttle.c --- */
 void throttle_pause(ph_core* core, const struct frame* error);
