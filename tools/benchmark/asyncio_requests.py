@@ -154,7 +154,8 @@ def sleeps() -> int:
 @contextlib.contextmanager
 def measured() -> Iterator[dict[str, int]]:
     """The figures of a result, with what the process has used until the block ends."""
-    figures = dict.fromkeys(("damaged", "repeated", "errors", "median_ns", "p99_ns"), 0)
+    figures = dict.fromkeys(("early", "damaged", "repeated", "errors", "median_ns", "p99_ns",
+                             "longest_ns"), 0)
     figures |= {"began_ns": time.monotonic_ns(), "processor_us": -processor_us(),
                 "sleeps": -sleeps()}
     yield figures
@@ -203,7 +204,7 @@ class Load:
         return figures | {"sent": self.sent, "received": len(times), "last_ns": self.last_ns,
                           "damaged": self.sent - len(times),
                           "median_ns": ordered[len(ordered) // 2],
-                          "p99_ns": ordered[len(ordered) * 99 // 100]}
+                          "p99_ns": ordered[len(ordered) * 99 // 100], "longest_ns": ordered[-1]}
 
     async def send(self, client: Client) -> dict[str, int]:
         with measured() as figures:

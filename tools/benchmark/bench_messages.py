@@ -1,35 +1,53 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Compares Posthaste with nats-server on loopback, each with its own C library.
+"""Compares Posthaste with nats-server, Valkey and ZeroMQ on loopback, each with its C library.
 
 The router has one socket port, and it and its clients have default settings. messages/rows.py has
 the loads. Needs no root.
 
-A turn starts one process of receivers and one of senders, with a thread for each client. A rate is
-timed from the first call of a sender until the last message has reached a receiving program. The
-servers take turns. A cell has the median and the range, and the speed ratio is that of the medians.
+Each row has new servers, which take turns. A turn starts one process of receivers and one of
+senders, with a thread for each client. A rate is timed from the first call of a sender, or the end
+of the warm-up, until the last message has reached a receiving program. A cell has the median and
+the range, and the speed ratio is that of the medians of Posthaste and NATS. A goal with a unit is
+for Posthaste's own figure.
 
-Each message has a number, and contents that depend on it. Receivers compare every byte. A cell
-names lost, repeated and damaged messages and failed calls, summed over its turns. Any of them on
-Posthaste's side makes the row `missed`. A damaged message also gives exit status 1.
+At a fixed rate, a message's time counts from when it was planned, so a stall delays all that were
+due in it. Such requests, and several in flight, come from one event loop: ph_sockets for Posthaste.
+Processor time is that of all processes, with the load's own. Four rows have more to their method:
 
-In NATS, a subject stands for an agent, a queue group for a capability, and a subject with 16
-subscriptions for messages to all. Requests and replies use SendAsap. Streams are buffered, and end
-with a flush. Subscriptions have no pending limits. Each turn measures several ways to use libnats,
-and a line shows the way with the best median.
+  cluster...  The caller is at the first of three servers, and the provider at the last.
+  paused      One subscriber is a process of its own, and gets SIGSTOP after the warm-up. It must
+              get all messages too.
+  overload    A turn first measures the highest rate, with 1 024 requests in flight. The rate under
+              overload is timed until the last answer.
+  idle        The agents settle for 10 s, and are measured for 10 s, which covers their heartbeats.
+              There is one turn, and only in the first table. It needs up to 20 000 threads.
+
+Each message has a number, and a length and contents that depend on it. Receivers compare every
+byte. A cell names lost, repeated and damaged messages and failed calls, summed over its turns. Any
+of them on Posthaste's side makes the row `missed`. A damaged message also gives exit status 1.
+
+In NATS, a subject stands for an agent, a queue group for a capability, and a subject with several
+subscriptions for messages to all. Requests, replies and messages at a fixed rate use SendAsap.
+Streams are buffered, and end with a flush. Subscriptions have no pending limits. The first two
+turns measure several ways to use libnats. For each line, the best way has the further turns.
+
+Valkey or Redis (publish and subscribe, with hiredis) and ZeroMQ (through zmq_proxy) get a column
+each where they are installed. They have no rows for Python, clusters and idle agents.
 
 The rows asyncio... compare the Python package with nats.py. Debian has no nats.py, so --nats-py
 names the folder of its source, a clone of nats-io/nats.py. Without it they use a small stand-in,
 say so, and have no goal.
 
 With --earlier, the clients of an earlier release take the place of NATS, through the same router.
-Each goal is then 1.
+Each goal for a ratio is then 1.
 
 POSTHASTE_SOCKET_BUFFER sets the buffers of the router and its clients. TCP sizes its buffers
-itself, so both tables have the same turns of NATS. If net.core.rmem_max or wmem_max is below 4 MiB,
-the heading has the size that the machine allows.
+itself, so both tables have the same turns of the other systems. If net.core.rmem_max or wmem_max is
+below 4 MiB, the heading has the size that the machine allows.
 
-In JSON, `tables` has each line with its turns, losses, processor times and the way of NATS.
+In JSON, `tables` has each line with its turns, losses, processor times and the way of NATS. `goal`
+is for the ratio, and `bound` for Posthaste's figure. `versions` has those of the other systems.
 `messages_per_second` and `request_us` have the medians of agent and asyncio in the first table.
 """
 from __future__ import annotations
@@ -38,23 +56,25 @@ import argparse
 import collections
 import contextlib
 import json
+import os
 import pathlib
 import resource
 import signal
 import subprocess
 import sys
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.bench_requests import nats_is_there  # noqa: E402
 from benchmark.clients.programs import Libraries, earlier_libraries  # noqa: E402
-from benchmark.messages import rows, servers, table  # noqa: E402
+from benchmark.messages import rivals, rows, servers, table  # noqa: E402
 from benchmark.messages.turns import Runner, Turn  # noqa: E402
 from lab.laboratory import ROOT, Laboratory  # noqa: E402
 from testing import earlier_release  # noqa: E402
 
 NAMES = [row.name for row in rows.ROWS]
 SUMMARY = {"agent": "messages_per_second", "asyncio": "request_us"}  # keys of JSON, by their rows
+TURNS_OF_ALL_WAYS = 2
 Tables = dict[int, list[table.Result]]  # by the bytes of socket buffers
 
 
@@ -68,10 +88,13 @@ def positive(text: str) -> int:
     return int(text)
 
 
-def row_names(text: str) -> list[str]:
-    names = [name.strip() for name in text.split(",")]
-    for name in set(names) - set(NAMES):
-        raise argparse.ArgumentTypeError(f"no row {name!r}; the rows are {', '.join(NAMES)}")
+def names_of(kind: str, known: Sequence[str]) -> Callable[[str], list[str]]:
+    def names(text: str) -> list[str]:
+        given = [name.strip() for name in text.split(",")]
+        for name in set(given) - set(known):
+            raise argparse.ArgumentTypeError(f"no {kind} {name!r}; the {kind}s are "
+                                             f"{', '.join(known)}")
+        return given
     return names
 
 
@@ -87,8 +110,13 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("--only", type=row_names, action="extend", metavar="ROW,...",
+    add("--only", type=names_of("row", NAMES), action="extend", metavar="ROW,...",
         help=f"only these of the rows {', '.join(NAMES)}")
+    add("--beside", type=names_of("system", rivals.NAMES), action="extend", metavar="SYSTEM,...",
+        help=f"only these of {', '.join(rivals.NAMES)} (all that are installed)")
+    add("--nats-server", metavar="PROGRAM", help="instead of that in PATH")
+    add("--valkey-server", metavar="PROGRAM",
+        help="instead of valkey-server or redis-server in PATH")
     add("--buffers", choices=("large", "default", "both"), default="both",
         help="socket buffers of 4 MiB, those of a default Linux, or both in turn (%(default)s)")
     add("--repeat", "--turns", type=positive, help="turns of each (5)")
@@ -99,7 +127,7 @@ def parse() -> argparse.Namespace:
     add("--patience", type=positive, default=2, metavar="SECONDS",
         help="after so long without a message, the missing ones count as lost (%(default)s)")
     rival = parser.add_mutually_exclusive_group().add_argument
-    rival("--alone", action="store_true", help="without nats-server")
+    rival("--alone", action="store_true", help="without the other systems")
     rival("--nats-py", type=nats_package, metavar="FOLDER", help="has the source of nats.py")
     rival("--earlier", metavar="RELEASE|CHECKOUT",
           help="beside its clients instead of NATS, for example 0.2.0")
@@ -111,6 +139,8 @@ def parse() -> argparse.Namespace:
         help="has the libposthaste.so.1 to use instead of the build's")
     add("--load", type=pathlib.Path, metavar="PROGRAM", help="instead of the build's message-load")
     options = parser.parse_args()
+    if options.beside and (options.alone or options.earlier):
+        parser.error("--beside is not allowed with --alone or --earlier")
     options.repeat = options.repeat or (1 if options.quick else 5)
     options.router = (options.router or options.build / "controlplane/posthaste").resolve()
     options.library = (options.library or options.build / "tools/client/c").resolve()
@@ -143,20 +173,75 @@ def buffers_of(choice: str, limit: int) -> list[int]:
     return list(dict.fromkeys(min(size, limit) for size in wanted))
 
 
-def measure(lab: Laboratory, options: argparse.Namespace, earlier: Libraries | None) -> Tables:
-    routers = {buffer: servers.start_router(lab, options.router, buffer)
-               for buffer in buffers_of(options.buffers, servers.buffer_limit())}
-    nats = None if options.alone or earlier else servers.start_nats_server(lab)
-    current = Libraries(ROOT / "tools/client", options.library)
-    tables: Tables = {buffer: [] for buffer in routers}
+def rivals_of(options: argparse.Namespace) -> dict[str, rivals.Rival]:
+    """Leaves out a missing system, unless it is NATS or an option has asked for it."""
+    programs = {"nats": options.nats_server, "valkey": options.valkey_server}
+    found = {}
+    for name in [] if options.alone or options.earlier else options.beside or rivals.NAMES:
+        try:
+            found[name] = rivals.find(name, programs.get(name), options.load)
+        except rivals.Missing as missing:
+            if name == "nats" or options.beside or programs.get(name):
+                raise
+            say(f"{name} is left out: {missing}")
+    return found
 
-    def turn(row: rows.Row, who: str, server: servers.Server, *words: str,
-             libraries: Libraries = current) -> Turn:
-        done = Runner(options.load, libraries, 1000 * options.patience).turn(row, server, words)
+
+@contextlib.contextmanager
+def cores_of(row: rows.Row) -> Iterator[None]:
+    """Servers and clients that start meanwhile inherit them."""
+    cores = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {max(cores)} if row.one_core else cores)
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, cores)
+
+
+def measure_row(lab: Laboratory, options: argparse.Namespace, row: rows.Row, buffers: list[int],
+                systems: dict[str, rivals.Rival], earlier: Libraries | None) -> Tables:
+    def runner(load: pathlib.Path, server: servers.Server) -> Runner:
+        return Runner(load, Libraries(ROOT / "tools/client", options.library),
+                      1000 * options.patience, server)
+
+    def turn(who: str, of: Runner) -> Turn:
+        done = of.turn(row)
         if options.verbose:
             print(f"{row.name}, {who}: {done.text()}", file=sys.stderr)
         return done
 
+    routers = {buffer: runner(options.load, servers.start_routers(lab, options.router, buffer, row))
+               for buffer in buffers}
+    others = {name: runner(system.load, system.start(lab, row))
+              for name, system in systems.items() if row.applies_to(name)}
+    nats = others.pop("nats", None)
+    ways = {way: nats._replace(options=words)
+            for way, words in row.nats_ways(options.nats_py).items()} if nats else {}
+    ours: dict[int, list[Turn]] = collections.defaultdict(list)
+    of_earlier: dict[int, list[Turn]] = collections.defaultdict(list)
+    of_nats: dict[str, list[Turn]] = {way: [] for way in ways}
+    of_others: dict[str, list[Turn]] = {name: [] for name in others}
+    for number in range(1 if row.idle else options.repeat):
+        if number == TURNS_OF_ALL_WAYS:
+            sides = (table.best(line.figure, of_nats) for line in row.lines)
+            of_nats = {side.way: side.turns for side in sides if side}
+        for buffer, router in routers.items():
+            ours[buffer].append(turn(f"posthaste, {size_text(buffer)}", router))
+            if earlier:
+                of_earlier[buffer].append(turn(f"earlier, {size_text(buffer)}",
+                                               router._replace(libraries=earlier)))
+        for way, turns in of_nats.items():
+            turns.append(turn(f"nats-server, {way}", ways[way]))
+        for name, turns in of_others.items():
+            turns.append(turn(name, others[name]))
+    return {buffer: table.results(row, turns, {"": of_earlier[buffer]} if earlier else of_nats,
+                                  of_others) for buffer, turns in ours.items()}
+
+
+def measure(options: argparse.Namespace, systems: dict[str, rivals.Rival],
+            earlier: Libraries | None) -> Tables:
+    buffers = buffers_of(options.buffers, servers.buffer_limit())
+    tables: Tables = collections.defaultdict(list)
     for usual in rows.ROWS:
         if options.only and usual.name not in options.only:
             continue
@@ -164,28 +249,17 @@ def measure(lab: Laboratory, options: argparse.Namespace, earlier: Libraries | N
                            options.requests, options.bytes)
         if earlier or row.python and not options.nats_py:
             row = row.with_goal(1 if earlier else None)
-        ours: dict[int, list[Turn]] = collections.defaultdict(list)
-        theirs: dict[int, dict[str, list[Turn]]] = {
-            buffer: collections.defaultdict(list) for buffer in routers}
-        for _ in range(options.repeat):
-            for buffer, router in routers.items():
-                ours[buffer].append(turn(row, f"posthaste, {size_text(buffer)}", router))
-                if earlier:
-                    theirs[buffer][""].append(turn(row, f"earlier, {size_text(buffer)}", router,
-                                                   libraries=earlier))
-            if nats is not None:
-                for way, words in row.nats_ways(options.nats_py).items():
-                    done = turn(row, f"nats-server, {way}", nats, *words)
-                    for ways in theirs.values():
-                        ways[way].append(done)
-        for buffer, lines in tables.items():
-            lines += table.results(row, ours[buffer], theirs[buffer])
+        with cores_of(row), Laboratory(options.build) as lab:
+            for buffer, lines in measure_row(lab, options, row, buffers[:1 if row.idle else None],
+                                             systems, earlier).items():
+                tables[buffer] += lines
     return tables
 
 
-def for_json(tables: Tables, version: str | None, rival: str) -> dict[str, Any]:
+def for_json(tables: Tables, systems: dict[str, rivals.Rival], rival: str) -> dict[str, Any]:
     shown: dict[str, Any] = {
-        "nats_server": version,
+        "nats_server": systems["nats"].version if "nats" in systems else None,
+        "versions": {system.title: system.version for system in systems.values()},
         "tables": [{"socket_buffer": buffer, "lines": [line.for_json(rival) for line in lines]}
                    for buffer, lines in tables.items()]}
     for line in next(iter(tables.values())):
@@ -197,28 +271,25 @@ def for_json(tables: Tables, version: str | None, rival: str) -> dict[str, Any]:
 
 def main() -> int:
     options = parse()
-    without_nats = options.alone or options.earlier
-    if not (without_nats or nats_is_there()):
-        return 1
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers are stopped
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))  # for 400 clients in one process
     try:
-        with Laboratory(options.build) as lab, (earlier_libraries(options.earlier) if
-                                                options.earlier else
-                                                contextlib.nullcontext()) as earlier:
-            tables = measure(lab, options, earlier)
-    except (AssertionError, OSError, RuntimeError, subprocess.TimeoutExpired,
+        systems = rivals_of(options)
+        with (earlier_libraries(options.earlier) if options.earlier else
+              contextlib.nullcontext()) as earlier:
+            tables = measure(options, systems, earlier)
+    except (AssertionError, OSError, RuntimeError, subprocess.SubprocessError,
             earlier_release.MissingCommit, earlier_release.BuildFailure) as error:
         say(str(error))
         return 1
-    version = None if without_nats else servers.nats_version()
     if options.json:
-        print(json.dumps(for_json(tables, version,
+        print(json.dumps(for_json(tables, systems,
                                   "earlier" if options.earlier else "nats-server")))
     else:
-        rival = options.earlier or f"nats-server {version or ''}".strip()
-        print("\n\n".join(table.markdown(heading(buffer), rival, lines)
+        columns = {name: f"{system.title} {system.version}" for name, system in systems.items()}
+        rival = options.earlier or columns.pop("nats", "nats-server")
+        print("\n\n".join(table.markdown(heading(buffer), rival, columns, lines)
                           for buffer, lines in tables.items()))
     if any(line.ours.total("damaged") for lines in tables.values() for line in lines):
         say("messages arrived with wrong contents")

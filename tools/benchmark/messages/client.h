@@ -4,9 +4,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 
 namespace message_load {
 
@@ -23,14 +25,26 @@ struct Settings {
     bool requests = false;  // the clients ask and answer
     bool receives = false;
     std::size_t clients = 1;
+    std::size_t receivers = 1;  // in all processes
     std::size_t bytes = 100;
-    std::size_t count = 0;  // of each sender; 0: it sends for send_ms
+    std::size_t least_bytes = 0;  // 0: all messages have one length
+    std::size_t count = 0;        // of each sender; 0: it sends for duration_ms()
+    std::size_t warm_ms = 0;
     std::size_t send_ms = 400;
+    std::size_t rate = 0;  // messages a second; 0: as fast as possible
+    std::size_t in_flight = 1;
+    std::size_t stop_at = 0;
     std::size_t patience_ms = 2'000;
     // For libnats.
     bool synchronous = false;
+    bool buffered_requests = false;
     bool buffered_replies = false;
     std::size_t io_buffer = 0;  // 0: the library's default
+
+    std::size_t duration_ms() const { return warm_ms + send_ms; }
+
+    // The client uses ask() and work() instead of request().
+    bool has_event_loop() const { return requests && !receives && (rate != 0 || in_flight > 1); }
 };
 
 constexpr int kTimeoutMs = 20'000;  // of a request or a flush
@@ -40,6 +54,8 @@ class Reader {
   public:
     virtual ~Reader() = default;
     virtual void read(Bytes message) = 0;
+    // A request of Client::ask() has failed.
+    virtual void fail() = 0;
 };
 
 // An agent or a connection. Constructors throw std::runtime_error.
@@ -54,12 +70,30 @@ class Client {
     virtual void serve() = 0;
     // Gives the answer to the reader. False: none came.
     virtual bool request(Bytes message) = 0;
+    // Begins a request. Its answer goes to the reader, which may call this function.
+    virtual bool ask(Bytes message) = 0;
+    // Sends the requests that were begun, and takes answers. Returns at that time or earlier.
+    virtual void work(std::int64_t until_ns) = 0;
     virtual bool send(Bytes message) = 0;
     virtual bool flush() = 0;
     virtual void end() = 0;
 };
 
-std::unique_ptr<Client> open_posthaste(const Settings& settings, Reader& reader);
-std::unique_ptr<Client> open_nats(const Settings& settings, Reader& reader);
+// `index`: of the client in its process.
+using Open = std::unique_ptr<Client> (*)(const Settings&, std::size_t index, Reader&);
+
+// The back ends that the program is linked with, by their names. Each one adds itself.
+inline std::map<std::string_view, Open>& libraries() {
+    static std::map<std::string_view, Open> linked;
+    return linked;
+}
+
+template <class BackEnd>
+bool add_library(std::string_view name) {
+    const Open open = [](const Settings& settings, std::size_t index, Reader& reader) {
+        return std::unique_ptr<Client>(std::make_unique<BackEnd>(settings, index, reader));
+    };
+    return libraries().emplace(name, open).second;
+}
 
 }  // namespace message_load

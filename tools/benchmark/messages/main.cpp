@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// message-load: the senders and receivers of `tools/bench messages`, with either client library.
+// message-load: the senders and receivers of `tools/bench messages`, with any client library.
 #include <sys/resource.h>
 
 #include <algorithm>
-#include <atomic>
 #include <charconv>
 #include <chrono>
 #include <condition_variable>
@@ -16,167 +15,42 @@
 #include <thread>
 
 #include "tools/benchmark/messages/client.h"
+#include "tools/benchmark/messages/clock.h"
 #include "tools/benchmark/messages/contents.h"
+#include "tools/benchmark/messages/party.h"
 
 namespace message_load {
 namespace {
 
-using Number = Contents::Number;
-using Open = std::unique_ptr<Client> (*)(const Settings&, Reader&);
-
 constexpr const char* kUsage =
-    R"(Usage: message-load (posthaste|nats) (ask|answer|send|receive) [KEY=VALUE]...
+    R"(Usage: message-load LIBRARY (ask|answer|send|receive|idle) [KEY=VALUE]...
 
+LIBRARY is posthaste or nats; in message-load-valkey and message-load-zeromq it is their name.
 Each client has a thread, and an agent or a connection. The result is a line of JSON.
 `answer` and `receive` first print the name for the senders. They end after a line on standard
-input, which says how many messages each receiver should get.
+input, which says how many messages each receiver should get, and with a rate also the sender's
+began_ns. `idle` is like `answer`, but its clients have no thread and take no message.
 
-  host=, port=       of the server (127.0.0.1, the library's default)
-  to=                agent, capability or all (capability)
-  name=              the receivers' name (bench/load)
-  clients=, bytes=   (1, 100); `send` has one client
-  count=, send_ms=   each client sends so many messages, or else for so long (400)
-  patience_ms=       a receiver waits so long for the next missing message (2000)
-  synchronous=1      libnats: a synchronous subscription
-  buffered_replies=1 libnats: `answer` without SendAsap
-  io_buffer=         libnats: bytes of its read and write buffers
+  host=, port=        of the server (127.0.0.1, the library's default)
+  to=                 agent, capability or all (capability)
+  name=               the receivers' name (bench/load)
+  clients=, bytes=    (1, 100); `send`, and `ask` with rate= or in_flight=, have one client
+  receivers=          how many there are, for the senders of Valkey and ZeroMQ (1)
+  least_bytes=        lengths are spread evenly from this, at least 8, to bytes=
+  count=, send_ms=    each client sends so many messages, or else for so long (400)
+  warm_ms=            it sends so much longer, and the messages of that time are not timed
+  rate=               messages a second; their times count from when they were planned
+  in_flight=          requests that are on their way at once (1)
+  stop_at=            `receive` stops by SIGSTOP at the message with this number
+  patience_ms=        a client waits so long for the next missing message (2000)
+  synchronous=1       libnats: synchronous subscriptions
+  buffered_requests=1 libnats: `ask` without SendAsap
+  buffered_replies=1  libnats: `answer` without SendAsap
+  io_buffer=          libnats: bytes of its read and write buffers
 
 Exit status: 0 done, 1 no connection, 2 usage.
 )";
 constexpr int kUsageError = 2;
-constexpr Number kLast = Number{1} << 63;     // marks the last message of a stream
-constexpr Number kNumbers = Number{1} << 32;  // of one sender
-constexpr std::size_t kBetweenClocks = 16;    // messages; to read the clock for each would show
-
-// Of CLOCK_MONOTONIC, so the times of two processes can be compared.
-std::int64_t now_ns() {
-    return std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count();
-}
-
-std::int64_t ns_of(std::size_t milliseconds) {
-    return static_cast<std::int64_t>(milliseconds) * 1'000'000;
-}
-
-// A figure that one thread writes, and another one reads.
-class Shared {
-  public:
-    std::int64_t get() const { return value_.load(std::memory_order_relaxed); }
-
-    void set(std::int64_t value) { value_.store(value, std::memory_order_relaxed); }
-
-    void count() { set(get() + 1); }
-
-  private:
-    std::atomic<std::int64_t> value_ = 0;
-};
-
-// One client and what it has seen.
-class alignas(64) Party final : public Reader {
-  public:
-    Party(const Settings& settings,
-          const Contents& contents,
-          std::condition_variable& news,
-          Open open)
-        : settings_(settings), contents_(contents), news_(news), client_(open(settings, *this)) {}
-
-    Client& client() { return *client_; }
-
-    void read(Bytes message) override {
-        if (settings_.requests) {
-            read_answer(message);
-        } else {
-            read_message(message);
-        }
-    }
-
-    // `first`: clients have different numbers, so that an answer for another one is noticed.
-    void ask(Number first, std::int64_t until_ns) {
-        for (awaited_ = first;; ++awaited_) {
-            contents_.write(awaited_, message_);
-            asked_ns_ = now_ns();
-            if (settings_.count != 0 ? awaited_ - first == settings_.count
-                                     : awaited_ != first && asked_ns_ >= until_ns) {
-                return;
-            }
-            sent.count();
-            if (!client_->request(message_)) {
-                errors.count();
-                return;
-            }
-        }
-    }
-
-    void stream(std::int64_t until_ns) {
-        bool last = false;
-        for (Number number = 0; !last; ++number) {
-            last = settings_.count != 0 ? number + 1 == settings_.count
-                                        : number % kBetweenClocks == 0 && now_ns() >= until_ns;
-            contents_.write(last ? number | kLast : number, message_);
-            sent.count();
-            if (!client_->send(message_)) {
-                errors.count();
-                break;
-            }
-        }
-        if (!client_->flush()) {
-            errors.count();
-        }
-    }
-
-    Shared sent;
-    Shared errors;    // calls of the library that failed
-    Shared received;  // intact and for the first time
-    Shared damaged;
-    Shared repeated;
-    Shared last_ns;                      // when the last message or answer came
-    std::vector<std::int64_t> times_ns;  // of requests
-
-  private:
-    void read_answer(Bytes answer) {
-        last_ns.set(now_ns());
-        if (contents_.number_of(answer) != (contents_.numbered() ? awaited_ : 0)) {
-            damaged.count();
-            return;
-        }
-        times_ns.push_back(last_ns.get() - asked_ns_);
-        received.count();
-    }
-
-    void read_message(Bytes message) {
-        const std::optional<Number> marked = contents_.number_of(message);
-        const Number number = marked.value_or(0) & ~kLast;
-        if (!marked.has_value() || number >= kNumbers) {
-            damaged.count();
-            return;
-        }
-        if (number >= seen_.size()) {
-            seen_.resize(2 * number + 1);
-        }
-        if (seen_[number] && contents_.numbered()) {
-            repeated.count();
-            return;
-        }
-        seen_[number] = true;
-        ending_ = ending_ || (*marked & kLast) != 0;
-        if (ending_ || number % kBetweenClocks == 0 || last_ns.get() == 0) {
-            last_ns.set(now_ns());
-        }
-        received.count();
-        if (ending_) {
-            news_.notify_one();
-        }
-    }
-
-    const Settings& settings_;
-    const Contents& contents_;
-    std::condition_variable& news_;
-    std::vector<std::uint8_t> message_;
-    Number awaited_ = 0;
-    std::int64_t asked_ns_ = 0;
-    std::vector<bool> seen_;
-    bool ending_ = false;
-    std::unique_ptr<Client> client_;  // last, since its threads call read()
-};
 
 // What the process has used.
 struct Usage {
@@ -194,9 +68,10 @@ struct Usage {
 
 class Load {
   public:
-    Load(const Settings& settings, Open open) : settings_(settings), contents_(settings.bytes) {
+    Load(const Settings& settings, Open open)
+        : settings_(settings), contents_(settings.least_bytes, settings.bytes) {
         for (std::size_t i = 0; i < settings.clients; ++i) {
-            parties_.push_back(std::make_unique<Party>(settings, contents_, news_, open));
+            parties_.push_back(std::make_unique<Party>(settings, i, contents_, news_, open));
         }
     }
 
@@ -208,37 +83,37 @@ class Load {
             threads_.emplace_back([&, i] {
                 ready.count_down();
                 go.wait();
-                const std::int64_t until_ns = began_ns_ + ns_of(settings_.send_ms);
-                if (settings_.requests) {
-                    parties_[i]->ask(i * kNumbers, until_ns);
-                } else {
-                    parties_[i]->stream(until_ns);
-                }
+                parties_[i]->send(began_ns_);
             });
         }
         ready.wait();
         begin();
         go.count_down();
         join();
-        report();
+        report(began_ns_);
         if (!settings_.requests) {
             std::getchar();  // messages to all may still need their sender
         }
     }
 
-    void receive() {
+    void serve() {
         for (const auto& party : parties_) {
             threads_.emplace_back([&party] { party->client().serve(); });
         }
+    }
+
+    void receive() {
         begin();
         std::printf("%s\n", parties_.front()->client().address().c_str());
         std::fflush(stdout);
         long long each = 0;
-        if (std::scanf("%lld", &each) == 1 && !settings_.requests) {
+        long long sender_began_ns = 0;
+        if (std::scanf("%lld", &each) == 1 && !settings_.requests &&
+            (settings_.rate == 0 || std::scanf("%lld", &sender_began_ns) == 1)) {
             const std::size_t copies = settings_.to == To::all ? parties_.size() : 1;
             await(each * static_cast<std::int64_t>(copies));
         }
-        report();
+        report(sender_began_ns);
     }
 
     // Threads of libnats may outlast their connections, so the parties are never deleted.
@@ -286,13 +161,13 @@ class Load {
         }
     }
 
-    void report() const {
+    void report(std::int64_t sender_began_ns) const {
         const Usage after = Usage::now();
         std::int64_t last_ns = 0;
         std::vector<std::int64_t> times;
         for (const auto& party : parties_) {
             last_ns = std::max(last_ns, party->last_ns.get());
-            times.insert(times.end(), party->times_ns.begin(), party->times_ns.end());
+            party->append_times(sender_began_ns, times);
         }
         std::sort(times.begin(), times.end());
         const auto percentile = [&times](std::size_t percent) {
@@ -302,12 +177,14 @@ class Load {
             {"sent", sum(&Party::sent)},
             {"errors", sum(&Party::errors)},
             {"received", sum(&Party::received)},
+            {"early", sum(&Party::early)},
             {"damaged", sum(&Party::damaged)},
             {"repeated", sum(&Party::repeated)},
             {"began_ns", began_ns_},
             {"last_ns", last_ns},
             {"median_ns", percentile(50)},
             {"p99_ns", percentile(99)},
+            {"longest_ns", percentile(100)},
             {"processor_us", after.processor_us - before_.processor_us},
             {"sleeps", after.sleeps - before_.sleeps}};
         const char* separator = "{";
@@ -321,7 +198,7 @@ class Load {
 
     const Settings& settings_;
     Contents contents_;
-    std::condition_variable news_;  // the last message has come, or one that it has overtaken
+    std::condition_variable news_;
     std::vector<std::unique_ptr<Party>> parties_;
     std::vector<std::thread> threads_;
     Usage before_;
@@ -344,14 +221,26 @@ bool set(Settings& settings, std::string_view word) {
         settings.to = value == "agent" ? To::agent : value == "all" ? To::all : To::capability;
         return settings.to != To::capability || value == "capability";
     }
-    if (key == "synchronous" || key == "buffered_replies") {
-        (key == "synchronous" ? settings.synchronous : settings.buffered_replies) = value == "1";
-        return value == "0" || value == "1";
+    const std::pair<std::string_view, bool*> switches[] = {
+        {"synchronous", &settings.synchronous},
+        {"buffered_requests", &settings.buffered_requests},
+        {"buffered_replies", &settings.buffered_replies}};
+    for (const auto& [name, on] : switches) {
+        if (key == name) {
+            *on = value == "1";
+            return *on || value == "0";
+        }
     }
     const std::pair<std::string_view, std::size_t*> numbers[] = {
         {"port", &settings.port},
         {"clients", &settings.clients},
+        {"receivers", &settings.receivers},
         {"bytes", &settings.bytes},
+        {"least_bytes", &settings.least_bytes},
+        {"warm_ms", &settings.warm_ms},
+        {"rate", &settings.rate},
+        {"in_flight", &settings.in_flight},
+        {"stop_at", &settings.stop_at},
         {"count", &settings.count},
         {"send_ms", &settings.send_ms},
         {"patience_ms", &settings.patience_ms},
@@ -365,25 +254,39 @@ bool set(Settings& settings, std::string_view word) {
     return false;
 }
 
+bool is_possible(const Settings& settings) {
+    const bool needs_numbers =
+        settings.least_bytes != settings.bytes || settings.rate != 0 || settings.in_flight > 1;
+    const bool is_single = !settings.receives && (!settings.requests || settings.has_event_loop());
+    return settings.clients != 0 && settings.receivers != 0 && settings.in_flight != 0 &&
+           settings.least_bytes >= (needs_numbers ? sizeof(Contents::Number) : 1) &&
+           settings.least_bytes <= settings.bytes && (!is_single || settings.clients == 1);
+}
+
 int run(const std::vector<std::string_view>& words) {
     Settings settings;
     const std::string_view library = words.empty() ? "" : words[0];
     const std::string_view role = words.size() < 2 ? "" : words[1];
-    settings.requests = role == "ask" || role == "answer";
-    settings.receives = role == "answer" || role == "receive";
-    bool good = (library == "posthaste" || library == "nats") &&
-                (settings.requests || settings.receives || role == "send");
+    settings.requests = role == "ask" || role == "answer" || role == "idle";
+    settings.receives = role == "answer" || role == "receive" || role == "idle";
+    bool good =
+        libraries().contains(library) && (settings.requests || settings.receives || role == "send");
     for (std::size_t i = 2; i < words.size(); ++i) {
         good = good && set(settings, words[i]);
     }
-    if (!good || settings.clients == 0 || settings.bytes == 0 ||
-        (role == "send" && settings.clients != 1)) {
+    if (settings.least_bytes == 0) {
+        settings.least_bytes = settings.bytes;
+    }
+    if (!good || !is_possible(settings)) {
         const bool help = library == "--help" || library == "-h";
         std::fputs(kUsage, help ? stdout : stderr);
         return help ? 0 : kUsageError;
     }
-    Load load(settings, library == "nats" ? open_nats : open_posthaste);
+    Load load(settings, libraries().at(library));
     if (settings.receives) {
+        if (role != "idle") {
+            load.serve();
+        }
         load.receive();
     } else {
         load.send();

@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "tools/benchmark/messages/client.h"
+#include "tools/benchmark/messages/clock.h"
 
 namespace message_load {
 namespace {
@@ -26,11 +27,14 @@ Bytes data_of(const natsMsg* message) {
 
 class NatsClient final : public Client {
   public:
-    NatsClient(const Settings& settings, Reader& reader)
+    NatsClient(const Settings& settings, std::size_t /*index*/, Reader& reader)
         : settings_(settings), reader_(reader), subject_(settings.name.c_str()) {
         connect();
         if (settings.receives) {
-            subscribe();
+            subscribe(subject_, settings.to == To::capability, settings.synchronous);
+        } else if (settings.has_event_loop() || (settings.requests && settings.synchronous)) {
+            require(natsInbox_Create(&inbox_));
+            subscribe(inbox_, false, !settings.has_event_loop());
         }
     }
 
@@ -48,14 +52,27 @@ class NatsClient final : public Client {
     bool request(Bytes message) override {
         natsMsg* answer = nullptr;
         const int bytes = static_cast<int>(message.size());
-        if (natsConnection_Request(
-                &answer, connection_, subject_, message.data(), bytes, kTimeoutMs) != NATS_OK) {
+        if (inbox_ != nullptr
+                ? !ask(message) ||
+                      natsSubscription_NextMsg(&answer, subscription_, kTimeoutMs) != NATS_OK
+                : natsConnection_Request(
+                      &answer, connection_, subject_, message.data(), bytes, kTimeoutMs) !=
+                      NATS_OK) {
             return false;
         }
         reader_.read(data_of(answer));
         natsMsg_Destroy(answer);
         return true;
     }
+
+    bool ask(Bytes message) override {
+        const int bytes = static_cast<int>(message.size());
+        return natsConnection_PublishRequest(
+                   connection_, subject_, inbox_, message.data(), bytes) == NATS_OK;
+    }
+
+    // The threads of libnats do the work.
+    void work(std::int64_t until_ns) override { await_readable(kNoDescriptor, until_ns); }
 
     bool send(Bytes message) override { return publish(subject_, message); }
 
@@ -77,29 +94,29 @@ class NatsClient final : public Client {
         if (settings_.io_buffer != 0) {
             require(natsOptions_SetIOBufSize(options, static_cast<int>(settings_.io_buffer)));
         }
-        const bool buffered =
-            !settings_.requests || (settings_.receives && settings_.buffered_replies);
+        const bool buffered = !settings_.requests  ? settings_.rate == 0
+                              : settings_.receives ? settings_.buffered_replies
+                                                   : settings_.buffered_requests;
         require(natsOptions_SetSendAsap(options, !buffered));
         require(natsConnection_Connect(&connection_, options));
         natsOptions_Destroy(options);
     }
 
-    void subscribe() {
+    void subscribe(const char* subject, bool in_group, bool synchronous) {
         const natsMsgHandler handler =
             [](natsConnection*, natsSubscription*, natsMsg* message, void* client) {
                 static_cast<NatsClient*>(client)->take(message);
             };
         natsSubscription** const made = &subscription_;
-        if (settings_.to == To::capability) {
-            require(
-                settings_.synchronous
-                    ? natsConnection_QueueSubscribeSync(made, connection_, subject_, kQueueGroup)
-                    : natsConnection_QueueSubscribe(
-                          made, connection_, subject_, kQueueGroup, handler, this));
+        if (in_group) {
+            require(synchronous
+                        ? natsConnection_QueueSubscribeSync(made, connection_, subject, kQueueGroup)
+                        : natsConnection_QueueSubscribe(
+                              made, connection_, subject, kQueueGroup, handler, this));
         } else {
-            require(settings_.synchronous
-                        ? natsConnection_SubscribeSync(made, connection_, subject_)
-                        : natsConnection_Subscribe(made, connection_, subject_, handler, this));
+            require(synchronous
+                        ? natsConnection_SubscribeSync(made, connection_, subject)
+                        : natsConnection_Subscribe(made, connection_, subject, handler, this));
         }
         require(natsSubscription_SetPendingLimits(subscription_, kNoLimit, kNoLimit));
         require(natsConnection_FlushTimeout(connection_, kTimeoutMs));
@@ -111,7 +128,7 @@ class NatsClient final : public Client {
     }
 
     void take(natsMsg* message) {
-        if (settings_.requests) {
+        if (settings_.requests && settings_.receives) {
             publish(natsMsg_GetReply(message), data_of(message));
         } else {
             reader_.read(data_of(message));
@@ -122,14 +139,12 @@ class NatsClient final : public Client {
     const Settings& settings_;
     Reader& reader_;
     const char* subject_;
+    natsInbox* inbox_ = nullptr;  // for answers, unless natsConnection_Request() gets them
     natsConnection* connection_ = nullptr;
     natsSubscription* subscription_ = nullptr;
 };
 
+const bool kHasNats = add_library<NatsClient>("nats");
+
 }  // namespace
-
-std::unique_ptr<Client> open_nats(const Settings& settings, Reader& reader) {
-    return std::make_unique<NatsClient>(settings, reader);
-}
-
 }  // namespace message_load

@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The back end for libposthaste: ph_agent with its defaults.
+// The back end for libposthaste: ph_agent with its defaults, and ph_sockets for an event loop.
 #include <posthaste.h>
+#include <posthaste_loop.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
 #include <stdexcept>
 
 #include "tools/benchmark/messages/client.h"
+#include "tools/benchmark/messages/clock.h"
 
 namespace message_load {
 namespace {
 
 class PosthasteClient final : public Client {
   public:
-    PosthasteClient(const Settings& settings, Reader& reader)
+    PosthasteClient(const Settings& settings, std::size_t /*index*/, Reader& reader)
         : settings_(settings),
           reader_(reader),
           to_(settings.to == To::all ? ph_to_all(settings.name.c_str())
@@ -24,9 +27,16 @@ class PosthasteClient final : public Client {
         ph_options options{};
         options.capabilities = capabilities.data();
         options.port = static_cast<std::uint16_t>(settings.port);
-        agent_ = ph_open(settings.host.c_str(), &options);
-        if (agent_ == nullptr) {
-            throw std::runtime_error(std::string("ph_open: ") + std::strerror(errno));
+        if (settings.has_event_loop()) {
+            sockets_ = ph_sockets_open(settings.host.c_str(), &options, nullptr, nullptr);
+        } else {
+            agent_ = ph_open(settings.host.c_str(), &options);
+        }
+        if (agent_ == nullptr && sockets_ == nullptr) {
+            throw std::runtime_error(std::string("libposthaste: ") + std::strerror(errno));
+        }
+        if (sockets_ != nullptr && !await_state(PH_REGISTERED)) {
+            throw std::runtime_error("libposthaste: no router has registered the agent");
         }
     }
 
@@ -68,6 +78,28 @@ class PosthasteClient final : public Client {
         return error == PH_OK;
     }
 
+    bool ask(Bytes message) override {
+        has_output_ = true;
+        return ph_core_request(ph_sockets_core(sockets_),
+                               &to_,
+                               message.data(),
+                               message.size(),
+                               std::uint64_t{kTimeoutMs} * 1'000,
+                               now_us()) != 0;
+    }
+
+    void work(std::int64_t until_ns) override {
+        if (has_output_) {
+            do_what_is_due();
+        }
+        const auto wake_us = std::min(due_us_, static_cast<std::uint64_t>(until_ns + 999) / 1'000);
+        if (await_readable(ph_sockets_fd(sockets_), static_cast<std::int64_t>(wake_us) * 1'000)) {
+            ph_sockets_read(sockets_);
+            take_events();
+        }
+        do_what_is_due();
+    }
+
     bool send(Bytes message) override {
         const ph_flags flags = settings_.to == To::all ? PH_ONCE : PH_ACKNOWLEDGE;
         return ph_send(agent_, to_, message.data(), message.size(), flags) == PH_OK;
@@ -75,19 +107,62 @@ class PosthasteClient final : public Client {
 
     bool flush() override { return ph_flush(agent_, kTimeoutMs) == PH_OK; }
 
-    void end() override { ph_end(agent_); }
+    void end() override {
+        if (agent_ != nullptr) {
+            return ph_end(agent_);
+        }
+        ph_core_end(ph_sockets_core(sockets_), now_us());
+        await_state(PH_ENDED);
+    }
 
   private:
+    static std::uint64_t now_us() { return static_cast<std::uint64_t>(now_ns()) / 1'000; }
+
+    bool await_state(ph_state wanted) {
+        const std::int64_t until_ns = now_ns() + ns_of(kTimeoutMs);
+        do_what_is_due();
+        while (state_ != wanted && state_ < PH_REFUSED && now_ns() < until_ns) {
+            work(until_ns);
+        }
+        return state_ == wanted;
+    }
+
+    void do_what_is_due() {
+        do {
+            has_output_ = false;
+            due_us_ = ph_sockets_work(sockets_);
+            take_events();
+        } while (has_output_);
+    }
+
+    void take_events() {
+        ph_event event{};
+        while (ph_core_event(ph_sockets_core(sockets_), &event)) {
+            if (event.kind == PH_STATE) {
+                state_ = event.state;
+            } else if (event.kind == PH_ANSWER && event.error == PH_OK) {
+                reader_.read({event.message->data, event.message->bytes});
+            } else if (event.kind == PH_ANSWER) {
+                reader_.fail();
+            }
+            if (event.message != nullptr) {
+                ph_free(event.message);
+            }
+        }
+    }
+
     const Settings& settings_;
     Reader& reader_;
     ph_address to_;
     ph_agent* agent_ = nullptr;
+    // Instead of the agent, in an event loop.
+    ph_sockets* sockets_ = nullptr;
+    ph_state state_ = PH_NEW;
+    std::uint64_t due_us_ = 0;
+    bool has_output_ = false;
 };
 
+const bool kHasPosthaste = add_library<PosthasteClient>("posthaste");
+
 }  // namespace
-
-std::unique_ptr<Client> open_posthaste(const Settings& settings, Reader& reader) {
-    return std::make_unique<PosthasteClient>(settings, reader);
-}
-
 }  // namespace message_load

@@ -10,25 +10,34 @@ NATS_PY, STAND_IN = "nats.py", "a stand-in for nats.py"
 
 
 class Line(NamedTuple):
-    """A line of the table. Its ratio is above 1 where Posthaste is the faster."""
+    """A line of the table. Its ratio is above 1 where Posthaste is the better."""
     title: str
-    figure: str  # of a Turn: per_second, median_us or p99_us
-    goal: float | None
+    figure: str  # of a Turn
+    goal: float | None = None  # the least ratio
+    bound: float | None = None  # instead of a goal: what Posthaste's own figure must reach
 
 
 class Row(NamedTuple):
-    """One load. It gives one line or two."""
+    """One load. It gives one line or more."""
     name: str
     lines: tuple[Line, ...]
     requests: bool
     to: str = "capability"
     size: int = 100
+    least_size: int = 0  # lengths are spread evenly from this to `size`; 0: all are equal
     senders: int = 1
     receivers: int = 1
     messages: int = 0  # of each sender; 0: it sends for send_ms
+    warm_ms: int = 0  # it sends so much longer, before the measurement begins
     send_ms: int = 400
+    rate: int = 0  # messages a second; 0: as fast as possible
     python: bool = False
-    in_flight: int = 1  # requests of a Python client
+    in_flight: int = 1  # requests of one client
+    servers: int = 1  # senders use the first one, receivers the last
+    one_core: bool = False
+    pause_ms: int = 0  # for which one of the receivers is stopped
+    overload: float = 0  # after the usual load, so many times its rate are offered
+    idle: bool = False  # there is no sender; warm_ms and send_ms pass all the same
 
     @property
     def copies(self) -> int:
@@ -36,32 +45,47 @@ class Row(NamedTuple):
         return self.receivers if self.to == "all" else 1
 
     def titles(self) -> list[str]:
-        return [line.title.format(size=spaced(self.size), count=spaced(self.messages),
-                                  senders=self.senders, receivers=self.receivers,
-                                  in_flight=self.in_flight)
+        size = f"{spaced(self.least_size)} to " * (self.least_size != 0) + spaced(self.size)
+        return [line.title.format(size=size, count=spaced(self.messages), senders=self.senders,
+                                  receivers=spaced(self.receivers), rate=spaced(self.rate),
+                                  in_flight=spaced(self.in_flight), warm=self.warm_ms / 1000,
+                                  pause=self.pause_ms / 1000, overload=self.overload)
                 for line in self.lines]
 
     def with_goal(self, goal: float | None) -> Row:
-        return self._replace(lines=tuple(line._replace(goal=goal) for line in self.lines))
+        """Lines with a bound keep it."""
+        return self._replace(lines=tuple(line if line.bound else line._replace(goal=goal)
+                                         for line in self.lines))
+
+    def applies_to(self, system: str) -> bool:
+        return system == "nats" or not (self.python or self.idle or self.servers > 1)
 
     def nats_ways(self, nats_py: pathlib.Path | None) -> dict[str, tuple[str, ...]]:
         """The options of the clients, by a name. All are measured, and the best one counts."""
         if self.python:
             return {NATS_PY: (f"nats_py={nats_py}",)} if nats_py else {STAND_IN: ()}
         ways: dict[str, tuple[str, ...]] = {"asynchronous": (), "synchronous": ("synchronous=1",)}
-        if self.senders > 1:
-            name, option = "buffered replies", "buffered_replies=1"
-        elif not self.requests or self.size > 32 * KIB:  # the default size of the buffers
-            name, option = "buffers of 256 KiB", f"io_buffer={256 * KIB}"
+        if self.idle or self.pause_ms:  # long rows, in which the way hardly matters
+            return {"synchronous": ways["synchronous"]}
+        if self.in_flight > 1:
+            name, more = "buffered", "buffered_requests=1 buffered_replies=1"
+        elif self.senders > 1:
+            name, more = "buffered replies", "buffered_replies=1"
+        elif not (self.requests or self.rate) or self.size > 32 * KIB:  # the default buffers
+            name, more = "buffers of 256 KiB", f"io_buffer={256 * KIB}"
         else:
             return ways
-        return ways | {f"{way}, {name}": (*options, option) for way, options in ways.items()}
+        return ways | {f"{way}, {name}": (*words, *more.split()) for way, words in ways.items()}
 
 
 def spaced(number: float) -> str:
     return f"{number:,.0f}".replace(",", " ")
 
 
+MIXED = "stream to a capability, {size} bytes"
+WINDOW = "{in_flight} requests in flight, {size} bytes"
+AT_RATE = (Line("{rate} requests a second, median", "median_us"),
+           Line("{rate} requests a second, 99th percentile", "p99_us"))
 ROWS = (
     Row("request", (Line("request and reply, {size} bytes", "median_us", 4),), True),
     Row("many", (Line("{senders} clients, requests", "per_second", 1.5),
@@ -75,6 +99,40 @@ ROWS = (
     Row("1m", (Line("1 MiB each way", "median_us", 1.2),), True, size=KIB * KIB),
     Row("all", (Line("{count} messages at once to {receivers} receivers, copies", "per_second",
                      1.1),), False, "all", receivers=16, messages=50_000),
+    Row("mixed-150", (Line(MIXED, "per_second"),), False, least_size=50, size=150),
+    Row("mixed-1300", (Line(MIXED, "per_second", 1.1),), False, least_size=700, size=1_300),
+    Row("mixed-4k", (Line(MIXED, "per_second", 1.1),), False, least_size=KIB, size=4 * KIB),
+    Row("8k", (Line(MIXED, "per_second", 1),), False, size=8 * KIB),
+    Row("window-32", (Line(WINDOW, "per_second", 4),), True, least_size=50, size=150,
+        warm_ms=50, in_flight=32),
+    Row("window-1024", (Line(WINDOW, "per_second", 1),), True, least_size=50, size=150,
+        warm_ms=50, in_flight=1_024),
+    Row("one-way", (Line("one way, {rate} a second, median", "median_us", 1.2),), False,
+        warm_ms=100, rate=10_000),
+    Row("rate-1000", AT_RATE, True, warm_ms=100, send_ms=600, rate=1_000),
+    Row("rate-10000", (
+        *AT_RATE, Line("{rate} requests a second, processor time of each", "processor_us"),
+        Line("{rate} requests a second, the server's part of that", "server_us")),
+        True, warm_ms=100, rate=10_000),
+    Row("many-warm", (Line("{senders} clients after {warm} s, requests", "per_second", 1.2),
+                      Line("{senders} clients after {warm} s, 99th percentile", "p99_us", 1)),
+        True, senders=400, receivers=8, warm_ms=1_500, send_ms=1_000),
+    Row("cluster", (Line("cluster of three, request and reply", "median_us", 2.5),), True,
+        warm_ms=50, servers=3),
+    Row("cluster-10000", (
+        Line("cluster of three, {rate} requests a second, median", "median_us", 3),),
+        True, warm_ms=100, rate=10_000, servers=3),
+    Row("one-core", (Line("all on one core, {rate} requests a second, median", "median_us", 1.4),),
+        True, warm_ms=100, rate=5_000, one_core=True),
+    Row("paused", (Line("one of {receivers} subscribers pauses for {pause:g} s, longest wait of "
+                        "the others", "longest_us", bound=50_000),),
+        False, "all", receivers=4, warm_ms=100, send_ms=2_200, rate=10_000, pause_ms=2_000),
+    Row("overload", (Line("answers at {overload} times the highest rate, to that rate",
+                          "of_highest", bound=0.9),),
+        True, warm_ms=50, in_flight=1_024, overload=1.2),
+    Row("idle", (Line("{receivers} idle agents, the server's share of a core", "core_share",
+                      bound=0.1),),
+        True, receivers=10_000, warm_ms=10_000, send_ms=10_000, idle=True),
     Row("asyncio", (Line("Python, request and reply", "median_us", 2.5),), True, python=True),
     Row("asyncio-32", (Line("Python, {in_flight} requests in flight", "per_second", 2),), True,
         python=True, in_flight=32),
@@ -88,14 +146,15 @@ ROWS = (
 def quick(row: Row) -> Row:
     """The row with tiny counts."""
     count = 5 if row.requests else 20 if row.to == "all" else 100
-    return row._replace(senders=min(row.senders, 8), messages=count)
+    return row._replace(senders=min(row.senders, 8), receivers=min(row.receivers, 16),
+                        messages=count, warm_ms=0, send_ms=50, pause_ms=min(row.pause_ms, 50))
 
 
 def resized(row: Row, messages: int | None, requests: int | None, size: int | None) -> Row:
     """The row with the counts and the size of the command line. Goals are for the usual ones."""
-    count = row.messages
-    if row.senders == 1 and row.to != "all":
-        count = (requests if row.requests else messages) or count
+    count = requests if row.requests else messages
+    if count and row.senders == 1 and row.to != "all" and not row.idle:
+        row = row._replace(messages=count, warm_ms=0)
     if size is None or size == row.size or row.name not in ("agent", "capability"):
-        return row._replace(messages=count)
-    return row._replace(messages=count, size=size).with_goal(None)
+        return row
+    return row._replace(size=size).with_goal(None)

@@ -1,38 +1,45 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The router and nats-server on loopback, and the limit of socket buffers."""
+"""Starts the routers and the other systems' servers on loopback."""
 from __future__ import annotations
 
+import contextlib
+import http.client
 import pathlib
 import re
 import socket
-import subprocess
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+from benchmark.messages.rows import Row
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
 from lab.router import DRAIN_MS, Router, ini_text
-from lab.socket_routers import socket_port
+from lab.socket_routers import Section, socket_port
 
 HOST = "127.0.0.1"
 LARGE_BUFFER = 4 * 1024 * 1024
 DEFAULT_BUFFER = 212_992  # net.core.rmem_max and wmem_max of Linux, unless they are raised
+# No server may drop the messages of a slow receiver.
 NATS_SETTINGS = f"""listen: "{HOST}:-1"
 max_payload: 16MB
 max_pending: 1GB
 """
+VALKEY_SETTINGS = ("--bind", HOST, "--save", "", "--client-output-buffer-limit", "pubsub 0 0 0")
 
 
 class Server(NamedTuple):
-    library: str  # posthaste or nats
-    port: int
-    pid: int
-    environment: dict[str, str]  # of its clients
-    await_receivers: Callable[[], object] = lambda: None
+    """One process, or a cluster."""
+    library: str  # posthaste, nats, valkey or zeromq
+    senders_port: int
+    receivers_port: int
+    pids: list[int]
+    environment: dict[str, str] = {}  # of its clients
+    # Waits until senders can reach so many receivers of this name.
+    await_receivers: Callable[[str, int], object] = lambda name, count: None
 
     def processor_us(self) -> float:
-        return sum(int(path.read_text().split()[0]) for path in
-                   pathlib.Path(f"/proc/{self.pid}/task").glob("*/schedstat")) / 1e3
+        return sum(int(path.read_text().split()[0]) for pid in self.pids for path in
+                   pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e3
 
 
 def buffer_limit() -> int:
@@ -41,10 +48,18 @@ def buffer_limit() -> int:
                for name in ("rmem_max", "wmem_max"))
 
 
-def free_udp_port() -> int:
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        probe.bind((HOST, 0))
-        return int(probe.getsockname()[1])
+def free_ports(count: int) -> list[int]:
+    """Different ports that are free for both TCP and UDP."""
+    ports: list[int] = []
+    with contextlib.ExitStack() as probes:
+        while len(ports) < count:
+            tcp, udp = (probes.enter_context(socket.socket(socket.AF_INET, kind))
+                        for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM))
+            tcp.bind((HOST, 0))
+            with contextlib.suppress(OSError):
+                udp.bind(tcp.getsockname())
+                ports.append(tcp.getsockname()[1])
+    return ports
 
 
 class DefaultRouter(Router):
@@ -55,44 +70,94 @@ class DefaultRouter(Router):
         self.ini.write_text(ini_text([("system", system), *sections]), encoding="utf-8")
 
 
-def start_router(lab: Laboratory, binary: pathlib.Path, buffer: int) -> Server:
-    port = free_udp_port()
-    name = f"buffers-{buffer}"
+def start_routers(lab: Laboratory, binary: pathlib.Path, buffer: int, row: Row) -> Server:
+    ports = free_ports(4 * row.servers)
+    edge, fabric, gossip, routes = (ports[kind::4] for kind in range(4))
     environment = {"POSTHASTE_SOCKET_BUFFER": str(buffer)}
-    router = DefaultRouter(binary, name, lab.folder / name, [
-        ("dataplane", {"udp_port": port}),
-        ("http", {"listen": "off"}),
-        socket_port("local", "edge", [HOST])])
-    router.environment = environment
-    lab.routers.append(router)
-    router.start()
+    routers = []
+    for number in range(row.servers):
+        name = f"buffers-{buffer}-{number}"
+        sections: list[Section] = [("dataplane", {"udp_port": edge[number]}),
+                                   ("http", {"listen": "off"}),
+                                   socket_port("local", "edge", [HOST])]
+        if row.servers > 1:
+            sections += [socket_port("fabric", "fabric", [HOST], udp_port=fabric[number]),
+                         ("cluster", {"address": HOST, "port": gossip[number],
+                                      "route_port": routes[number],
+                                      "seeds": f"{HOST}:{gossip[0]}"})]
+        router = DefaultRouter(binary, name, lab.folder / name, sections)
+        router.environment = environment
+        lab.routers.append(router)
+        routers.append(router.start())
 
-    def await_receivers() -> None:
-        wait_until(lambda: router.command("show", "capabilities")["waiting"] == 0, 20.0,
-                   "the workers know the providers")
-    return Server("posthaste", port, router.launched().pid, environment, await_receivers)
+    def knows(router: Router, name: str, count: int) -> bool:
+        shown = router.command("show", "capabilities")
+        offered = {each["capability"]: each["available"] for each in shown["capabilities"]}
+        return shown["waiting"] == 0 and (row.to == "agent" or offered.get(name) == count)
+
+    def await_receivers(name: str, count: int) -> None:
+        wait_until(lambda: all(knows(router, name, count) for router in routers), 20.0,
+                   f"the workers know {count} providers")
+
+    wait_until(lambda: all([peer["path"] for peer in router.command("show", "routers")] ==
+                           ["up"] * (row.servers - 1) for router in routers), 20.0,
+               "the paths between the routers are up")
+    return Server("posthaste", edge[0], edge[-1], [router.launched().pid for router in routers],
+                  environment, await_receivers)
 
 
-def start_nats_server(lab: Laboratory) -> Server:
-    settings = lab.folder / "nats-server.conf"
-    settings.write_text(NATS_SETTINGS)
-    port, pid = start_nats(lab, ["nats-server", "--config", settings])
-    return Server("nats", port, pid, {})
+def start_program(lab: Laboratory, command: list[Any], ready: str) -> tuple[re.Match[str], int]:
+    """Waits until the output matches `ready`. Returns the match and the process id."""
+    name = pathlib.Path(command[0]).name
+    log = lab.folder / f"{name}-{len(lab.processes)}.log"
+    with open(log, "wb") as output:
+        server = lab.spawn(command, output)
+
+    def found() -> re.Match[str] | None:
+        if server.poll() is not None:
+            raise RuntimeError(f"{name} ended\n{log.read_text()}")
+        return re.search(ready, log.read_text(), re.S)
+    return wait_until(found, 20.0, f"{name} listens"), server.pid
 
 
 def start_nats(lab: Laboratory, command: list[Any]) -> tuple[int, int]:
     """Waits until nats-server listens. Returns its port and its process id."""
-    log = lab.folder / "nats-server.log"
-    with open(log, "wb") as output:
-        server = lab.spawn(command, output)
-
-    def ready() -> re.Match[str] | None:
-        if server.poll() is not None:
-            raise RuntimeError(f"nats-server ended\n{log.read_text()}")
-        return re.search(r"client connections on \S+:(\d+).*Server is ready", log.read_text(), re.S)
-    return int(wait_until(ready, 20.0, "nats-server listens")[1]), server.pid
+    found, pid = start_program(lab, command, r"client connections on \S+:(\d+).*Server is ready")
+    return int(found[1]), pid
 
 
-def nats_version() -> str:
-    said = subprocess.run(["nats-server", "--version"], capture_output=True, text=True, check=True)
-    return said.stdout.split()[-1].removeprefix("v")
+def start_nats_servers(program: pathlib.Path, lab: Laboratory, row: Row) -> Server:
+    settings = lab.folder / "nats-server.conf"
+    settings.write_text(NATS_SETTINGS)
+    if row.servers == 1:
+        port, pid = start_nats(lab, [program, "--config", settings])
+        return Server("nats", port, port, [pid])
+    monitor, *routes = free_ports(1 + row.servers)
+    ports, pids = zip(*(start_nats(lab, [
+        program, "--config", settings, "--cluster_name", "bench", "--cluster",
+        f"nats://{HOST}:{route}", *(("--http_port", monitor) if route == routes[0] else
+                                    ("--routes", f"nats://{HOST}:{routes[0]}"))])
+        for route in routes))
+
+    def remote_subscriptions() -> str:
+        with contextlib.closing(http.client.HTTPConnection(HOST, monitor, timeout=20)) as first:
+            first.request("GET", "/routez?subs=1")
+            return first.getresponse().read().decode()
+
+    def await_receivers(name: str, _: int) -> None:
+        wait_until(lambda: f'"{name}"' in remote_subscriptions(), 20.0,
+                   "the first nats-server knows the subscription")
+    return Server("nats", ports[0], ports[-1], list(pids), {}, await_receivers)
+
+
+def start_valkey(program: pathlib.Path, lab: Laboratory, row: Row) -> Server:
+    port, = free_ports(1)
+    pid = start_program(lab, [program, "--port", port, "--dir", lab.folder, *VALKEY_SETTINGS],
+                        "Ready to accept connections")[1]
+    return Server("valkey", port, port, [pid])
+
+
+def start_zeromq_proxy(program: pathlib.Path, lab: Laboratory, row: Row) -> Server:
+    pattern = "requests" if row.requests else "all" if row.to == "all" else "stream"
+    found, pid = start_program(lab, [program, pattern, HOST], r":(\d+)\n.*:(\d+)\n")
+    return Server("zeromq", int(found[1]), int(found[2]), [pid])

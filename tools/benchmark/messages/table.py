@@ -7,15 +7,21 @@ import statistics
 from typing import Any, NamedTuple
 
 from benchmark.messages.rows import STAND_IN, Line, Row
-from benchmark.messages.turns import Turn
+from benchmark.messages.turns import FAULTS, Turn
 
-FAULTS = ("lost", "damaged", "repeated", "errors")
-UNITS = {"per_second": ((1e6, "M/s"), (1e3, "k/s"), (1, "/s")),
-         "median_us": ((1e3, "ms"), (1, "us")), "p99_us": ((1e3, "ms"), (1, "us"))}
+TIMES = ((1e3, " ms"), (1, " us"))
+UNITS = {"per_second": ((1e6, " M/s"), (1e3, " k/s"), (1, " /s")),
+         "of_highest": ((0.01, " %"),), "core_share": ((0.01, " %"),)}  # the others are times
+HIGHER_IS_BETTER = ("per_second", "of_highest")
 
 
 def three_digits(value: float) -> str:
     return f"{value:.{0 if value >= 100 else 1 if value >= 10 else 2}f}"
+
+
+def unit_of(figure: str, value: float) -> tuple[float, str]:
+    units = UNITS.get(figure, TIMES)
+    return next((each for each in units if value >= each[0]), units[-1])
 
 
 class Side(NamedTuple):
@@ -33,7 +39,7 @@ class Side(NamedTuple):
     def speed(self) -> float:
         """0: nothing has arrived."""
         median = self.median()
-        return median if self.figure == "per_second" or median == 0 else 1 / median
+        return median if self.figure in HIGHER_IS_BETTER or median == 0 else 1 / median
 
     def total(self, name: str) -> int:
         return sum(getattr(turn, name) for turn in self.turns)
@@ -42,11 +48,10 @@ class Side(NamedTuple):
         return {name: self.total(name) for name in FAULTS if self.total(name)}
 
     def cell(self) -> str:
-        units = UNITS[self.figure]
-        scale, unit = next((each for each in units if self.median() >= each[0]), units[-1])
+        scale, unit = unit_of(self.figure, self.median())
         low, median, high = (three_digits(value / scale) for value in
                              (min(self.values()), self.median(), max(self.values())))
-        parts = [f"{median} {unit}" + (f" ({low} to {high})" if len(self.turns) > 1 else "")]
+        parts = [f"{median}{unit}" + (f" ({low} to {high})" if len(self.turns) > 1 else "")]
         for name, count in self.faults().items():
             whole = f" of {self.total('expected')}" if name == "lost" else ""
             parts.append(f"{count}{whole} {name}")
@@ -68,6 +73,7 @@ class Result(NamedTuple):
     line: Line
     ours: Side
     theirs: Side | None
+    others: dict[str, Side]  # by their systems; they have no ratio
 
     def ratio(self) -> float | None:
         """Rounded down, so that a ratio that misses its goal is not shown as equal to it."""
@@ -80,20 +86,32 @@ class Result(NamedTuple):
         ratio = self.ratio()
         if self.ours.faults():
             return False
+        if (bound := self.line.bound) is not None:
+            median = self.ours.median()
+            return median >= bound if self.line.figure in HIGHER_IS_BETTER else median <= bound
         return None if ratio is None or self.line.goal is None else ratio >= self.line.goal
 
-    def cells(self) -> list[str]:
+    def goal_text(self) -> str:
+        if self.line.bound is None:
+            return "" if self.line.goal is None else f"{self.line.goal:.1f}"
+        scale, unit = unit_of(self.line.figure, self.line.bound)
+        limit = "at least" if self.line.figure in HIGHER_IS_BETTER else "at most"
+        return f"{limit} {self.line.bound / scale:g}{unit}"
+
+    def cells(self, others: list[str]) -> list[str]:
         ratio = self.ratio()
         return [self.title, self.ours.cell(), self.theirs.cell() if self.theirs else "",
                 "" if ratio is None else f"{ratio:.2f}",
-                "" if self.line.goal is None else f"{self.line.goal:.1f}",
-                {None: "", True: "met", False: "missed"}[self.reached()]]
+                self.goal_text(), {None: "", True: "met", False: "missed"}[self.reached()],
+                *(self.others[name].cell() if name in self.others else "" for name in others)]
 
     def for_json(self, rival: str) -> dict[str, Any]:
         return {"row": self.row, "what": self.title, "figure": self.line.figure,
                 "posthaste": self.ours.for_json(),
                 rival: self.theirs.for_json() if self.theirs else None,
-                "ratio": self.ratio(), "goal": self.line.goal, "reached": self.reached()}
+                **{name: side.for_json() for name, side in self.others.items()},
+                "ratio": self.ratio(), "goal": self.line.goal, "bound": self.line.bound,
+                "reached": self.reached()}
 
 
 def best(figure: str, ways: dict[str, list[Turn]]) -> Side | None:
@@ -103,13 +121,16 @@ def best(figure: str, ways: dict[str, list[Turn]]) -> Side | None:
     return sides[-1] if sides else None
 
 
-def results(row: Row, ours: list[Turn], ways: dict[str, list[Turn]]) -> list[Result]:
-    return [Result(row.name, title, line, Side(line.figure, ours), best(line.figure, ways))
+def results(row: Row, ours: list[Turn], ways: dict[str, list[Turn]],
+            others: dict[str, list[Turn]]) -> list[Result]:
+    return [Result(row.name, title, line, Side(line.figure, ours), best(line.figure, ways),
+                   {name: Side(line.figure, turns) for name, turns in others.items()})
             for line, title in zip(row.lines, row.titles())]
 
 
-def markdown(heading: str, rival: str, lines: list[Result]) -> str:
-    rows = [[heading, "posthaste", rival, "speed ratio", "goal", "result"],
-            *(line.cells() for line in lines)]
+def markdown(heading: str, rival: str, others: dict[str, str], lines: list[Result]) -> str:
+    """others: the headings of further columns, by their systems."""
+    rows = [[heading, "posthaste", rival, "speed ratio", "goal", "result", *others.values()],
+            *(line.cells(list(others)) for line in lines)]
     text = [f"| {' | '.join(cells)} |" for cells in rows]
-    return "\n".join([text[0], "|---|---:|---:|---:|---:|---|", *text[1:]])
+    return "\n".join([text[0], "|---|---:|---:|---:|---:|---|" + "---:|" * len(others), *text[1:]])

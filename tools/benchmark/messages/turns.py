@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import select
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -16,30 +17,48 @@ from typing import NamedTuple
 from benchmark.clients.programs import Libraries
 from benchmark.messages.rows import Row
 from benchmark.messages.servers import HOST, Server
+from lab.clock import REAL_CLOCK
 
 TOOLS = pathlib.Path(__file__).resolve().parents[2]
 WAIT_SECONDS = 120
+FAULTS = ("lost", "damaged", "repeated", "errors")
 NUMBERS = itertools.count()  # each turn has a name of its own for its receivers
+IDLE_IN_A_PROCESS = 200  # an agent has several descriptors, and a process may be limited to 1 024
 
 
 class Turn(NamedTuple):
     """A message is a request with its answer, or a copy of a message to all."""
-    per_second: float
-    median_us: float
-    p99_us: float
-    expected: int
-    lost: int
-    damaged: int
-    repeated: int
-    errors: int  # calls of the library that failed
-    server_us: float  # processor time for each message that arrived
-    senders_us: float
-    receivers_us: float
-    sleeps: float  # of the clients' threads, for each message that arrived
+    per_second: float = 0
+    median_us: float = 0
+    p99_us: float = 0
+    longest_us: float = 0
+    expected: int = 0
+    lost: int = 0
+    damaged: int = 0
+    repeated: int = 0
+    errors: int = 0  # calls of the library that failed
+    server_us: float = 0  # processor time for each message that arrived
+    senders_us: float = 0
+    receivers_us: float = 0
+    sleeps: float = 0  # of the clients' threads, for each message that arrived
+    of_highest: float = 0  # under overload: per_second, divided by the rate before
+    core_share: float = 0  # of the server, with idle clients
+
+    @property
+    def processor_us(self) -> float:
+        return self.server_us + self.senders_us + self.receivers_us
+
+    def with_faults_of(self, other: Turn) -> Turn:
+        return self._replace(**{name: getattr(self, name) + getattr(other, name)
+                                for name in ("expected", *FAULTS)})
 
     def text(self) -> str:
-        times = f"median {self.median_us:.1f} us, p99 {self.p99_us:.0f} us, "
-        return (f"{self.per_second:.0f}/s, {times if self.median_us else ''}"
+        if self.core_share:
+            return f"the server has {self.core_share:.4f} of a core"
+        times = (f"median {self.median_us:.1f} us, p99 {self.p99_us:.0f} us, "
+                 f"longest {self.longest_us:.0f} us, ")
+        share = f"{self.of_highest:.2f} of the highest rate, " if self.of_highest else ""
+        return (f"{self.per_second:.0f}/s, {share}{times if self.median_us else ''}"
                 f"{self.lost} of {self.expected} lost, {self.errors} errors; processor us a "
                 f"message: server {self.server_us:.3f}, senders {self.senders_us:.3f}, receivers "
                 f"{self.receivers_us:.3f}; sleeps {self.sleeps:.3f}")
@@ -51,6 +70,7 @@ class Clients:
     def __init__(self, process: subprocess.Popen[bytes], what: str) -> None:
         assert process.stdin is not None and process.stdout is not None
         self.input, self.output, self.what = process.stdin, process.stdout, what
+        self.pid = process.pid
 
     def line(self) -> str:
         if not select.select([self.output], [], [], WAIT_SECONDS)[0]:
@@ -64,20 +84,36 @@ class Clients:
         with contextlib.suppress(BrokenPipeError):  # line() reports that
             self.input.write(f"{line}\n".encode())
 
+    def result(self) -> dict[str, int]:
+        return dict(json.loads(self.line()))
+
+    def hold(self, milliseconds: int) -> None:
+        """Waits until the process has stopped itself, and lets it go on after that time."""
+        REAL_CLOCK.wait_until(lambda: os.waitid(os.P_PID, self.pid, os.WSTOPPED | os.WNOHANG),
+                              what=f"{self.what}: the pause")
+        REAL_CLOCK.let_pass(milliseconds / 1000)
+        os.kill(self.pid, signal.SIGCONT)
+
 
 class Runner(NamedTuple):
     load: pathlib.Path
     libraries: Libraries
     patience_ms: int
+    server: Server
+    options: tuple[str, ...] = ()  # of all clients
 
     @contextlib.contextmanager
-    def clients(self, row: Row, server: Server, role: str, *options: str) -> Iterator[Clients]:
-        program = [str(self.load)]
-        if row.python:
-            program = [sys.executable, "-B", str(TOOLS / "benchmark/asyncio_requests.py")]
-            options += (f"in_flight={row.in_flight}",)
-        command = [*program, server.library, role, f"host={HOST}", f"port={server.port}",
-                   f"to={row.to}", f"bytes={row.size}", *options]
+    def clients(self, row: Row, role: str, **keys: object) -> Iterator[Clients]:
+        server = self.server
+        program = ([sys.executable, "-B", str(TOOLS / "benchmark/asyncio_requests.py")]
+                   if row.python else [str(self.load)])
+        keys |= {"host": HOST, "to": row.to, "bytes": row.size, "least_bytes": row.least_size,
+                 "port": server.senders_port if role in ("ask", "send") else server.receivers_port,
+                 "receivers": row.receivers, "rate": row.rate, "in_flight": row.in_flight,
+                 "count": row.messages, "warm_ms": row.warm_ms, "send_ms": row.send_ms,
+                 "patience_ms": self.patience_ms}
+        command = [*program, server.library, role,
+                   *(f"{key}={value}" for key, value in keys.items()), *self.options]
         environment = {**os.environ, **server.environment, **self.libraries.environment()}
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0,
                               env=environment) as process:
@@ -87,31 +123,68 @@ class Runner(NamedTuple):
             finally:
                 process.kill()
 
-    def turn(self, row: Row, server: Server, options: tuple[str, ...] = ()) -> Turn:
+    def turn(self, row: Row) -> Turn:
+        if row.idle:
+            return self.idle(row)
+        usual = self.exchange(row)
+        if not row.overload or usual.per_second < 1:
+            return usual
+        offered = self.exchange(row._replace(rate=round(row.overload * usual.per_second)))
+        return offered._replace(of_highest=offered.per_second / usual.per_second
+                                ).with_faults_of(usual)
+
+    def exchange(self, row: Row) -> Turn:
         sends, receives = ("ask", "answer") if row.requests else ("send", "receive")
-        with self.clients(row, server, receives, f"name=bench/load{next(NUMBERS)}",
-                          f"clients={row.receivers}", f"patience_ms={self.patience_ms}",
-                          *options) as receivers:
-            name = receivers.line()
-            server.await_receivers()
-            server_us = -server.processor_us()
-            with self.clients(row, server, sends, f"name={name}", f"clients={row.senders}",
-                              f"count={row.messages}", f"send_ms={row.send_ms}",
-                              *options) as senders:
-                there = json.loads(senders.line())
-                receivers.say(there["sent"])
-                here = json.loads(receivers.line())
-                server_us += server.processor_us()
-        return turn_of(row, there, here, server_us)
+        name = f"bench/load{next(NUMBERS)}"
+        with contextlib.ExitStack() as stack:
+            def start(role: str, **keys: object) -> Clients:
+                return stack.enter_context(self.clients(row, role, **keys))
+
+            running = row.receivers - (row.pause_ms != 0)
+            receivers = [start(receives, name=name, clients=running)]
+            if row.pause_ms:
+                receivers.append(start(receives, name=name,
+                                       stop_at=row.rate * row.warm_ms // 1000 + 1))
+            address, *_ = [each.line() for each in receivers]
+            self.server.await_receivers(name, row.receivers)
+            server_us = -self.server.processor_us()
+            senders = start(sends, name=address, clients=row.senders)
+            if row.pause_ms:
+                receivers[1].hold(row.pause_ms)
+            there = senders.result()
+            for each in receivers:
+                each.say(f"{there['sent']} {there['began_ns']}" if row.rate else there["sent"])
+            here, *paused = [each.result() for each in receivers]
+            server_us += self.server.processor_us()
+        done = turn_of(row._replace(receivers=running), there, here, server_us)
+        if paused:
+            done = done.with_faults_of(turn_of(row._replace(receivers=1), there | {"errors": 0},
+                                               paused[0], 0))
+        return done
+
+    def idle(self, row: Row) -> Turn:
+        name = f"bench/load{next(NUMBERS)}"
+        with contextlib.ExitStack() as stack:
+            for first in range(0, row.receivers, IDLE_IN_A_PROCESS):
+                count = min(IDLE_IN_A_PROCESS, row.receivers - first)
+                stack.enter_context(self.clients(row, "idle", name=name, clients=count)).line()
+            REAL_CLOCK.let_pass(row.warm_ms / 1000)
+            began, server_us = REAL_CLOCK.now(), self.server.processor_us()
+            REAL_CLOCK.let_pass(row.send_ms / 1000)
+            share = (self.server.processor_us() - server_us) / 1e6 / (REAL_CLOCK.now() - began)
+            self.server.await_receivers(name, row.receivers)  # none has lost its registration
+        return Turn(core_share=share)
 
 
 def turn_of(row: Row, senders: dict[str, int], receivers: dict[str, int], server_us: float) -> Turn:
     arrived = senders if row.requests else receivers
     expected = senders["sent"] * row.copies
     count = max(arrived["received"], 1)
+    measured_ns = arrived["last_ns"] - senders["began_ns"] - row.requests * row.warm_ms * 1_000_000
     return Turn(
-        per_second=arrived["received"] * 1e9 / max(arrived["last_ns"] - senders["began_ns"], 1),
-        median_us=senders["median_ns"] / 1e3, p99_us=senders["p99_ns"] / 1e3, expected=expected,
+        per_second=(arrived["received"] - arrived["early"]) * 1e9 / max(measured_ns, 1),
+        median_us=arrived["median_ns"] / 1e3, p99_us=arrived["p99_ns"] / 1e3,
+        longest_us=arrived["longest_ns"] / 1e3, expected=expected,
         lost=expected - arrived["received"], damaged=arrived["damaged"],
         repeated=arrived["repeated"], errors=senders["errors"], server_us=server_us / count,
         senders_us=senders["processor_us"] / count, receivers_us=receivers["processor_us"] / count,
