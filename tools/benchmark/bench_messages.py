@@ -21,7 +21,8 @@ Processor time is that of all processes, with the load's own. Four rows have mor
   overload    A turn first measures the highest rate, with 1 024 requests in flight. The rate under
               overload is timed until the last answer.
   idle        The agents settle for 10 s, and are measured for 10 s, which covers their heartbeats.
-              There is one turn, and only in the first table. It needs up to 20 000 threads.
+              They are in event loops. There is one turn, and only in the first table. libnats needs
+              20 000 threads.
 
 Each message has a number, and a length and contents that depend on it. Receivers compare every
 byte. A cell names lost, repeated and damaged messages and failed calls, summed over its turns. Any

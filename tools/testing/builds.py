@@ -86,7 +86,10 @@ PYTHON_SUITE = "python"
 # What only slow and timed tests run.
 BENCH = "tools/benchmark/posthaste-bench"
 BENCHMARKS = (BENCH, "tools/benchmark/forward-worker", "tools/benchmark/request-timer",
-              "tools/benchmark/messages/message-load", "tools/benchmark/client-agents",
+              "tools/benchmark/messages/message-load",
+              "tools/benchmark/messages/message-load-valkey",
+              "tools/benchmark/messages/message-load-zeromq",
+              "tools/benchmark/messages/zeromq-proxy", "tools/benchmark/client-agents",
               "tools/benchmark/path-relay", "tools/benchmark/crowd/posthaste-crowd",
               "tools/benchmark/crowd/crowd-peer")
 SLOW_SUITES = ("benchmark", "slow")

@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "tools/benchmark/messages/clock.h"
+
 namespace message_load {
 
 using Bytes = std::span<const std::uint8_t>;
@@ -24,6 +26,7 @@ struct Settings {
     To to = To::capability;
     bool requests = false;  // the clients ask and answer
     bool receives = false;
+    bool idle = false;  // receivers that get nothing
     std::size_t clients = 1;
     std::size_t receivers = 1;  // in all processes
     std::size_t bytes = 100;
@@ -43,8 +46,10 @@ struct Settings {
 
     std::size_t duration_ms() const { return warm_ms + send_ms; }
 
-    // The client uses ask() and work() instead of request().
-    bool has_event_loop() const { return requests && !receives && (rate != 0 || in_flight > 1); }
+    // The client uses ask() and work() instead of request() and serve().
+    bool has_event_loop() const {
+        return idle || (requests && !receives && (rate != 0 || in_flight > 1));
+    }
 };
 
 constexpr int kTimeoutMs = 20'000;  // of a request or a flush
@@ -77,6 +82,11 @@ class Client {
     virtual bool send(Bytes message) = 0;
     virtual bool flush() = 0;
     virtual void end() = 0;
+
+    // An idle client needs work() when this is readable, and at that time.
+    virtual int descriptor() const { return kNoDescriptor; }
+
+    virtual std::int64_t due_ns() const { return kNever; }
 };
 
 // `index`: of the client in its process.

@@ -11,6 +11,7 @@
 namespace message_load {
 
 constexpr std::int64_t kSecondNs = 1'000'000'000;
+constexpr std::int64_t kNever = INT64_MAX;
 constexpr int kNoDescriptor = -1;
 
 inline std::int64_t now_ns() {

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // message-load: the senders and receivers of `tools/bench messages`, with any client library.
+#include <sys/epoll.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <chrono>
 #include <condition_variable>
@@ -29,7 +32,7 @@ LIBRARY is posthaste or nats; in message-load-valkey and message-load-zeromq it 
 Each client has a thread, and an agent or a connection. The result is a line of JSON.
 `answer` and `receive` first print the name for the senders. They end after a line on standard
 input, which says how many messages each receiver should get, and with a rate also the sender's
-began_ns. `idle` is like `answer`, but its clients have no thread and take no message.
+began_ns. `idle` is like `answer`, but its clients share an event loop, and get no message.
 
   host=, port=        of the server (127.0.0.1, the library's default)
   to=                 agent, capability or all (capability)
@@ -96,16 +99,16 @@ class Load {
         }
     }
 
-    void serve() {
-        for (const auto& party : parties_) {
-            threads_.emplace_back([&party] { party->client().serve(); });
-        }
-    }
-
     void receive() {
+        for (std::size_t i = 0; i < parties_.size() && !settings_.idle; ++i) {
+            threads_.emplace_back([this, i] { parties_[i]->client().serve(); });
+        }
         begin();
         std::printf("%s\n", parties_.front()->client().address().c_str());
         std::fflush(stdout);
+        if (settings_.idle) {
+            work_until_input();
+        }
         long long each = 0;
         long long sender_began_ns = 0;
         if (std::scanf("%lld", &each) == 1 && !settings_.requests &&
@@ -129,6 +132,41 @@ class Load {
     void begin() {
         before_ = Usage::now();
         began_ns_ = now_ns();
+    }
+
+    // Thousands of threads that wake for heartbeats would take the server's processor time.
+    void work_until_input() {
+        const int set = epoll_create1(EPOLL_CLOEXEC);
+        const auto watch = [set](int descriptor, Client* client) {
+            epoll_event readable{EPOLLIN, {client}};
+            return epoll_ctl(set, EPOLL_CTL_ADD, descriptor, &readable) == 0;
+        };
+        for (const auto& party : parties_) {
+            watch(party->client().descriptor(), &party->client());
+        }
+        for (bool goes_on = watch(STDIN_FILENO, nullptr); goes_on;) {
+            const std::int64_t now = now_ns();
+            std::int64_t due_ns = now + kSecondNs;
+            for (const auto& party : parties_) {
+                if (party->client().due_ns() <= now) {
+                    party->client().work(now);
+                }
+                due_ns = std::min(due_ns, party->client().due_ns());
+            }
+            std::array<epoll_event, 64> events{};
+            const auto wait_ms =
+                static_cast<int>(std::max<std::int64_t>(due_ns - now, 0) / ns_of(1) + 1);
+            const int count = std::max(epoll_wait(set, events.data(), events.size(), wait_ms), 0);
+            for (const epoll_event& event :
+                 std::span(events.data(), static_cast<std::size_t>(count))) {
+                if (event.data.ptr == nullptr) {
+                    goes_on = false;
+                } else {
+                    static_cast<Client*>(event.data.ptr)->work(now);
+                }
+            }
+        }
+        close(set);
     }
 
     void join() {
@@ -267,8 +305,9 @@ int run(const std::vector<std::string_view>& words) {
     Settings settings;
     const std::string_view library = words.empty() ? "" : words[0];
     const std::string_view role = words.size() < 2 ? "" : words[1];
-    settings.requests = role == "ask" || role == "answer" || role == "idle";
-    settings.receives = role == "answer" || role == "receive" || role == "idle";
+    settings.idle = role == "idle";
+    settings.requests = role == "ask" || role == "answer" || settings.idle;
+    settings.receives = role == "answer" || role == "receive" || settings.idle;
     bool good =
         libraries().contains(library) && (settings.requests || settings.receives || role == "send");
     for (std::size_t i = 2; i < words.size(); ++i) {
@@ -284,9 +323,6 @@ int run(const std::vector<std::string_view>& words) {
     }
     Load load(settings, libraries().at(library));
     if (settings.receives) {
-        if (role != "idle") {
-            load.serve();
-        }
         load.receive();
     } else {
         load.send();

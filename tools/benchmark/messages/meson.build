@@ -18,3 +18,23 @@ executable(
   override_options: usual_optimization,
   build_by_default: false,
 )
+foreach source, library : {'valkey_client.cpp': '-lhiredis', 'zeromq_client.cpp': '-lzmq'}
+  executable(
+    'message-load-' + source.split('_')[0],
+    source,
+    include_directories: root,
+    dependencies: threads,
+    link_with: message_load,
+    link_args: [library],
+    override_options: usual_optimization,
+    build_by_default: false,
+  )
+endforeach
+executable(
+  'zeromq-proxy',
+  'zeromq_proxy.cpp',
+  include_directories: root,
+  link_args: ['-lzmq'],
+  override_options: usual_optimization,
+  build_by_default: false,
+)

@@ -41,7 +41,7 @@ class PosthasteClient final : public Client {
     }
 
     std::string address() const override {
-        if (settings_.to != To::agent) {
+        if (settings_.to != To::agent || agent_ == nullptr) {
             return settings_.name;
         }
         const ph_id id = ph_agent_id(agent_);
@@ -92,8 +92,7 @@ class PosthasteClient final : public Client {
         if (has_output_) {
             do_what_is_due();
         }
-        const auto wake_us = std::min(due_us_, static_cast<std::uint64_t>(until_ns + 999) / 1'000);
-        if (await_readable(ph_sockets_fd(sockets_), static_cast<std::int64_t>(wake_us) * 1'000)) {
+        if (await_readable(descriptor(), std::min(due_ns(), until_ns))) {
             ph_sockets_read(sockets_);
             take_events();
         }
@@ -113,6 +112,12 @@ class PosthasteClient final : public Client {
         }
         ph_core_end(ph_sockets_core(sockets_), now_us());
         await_state(PH_ENDED);
+    }
+
+    int descriptor() const override { return ph_sockets_fd(sockets_); }
+
+    std::int64_t due_ns() const override {
+        return due_us_ < kNever / 1'000 ? static_cast<std::int64_t>(due_us_) * 1'000 : kNever;
     }
 
   private:

@@ -75,14 +75,15 @@ class Row(NamedTuple):
             name, more = "buffers of 256 KiB", f"io_buffer={256 * KIB}"
         else:
             return ways
-        return ways | {f"{way}, {name}": (*words, *more.split()) for way, words in ways.items()}
+        further = {f"{way}, {name}": (*words, *more.split()) for way, words in ways.items()}
+        return further if self.overload else ways | further  # buffers give the highest rate
 
 
 def spaced(number: float) -> str:
     return f"{number:,.0f}".replace(",", " ")
 
 
-MIXED = "stream to a capability, {size} bytes"
+STREAM = "stream to a capability, {size} bytes"
 WINDOW = "{in_flight} requests in flight, {size} bytes"
 AT_RATE = (Line("{rate} requests a second, median", "median_us"),
            Line("{rate} requests a second, 99th percentile", "p99_us"))
@@ -94,15 +95,15 @@ ROWS = (
     Row("agent", (Line("stream to an agent, {size} bytes", "per_second", 3.5),), False, "agent"),
     Row("agent-1300", (Line("stream to an agent, {size} bytes", "per_second", 1.3),), False,
         "agent", size=1_300),
-    Row("capability", (Line("stream to a capability, {size} bytes", "per_second", 1.5),), False),
+    Row("capability", (Line(STREAM, "per_second", 1.5),), False),
     Row("64k", (Line("64 KiB each way", "median_us", 1.2),), True, size=64 * KIB),
     Row("1m", (Line("1 MiB each way", "median_us", 1.2),), True, size=KIB * KIB),
     Row("all", (Line("{count} messages at once to {receivers} receivers, copies", "per_second",
                      1.1),), False, "all", receivers=16, messages=50_000),
-    Row("mixed-150", (Line(MIXED, "per_second"),), False, least_size=50, size=150),
-    Row("mixed-1300", (Line(MIXED, "per_second", 1.1),), False, least_size=700, size=1_300),
-    Row("mixed-4k", (Line(MIXED, "per_second", 1.1),), False, least_size=KIB, size=4 * KIB),
-    Row("8k", (Line(MIXED, "per_second", 1),), False, size=8 * KIB),
+    Row("mixed-150", (Line(STREAM, "per_second"),), False, least_size=50, size=150),
+    Row("mixed-1300", (Line(STREAM, "per_second", 1.1),), False, least_size=700, size=1_300),
+    Row("mixed-4k", (Line(STREAM, "per_second", 1.1),), False, least_size=KIB, size=4 * KIB),
+    Row("8k", (Line(STREAM, "per_second", 1),), False, size=8 * KIB),
     Row("window-32", (Line(WINDOW, "per_second", 4),), True, least_size=50, size=150,
         warm_ms=50, in_flight=32),
     Row("window-1024", (Line(WINDOW, "per_second", 1),), True, least_size=50, size=150,
@@ -114,8 +115,8 @@ ROWS = (
         *AT_RATE, Line("{rate} requests a second, processor time of each", "processor_us"),
         Line("{rate} requests a second, the server's part of that", "server_us")),
         True, warm_ms=100, rate=10_000),
-    Row("many-warm", (Line("{senders} clients after {warm} s, requests", "per_second", 1.2),
-                      Line("{senders} clients after {warm} s, 99th percentile", "p99_us", 1)),
+    Row("many-warm", (Line("{senders} clients after {warm:g} s, requests", "per_second", 1.2),
+                      Line("{senders} clients after {warm:g} s, 99th percentile", "p99_us", 1)),
         True, senders=400, receivers=8, warm_ms=1_500, send_ms=1_000),
     Row("cluster", (Line("cluster of three, request and reply", "median_us", 2.5),), True,
         warm_ms=50, servers=3),
@@ -145,7 +146,7 @@ ROWS = (
 
 def quick(row: Row) -> Row:
     """The row with tiny counts."""
-    count = 5 if row.requests else 20 if row.to == "all" else 100
+    count = 5 if row.requests and row.in_flight == 1 else 20 if row.to == "all" else 100
     return row._replace(senders=min(row.senders, 8), receivers=min(row.receivers, 16),
                         messages=count, warm_ms=0, send_ms=50, pause_ms=min(row.pause_ms, 50))
 

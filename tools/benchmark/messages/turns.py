@@ -165,14 +165,19 @@ class Runner(NamedTuple):
     def idle(self, row: Row) -> Turn:
         name = f"bench/load{next(NUMBERS)}"
         with contextlib.ExitStack() as stack:
+            processes = []
             for first in range(0, row.receivers, IDLE_IN_A_PROCESS):
                 count = min(IDLE_IN_A_PROCESS, row.receivers - first)
-                stack.enter_context(self.clients(row, "idle", name=name, clients=count)).line()
+                processes.append(stack.enter_context(self.clients(row, "idle", name=name,
+                                                                  clients=count)))
+                processes[-1].line()
             REAL_CLOCK.let_pass(row.warm_ms / 1000)
             began, server_us = REAL_CLOCK.now(), self.server.processor_us()
             REAL_CLOCK.let_pass(row.send_ms / 1000)
             share = (self.server.processor_us() - server_us) / 1e6 / (REAL_CLOCK.now() - began)
             self.server.await_receivers(name, row.receivers)  # none has lost its registration
+            for each in processes:
+                each.say(0)  # they end side by side
         return Turn(core_share=share)
 
 
