@@ -94,8 +94,8 @@ def test_valkey_and_zeromq_count_every_message_in_both_tables(bench):
     assert len(figures["versions"]) == 2 and figures["nats_server"] is None
     assert [each["socket_buffer"] for each in figures["tables"]] == bench_messages.buffers_of(
         "both", servers.buffer_limit())
-    for each in figures["tables"]:
-        assert len(each["lines"]) == 5
+    for each, count in zip(figures["tables"], (5, 4)):
+        assert len(each["lines"]) == count
         for line in each["lines"]:
             assert_complete(line, "valkey", "zeromq")
 

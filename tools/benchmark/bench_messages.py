@@ -5,11 +5,10 @@
 The router has one socket port, and it and its clients have default settings. messages/rows.py has
 the loads. Needs no root.
 
-Each row has new servers, which take turns. A turn starts one process of receivers and one of
-senders, with a thread for each client. A rate is timed from the first call of a sender, or the end
-of the warm-up, until the last message has reached a receiving program. A cell has the median and
-the range, and the speed ratio is that of the medians of Posthaste and NATS. A goal with a unit is
-for Posthaste's own figure.
+The systems take turns. A turn starts one process of receivers and one of senders, with a thread for
+each client. A rate is timed from the first call of a sender, or the end of the warm-up, until the
+last message has reached a receiving program. A cell has the median and the range, and the speed
+ratio is that of the medians of Posthaste and NATS. A goal with a unit is for Posthaste's figure.
 
 At a fixed rate, a message's time counts from when it was planned, so a stall delays all that were
 due in it. Such requests, and several in flight, come from one event loop: ph_sockets for Posthaste.
@@ -21,8 +20,7 @@ Processor time is that of all processes, with the load's own. Four rows have mor
   overload    A turn first measures the highest rate, with 1 024 requests in flight. The rate under
               overload is timed until the last answer.
   idle        The agents settle for 10 s, and are measured for 10 s, which covers their heartbeats.
-              They are in event loops. There is one turn, and only in the first table. libnats needs
-              20 000 threads.
+              They are in event loops. There is one turn. libnats needs 20 000 threads.
 
 Each message has a number, and a length and contents that depend on it. Receivers compare every
 byte. A cell names lost, repeated and damaged messages and failed calls, summed over its turns. Any
@@ -41,11 +39,12 @@ names the folder of its source, a clone of nats-io/nats.py. Without it they use 
 say so, and have no goal.
 
 With --earlier, the clients of an earlier release take the place of NATS, through the same router.
-Each goal for a ratio is then 1.
+Each goal for a ratio is then 1. The row idle has only the present clients.
 
 POSTHASTE_SOCKET_BUFFER sets the buffers of the router and its clients. TCP sizes its buffers
-itself, so both tables have the same turns of the other systems. If net.core.rmem_max or wmem_max is
-below 4 MiB, the heading has the size that the machine allows.
+itself, so both tables have the same turns of the other systems. Rows at a fixed rate, and idle, are
+only in the first table. If net.core.rmem_max or wmem_max is below 4 MiB, the heading has the size
+that the machine allows.
 
 In JSON, `tables` has each line with its turns, losses, processor times and the way of NATS. `goal`
 is for the ratio, and `bound` for Posthaste's figure. `versions` has those of the other systems.
@@ -56,6 +55,7 @@ from __future__ import annotations
 import argparse
 import collections
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -189,71 +189,78 @@ def rivals_of(options: argparse.Namespace) -> dict[str, rivals.Rival]:
 
 
 @contextlib.contextmanager
-def cores_of(row: rows.Row) -> Iterator[None]:
+def on_cores(only_one: bool) -> Iterator[None]:
     """Servers and clients that start meanwhile inherit them."""
     cores = os.sched_getaffinity(0)
-    os.sched_setaffinity(0, {max(cores)} if row.one_core else cores)
+    os.sched_setaffinity(0, {max(cores)} if only_one else cores)
     try:
         yield
     finally:
         os.sched_setaffinity(0, cores)
 
 
-def measure_row(lab: Laboratory, options: argparse.Namespace, row: rows.Row, buffers: list[int],
-                systems: dict[str, rivals.Rival], earlier: Libraries | None) -> Tables:
-    def runner(load: pathlib.Path, server: servers.Server) -> Runner:
-        return Runner(load, Libraries(ROOT / "tools/client", options.library),
-                      1000 * options.patience, server)
-
-    def turn(who: str, of: Runner) -> Turn:
-        done = of.turn(row)
+def measure_row(options: argparse.Namespace, row: rows.Row, routers: dict[int, servers.Server],
+                others: dict[str, tuple[pathlib.Path, servers.Server]],
+                earlier: Libraries | None) -> Tables:
+    """others: the clients' program and the server of each other system."""
+    def turn(who: str, load: pathlib.Path, server: servers.Server, words: tuple[str, ...] = (),
+             libraries: Libraries = Libraries(ROOT / "tools/client", options.library)) -> Turn:
+        done = Runner(load, libraries, 1000 * options.patience, server, words).turn(row)
         if options.verbose:
             print(f"{row.name}, {who}: {done.text()}", file=sys.stderr)
         return done
 
-    routers = {buffer: runner(options.load, servers.start_routers(lab, options.router, buffer, row))
-               for buffer in buffers}
-    others = {name: runner(system.load, system.start(lab, row))
-              for name, system in systems.items() if row.applies_to(name)}
-    nats = others.pop("nats", None)
-    ways = {way: nats._replace(options=words)
-            for way, words in row.nats_ways(options.nats_py).items()} if nats else {}
+    ways = row.nats_ways(options.nats_py) if "nats" in others else {}
     ours: dict[int, list[Turn]] = collections.defaultdict(list)
     of_earlier: dict[int, list[Turn]] = collections.defaultdict(list)
     of_nats: dict[str, list[Turn]] = {way: [] for way in ways}
-    of_others: dict[str, list[Turn]] = {name: [] for name in others}
+    of_others: dict[str, list[Turn]] = {name: [] for name in others if name != "nats"}
     for number in range(1 if row.idle else options.repeat):
         if number == TURNS_OF_ALL_WAYS:
             sides = (table.best(line.figure, of_nats) for line in row.lines)
             of_nats = {side.way: side.turns for side in sides if side}
         for buffer, router in routers.items():
-            ours[buffer].append(turn(f"posthaste, {size_text(buffer)}", router))
+            ours[buffer].append(turn(f"posthaste, {size_text(buffer)}", options.load, router))
             if earlier:
-                of_earlier[buffer].append(turn(f"earlier, {size_text(buffer)}",
-                                               router._replace(libraries=earlier)))
+                of_earlier[buffer].append(turn(f"earlier, {size_text(buffer)}", options.load,
+                                               router, libraries=earlier))
         for way, turns in of_nats.items():
-            turns.append(turn(f"nats-server, {way}", ways[way]))
+            turns.append(turn(f"nats-server, {way}", *others["nats"], ways[way]))
         for name, turns in of_others.items():
-            turns.append(turn(name, others[name]))
+            turns.append(turn(name, *others[name]))
     return {buffer: table.results(row, turns, {"": of_earlier[buffer]} if earlier else of_nats,
                                   of_others) for buffer, turns in ours.items()}
 
 
-def measure(options: argparse.Namespace, systems: dict[str, rivals.Rival],
-            earlier: Libraries | None) -> Tables:
-    buffers = buffers_of(options.buffers, servers.buffer_limit())
-    tables: Tables = collections.defaultdict(list)
+def chosen_rows(options: argparse.Namespace) -> Iterator[rows.Row]:
     for usual in rows.ROWS:
         if options.only and usual.name not in options.only:
             continue
         row = rows.resized(rows.quick(usual) if options.quick else usual, options.messages,
                            options.requests, options.bytes)
-        if earlier or row.python and not options.nats_py:
-            row = row.with_goal(1 if earlier else None)
-        with cores_of(row), Laboratory(options.build) as lab:
-            for buffer, lines in measure_row(lab, options, row, buffers[:1 if row.idle else None],
-                                             systems, earlier).items():
-                tables[buffer] += lines
+        if options.earlier or row.python and not options.nats_py:
+            row = row.with_goal(1 if options.earlier else None)
+        yield row
+
+
+def measure(options: argparse.Namespace, systems: dict[str, rivals.Rival],
+            earlier: Libraries | None) -> Tables:
+    """Routers take long to start, so rows share them where they can."""
+    buffers = buffers_of(options.buffers, servers.buffer_limit())
+    tables: Tables = collections.defaultdict(list)
+    for (count, one_core, idle), group in itertools.groupby(
+            chosen_rows(options), lambda row: (row.servers, row.one_core, row.idle)):
+        with on_cores(one_core), Laboratory(options.build) as lab:
+            routers = {buffer: servers.start_routers(lab, options.router, buffer, count)
+                       for buffer in buffers[:1 if idle else None]}
+            for row in group:
+                with Laboratory(options.build) as of_row:
+                    others = {name: (system.load, system.start(of_row, row))
+                              for name, system in systems.items() if row.applies_to(name)}
+                    ours = {buffers[0]: routers[buffers[0]]} if row.rate else routers
+                    lines = measure_row(options, row, ours, others, None if idle else earlier)
+                for buffer in lines:
+                    tables[buffer] += lines[buffer]
     return tables
 
 

@@ -34,7 +34,7 @@ class Server(NamedTuple):
     receivers_port: int
     pids: list[int]
     environment: dict[str, str] = {}  # of its clients
-    # Waits until senders can reach so many receivers of this name.
+    # Waits until senders can reach so many providers of this name.
     await_receivers: Callable[[str, int], object] = lambda name, count: None
 
     def processor_us(self) -> float:
@@ -70,17 +70,17 @@ class DefaultRouter(Router):
         self.ini.write_text(ini_text([("system", system), *sections]), encoding="utf-8")
 
 
-def start_routers(lab: Laboratory, binary: pathlib.Path, buffer: int, row: Row) -> Server:
-    ports = free_ports(4 * row.servers)
+def start_routers(lab: Laboratory, binary: pathlib.Path, buffer: int, count: int) -> Server:
+    ports = free_ports(4 * count)
     edge, fabric, gossip, routes = (ports[kind::4] for kind in range(4))
     environment = {"POSTHASTE_SOCKET_BUFFER": str(buffer)}
     routers = []
-    for number in range(row.servers):
+    for number in range(count):
         name = f"buffers-{buffer}-{number}"
         sections: list[Section] = [("dataplane", {"udp_port": edge[number]}),
                                    ("http", {"listen": "off"}),
                                    socket_port("local", "edge", [HOST])]
-        if row.servers > 1:
+        if count > 1:
             sections += [socket_port("fabric", "fabric", [HOST], udp_port=fabric[number]),
                          ("cluster", {"address": HOST, "port": gossip[number],
                                       "route_port": routes[number],
@@ -90,17 +90,17 @@ def start_routers(lab: Laboratory, binary: pathlib.Path, buffer: int, row: Row) 
         lab.routers.append(router)
         routers.append(router.start())
 
-    def knows(router: Router, name: str, count: int) -> bool:
+    def knows(router: Router, name: str, providers: int) -> bool:
         shown = router.command("show", "capabilities")
         offered = {each["capability"]: each["available"] for each in shown["capabilities"]}
-        return shown["waiting"] == 0 and (row.to == "agent" or offered.get(name) == count)
+        return shown["waiting"] == 0 and offered.get(name, 0) == providers
 
-    def await_receivers(name: str, count: int) -> None:
-        wait_until(lambda: all(knows(router, name, count) for router in routers), 20.0,
-                   f"the workers know {count} providers")
+    def await_receivers(name: str, providers: int) -> None:
+        wait_until(lambda: all(knows(router, name, providers) for router in routers), 20.0,
+                   f"the workers know {providers} providers")
 
     wait_until(lambda: all([peer["path"] for peer in router.command("show", "routers")] ==
-                           ["up"] * (row.servers - 1) for router in routers), 20.0,
+                           ["up"] * (count - 1) for router in routers), 20.0,
                "the paths between the routers are up")
     return Server("posthaste", edge[0], edge[-1], [router.launched().pid for router in routers],
                   environment, await_receivers)
@@ -133,11 +133,14 @@ def start_nats_servers(program: pathlib.Path, lab: Laboratory, row: Row) -> Serv
         port, pid = start_nats(lab, [program, "--config", settings])
         return Server("nats", port, port, [pid])
     monitor, *routes = free_ports(1 + row.servers)
-    ports, pids = zip(*(start_nats(lab, [
-        program, "--config", settings, "--cluster_name", "bench", "--cluster",
-        f"nats://{HOST}:{route}", *(("--http_port", monitor) if route == routes[0] else
-                                    ("--routes", f"nats://{HOST}:{routes[0]}"))])
-        for route in routes))
+    ports, pids = [], []
+    for route in routes:
+        more = (["--http_port", str(monitor)] if route == routes[0] else
+                ["--routes", f"nats://{HOST}:{routes[0]}"])
+        port, pid = start_nats(lab, [program, "--config", settings, "--cluster_name", "bench",
+                                     "--cluster", f"nats://{HOST}:{route}", *more])
+        ports.append(port)
+        pids.append(pid)
 
     def remote_subscriptions() -> str:
         with contextlib.closing(http.client.HTTPConnection(HOST, monitor, timeout=20)) as first:
@@ -147,7 +150,7 @@ def start_nats_servers(program: pathlib.Path, lab: Laboratory, row: Row) -> Serv
     def await_receivers(name: str, _: int) -> None:
         wait_until(lambda: f'"{name}"' in remote_subscriptions(), 20.0,
                    "the first nats-server knows the subscription")
-    return Server("nats", ports[0], ports[-1], list(pids), {}, await_receivers)
+    return Server("nats", ports[0], ports[-1], pids, {}, await_receivers)
 
 
 def start_valkey(program: pathlib.Path, lab: Laboratory, row: Row) -> Server:

@@ -70,7 +70,7 @@ class Clients:
     def __init__(self, process: subprocess.Popen[bytes], what: str) -> None:
         assert process.stdin is not None and process.stdout is not None
         self.input, self.output, self.what = process.stdin, process.stdout, what
-        self.pid = process.pid
+        self.pid, self.kill = process.pid, process.kill
 
     def line(self) -> str:
         if not select.select([self.output], [], [], WAIT_SECONDS)[0]:
@@ -146,7 +146,7 @@ class Runner(NamedTuple):
                 receivers.append(start(receives, name=name,
                                        stop_at=row.rate * row.warm_ms // 1000 + 1))
             address, *_ = [each.line() for each in receivers]
-            self.server.await_receivers(name, row.receivers)
+            self.server.await_receivers(name, 0 if row.to == "agent" else row.receivers)
             server_us = -self.server.processor_us()
             senders = start(sends, name=address, clients=row.senders)
             if row.pause_ms:
@@ -165,19 +165,17 @@ class Runner(NamedTuple):
     def idle(self, row: Row) -> Turn:
         name = f"bench/load{next(NUMBERS)}"
         with contextlib.ExitStack() as stack:
-            processes = []
             for first in range(0, row.receivers, IDLE_IN_A_PROCESS):
                 count = min(IDLE_IN_A_PROCESS, row.receivers - first)
-                processes.append(stack.enter_context(self.clients(row, "idle", name=name,
-                                                                  clients=count)))
-                processes[-1].line()
-            REAL_CLOCK.let_pass(row.warm_ms / 1000)
+                clients = stack.enter_context(self.clients(row, "idle", name=name, clients=count))
+                stack.callback(clients.kill)  # to deregister would take many seconds
+                clients.line()
+            if self.server.library == "posthaste":  # the router changes the heartbeats' interval
+                REAL_CLOCK.let_pass(row.warm_ms / 1000)
             began, server_us = REAL_CLOCK.now(), self.server.processor_us()
             REAL_CLOCK.let_pass(row.send_ms / 1000)
             share = (self.server.processor_us() - server_us) / 1e6 / (REAL_CLOCK.now() - began)
             self.server.await_receivers(name, row.receivers)  # none has lost its registration
-            for each in processes:
-                each.say(0)  # they end side by side
         return Turn(core_share=share)
 
 
