@@ -25,7 +25,11 @@ class Member(Process):
         self.frames = None  # a list: its client is an earlier one, whose program gets each frame
         self.overflows = 0
         self.damage = 0.0
+        self.checks = True  # that its messages are those of send()
+        self.taken = 0
         self.sent = []
+        self.sent_at = []
+        self.longest_wait = 0.0  # of a message, from its sending
         self.last_at = math.inf
         super().__init__(*arguments)
 
@@ -61,12 +65,14 @@ class Member(Process):
         for size in sizes:
             number = 100_000 * self.world.processes.index(self) + len(self.sent)
             self.sent.append(data_of(number, size) + ending)
+            self.sent_at.append(self.clock.now)
             self.core.send_to_all(NAME, self.sent[-1], self.clock.now)
         self._settle()
 
     def _handle(self, message):
         self.core.release(message.handle)
-        if self.damage:
+        self.taken += 1
+        if self.damage or not self.checks:
             return
         sender, number = divmod(number_of(message.data), 100_000)
         assert message.data == self.world.processes[sender].sent[number]
@@ -76,6 +82,8 @@ class Member(Process):
         got.append(number)
         self.told += message.missed
         self.last_at = self.clock.now
+        self.longest_wait = max(self.longest_wait,
+                                self.last_at - self.world.processes[sender].sent_at[number])
 
     def has_all(self, sender):
         return self.got[sender] == [*range(len(sender.sent))] and self.core.missed() == 0

@@ -85,9 +85,11 @@ ph_address ph_to_agent(ph_id agent);
 /* All that have a capability. Send with PH_ONCE.
  *
  * The messages of one sender to all providers of a capability arrive once and in order. Lost ones
- * are sent again. The sender waits 2 s for a provider that is silent or too slow, and then goes on
- * without it. Such a provider may miss messages, and so does one from which a policy keeps them.
- * ph_missed() counts them. Messages from before an agent offered the capability do not count. */
+ * are sent again. A provider that pauses or is slow catches up from the sender's history of 16 MiB.
+ * When that is full, the sender waits. After 2 s it goes on without a provider that is silent or
+ * holds the others back. Such a provider may miss messages, and so does one from which a policy
+ * keeps them. ph_missed() counts them. Messages from before an agent offered the capability do not
+ * count. */
 ph_address ph_to_all(const char* capability);
 
 /* How routers choose among the providers of a capability. */

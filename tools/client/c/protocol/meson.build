@@ -46,6 +46,7 @@ client_sources += files(
   'feedback/verdicts.c',
   'feeds/feed_audience.c',
   'feeds/feed_history.c',
+  'feeds/feed_pace.c',
   'feeds/feed_repairs.c',
   'feeds/feed_status.c',
   'feeds/feed_table.c',

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The providers that get a feed: who they are, and for which of them the sender waits. */
+/* The providers that get a feed: who they are, when they are asked, and who is left behind. */
 #include <stdlib.h>
 
 #include "protocol/feeds/feeds.h"
@@ -16,7 +16,6 @@ enum { SOCKET_FRAMES = 128 }; /* what the socket of a provider holds at least */
 static const uint64_t kRefresh = 20 * MS;    /* for each page of the list */
 static const uint64_t kCheckList = 100 * MS; /* while a member is silent */
 static const uint64_t kForget = 10000 * MS;  /* a member that queries lack */
-static const uint64_t kTolerated = 50 * MS;  /* a wait of the others that is no debt */
 static const uint64_t kLateReview = 50 * MS; /* beyond that, the sender has stood still itself */
 static const uint64_t kAskMax = 250 * MS, kAskLaggardMax = 2000 * MS;
 
@@ -205,9 +204,9 @@ static void count_delays(const struct feed* feed,
                          struct member* member,
                          bool behind,
                          const struct review* review) {
-    const bool holds_back =
-        feed->queued != 0 && member->frame + window_for(feed, member) <= feed->frames;
-    const uint64_t tolerated = kTolerated + timeout_for(feed, member) - QUIET_MS * MS;
+    const bool holds_back = feed->queued != 0 && later(member->frame + window_for(feed, member),
+                                                       member->lead) <= feed->frames;
+    const uint64_t tolerated = (TOLERATED_MS - QUIET_MS) * MS + timeout_for(feed, member);
     member->stuck = behind && member->was_behind ? member->stuck + review->elapsed : 0;
     member->was_behind = behind;
     if (member->standing == KEEPS_UP && holds_back && review->others_wait &&
@@ -231,16 +230,7 @@ static void review_member(ph_core* core,
     member->frame = lacks ? member->frame : feed->frames;
     count_delays(feed, member, behind, review);
     feed->debt = latest(feed->debt, earlier(member->debt, LEAVE_BEHIND_MS * MS));
-    if (member->standing == KEEPS_UP && may_listen(feed, member)) {
-        const unsigned allowed = window_for(feed, member);
-        ++feed->keeping_up;
-        feed->holding_back += member->frame + allowed <= feed->frames;
-        feed->allowed = (unsigned)earlier(feed->allowed, latest(allowed, 1));
-        feed->limit = earlier(feed->limit, member->frame + allowed);
-        feed->slowest = earlier(feed->slowest, member->frame);
-    } else {
-        feed->has_laggards |= lacks;
-    }
+    feed->has_laggards |= lacks && (member->standing != KEEPS_UP || !may_listen(feed, member));
     if ((behind || member->must_answer) && member->stuck < PATIENCE_MS * MS) {
         const bool expected = member->stuck < LEAVE_BEHIND_MS * MS && member->absent_at == NEVER;
         review->unsettled |= expected && lacks;
@@ -248,22 +238,6 @@ static void review_member(ph_core* core,
             member->stuck >= QUIET_MS * MS) {
             audience_list(core, feed, latest(kCheckList, audience_refresh(feed)));
         }
-    }
-}
-
-static void grow_windows(struct feed* feed, unsigned confirmed, uint64_t now) {
-    const unsigned frames = feed->recovery == 0 ? 1 : 8; /* that make it one larger */
-    feed->growth += confirmed;
-    feed->window = (unsigned)earlier(feed->window + feed->growth / frames,
-                                     latest(feed->window, 2 * (uint64_t)feed->allowed));
-    feed->window = (unsigned)earlier(feed->window, FEED_WINDOW_MAX);
-    feed->growth %= frames;
-    if (feed->queued != 0 && feed->slowest > feed->first_frame && is_crowd(feed)) {
-        const bool is_quick = now < sent_frame(feed, feed->slowest - 1)->at + CROWD_ROUND_MS * MS +
-                                        spread_of(feed->member_count);
-        const uint64_t next =
-            is_quick ? feed->crowd_window + confirmed / 2 : feed->crowd_window / 2;
-        feed->crowd_window = (unsigned)latest(CROWD_WINDOW_MIN, earlier(next, feed->window));
     }
 }
 
@@ -275,17 +249,14 @@ void audience_review(ph_core* core, struct feed* feed) {
     if (is_unconfirmed && feed->hurried) {
         audience_list(core, feed, 0);
     }
-    const uint64_t slowest = feed->slowest;
     struct review review = {
         .now = core->now,
         .elapsed = earlier(core->now, later(feed->review_at, kLateReview)) - feed->reviewed_at,
-        .others_wait = feed->holding_back < feed->keeping_up,
+        .others_wait = feed->holding_back < feed->pacing,
         .next = is_unconfirmed ? errors_until : NEVER,
         .unsettled = is_unconfirmed || (feed->listing && !feed->has_list)};
     feed->debt -= earlier(feed->debt, review.elapsed / 10);
-    feed->limit = feed->slowest = NEVER;
-    feed->allowed = feed->window;
-    feed->keeping_up = feed->holding_back = feed->unheard = 0;
+    feed->unheard = 0;
     feed->has_laggards = !feed->has_list;
     for (size_t i = 0; i < feed->member_count; ++i) {
         struct member* const member = &feed->members[i];
@@ -295,11 +266,8 @@ void audience_review(ph_core* core, struct feed* feed) {
             review_member(core, feed, member, &review);
         }
     }
-    if (feed->slowest != NEVER && feed->slowest > slowest) {
-        grow_windows(feed, (unsigned)earlier(feed->slowest - slowest, FEED_WINDOW_MAX), core->now);
-    }
+    feed->review_at = earlier(review.next, feed_review_pace(core, feed));
     feed->reviewed_at = core->now;
-    feed->review_at = review.next;
     feed->hurried &= review.unsettled || feed->queued != 0;
     feed_set_unsettled(core, feed, review.unsettled);
 }

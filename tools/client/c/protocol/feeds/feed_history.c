@@ -14,7 +14,7 @@ enum {
     DIVISIONS_MAX = 7, /* beyond the first one of a message; routers take no more */
 };
 
-static const uint64_t kKeep = 5000 * MS;
+static const uint64_t kKeep = 5000 * MS, kKeepForLaggards = 7000 * MS;
 static const uint64_t kDivision = 200 * MS; /* errors may come so late after their frames */
 
 static void count_kept(ph_core* core, struct feed* feed, size_t added, size_t removed) {
@@ -23,14 +23,16 @@ static void count_kept(ph_core* core, struct feed* feed, size_t added, size_t re
     core->feeds.kept = core->feeds.kept + added - removed;
 }
 
-static struct bundle* add_bundle(ph_core* core, struct feed* feed, size_t bytes) {
+static struct bundle* add_bundle(ph_core* core, struct feed* feed, size_t bytes, bool is_alone) {
     struct bundle* const last = feed->newest;
-    const size_t size = latest(bytes, earlier(last != NULL ? 2 * last->used : 0, BUNDLE_BYTES));
+    const size_t size =
+        latest(bytes, earlier(last != NULL && !is_alone ? 2 * last->used : 0, BUNDLE_BYTES));
     struct bundle* const bundle = malloc(sizeof *bundle + size);
     if (bundle == NULL) {
         return NULL;
     }
-    *bundle = (struct bundle){.size = size};
+    *bundle = (struct bundle){.offset = last != NULL ? last->offset + sizeof *last + last->size : 0,
+                              .size = size};
     count_kept(core, feed, sizeof *bundle + size, 0);
     *(last != NULL ? &last->next : &feed->oldest) = bundle;
     feed->newest = bundle;
@@ -46,11 +48,11 @@ bool history_add(ph_core* core, struct feed* feed, const struct outgoing* messag
     const uint64_t conversation =
         message->has_conversation ? message->conversation : feed->conversation;
     const bool is_long = bytes > core->deliveries.datagram_bytes;
+    const bool is_alone = is_long || message->trace.present;
     struct bundle* bundle = feed->newest;
-    if (bundle == NULL || bundle->used + 2 + bytes > bundle->size || is_long ||
-        message->trace.present || bundle->long_bytes != 0 || bundle->trace.present ||
-        bundle->conversation != conversation) {
-        if ((bundle = add_bundle(core, feed, 2 + bytes)) == NULL) {
+    if (bundle == NULL || bundle->used + 2 + bytes > bundle->size || is_alone ||
+        bundle->long_bytes != 0 || bundle->trace.present || bundle->conversation != conversation) {
+        if ((bundle = add_bundle(core, feed, 2 + bytes, is_alone)) == NULL) {
             return false;
         }
         bundle->conversation = conversation;
@@ -301,6 +303,32 @@ bool history_send(ph_core* core, struct feed* feed, const struct cut* cut) {
     return true;
 }
 
+/* --- room --- */
+
+/* The memory of the frames from this one on. */
+static size_t bytes_from(const struct feed* feed, uint64_t frame) {
+    frame = latest(frame, feed->first_frame);
+    if (frame >= feed->frames) {
+        return 0;
+    }
+    return feed->unsent.bundle->offset + bytes_before(&feed->unsent) -
+           sent_frame(feed, frame)->start.bundle->offset +
+           (feed->frames - frame) * sizeof(struct sent);
+}
+
+/* A feed takes no more than it leaves free, so that a further one finds room. */
+bool history_has_room(const ph_core* core, const struct feed* feed, uint64_t frame) {
+    const size_t bytes = bytes_from(feed, frame);
+    return bytes < KEPT_FOR_LAGGARDS_MAX &&
+           core->feeds.reserved - feed->reserved + 2 * bytes < ALL_KEPT_MAX;
+}
+
+void history_reserve(ph_core* core, struct feed* feed) {
+    core->feeds.reserved -= feed->reserved;
+    feed->reserved = bytes_from(feed, feed->needed);
+    core->feeds.reserved += feed->reserved;
+}
+
 /* --- forgetting --- */
 
 /* Frees the bundles before this one; all, if it is NULL. */
@@ -318,7 +346,8 @@ static void free_bundles(ph_core* core, struct feed* feed, const struct bundle* 
 
 uint64_t history_trim(ph_core* core, struct feed* feed) {
     const size_t most = feed->has_laggards ? KEPT_FOR_LAGGARDS_MAX : KEPT_MAX;
-    uint64_t needed = feed->slowest;
+    const uint64_t keep = feed->has_laggards ? kKeepForLaggards : kKeep;
+    uint64_t needed = feed->needed;
     if (needed >= feed->first_frame && needed != NEVER &&
         offset_at(start_of_frame(feed, needed)) != 0) {
         /* Its provider may have to begin the message anew. */
@@ -326,9 +355,9 @@ uint64_t history_trim(ph_core* core, struct feed* feed) {
     }
     while (feed->first_frame < earlier(feed->frames, needed)) {
         const uint64_t sent_at = sent_frame(feed, feed->first_frame)->at;
-        if (core->now < sent_at + kKeep && feed->kept <= feed->queued + most &&
+        if (core->now < sent_at + keep && feed->kept <= feed->queued + most &&
             core->feeds.kept <= core->feeds.queued + ALL_KEPT_MAX) {
-            return sent_at + kKeep + kKeep / 10; /* then many go at once */
+            return sent_at + keep + kKeep / 10; /* then many go at once */
         }
         feed->dropped_at = sent_at;
         count_kept(core, feed, 0, sizeof(struct sent));
@@ -362,5 +391,6 @@ void history_close(ph_core* core, struct feed* feed) {
     free_bundles(core, feed, NULL);
     free(feed->history);
     core->feeds.kept -= feed->kept;
+    core->feeds.reserved -= feed->reserved;
     core->feeds.queued -= feed->queued;
 }

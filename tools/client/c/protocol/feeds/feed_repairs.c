@@ -43,6 +43,13 @@ static void lower_size(struct feed* feed, unsigned size, uint64_t now) {
 
 /* --- repetitions --- */
 
+/* A provider of an earlier release that holds all the frames it can drops repetitions while its
+ * program is busy, and does not say so. A policy would have stopped the other members too. */
+static bool may_give_up(const struct feed* feed, const struct member* member) {
+    return feed->frames - member->frame <= FEED_WINDOW_MAX || member->next < feed->voided ||
+           member->stuck >= LEAVE_BEHIND_MS * MS;
+}
+
 /* The member has answered a round, but still lacks the same message. A policy may take it away
  * without an error, or the path is narrow. Only the latter is a reason to divide the message. */
 static void try_otherwise(ph_core* core, struct feed* feed, struct member* member) {
@@ -50,10 +57,11 @@ static void try_otherwise(ph_core* core, struct feed* feed, struct member* membe
         feed->size > DATAGRAM_MIN) {
         lower_size(feed, member->longest, core->now);
         member->tries = member->longest = 0;
-    } else if (member->tries >= TRIES_MAX) {
+    } else if (member->tries >= TRIES_MAX && may_give_up(feed, member)) {
         struct cursor cursor = history_seek(feed, member->next);
         history_void(core, feed, &cursor, &member->id);
         member->repaired = cursor.position;
+        feed->voided = latest(feed->voided, cursor.position);
     } else if (member->tries >= TRIES_SUSPECT) {
         history_mark(feed, member->next, SUSPECT);
         if (member->longest < feed->size) {
@@ -130,10 +138,9 @@ static bool repeat_gap(ph_core* core,
     if (from >= cut.until) {
         return true;
     }
-    if (member->standing == KEEPS_UP && from >= feed->recovery) {
-        feed->window =
-            (unsigned)latest(FEED_WINDOW_MIN, earlier(feed->window, member->room) * 7 / 10);
-        feed->recovery = feed->unsent.position;
+    const bool has_lost_repeats = member->repeats == 0 && from < member->repeated;
+    if (from >= member->recovery || (has_lost_repeats && member->lead != 0)) {
+        member_loses(feed, member);
     }
     struct cursor cursor = history_seek(feed, from);
     while (cursor.position < cut.until && member->repeats < window_for(feed, member)) {
@@ -193,6 +200,9 @@ static void start_member(struct feed* feed,
         .listed = member->listed,
         .was_listed = member->listed,
         .debt = feed->debt, /* or new ids and restarts could hold the feed back for ever */
+        .frame = NEVER,
+        .window = feed->window,
+        .limit = NEVER,
         .repeated = member->repeated,
         .paid_until = member->paid_until,
         .since = member->since,
@@ -206,6 +216,14 @@ static void start_member(struct feed* feed,
 static void note_trip(struct member* member, uint64_t time) {
     member->round_trip =
         earlier(latest(time, 1), member->round_trip != 0 ? member->round_trip : kTripMax);
+}
+
+/* Frames to all that ignore the member's window can fill its path. A lost repetition then says
+ * little about policies or sizes, so only one round in eight counts. */
+static bool round_counts(ph_core* core, const struct feed* feed, const struct member* member) {
+    const bool is_flooded =
+        (member->standing != KEEPS_UP || member->lead != 0) && core->now < feed->sent_at + kTripMax;
+    return !is_flooded || member->tries < TRIES_SUSPECT || share_of(core, 8) == 0;
 }
 
 static void take_report(ph_core* core,
@@ -223,7 +241,7 @@ static void take_report(ph_core* core,
         note_trip(member, (uint32_t)(stamp_of(core->now) - reported->stamp));
         if (member->repaired != 0 && !precedes(reported->stamp, member->repaired_stamp)) {
             member->repaired = member->repeats = 0;
-            ++member->tries;
+            member->tries += round_counts(core, feed, member);
         }
     }
     member->longest = (unsigned)latest(member->longest, reported->longest);
@@ -236,18 +254,21 @@ static void take_report(ph_core* core,
         ++core->deliveries.progress;
     }
     member->stuck = earlier(member->stuck, LEAVE_BEHIND_MS * MS); /* it lives, so it is asked */
-    member->frame = history_frame_at(feed, member->next);
+    const uint64_t frame = history_frame_at(feed, member->next);
+    member_confirms(member, moved ? frame - earlier(frame, member->frame) : 0);
+    member->frame = frame;
     if (moved && feed->run >= FEED_BURST && member->frame > feed->first_frame) {
         note_trip(member, core->now - sent_frame(feed, member->frame - 1)->at);
     }
     if (member->standing == LEFT_BEHIND && member->absent_at == NEVER && member->room != 0 &&
         (moved || member->frame == feed->frames) &&
-        (member->debt < LEAVE_BEHIND_MS * MS / 2 || feed->keeping_up == 0 ||
+        (member->debt < LEAVE_BEHIND_MS * MS / 2 || feed->pacing == 0 ||
          feed->frames < member->frame + member->room)) {
         member->standing = KEEPS_UP;
+        member->lead = PASSED;
     }
     if (member->standing == KEEPS_UP) { /* the history must stay until the next review */
-        feed->slowest = earlier(feed->slowest, member->frame);
+        feed->needed = earlier(feed->needed, member->frame);
     }
 }
 

@@ -89,6 +89,7 @@ static struct feed* new_feed(ph_core* core, const ph_address* to) {
                           .began_at = core->now,
                           .review_at = NEVER,
                           .limit = NEVER,
+                          .needed = NEVER,
                           .slowest = NEVER,
                           .allowed = FEED_WINDOW_FIRST,
                           .has_laggards = true,
@@ -161,7 +162,7 @@ static bool take_token(struct feed* feed, uint64_t now) {
                           (feed->unheard != 0 && now < feed->unheard_at + UNHEARD_MS * MS);
         feed->tokens = TOKENS;
         feed->tokens_at = now + (slow ? kSlowStep : kPlainStep);
-        if (is_crowd(feed) && feed->keeping_up == 0) {
+        if (is_crowd(feed) && feed->pacing == 0) {
             feed->tokens = CROWD_WINDOW_MIN;
             feed->tokens_at = now + 2 * spread_of(feed->member_count);
         }
@@ -205,7 +206,7 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
             feed->newest->long_bytes == 0) {
             return feed->sent_at + kPackWait;
         }
-        if ((!known || feed->keeping_up == 0) && !take_token(feed, now)) {
+        if ((!known || feed->pacing == 0) && !take_token(feed, now)) {
             return feed->tokens_at;
         }
         if (!send_next(core, feed, known)) {
@@ -217,6 +218,7 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
 
 static void after_sending(ph_core* core, struct feed* feed) {
     ++core->deliveries.progress;
+    feed->waited = 0;
     if (feed->dense >= DENSE_FRAMES) {
         audience_list(core, feed, has_only_members(feed) ? audience_refresh(feed) : kPlainList);
     } else if (feed->frames >= feed->listed_frames + 2) {
@@ -279,7 +281,8 @@ void feeds_end(ph_core* core) {
         send_queued(core, feed);
         delete_feed(core, feed);
     }
-    assert(all->queued == 0 && all->kept == 0 && all->members == 0 && all->unsettled == 0);
+    assert(all->queued == 0 && all->kept == 0 && all->reserved == 0 && all->members == 0 &&
+           all->unsettled == 0);
     free(all->by_capability.buckets);
     free(all->by_id.buckets);
     free(all->timers.heap);

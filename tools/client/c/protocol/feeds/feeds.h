@@ -45,6 +45,10 @@ bool history_is_divided(const ph_core* core, const struct feed* feed, uint64_t p
 void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position);
 /* Marks the message there; SUSPECT also the rest of its frame. */
 void history_mark(const struct feed* feed, uint64_t position, uint8_t mark);
+/* Whether the history can grow while it keeps this frame. */
+bool history_has_room(const ph_core* core, const struct feed* feed, uint64_t frame);
+/* Counts the bytes that members need, among those of all feeds. */
+void history_reserve(ph_core* core, struct feed* feed);
 /* Forgets the frames that nobody needs. Returns when to do it again. */
 uint64_t history_trim(ph_core* core, struct feed* feed);
 /* Counts the unsent messages as lost, and frees all. */
@@ -61,6 +65,13 @@ void status_ask(ph_core* core, const struct feed* feed, const struct member* mem
 /* The last status of a feed. */
 void status_end(ph_core* core, const struct feed* feed, const struct member* member);
 
+/* --- feed_pace.c --- */
+/* Finds how far the feed may go, and passes members. Returns when to do it again. */
+uint64_t feed_review_pace(ph_core* core, struct feed* feed);
+/* These two change the member's window. */
+void member_confirms(struct member* member, uint64_t frames);
+void member_loses(const struct feed* feed, struct member* member);
+
 /* --- feed_audience.c --- */
 /* Finds a member, or adds it as an unheard one. NULL: there is no room. */
 struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed);
@@ -70,7 +81,7 @@ void audience_list(ph_core* core, struct feed* feed, uint64_t age);
 void audience_listed(ph_core* core, const ph_id* capability, const struct listing* listing);
 /* The time between two queries during a burst. */
 uint64_t audience_refresh(const struct feed* feed);
-/* Finds how far the feed may go, asks members, and leaves some behind. */
+/* Asks members, leaves some behind, and reviews the pace. */
 void audience_review(ph_core* core, struct feed* feed);
 
 /* --- feed_repairs.c --- */

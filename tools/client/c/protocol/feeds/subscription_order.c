@@ -254,6 +254,10 @@ static size_t size_of_piece(const struct piece* piece) {
     return sizeof *piece + piece->frame.tlv_bytes + piece->frame.bytes;
 }
 
+static struct piece* last_held(const struct subscription* subscription) {
+    return OWNER(subscription->held.previous, struct piece, link);
+}
+
 static void drop_piece(ph_core* core, struct subscription* subscription, struct piece* piece) {
     const size_t held = subscription->uses[FEED_HELD].amount;
     assert(subscription->held_count != 0 && held >= size_of_piece(piece));
@@ -271,15 +275,15 @@ static bool find_held_room(ph_core* core, const struct subscription* subscriptio
         if (loser == NULL) {
             return false;
         }
-        drop_piece(core, loser, OWNER(loser->held.previous, struct piece, link));
+        drop_piece(core, loser, last_held(loser));
     }
     return true;
 }
 
-/* Without room the frame is lost, and repeated later. */
+/* Without room the frame is lost, and repeated later. A repetition displaces the last piece. */
 static void hold(ph_core* core, struct subscription* subscription, const struct piece* piece) {
     const struct frame* const frame = &piece->frame;
-    if (subscription->held_count >= HELD_MAX ||
+    if ((subscription->held_count >= HELD_MAX && last_held(subscription)->start <= piece->start) ||
         !find_held_room(core, subscription, size_of_piece(piece))) {
         return;
     }
@@ -303,6 +307,9 @@ static void hold(ph_core* core, struct subscription* subscription, const struct 
                   subscription,
                   FEED_HELD,
                   subscription->uses[FEED_HELD].amount + size_of_piece(piece));
+    }
+    if (subscription->held_count > HELD_MAX) {
+        drop_piece(core, subscription, last_held(subscription));
     }
 }
 

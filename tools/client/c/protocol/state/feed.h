@@ -61,6 +61,7 @@ struct bundle {
     size_t long_bytes;  /* its record has the length 0 */
     unsigned divisions; /* how often its messages were divided anew */
     uint64_t divided_at;
+    uint64_t offset; /* bytes of all earlier bundles of the feed */
     size_t used, size;
     uint8_t data[];
 };
@@ -82,10 +83,12 @@ struct sent {
 
 enum standing {
     UNHEARD,     /* listed, and never heard: its client may be an earlier one */
-    KEEPS_UP,    /* the feed waits for it */
+    KEEPS_UP,    /* the history keeps what it lacks, and the feed may wait for it */
     LEFT_BEHIND, /* it gets repetitions, but the feed does not wait */
     HAS_LEFT,    /* it offers the capability no longer */
 };
+
+#define PASSED NEVER /* as a lead: only the history limits it */
 
 struct member {
     ph_id id;
@@ -105,6 +108,14 @@ struct member {
     bool must_answer;    /* it is asked at `ask_at`, whatever the feed does */
     uint64_t ask_at, wait;
     unsigned asks; /* while it was unheard */
+    unsigned window, growth;
+    uint64_t recovery; /* losses before this position have shrunk the window; 0: none has */
+    uint64_t lead;     /* frames by which the feed may exceed the window */
+    uint64_t blame;    /* time for which it has lately kept most others idle */
+    bool has_filled;   /* the history, in this burst; then it gets no blame */
+    /* As of the last review: the first frame that must wait for it, and up to which frame it is
+     * nearly idle. */
+    uint64_t limit, idle_until;
     /* A round of repetitions lasts until the status behind them is answered. */
     uint64_t repaired; /* position; 0: there is no round */
     uint32_t repaired_stamp;
@@ -129,6 +140,7 @@ struct feed {
     struct cursor unsent; /* all before it has gone to all */
     size_t queued;        /* bytes from there on */
     size_t kept;          /* bytes of all bundles and frames */
+    size_t reserved;      /* those from `needed` on that were sent */
     struct sent* history; /* a ring; its size is a power of two */
     size_t history_size;
     uint64_t first_frame, frames; /* the numbers of the oldest one in it, and of the next one */
@@ -145,22 +157,26 @@ struct feed {
 
     /* What the last review of the members has found. */
     uint64_t reviewed_at, review_at;
-    uint64_t limit;   /* the number of the first frame that must wait */
-    uint64_t slowest; /* the first frame that a member that keeps up lacks */
-    unsigned allowed; /* the least window of these members */
-    size_t keeping_up, holding_back, unheard;
+    uint64_t limit;  /* the number of the first frame that must wait */
+    uint64_t needed; /* the first frame that a member that keeps up lacks */
+    /* Of the members that set the pace: they keep up, and are not passed. */
+    uint64_t slowest; /* the least sum of frame and lead */
+    unsigned window;  /* the least */
+    unsigned allowed; /* the same, with room and crowd */
+    uint64_t waited;  /* time since the last frame in which only some have held the feed back */
+    size_t pacing, holding_back;
+    size_t unheard;
     uint64_t unheard_at; /* when the last one was listed */
     bool has_laggards;   /* someone else may need the history */
     bool unsettled;      /* a provider is still expected to confirm messages */
     uint64_t debt;       /* the highest of late; a new member begins with it */
 
     uint64_t paid_until;     /* like that of a member, for the allowance that all have in common */
+    uint64_t voided;         /* the end of the last message that was given up for a member */
     uint64_t left_out_below; /* messages before this number are counted, if listeners lack them */
     uint64_t tells_at;       /* when the program may be told of that again */
     uint64_t direct_until;   /* frames to single members of a crowd have used the time until then */
     unsigned crowd_window;
-    unsigned window, growth;
-    uint64_t recovery; /* losses before this position have shrunk the window; 0: none has */
     unsigned unmarked; /* frames since the last one that wanted reports */
     unsigned run;      /* frames since the last pause */
     unsigned tokens;   /* frames that may leave before `tokens_at`, if no window paces them */
@@ -179,10 +195,10 @@ struct feeds {
     struct table by_capability, by_id;
     struct link by_age;
     struct timers timers;
-    struct feed* last;                       /* that got a message */
-    uint32_t begun;                          /* feeds so far */
-    uint64_t secret[2];                      /* of their ids */
-    size_t queued, kept, members, unsettled; /* of all */
+    struct feed* last;                                 /* that got a message */
+    uint32_t begun;                                    /* feeds so far */
+    uint64_t secret[2];                                /* of their ids */
+    size_t queued, kept, reserved, members, unsettled; /* of all */
     bool closing;
 };
 
@@ -191,9 +207,10 @@ enum {
     FEED_WINDOW_MIN = 16,
     FEED_WINDOW_MAX = 1024, /* frames */
     LEAVE_BEHIND_MS = 2000,
-    UNHEARD_MS = 200, /* after that, one that has not reported probably never will */
-    LAZY_MS = 300,    /* by then a provider has reported unasked */
-    QUIET_MS = 20,    /* after a burst; then the providers that lack its end are asked */
+    TOLERATED_MS = 50, /* a wait of the others that is no debt */
+    UNHEARD_MS = 200,  /* after that, one that has not reported probably never will */
+    LAZY_MS = 300,     /* by then a provider has reported unasked */
+    QUIET_MS = 20,     /* after a burst; then the providers that lack its end are asked */
     FEED_BURST = 8,
     CROWD_WINDOW_MIN = 8,
     CROWD_ROUND_MS = 40, /* for which the copies of one window may occupy a router */
@@ -229,7 +246,7 @@ static inline bool is_crowd(const struct feed* feed) {
 
 /* The frames that may be on their way to a member. */
 static inline unsigned window_for(const struct feed* feed, const struct member* member) {
-    return (unsigned)earlier(earlier(feed->window, member->room),
+    return (unsigned)earlier(earlier(member->window, member->room),
                              is_crowd(feed) ? feed->crowd_window : NEVER);
 }
 

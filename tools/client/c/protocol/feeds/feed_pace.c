@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How far a feed may go. It passes a member that delays the others, and the history keeps what that
+ * member lacks. When the history is full, the member sets the pace again. */
+#include "protocol/feeds/feeds.h"
+
+enum { PASSED_MAX = 64 }; /* each needs its own repetitions, so a crowd is never passed */
+
+enum { RECOVERY = 3 }; /* a member may keep most others idle for three quarters of the time */
+
+static const uint64_t kPassAfter = 40 * MS;
+static const uint64_t kOnTime = 5 * MS; /* a later review means that the sender has stood still */
+
+/* The members in the time since the last review. */
+struct waits {
+    size_t pacing, holding, idle, passed;
+    uint64_t elapsed;
+    uint64_t blocked; /* the part of it in which messages waited, and no frame left */
+    uint64_t tolerated;
+};
+
+static bool counts(const struct feed* feed, const struct member* member) {
+    return member->standing == KEEPS_UP && may_listen(feed, member);
+}
+
+static struct waits count_waits(const struct feed* feed, uint64_t now) {
+    struct waits waits = {
+        .elapsed = earlier(now, later(feed->review_at, kOnTime)) - feed->reviewed_at,
+        .tolerated =
+            kPassAfter +
+            (is_crowd(feed) ? 2 * CROWD_ROUND_MS * MS + spread_of(feed->member_count) : 0)};
+    if (feed->queued != 0 && feed->frames >= feed->limit) {
+        waits.blocked = earlier(waits.elapsed, now - feed->sent_at);
+    }
+    for (size_t i = 0; i < feed->member_count; ++i) {
+        const struct member* const member = &feed->members[i];
+        if (counts(feed, member) && member->lead == PASSED) {
+            ++waits.passed;
+        } else if (counts(feed, member)) {
+            ++waits.pacing;
+            waits.holding += member->limit <= feed->frames;
+            waits.idle +=
+                member->limit > feed->frames && feed->frames - feed->unmarked <= member->idle_until;
+        }
+    }
+    return waits;
+}
+
+/* In a burst somebody is always the last. That is no reason to pass it, since repetitions cost more
+ * than the wait. Returns how long the member may still hold the feed back. */
+static uint64_t patience_with(const struct feed* feed,
+                              struct member* member,
+                              const struct waits* waits) {
+    const bool is_blamed =
+        member->limit <= feed->frames && 2 * waits->idle >= waits->pacing && !member->has_filled;
+    const uint64_t blamed = is_blamed ? waits->blocked : 0;
+    member->blame = earlier(member->blame + blamed, waits->tolerated);
+    member->blame -= earlier(member->blame, RECOVERY * (waits->elapsed - blamed));
+    return waits->tolerated - earlier(latest(member->blame, feed->waited), waits->tolerated);
+}
+
+static void review_lead(const ph_core* core,
+                        const struct feed* feed,
+                        struct member* member,
+                        const struct waits* waits,
+                        uint64_t* next) {
+    const uint64_t lacks = feed->frames - member->frame, window = window_for(feed, member);
+    const uint64_t patience = patience_with(feed, member, waits);
+    if (lacks < window / 2 || waits->pacing == 0) {
+        member->lead = 0;
+        member->has_filled &= feed->queued != 0;
+    } else if (member->lead != 0 && !history_has_room(core, feed, member->frame)) {
+        member->lead = earlier(member->lead, lacks - earlier(lacks, window));
+        member->has_filled = true;
+    } else if (member->lead == 0 && lacks >= window && feed->queued != 0 &&
+               waits->holding < waits->pacing && waits->holding + waits->passed <= PASSED_MAX &&
+               history_has_room(core, feed, member->frame)) {
+        member->lead = patience == 0 ? PASSED : 0;
+        *next = earlier(*next, core->now + latest(patience, MS));
+    }
+}
+
+static void follow_member(struct feed* feed, struct member* member) {
+    const unsigned allowed = window_for(feed, member);
+    feed->needed = earlier(feed->needed, member->frame);
+    member->limit = later(member->frame + allowed, member->lead);
+    member->idle_until = member->frame + allowed / 5;
+    if (member->lead != PASSED) {
+        feed->window =
+            feed->pacing++ == 0 ? member->window : (unsigned)earlier(feed->window, member->window);
+        feed->holding_back += member->limit <= feed->frames;
+        feed->allowed = (unsigned)earlier(feed->allowed, latest(allowed, 1));
+        feed->limit = earlier(feed->limit, member->limit);
+        feed->slowest = earlier(feed->slowest, member->frame + member->lead);
+    }
+}
+
+static void size_crowd_window(struct feed* feed, unsigned confirmed, uint64_t now) {
+    const bool is_quick = now < sent_frame(feed, feed->slowest - 1)->at + CROWD_ROUND_MS * MS +
+                                    spread_of(feed->member_count);
+    const uint64_t next = is_quick ? feed->crowd_window + confirmed / 2 : feed->crowd_window / 2;
+    feed->crowd_window = (unsigned)latest(CROWD_WINDOW_MIN, earlier(next, feed->window));
+}
+
+uint64_t feed_review_pace(ph_core* core, struct feed* feed) {
+    const struct waits waits = count_waits(feed, core->now);
+    const uint64_t slowest = feed->slowest;
+    uint64_t next = NEVER;
+    feed->waited = waits.holding < waits.pacing ? feed->waited + waits.blocked : 0;
+    feed->limit = feed->slowest = feed->needed = NEVER;
+    feed->allowed = FEED_WINDOW_MAX;
+    feed->pacing = feed->holding_back = 0;
+    for (size_t i = 0; i < feed->member_count; ++i) {
+        if (counts(feed, &feed->members[i])) {
+            review_lead(core, feed, &feed->members[i], &waits, &next);
+            follow_member(feed, &feed->members[i]);
+        }
+    }
+    feed->allowed = (unsigned)earlier(feed->allowed, feed->window);
+    if (is_crowd(feed) && feed->queued != 0 && feed->slowest <= feed->frames &&
+        feed->slowest > latest(slowest, feed->first_frame)) {
+        size_crowd_window(
+            feed, (unsigned)earlier(feed->slowest - slowest, FEED_WINDOW_MAX), core->now);
+    }
+    history_reserve(core, feed);
+    return next;
+}
+
+void member_confirms(struct member* member, uint64_t frames) {
+    const unsigned each =
+        member->recovery == 0 ? 1 : 8; /* frames that make the window one larger */
+    member->growth += (unsigned)earlier(frames, FEED_WINDOW_MAX);
+    member->window =
+        (unsigned)earlier(earlier(member->window + member->growth / each, FEED_WINDOW_MAX),
+                          latest(member->window, 2 * (uint64_t)member->room));
+    member->growth %= each;
+    if (member->lead != 0 && member->lead != PASSED) {
+        /* The feed goes half as fast as the member, or that would get each frame twice for ever. */
+        member->lead -= earlier(member->lead, (frames + 1) / 2);
+        /* It confirms repetitions a window at a time, so the others' waits are longer. */
+        member->debt -= earlier(member->debt, frames * 12 * TOLERATED_MS * MS / member->window);
+    }
+}
+
+void member_loses(const struct feed* feed, struct member* member) {
+    member->window =
+        (unsigned)latest(FEED_WINDOW_MIN, earlier(member->window, member->room) * 7 / 10);
+    member->recovery = feed->unsent.position;
+}
