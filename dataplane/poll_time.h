@@ -1,35 +1,63 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PollTime: decides how long an idle worker polls before it sleeps in IdleWait.
+// PollTime: decides how long an idle worker polls before it sleeps in IdleWait, and whether it
+// yields meanwhile.
 //
 // Waking a thread takes about 50 us. When frames follow each other closely, as requests and replies
-// do, the next one usually arrives sooner than that, so polling is faster. Times are TSC cycles.
-// Owned by one worker.
+// do, the next one usually arrives sooner than that, so polling is faster. On a shared core, the
+// agent that will send it may be waiting for that core, so the worker yields between polls. Times
+// are TSC cycles. Owned by one worker.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 namespace posthaste::dataplane {
 
 class PollTime {
   public:
-    explicit PollTime(std::uint64_t cycles_per_ms) noexcept
-        : poll_cycles_(cycles_per_ms / 20), succession_cycles_(cycles_per_ms / 5) {}
+    explicit PollTime(std::uint64_t cycles_per_ms, bool shares_core = false) noexcept
+        : ms_(cycles_per_ms), shares_core_(shares_core) {}
 
     // Call it after each turn of the worker's loop that moved frames.
     void note_frames(std::uint64_t tsc) noexcept {
-        in_succession_ = tsc - last_tsc_ < succession_cycles_;
+        const bool follows = tsc - last_tsc_ < ms_ / kSuccessionsPerMs;
+        // A single frame is probably a request if the one before was a reply.
+        expects_more_ = follows || (shares_core_ && followed_);
+        followed_ = follows;
         last_tsc_ = tsc;
     }
 
     [[nodiscard]] bool is_over(std::uint64_t tsc) const noexcept {
-        return !in_succession_ || tsc - last_tsc_ >= poll_cycles_;
+        return !expects_more_ || tsc - last_tsc_ >= ms_ / kPollsPerMs || tsc < paused_until_;
+    }
+
+    [[nodiscard]] bool may_yield(std::uint64_t tsc) const noexcept {
+        return shares_core_ && tsc >= paused_until_;
+    }
+
+    // A busy program keeps the core for its whole time slice. A frame wakes a worker that sleeps,
+    // but not one that has yielded. So after a long yield the worker sleeps instead, for a time
+    // that grows if that recurs.
+    void note_yield(std::uint64_t from_tsc, std::uint64_t until_tsc) noexcept {
+        if (until_tsc - from_tsc >= ms_) {
+            const bool recurs = from_tsc - paused_until_ < kRecursMs * ms_;
+            pause_ms_ = recurs ? std::min(4 * pause_ms_, kPauseMaxMs) : kPauseMinMs;
+            paused_until_ = until_tsc + pause_ms_ * ms_;
+        }
     }
 
   private:
-    std::uint64_t poll_cycles_;        // 50 us
-    std::uint64_t succession_cycles_;  // 200 us
+    static constexpr std::uint64_t kPollsPerMs = 20;       // 50 us
+    static constexpr std::uint64_t kSuccessionsPerMs = 5;  // 200 us
+    static constexpr std::uint64_t kPauseMinMs = 4, kPauseMaxMs = 256, kRecursMs = 20;
+
+    std::uint64_t ms_;
     std::uint64_t last_tsc_ = 0;
-    bool in_succession_ = false;
+    std::uint64_t paused_until_ = 0;
+    std::uint64_t pause_ms_ = kPauseMinMs;
+    bool shares_core_;
+    bool followed_ = false;  // the last frames came soon after those before
+    bool expects_more_ = false;
 };
 
 }  // namespace posthaste::dataplane

@@ -4,6 +4,7 @@
 #include <rte_cycles.h>
 #include <rte_mbuf.h>
 #include <rte_pause.h>
+#include <sched.h>
 
 #include <algorithm>
 
@@ -84,7 +85,7 @@ Worker::Worker(const WorkerOptions& options,
       negatives_(options.negative_ttl_ms, options.negative_entries),
       idle_(options.sockets),
       policy_inbox_([](void* idle) { static_cast<IdleWait*>(idle)->wake(); }, &idle_),
-      poll_time_(options.clock.cycles_per_ms),
+      poll_time_(options.clock.cycles_per_ms, options.shares_core),
       shed_budget_(rte_get_tsc_hz() / 1'000, options.shed_saved_ms),
       ingress_(options.tx.size()),
       tx_(make_backlogs(options)),
@@ -123,19 +124,24 @@ Worker::~Worker() {
 
 void Worker::run(const std::atomic<bool>& stop) noexcept {
     qsbr_.online(options_.id);
+    const unsigned loops_min = options_.shares_core && idle_.possible() ? 1 : kIdleLoopsMax;
     unsigned idle_loops = 0;
     while (!stop.load(std::memory_order_relaxed)) {
         const std::uint64_t tsc = read_tsc();
         if (run_once(tsc) > 0) {
             idle_loops = 0;
             woken_by_frames_ = false;
-            poll_time_.note_frames(tsc);
+            // An agent that these frames have woken may have taken a shared core meanwhile.
+            poll_time_.note_frames(options_.shares_core ? read_tsc() : tsc);
             if (options_.control != nullptr && has_reports()) {
                 options_.control->wake();
             }
-        } else if (options_.idle_sleep_us > 0 && ++idle_loops >= kIdleLoopsMax &&
+        } else if (options_.idle_sleep_us > 0 && ++idle_loops >= loops_min &&
                    (!idle_.possible() || poll_time_.is_over(tsc))) {
             sleep();
+        } else if (poll_time_.may_yield(tsc)) {
+            sched_yield();
+            poll_time_.note_yield(tsc, read_tsc());
         }
     }
     drain(read_tsc());

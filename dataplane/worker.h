@@ -73,6 +73,7 @@ struct WorkerOptions {
     std::uint32_t sample_ring = 1023;    // samples
     std::uint32_t cache_sample_ms = 1;   // period of the CacheSampler
     std::uint32_t idle_sleep_us = 0;     // 0: never sleeps
+    bool shares_core = false;            // with other programs, so it yields when idle
     std::vector<int> sockets{};          // of all its ports; empty: it sleeps without poll()
     WakeEvent* control = nullptr;  // wakes the control thread; null: that thread polls the rings
     rte_mempool* pool = nullptr;   // for copies of frames; null: no copies
@@ -237,7 +238,7 @@ class alignas(64) Worker {
     routing::NegativeCache negatives_;
     IdleWait idle_;
     PolicyInbox policy_inbox_;
-    PollTime poll_time_;            // decides when to call idle_.wait()
+    PollTime poll_time_;            // decides when to yield, and to call idle_.wait()
     bool woken_by_frames_ = false;  // poll() reported frames, and none were received since
     std::vector<RxBacklog> rx_;     // by position in options_.rx
     std::vector<std::unique_ptr<Sorters>> sorters_;  // the same; null: the device has one port

@@ -74,6 +74,7 @@ dataplane::WorkerOptions worker_options(const Config& config) {
     options.conversations = config.capabilities.conversations;
     options.conversation_seed = routing::KeyHash::random_key().words[0];
     options.idle_sleep_us = config.dataplane.idle_sleep_us;
+    options.shares_core = config.eal.share_cores;
     options.negative_ttl_ms = config.lookup.negative_ttl_ms;
     options.negative_entries = plan_memory(config).negative_entries;
     // So the control thread gets as many samples from many workers as from one.

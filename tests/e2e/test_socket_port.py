@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A port with `device = socket` does what other ports do."""
+import os
+import pathlib
 import signal
 import socket
 import struct
@@ -294,3 +296,18 @@ def test_socket_routers_form_a_cluster_with_an_appliance(lab, appliance, request
     told = {peer["name"]: "gso" in peer["tags"]
             for peer in cluster.routers[2].command("show", "peers")["peers"]}
     assert told == {"r1": appliance == "of today", "r2": True, "r3": True}
+
+
+@pytest.mark.timed
+def test_idle_workers_on_one_core_yield_to_each_other(lab):
+    router = lab.router("r", [socket_port("local", "edge", LOOPBACK),
+                              ("eal", {"cores": max(os.sched_getaffinity(0))}),
+                              ("dataplane", {"workers": 2})],
+                        lab.namespace("r"), idle_sleep_us=0).start()
+
+    def turns_are_short():
+        """A time slice of the kernel lasts about a millisecond, or longer."""
+        times = [[*map(int, each.read_text().split())] for each in
+                 pathlib.Path(f"/proc/{router.process.pid}/task").glob("*/schedstat")]
+        return any(turns > 10_000 and ran_ns < 100_000 * turns for ran_ns, _, turns in times)
+    wait_until(turns_are_short, 10, "a worker runs for less than 0.1 ms at a time", pause=0.1)

@@ -18,3 +18,38 @@ TEST(poll_time, polls_only_after_frames_in_quick_succession) {
     time.note_frames(10'350 * kUs);
     EXPECT_TRUE(time.is_over(10'350 * kUs)) << "200 us after the one before";
 }
+
+TEST(poll_time, on_a_shared_core_polls_after_a_single_frame_only_if_the_last_had_a_reply) {
+    PollTime time(1'000 * kUs, true);
+    time.note_frames(10'000 * kUs);
+    EXPECT_TRUE(time.is_over(10'000 * kUs));
+    time.note_frames(10'100 * kUs);
+    time.note_frames(11'000 * kUs);
+    EXPECT_FALSE(time.is_over(11'049 * kUs)) << "the next request";
+    time.note_frames(12'000 * kUs);
+    EXPECT_TRUE(time.is_over(12'000 * kUs)) << "that got no reply";
+}
+
+TEST(poll_time, yields_only_on_a_shared_core) {
+    EXPECT_FALSE(PollTime(1'000 * kUs).may_yield(10'000 * kUs));
+    EXPECT_TRUE(PollTime(1'000 * kUs, true).may_yield(10'000 * kUs));
+}
+
+TEST(poll_time, sleeps_instead_of_yielding_beside_a_busy_program) {
+    constexpr std::uint64_t kMs = 1'000 * kUs;
+    PollTime time(kMs, true);
+    std::uint64_t now = 1'000 * kMs;
+    time.note_yield(now - 900 * kUs, now);
+    EXPECT_TRUE(time.may_yield(now)) << "an agent has run";
+    for (const std::uint64_t pause_ms : {4, 16, 64, 256, 256}) {
+        time.note_yield(now, now + 3 * kMs);
+        now += (3 + pause_ms) * kMs;
+        time.note_frames(now - 2 * kUs);
+        time.note_frames(now - kUs);
+        EXPECT_FALSE(time.may_yield(now - 1)) << pause_ms;
+        EXPECT_TRUE(time.is_over(now - 1)) << pause_ms;
+        EXPECT_TRUE(time.may_yield(now)) << pause_ms;
+    }
+    time.note_yield(now + 20 * kMs, now + 23 * kMs);
+    EXPECT_TRUE(time.may_yield(now + 27 * kMs)) << "a single long yield costs little";
+}

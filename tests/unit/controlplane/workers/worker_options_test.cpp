@@ -13,6 +13,7 @@ namespace {
 
 Config two_workers_on_two_ports() {
     return parse_config(
+               "[eal]\nshare_cores = yes\n"
                "[dataplane]\nworkers = 2\nburst = 16\ntx_backlog = 128\nshed = no\n"
                "udp_port = 5000\n"
                "[lookup]\ntable = no\ncache_kb = 64\n"
@@ -37,6 +38,7 @@ TEST(worker_options, have_the_keys_of_the_file) {
     EXPECT_EQ(worker.tx_backlog, 128U);
     EXPECT_EQ(worker.conversations, 4'096U);
     EXPECT_FALSE(worker.shed);
+    EXPECT_TRUE(worker.shares_core);
     EXPECT_NE(worker.conversation_seed, worker_options(config).conversation_seed);
     const MemoryPlan plan = plan_memory(config);
     EXPECT_EQ(fib_options(config, plan).cache_lines, 2 * 1'024U);
