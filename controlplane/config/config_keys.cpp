@@ -69,7 +69,8 @@ constexpr KeyRow kGeneralKeys[] = {
                  "Not set: chosen from the cores that the process may use, near the cards."}),
     field<&EalConfig::share_cores>(
         {.name = "share_cores",
-         .help = "Allow several threads on one core. Meant for tests and small machines.",
+         .help = "Allow several threads on one core. An idle worker then yields to other programs. "
+                 "Meant for tests and small machines.",
          .socket_default = "yes, unless [eal] cores has a core for each thread; without that key "
                            "the threads run on any core"}),
     field<&EalConfig::extra>(
@@ -204,7 +205,8 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 1,
          .max = 100'000'000,
          .reloadable = true,
-         .help = "With more agents than this, idle ones are told to send fewer heartbeats."}),
+         .help = "With more agents than this, idle ones are told to send fewer heartbeats.",
+         .socket_default = "1000"}),
     field<&AgentsConfig::owner_hold_ms>(
         {.name = "owner_hold_ms",
          .min = 0,

@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::uint32_t kSocketIdleSleepUs = 50;
 constexpr std::uint32_t kSocketAgentsMax = 10'000;
+// Each one wakes the worker and costs it some system calls.
+constexpr std::uint32_t kSocketHeartbeatsPerSecond = 1'000;
 
 // The service and root keep the system's folder.
 std::string usable_run_dir(const std::string& of_system) {
@@ -49,6 +51,9 @@ void apply_socket_defaults(Config& config, const Findings& findings) {
     }
     if (is_unset(SectionKind::agents, "agents_max")) {
         config.agents.agents_max = kSocketAgentsMax;
+    }
+    if (is_unset(SectionKind::agents, "heartbeats_per_second")) {
+        config.agents.heartbeats_per_second = kSocketHeartbeatsPerSecond;
     }
 }
 

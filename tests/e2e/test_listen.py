@@ -273,9 +273,10 @@ def test_a_file_with_only_sockets_has_the_same_defaults_and_its_own_keys_win(lap
     wanted = config_of(listening)
     assert listening.stop() == 0
     assert (wanted["eal.hugepages"], wanted["agents.agents_max"]) == ("no", "10000")
+    assert wanted["agents.heartbeats_per_second"] == "1000"
 
     file = laptop.lab.folder / "short.ini"
-    file.write_text("[agents]\nagents_max = 100000\n"
+    file.write_text("[agents]\nagents_max = 100000\nheartbeats_per_second = 50000\n"
                     "[port local]\ndevice = socket\nrole = edge\naddresses = 127.0.0.1\n")
     assert "hugepages" not in laptop.ctl("doctor", "--config", file).stdout
     with open(laptop.lab.folder / "short.log", "wb") as log:
@@ -284,7 +285,7 @@ def test_a_file_with_only_sockets_has_the_same_defaults_and_its_own_keys_win(lap
                what="ready", pause=0.1)
     assert settings(laptop.ctl("show", "config").stdout) == wanted | {
         "system.name": "posthaste", "system.run_dir": "/run/posthaste",
-        "agents.agents_max": "100000"}
+        "agents.agents_max": "100000", "agents.heartbeats_per_second": "50000"}
     process.terminate()
     assert process.wait(HANG_SECONDS) == 0
 
