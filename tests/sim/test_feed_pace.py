@@ -2,6 +2,7 @@
 """The slowest listener sets the pace of a feed only when the sender's history is full."""
 import pytest
 
+from clients.c_core import CCore
 from clients.feeds import Audience
 from clients.mixes import KINDS, PAIRS, cores_for
 
@@ -92,6 +93,16 @@ def test_a_listener_that_has_caught_up_sets_the_pace_again(world):
     world.sender.send([1_000] * 1_000)
     world.seconds_until_all_have_all()
     assert world.frames["repeated"] == repeated > 0
+
+
+@pytest.mark.parametrize("delay", [0.000_1, 0.03], ids=["near", "far"])
+def test_a_long_message_does_not_stall_a_listener_on_a_narrow_path(world, delay):
+    """A far one is passed before the size goes down. If released, it then misses the message."""
+    narrow = world.listeners[0]
+    narrow.down.datagram_bytes, narrow.down.delay = 1_072, delay
+    world.sender.send([1_300] * 150 + [500_000, 8])
+    assert world.clock.run(20, lambda: narrow.accounts_for_all(world.sender))
+    assert narrow.core.missed() <= (delay > 0.01 and not isinstance(narrow.core, CCore))
 
 
 def test_closing_waits_for_a_listener_that_was_passed(world):

@@ -72,7 +72,8 @@ static void review_lead(const ph_core* core,
         member->lead = earlier(member->lead, lacks - earlier(lacks, window));
         member->has_filled = true;
     } else if (member->lead == 0 && lacks >= window && feed->queued != 0 &&
-               waits->holding < waits->pacing && waits->holding + waits->passed <= PASSED_MAX &&
+               core->now >= member->narrow_until && waits->holding < waits->pacing &&
+               waits->holding + waits->passed <= PASSED_MAX &&
                history_has_room(core, feed, member->frame)) {
         member->lead = patience == 0 ? PASSED : 0;
         *next = earlier(*next, core->now + latest(patience, MS));

@@ -14,6 +14,7 @@ enum {
 enum { CROWD_REPEATS = 128 }; /* at once; more than statuses, so that those leave room for them */
 
 static const uint64_t kRoundWait = 5 * MS; /* between such rounds */
+static const uint64_t kNarrow = 100 * MS;  /* after a round in which padded statuses were lost */
 static const uint64_t kShared = 2 * MS;
 static const uint64_t kTripMax = 250 * MS;
 static const uint64_t kRaiseSize = 60000 * MS;
@@ -57,7 +58,8 @@ static void try_otherwise(ph_core* core, struct feed* feed, struct member* membe
         feed->size > DATAGRAM_MIN) {
         lower_size(feed, member->longest, core->now);
         member->tries = member->longest = 0;
-    } else if (member->tries >= TRIES_MAX && may_give_up(feed, member)) {
+    } else if ((member->tries >= TRIES_MAX && may_give_up(feed, member)) ||
+               member->restarts >= TRIES_MAX) {
         struct cursor cursor = history_seek(feed, member->next);
         history_void(core, feed, &cursor, &member->id);
         member->repaired = cursor.position;
@@ -235,18 +237,25 @@ static void take_report(ph_core* core,
     if (next < member->next && number_at(next) == number_at(member->next) &&
         reported->gap_count != 0) {
         member->next = next; /* it has begun a long message anew */
+        /* An earlier release does so for ever if it holds a fragment of the former size. */
+        member->restarts += feed->size < DATAGRAM_SMALL;
         member->repaired = member->repeats = 0;
     }
     if (reported->stamp != 0) {
         note_trip(member, (uint32_t)(stamp_of(core->now) - reported->stamp));
         if (member->repaired != 0 && !precedes(reported->stamp, member->repaired_stamp)) {
             member->repaired = member->repeats = 0;
+            if (member->tries >= TRIES_SUSPECT && feed->size >= DATAGRAM_SMALL &&
+                latest(member->longest, reported->longest) < DATAGRAM_SMALL) {
+                member->narrow_until = core->now + kNarrow;
+            }
             member->tries += round_counts(core, feed, member);
         }
     }
     member->longest = (unsigned)latest(member->longest, reported->longest);
     member->room = reported->room;
     if (moved) {
+        member->restarts = number_at(next) == number_at(member->next) ? member->restarts : 0;
         member->next = next;
         member->stuck = member->wait = member->tries = member->longest = 0;
         member->was_behind = false;

@@ -317,20 +317,25 @@ static void drop_first(ph_core* core, struct subscription* subscription) {
     drop_piece(core, subscription, OWNER(list_take(&subscription->held), struct piece, link));
 }
 
-/* Begins the long message anew if the sender has divided it otherwise. */
-static void follow_division(ph_core* core,
-                            struct subscription* subscription,
-                            const struct piece* piece) {
-    if (subscription->partial == NULL || piece == NULL ||
-        !pieces_differ(piece, &subscription->last)) {
-        return;
-    }
-    begin_anew(core, subscription);
+static void drop_other_divisions(ph_core* core,
+                                 struct subscription* subscription,
+                                 const struct piece* piece) {
     for (struct link *at = subscription->held.next, *next; at != &subscription->held; at = next) {
         next = at->next;
         if (pieces_differ(OWNER(at, struct piece, link), piece)) {
             drop_piece(core, subscription, OWNER(at, struct piece, link));
         }
+    }
+}
+
+/* Begins the long message anew if the sender has divided it otherwise. */
+static void follow_division(ph_core* core,
+                            struct subscription* subscription,
+                            const struct piece* piece) {
+    if (subscription->partial != NULL && piece != NULL &&
+        pieces_differ(piece, &subscription->last)) {
+        begin_anew(core, subscription);
+        drop_other_divisions(core, subscription, piece);
     }
 }
 
@@ -369,6 +374,10 @@ void subscription_take(ph_core* core,
         return;
     }
     const bool has_turn = subscription->placed && piece->start <= subscription->next;
+    if (has_turn && piece->total != 0 && subscription->partial == NULL) {
+        /* The short last fragment of an earlier division may have passed a narrow path. */
+        drop_other_divisions(core, subscription, piece);
+    }
     const bool taken = has_turn && take_piece(core, subscription, piece);
     if (!taken) {
         hold(core, subscription, piece);

@@ -119,11 +119,13 @@ struct member {
     /* A round of repetitions lasts until the status behind them is answered. */
     uint64_t repaired; /* position; 0: there is no round */
     uint32_t repaired_stamp;
-    unsigned repeats;    /* frames in the round */
-    unsigned tries;      /* rounds without progress */
-    unsigned longest;    /* status that it has got in them */
-    uint64_t repeated;   /* frames before this position count as repeated once */
-    uint64_t paid_until; /* its own allowance for further repetitions is spent until then */
+    unsigned repeats;      /* frames in the round */
+    unsigned tries;        /* rounds without progress */
+    unsigned longest;      /* status that it has got in them */
+    uint64_t narrow_until; /* padded statuses have not reached it, so it is not passed before */
+    unsigned restarts;     /* of the long message at `next` */
+    uint64_t repeated;     /* frames before this position count as repeated once */
+    uint64_t paid_until;   /* its own allowance for further repetitions is spent until then */
 };
 
 struct feed {
