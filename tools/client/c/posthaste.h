@@ -310,7 +310,7 @@ ph_error ph_send_in(ph_agent* agent,
                     const ph_context* context,
                     ph_flags flags);
 /* Asks for an answer in parts. The provider waits while they are not taken. The timeout is for all
- * of them. After its first part a request is not repeated. */
+ * of them. After its first part a request is not repeated. It waits for room like ph_send(). */
 typedef struct ph_stream ph_stream;
 ph_error ph_request_stream(ph_agent* agent,
                            ph_address to,
@@ -561,7 +561,8 @@ uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeo
 uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now);
 /* See ph_agent_missed(). */
 uint64_t ph_core_missed(const ph_core* core);
-/* Bytes of acknowledged messages, requests and answers that have not arrived yet. */
+/* Bytes of acknowledged messages, requests and answers that are not reported yet. The report of a
+ * quick answer may take a second. */
 size_t ph_core_unreported(const ph_core* core);
 /* The first error of an acknowledged message since the last call. */
 ph_error ph_core_failure(ph_core* core);

@@ -7,6 +7,9 @@
 
 enum { SPIN_PAUSE = 16 }; /* times what a spin has wasted, until the next one */
 
+/* If the grace lasts for several waits, a loop of requests seldom has to move the alarm. */
+enum { GRACE_WAITS = 8 };
+
 static const uint64_t kSpinPauseMax = 1000 * MS;
 /* For an agent that expects only answers. An alarm behind the kernel's next tick is cheap. */
 static const uint64_t kLongGrace = 5 * MS;
@@ -32,7 +35,9 @@ static void end_reading(struct reader* reader) {
         polling->reader->topic == FOR_ANSWER && reader->agent->core->offers.wanted.count == 0;
     polling->reader = NULL;
     polling->callers_read = allows_grace(reader->agent);
-    polling->grace_until = reader->now + (only_asks ? kLongGrace : GRACE_US);
+    const uint64_t waits = polling->last_wait < kQuiet ? GRACE_WAITS * polling->last_wait : 0;
+    polling->grace_until =
+        reader->now + (only_asks ? latest(kLongGrace, earlier(waits, kQuiet)) : GRACE_US);
     alarm_update(reader->agent, reader->now);
 }
 

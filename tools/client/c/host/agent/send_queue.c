@@ -62,7 +62,7 @@ static bool enqueue(struct send_queue* queue,
     /* What may be refused goes to the core at once. */
     if ((to->addressing == TO_ALL && flags != PH_ONCE) || message_error(to, bytes) != PH_OK ||
         to->addressing != queue->to.addressing || is_for_offer(to) || is_for_offer(&queue->to) ||
-        bytes > QUEUE_BYTES / 8 || queue->used + sizeof length + bytes > QUEUE_BYTES ||
+        bytes > QUEUE_BYTES / 4 || queue->used + sizeof length + bytes > QUEUE_BYTES ||
         flags != queue->flags || !same_id(&to->id, &queue->to.id)) {
         return false;
     }
