@@ -13,7 +13,7 @@
 #include "routing/frame/shared_datagram.h"
 
 extern "C" {
-#include "frames/cutting.h"
+#include "tools/client/c/frames/cutting.h"
 }
 
 using namespace posthaste::routing;
