@@ -65,7 +65,7 @@ local f = {
     priority = ProtoField.uint8("posthaste.priority", "Priority", base.DEC, priorities, 0xf0),
     follows_redirect = ProtoField.bool("posthaste.follows_redirect", "Follows a redirect", 8,
                                        nil, 1),
-    offers_sharing = ProtoField.bool("posthaste.offers_sharing", "Offers sharing", 8, nil, 2),
+    answers_offer = ProtoField.bool("posthaste.answers_offer", "Answers an offer", 8, nil, 2),
     shared = ProtoField.bool("posthaste.shared", "Begins a shared datagram", 8, nil, 4),
     asks_again = ProtoField.bool("posthaste.asks_again", "The caller asks again", 8, nil, 8),
     padding = ProtoField.bytes("posthaste.padding", "Padding"),
@@ -315,7 +315,7 @@ local function add_fixed(buffer, tree, kind)
     tree:add(f.strategy, buffer(5, 1))
     tree:add(f.addressing, buffer(5, 1))
     tree:add(f.priority, buffer(6, 1))
-    for i, field in ipairs({ f.follows_redirect, f.offers_sharing, f.shared, f.asks_again }) do
+    for i, field in ipairs({ f.follows_redirect, f.answers_offer, f.shared, f.asks_again }) do
         if bit.band(buffer(6, 1):uint(), bit.lshift(1, i - 1)) ~= 0 then
             tree:add(field, buffer(6, 1))
         end

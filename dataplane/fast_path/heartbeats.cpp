@@ -80,7 +80,7 @@ std::uint32_t write_ack(std::uint8_t* frame,
         std::uint64_t(routing::Type::ack) << 32 | std::uint64_t(routing::Type::heartbeat) << 24 |
         routing::kHopLimitDefault);
     const std::uint64_t priority =
-        message[offsetof(WireHeader, priority)] & (0xf0U | routing::kOffersSharing);
+        routing::priority_of_ack(*reinterpret_cast<const WireHeader*>(message));
     outer::store(message, kStart | priority << 8 * offsetof(WireHeader, priority));
     outer::store(message + offsetof(WireHeader, flags),
                  std::uint64_t{__builtin_bswap16(payload)} << 16);  // and payload length, lifetime

@@ -171,9 +171,9 @@ LinkSpeed& SocketWriter::speed_to(const routing::IpAddress& ip) noexcept {
 void SocketWriter::agree_on_sharing(const Way& way, WireHeader& header) noexcept {
     const auto type = static_cast<Type>(header.type);
     if (type == Type::path_test) {
-        header.priority |= routing::kOffersSharing;
+        header.flags = static_cast<std::uint16_t>(header.flags | routing::flag::offers_sharing);
     } else if (type == Type::ack || type == Type::path_reply) {
-        const bool is_offered = (header.priority & routing::kOffersSharing) != 0;
+        const bool is_offered = (header.priority & routing::kAnswersOffer) != 0;
         sharing_.set({way.peer, way.peer_port}, is_offered, now_ms_);
         header.priority |= is_offered ? routing::kBeginsSharedDatagram : 0;
     }

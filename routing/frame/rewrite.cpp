@@ -180,7 +180,7 @@ WireHeader answer_header(const WireHeader& request, Type type, ErrorCode code) n
         answer.performative = request.performative;
     }
     const bool accepts = type == Type::ack || type == Type::path_reply;
-    answer.priority = request.priority & (accepts ? 0xf0 | kOffersSharing : 0xf0);
+    answer.priority = accepts ? priority_of_ack(request) : request.priority & 0xf0;
     answer.hop_limit = kHopLimitDefault;
     answer.destination = request.source;
     answer.source = kRouterId;

@@ -10,11 +10,21 @@
 
 namespace posthaste::routing {
 
-// In the byte of the priority. The sender of a register, heartbeat or path test offers to take
-// shared datagrams, and the answer repeats that.
-inline constexpr std::uint8_t kOffersSharing = 2;
+namespace flag {
+// The sender of a register, heartbeat or path test offers to take shared datagrams.
+inline constexpr std::uint16_t offers_sharing = 512;
+}  // namespace flag
+
+// In the byte of the priority. The answer to such an offer has it on any port.
+inline constexpr std::uint8_t kAnswersOffer = 2;
 // The frame begins a shared datagram.
 inline constexpr std::uint8_t kBeginsSharedDatagram = 4;
+
+// The byte of the priority in an ack or a path reply.
+[[nodiscard]] inline std::uint8_t priority_of_ack(const WireHeader& request) noexcept {
+    return (request.priority & 0xf0) |
+           ((request.flags & flag::offers_sharing) != 0 ? kAnswersOffer : 0);
+}
 
 // Whether the datagram is a shared one. Its mark is then removed, since no tag covers it.
 [[nodiscard]] inline bool take_shared_mark(std::span<std::uint8_t> datagram) noexcept {

@@ -12,7 +12,7 @@ from lab.timing import HANG_SECONDS
 from test_socket_port import (
     LOOPBACK, PYTHON, datagrams, on_loopback, payloads_at, registered, send_train)
 
-OFFERS, SHARED, HEARTBEAT = 2, 4, 17
+OFFERS, ANSWERS_OFFER, SHARED, HEARTBEAT = 512, 2, 4, 17
 PAYLOADS = [bytes([number + 1]) * (37 * number % 200) for number in range(40)]
 
 BURST = """
@@ -34,10 +34,10 @@ def marked(frame, mark):
     return frame[:6] + bytes([frame[6] | mark]) + frame[7:]
 
 
-def beat(agent, mark):
+def beat(agent, flags):
     """Returns the bits beside the priority in the ack."""
-    frame = client.Message(client.ROUTER_ID, agent.id, type=HEARTBEAT).encode()
-    agent.send_datagram(marked(frame, mark))
+    frame = client.Message(client.ROUTER_ID, agent.id, type=HEARTBEAT, flags=flags)
+    agent.send_datagram(frame.encode())
     return next_datagram(agent)[6] & 15
 
 
@@ -78,7 +78,7 @@ def udp_datagrams_in(space):
 def test_only_an_agent_that_offers_it_gets_shared_datagrams(lab, address):
     space, router = on_loopback(lab)
     sender, receiver = (registered(lab, space, address) for _ in range(2))
-    assert beat(receiver, OFFERS) == OFFERS | SHARED
+    assert beat(receiver, OFFERS) == ANSWERS_OFFER | SHARED
     send_at_once(router, sender, receiver)
     payloads, came = shared_payloads_at(receiver, len(PAYLOADS))
     assert payloads == PAYLOADS and len(came) < len(PAYLOADS) / 2 and max(map(len, came)) <= 548
@@ -105,7 +105,7 @@ def test_each_frame_of_a_shared_datagram_is_checked(lab):
 
 
 def test_a_port_that_is_no_socket_does_not_agree(network):
-    assert beat(network.registered("a"), OFFERS) & SHARED == 0
+    assert beat(network.registered("a"), OFFERS) == ANSWERS_OFFER
 
 
 def test_routers_on_sockets_share_datagrams_but_not_with_an_appliance(lab):

@@ -53,7 +53,7 @@ PROTOTYPES = {
     "next_event_is_undelivered": (c_bool, P), "serve_a_binding": (None, P),
     "first_train_of": (c_uint, P, SIZE), "has_ended": (c_bool, P),
     "first_shared_train_of": (SIZE, P, SIZE, c_bool, P), "indexed_deliveries_of": (SIZE, P),
-    "siphash_of": (c_uint64, P, c_uint64),
+    "offer_sharing": (None, P), "siphash_of": (c_uint64, P, c_uint64),
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
     "window_after_loss": (ctypes.c_double, ctypes.c_double, ctypes.c_double)}
 
@@ -83,6 +83,7 @@ class CCore:
         self.c.seed_entropy(seed)
         names = (c_char_p * (len(offers) + 1))(*(name.encode() for name in offers))
         self.core = self.c.ph_core_new(byref(Options(Id(*agent), None, names)), routers, micro(now))
+        self.c.offer_sharing(self.core)
         self.requests = {}  # by ticket; also gatherings, and messages with receipts
         self.messages = []  # other acknowledged ones on their way
         self.held = set()  # addresses of messages

@@ -33,6 +33,11 @@ void set_burst_frames(ph_core* core, unsigned frames) {
     core->deliveries.burst_frames = frames;
 }
 
+/* As a transport does. Only a socket port would take the offer. */
+void offer_sharing(ph_core* core) {
+    core->out.offers_sharing = true;
+}
+
 ph_error withdraw_for_good(ph_core* core, const char* capability, uint64_t now) {
     return core_withdraw_for_good(core, capability, now);
 }

@@ -16,6 +16,7 @@ ph_error withdraw_for_good(ph_core* core, const char* capability, uint64_t now);
 unsigned first_train_of(const uint8_t* datagrams, size_t bytes);
 size_t first_shared_train_of(const uint8_t* frames, size_t bytes, bool pads, unsigned counts[2]);
 size_t indexed_deliveries_of(const ph_core* core);
+void offer_sharing(ph_core* core);
 void serve_a_binding(ph_core* core);
 uint64_t send_with_receipt(ph_core* core,
                            const ph_address* to,

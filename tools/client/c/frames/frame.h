@@ -38,12 +38,14 @@ enum { EXTENDED = 256, REPEATED = 512, PROBE = 1024, HEADERS = 2048, PART = 3276
 
 enum { ATTEMPT_SHIFT = 12, ATTEMPT_MAX = 7, ATTEMPT_BITS = ATTEMPT_MAX << ATTEMPT_SHIFT };
 
+enum { OFFERS_SHARING = 512 }; /* a flag of a register or heartbeat */
+
 /* Bits beside the priority. */
 enum {
-    FOLLOWS = 1,        /* a redirect */
-    OFFERS_SHARING = 2, /* in a register or heartbeat: the agent takes shared datagrams */
-    SHARED = 4,         /* the frame begins a shared datagram */
-    ASKS_AGAIN = 8, /* in a request: its caller does, for a lost answer. In an answer: it must */
+    FOLLOWS = 1,       /* a redirect */
+    ANSWERS_OFFER = 2, /* in an ack: the router knows these bits */
+    SHARED = 4,        /* the frame begins a shared datagram */
+    ASKS_AGAIN = 8,    /* in a request: its caller does, for a lost answer. In an answer: it must */
 };
 
 /* Flags of a router's errors and query replies. */

@@ -50,7 +50,7 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram) {
     const size_t length = datagram_length(next);
     next[6] &= (uint8_t)~SHARED; /* it may have been put back */
     if (out->offers_sharing && (next[3] == TYPE_REGISTER || next[3] == TYPE_HEARTBEAT)) {
-        next[6] |= OFFERS_SHARING;
+        write16(next + 8, read16(next + 8) | OFFERS_SHARING);
     }
     if ((next[2] & 15) * 16 > HEADER && next[HEADER] == TLV_TAG) {
         memset(next + HEADER + 2, 0, TAG_BYTES);

@@ -134,7 +134,8 @@ static void taken(ph_core* core, struct delivery* delivery, const struct report*
                precedes(first->place.turn, read32(r->details + 4))) {
             fragments_arrived(core, first, NULL, 1, r->delay);
             conclude(core, first);
-            if (first != delivery && asks_again(first)) { /* its answer may be lost */
+            if (first != delivery && core->registration.takes_marks &&
+                asks_again(first)) { /* its answer may be lost */
                 provider_ping(core, r->peer);
             }
         }

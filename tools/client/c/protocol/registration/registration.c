@@ -454,6 +454,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
     const bool may_try = asked == TYPE_HEARTBEAT && r->may_try && has_key(&core->identity);
     const enum condition condition = condition_in(frame, WELL);
     r->delays = 0;
+    r->takes_marks = (frame->marks & ANSWERS_OFFER) != 0;
     r->shares = core->out.offers_sharing && (frame->marks & SHARED) != 0;
     if (leaves && !(may_try && condition == CUT_OFF)) {
         leave_router(core, now);

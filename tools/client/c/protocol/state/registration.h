@@ -55,11 +55,12 @@ struct trials {
 struct registration {
     ph_state state;
     unsigned routers, router;
-    unsigned moves;  /* counts the changes of the router; it may be the same one again */
-    unsigned joined; /* the router that has last acknowledged a register; messages go there */
-    unsigned joins;  /* counts these acknowledgements */
-    bool moving;     /* `router` has not acknowledged yet, and `joined` is still in use */
-    bool shares;     /* `joined` takes shared datagrams, by its last ack */
+    unsigned moves;   /* counts the changes of the router; it may be the same one again */
+    unsigned joined;  /* the router that has last acknowledged a register; messages go there */
+    unsigned joins;   /* counts these acknowledgements */
+    bool moving;      /* `router` has not acknowledged yet, and `joined` is still in use */
+    bool shares;      /* `joined` takes shared datagrams, by its last ack */
+    bool takes_marks; /* else the bits beside the priority are reserved there */
     char* name;
     size_t offered; /* offers that were sent in this registration */
     uint32_t lease_ms;

@@ -115,12 +115,12 @@ static uint8_t addressing_of(const struct delivery* delivery) {
     return is_batch(delivery) ? TO_PROVIDER : TO_AGENT;
 }
 
-static uint8_t marks_of(const struct delivery* delivery) {
+static uint8_t marks_of(const ph_core* core, const struct delivery* delivery) {
     if (is_redirected(delivery)) {
         return FOLLOWS;
     }
-    const bool is_first_copy = delivery->copies.attempt == 0;
-    return delivery->state == KEPT || (is_first_copy && asks_again(delivery)) ? ASKS_AGAIN : 0;
+    const bool may_offer = delivery->copies.attempt == 0 && core->registration.takes_marks;
+    return delivery->state == KEPT || (may_offer && asks_again(delivery)) ? ASKS_AGAIN : 0;
 }
 
 void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
@@ -145,7 +145,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
                           .type = TYPE_MESSAGE,
                           .performative = delivery->performative,
                           .addressing = addressing_of(delivery),
-                          .marks = marks_of(delivery),
+                          .marks = marks_of(core, delivery),
                           .tlvs = tlvs,
                           .bytes = delivery->fragments.payload_bytes};
     if (index == 0) {
