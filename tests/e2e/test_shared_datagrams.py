@@ -98,14 +98,14 @@ def test_each_frame_of_a_shared_datagram_is_checked(lab):
     send_train(sender, [(marked(first, SHARED) + secret + forged + second).ljust(400, b"\0"),
                         marked(third, SHARED) + first[:-1]])
     assert payloads_at(receiver, 3) == [b"1", b"22", b"333"]
-    wait_until(lambda: router.drops() == 3, what="a drop for each wrong frame")
+    wait_until(lambda: sum(router.drops().values()) == 3, what="a drop for each wrong frame")
     sender.send_datagram(first + second)  # without the mark
-    wait_until(lambda: router.drops() == 4, what="the drop of the whole datagram")
+    wait_until(lambda: sum(router.drops().values()) == 4, what="the drop of the datagram")
     exchange(sender, receiver)
 
 
 def test_a_port_that_is_no_socket_does_not_agree(network):
-    assert beat(network.registered("a"), OFFERS) == ANSWERS_OFFER
+    assert beat(network.registered("a1"), OFFERS) == ANSWERS_OFFER
 
 
 def test_routers_on_sockets_share_datagrams_but_not_with_an_appliance(lab):
@@ -126,9 +126,10 @@ def test_routers_on_sockets_share_datagrams_but_not_with_an_appliance(lab):
     wait_until(lambda: sent_to(3) <= 5, what="few trains to the other router on sockets")
 
 
+@pytest.mark.timed
 def test_the_library_shares_datagrams_for_requests_of_mixed_lengths(lab):
     space, router = on_loopback(lab)
     before = udp_datagrams_in(space)
     space.run(*PYTHON, BURST, "127.0.0.1")
     assert udp_datagrams_in(space) - before < 2_000  # for 8 000 frames
-    assert router.drops() == 0
+    assert router.drops() == {}
