@@ -219,6 +219,18 @@ def test_a_provider_that_stands_still_beyond_its_lease_is_not_gone(scenes, provi
     assert first.lapsed and call.outcome == "ok" and len(call.begun) == 1
 
 
+def test_a_provider_that_a_restarted_router_lacks_is_not_gone(scenes):
+    """But for a caller of 0.2.0, which has counted no timeouts before the router's error."""
+    scene = scenes(2)
+    call = scene.ask(work=0.2)
+    first = scene.await_begun(call)
+    first.stall(8)
+    scene.cluster.restart(0)
+    scene.settle()
+    assert first.forgotten and call.outcome == "ok"
+    assert len(call.begun) == (1 if scene.kinds[0] == "c" else 2)
+
+
 def test_a_lease_that_ends_while_its_provider_is_asked_frees_no_request(scenes):
     """The search begins when a newcomer has not seen the request, just before the lease ends."""
     scene = scenes()

@@ -160,6 +160,11 @@ class History:
                     assert last.get(key, -1) < call.number, f"{last[key]} has overtaken {call}"
                     last[key] = call.number
 
+    @staticmethod
+    def _is_taken_for_gone(provider, call):
+        """0.2.0 takes a provider that a restarted router lacks for deregistered."""
+        return provider.forgotten and not isinstance(call.process.core, CCore)
+
     def check_once(self):
         conversations = collections.defaultdict(list)
         for call in self.world.calls:
@@ -169,13 +174,15 @@ class History:
             if call.repeat == "if-silent":
                 continue
             for (_, first), (at, _) in zip(call.begun, call.begun[1:]):
-                assert first.gone_at <= at, f"{call} was begun twice, and the first provider lives"
+                assert first.gone_at <= at or self._is_taken_for_gone(first, call), \
+                    f"{call} was begun twice, and the first provider lives"
             if (key := self._conversation(call)) and call.outcome == "ok" and call.begun:
                 conversations[key].append((call.begun[-1], call))
         for begun in conversations.values():
             for ((_, first), _), ((at, second), call) in zip(begun, begun[1:]):
                 assert first is second or first.gone_at <= at or first.lapsed or \
-                    second.gone_at < math.inf, f"{call} has changed its conversation's provider"
+                    second.gone_at < math.inf or self._is_taken_for_gone(second, call), \
+                    f"{call} has changed its conversation's provider"
 
     def check_errors(self):
         for call in self.world.calls:

@@ -52,6 +52,7 @@ class Process:
         self.alive = True
         self.registered_at = self.gone_at = math.inf
         self.lapsed = False  # routers have forgotten it, without a deregistration
+        self.forgotten = False  # it has lapsed because its router has restarted
         self.seen_dead = False  # a caller was told that it is stopped
         self.stalled_until = 0.0
         self.stalls = []  # (from, until)

@@ -178,4 +178,6 @@ class Cluster:
 
     def _note_forgotten(self):
         for process in self.processes:
-            process.lapsed |= process.id not in self.sessions
+            if process.id not in self.sessions:
+                process.forgotten |= not process.lapsed
+                process.lapsed = True
