@@ -61,7 +61,7 @@ void seen_prefetch_key(const ph_core* core, const struct frame* frame) {
     for (const struct seen* seen = core->arrivals.seen;
          seen != core->arrivals.seen + 2 && seen->size != 0;
          ++seen) {
-        __builtin_prefetch(&seen->hash[hash & (seen->size - 1)]);
+        prefetch(&seen->hash[hash & (seen->size - 1)], sizeof hash);
     }
 }
 

@@ -80,6 +80,8 @@ struct table {
 
 void table_add(struct table* table, struct entry* entry, uint64_t hash);
 void table_remove(struct table* table, struct entry* entry);
+/* The entry at which a search begins, for a prefetch. It may have another hash. */
+const struct entry* table_first(const struct table* table, uint64_t hash);
 /* The first entry with this hash; or the next one, after `previous`. */
 struct entry* table_find(const struct table* table, uint64_t hash, const struct entry* previous);
 

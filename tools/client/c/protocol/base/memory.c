@@ -50,7 +50,7 @@ static void piece_delete(void* piece) {
 
 /* --- pieces for one datagram, which are too long for the caches of malloc() --- */
 
-enum { STEP = 512, STEP_FIRST = 3, STEPS = 8, SHELVED_MAX = 6 << 20 };
+enum { STEP = 512, STEP_FIRST = 3, STEPS = 20, SHELVED_MAX = 6 << 20 };
 
 /* A thread that finds it busy uses malloc(). So nobody waits, not even the child of a fork(). */
 static struct {
@@ -73,7 +73,7 @@ static void* unshelve(size_t steps) {
         if ((piece = shelf.first[steps]) != NULL) {
             shelf.first[steps] = *(void**)piece;
             shelf.bytes -= steps * STEP;
-            __builtin_prefetch(shelf.first[steps], 1);
+            prefetch(shelf.first[steps], shelf.first[steps] != NULL ? 2 * STEP : 0);
         }
         leave_shelf();
     }

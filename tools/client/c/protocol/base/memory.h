@@ -12,3 +12,12 @@ size_t memory_size(const void* piece);
 void* memory_for_table(size_t bytes);
 /* Frees the pieces that are kept. */
 void memory_release(void);
+
+/* GCC takes a function that only prefetches for one without effect, and removes its calls. The
+ * empty statement prevents that. */
+static inline void prefetch(const void* first, size_t bytes) {
+    for (size_t at = 0; at < bytes; at += 64) {
+        __builtin_prefetch((const char*)first + at);
+    }
+    __asm__ volatile("");
+}

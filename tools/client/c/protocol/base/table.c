@@ -53,6 +53,10 @@ void table_remove(struct table* table, struct entry* entry) {
     --table->count;
 }
 
+const struct entry* table_first(const struct table* table, uint64_t hash) {
+    return *bucket_of((struct table*)table, hash);
+}
+
 struct entry* table_find(const struct table* table, uint64_t hash, const struct entry* previous) {
     struct entry* at = previous != NULL ? previous->next : *bucket_of((struct table*)table, hash);
     while (at != NULL && at->hash != hash) {

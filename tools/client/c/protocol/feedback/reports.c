@@ -459,6 +459,11 @@ void reports_frame(ph_core* core, const struct frame* frame, struct path* peer) 
     if (is_extended && (frame->flags & PACKED) != 0) {
         peer->flow.packs_of = peer->incarnation;
     }
+    for (size_t at = 0; is_extended && at + REPORT_BYTES <= frame->bytes;) {
+        const uint8_t* const report = frame->data + at;
+        delivery_prefetch(core, read64(report), read64(report + 8));
+        at += REPORT_BYTES + read16(report + 20);
+    }
     for (size_t at = 0; at + REPORT_BYTES <= frame->bytes;) {
         const uint8_t* const report = frame->data + at;
         at += REPORT_BYTES + (is_extended ? read16(report + 20) : 4 * (size_t)report[21]);

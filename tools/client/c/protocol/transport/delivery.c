@@ -95,6 +95,14 @@ struct delivery* delivery_find(ph_core* core,
     return NULL;
 }
 
+void delivery_prefetch(const ph_core* core, uint64_t conversation, uint64_t number) {
+    const struct entry* const first =
+        table_first(&core->deliveries.by_ids, hash_ids(core, conversation, number));
+    if (first != NULL) {
+        prefetch(OWNER(first, struct delivery, by_ids), sizeof(struct delivery));
+    }
+}
+
 static bool falls_below(size_t* sum, size_t less, size_t mark) {
     assert(*sum >= less);
     *sum -= less;

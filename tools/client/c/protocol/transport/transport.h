@@ -69,6 +69,7 @@ struct delivery* probe_new(ph_core* core,
                            const ph_id* agent,
                            uint8_t wanted);
 void delivery_delete(struct delivery* delivery);
+void delivery_prefetch(const ph_core* core, uint64_t conversation, uint64_t number);
 /* The first with these ids, or the next after `previous`. Answers have the ids of the request,
  * which another agent chose; so two may have the same. */
 struct delivery* delivery_find(ph_core* core,
