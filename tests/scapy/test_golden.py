@@ -135,6 +135,18 @@ def test_the_dissector_names_tlvs_and_registrations():
 
 
 @pytest.mark.slow
+def test_the_dissector_cuts_a_shared_datagram(tmp_path):
+    frames = [struct.pack("!HBB2xB3xH52x", 0x5048, 0x14, 1, mark, size) + b"x" * size
+              for mark, size in ((0x54, 3), (0x50, 70))]
+    wrpcap(str(tmp_path / "shared.pcap"),
+           Ether(src="02:00:00:00:00:01", dst="02:00:00:00:00:02") / IP(src="10.0.0.9")
+           / UDP(dport=4747) / (b"".join(frames) + bytes(2)))
+    fields = "posthaste.payload_bytes", "posthaste.shared", "posthaste.padding", "_ws.expert"
+    assert read_fields((tmp_path / "shared.pcap").read_bytes(), fields, (), DISSECTOR) == [
+        ["3,70", "1", "0000", ""]]
+
+
+@pytest.mark.slow
 def test_the_dissector_marks_unsound_lengths_and_tlvs():
     rows = tshark("malformed-message", "_ws.expert.message", dissector=DISSECTOR)
     found = {entry["name"]: row[0] for entry, row in
