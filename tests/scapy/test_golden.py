@@ -140,7 +140,7 @@ def test_the_dissector_cuts_a_shared_datagram(tmp_path):
               for mark, size in ((0x54, 3), (0x50, 70))]
     wrpcap(str(tmp_path / "shared.pcap"),
            Ether(src="02:00:00:00:00:01", dst="02:00:00:00:00:02") / IP(src="10.0.0.9")
-           / UDP(dport=4747) / (b"".join(frames) + bytes(2)))
+           / UDP(sport=5000, dport=4747) / (b"".join(frames) + bytes(2)))
     fields = "posthaste.payload_bytes", "posthaste.shared", "posthaste.padding", "_ws.expert"
     assert read_fields((tmp_path / "shared.pcap").read_bytes(), fields, (), DISSECTOR) == [
         ["3,70", "1", "0000", ""]]
