@@ -61,7 +61,8 @@ typedef enum ph_error {
     PH_CANCELLED = 113,         /* the caller waits no longer for the answer */
     PH_PENDING = 114,           /* the next part of an answer has not come yet */
     PH_LIMITED_NO_ANSWER = 115, /* rate-limited until the timeout; it may have arrived */
-    PH_REVOKED = 116            /* a changed access rule has ended a request that had arrived */
+    PH_REVOKED = 116,           /* a changed access rule has ended a request that had arrived */
+    PH_GATE_REFUSED = 117       /* no connection to a gate, as for a wrong certificate */
 } ph_error;
 
 /* False: no program has got the message, so it can be sent again without harm. */

@@ -54,7 +54,8 @@ const char* ph_error_text(ph_error error) {
         "the caller waits no longer",
         "nothing has come yet",
         "rate limited; the message may have arrived",
-        "forbidden, after the request had arrived"};
+        "forbidden, after the request had arrived",
+        "the connection to the gate is refused"};
     if ((unsigned)error < sizeof kCodes / sizeof *kCodes) {
         return kCodes[error];
     }

@@ -111,6 +111,12 @@ void core_abort(ph_core* core, uint64_t now) {
     follow_registration(core, before);
 }
 
+void core_no_connection(ph_core* core, unsigned router, bool is_refusal) {
+    const ph_state before = core->registration.state;
+    registration_no_connection(core, router, is_refusal, core->now);
+    follow_registration(core, before);
+}
+
 ph_id ph_core_id(const ph_core* core) {
     return core->id;
 }

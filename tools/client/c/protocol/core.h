@@ -13,3 +13,5 @@
 
 /* Ends at once. It sends one deregister, and awaits no answer. */
 void core_abort(ph_core* core, uint64_t now);
+/* See registration_no_connection(). */
+void core_no_connection(ph_core* core, unsigned router, bool is_refusal);

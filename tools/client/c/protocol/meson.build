@@ -29,6 +29,7 @@ client_sources += files(
   'common/streams.c',
   'common/turns.c',
   'core.c',
+  'redial.c',
   'deliveries/answers.c',
   'deliveries/batch_cutting.c',
   'deliveries/batches.c',

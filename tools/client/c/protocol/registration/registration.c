@@ -349,12 +349,15 @@ static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now
     }
 }
 
-/* Tells the program that no router has the agent, and each new cause of that. */
+/* Tells the program that no router has the agent, and each new cause of that. Without a frame, it
+ * has got the cause already. */
 static void tell_lost(ph_core* core, const struct frame* frame, ph_error error) {
     struct registration* const r = &core->registration;
     if (r->refusal != error) {
         r->refusal = error;
-        tell_reason(core, error, frame);
+        if (frame != NULL) {
+            tell_reason(core, error, frame);
+        }
         if (r->state != PH_NEW) {
             changed(core, PH_LOST, error);
         }
@@ -413,6 +416,18 @@ static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uin
     }
 }
 
+/* Another router may have other rules, and those of this one may change. */
+static void turned_away(ph_core* core, const struct frame* frame, ph_error error, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const bool all_refused = ++r->refusals % r->routers == 0;
+    tell_lost(core, frame, error);
+    if (all_refused && r->state == PH_NEW) {
+        changed(core, PH_REFUSED, error);
+    } else {
+        ask_next(core, all_refused ? kAllRefused : 0, now);
+    }
+}
+
 static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     const bool taken = is_taken(frame);
@@ -434,14 +449,8 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
     } else if (taken && (r->state == PH_NEW || !is_holder_down(frame))) {
         tell_reason(core, error, frame);
         changed(core, PH_REFUSED, error);
-    } else { /* another router may have other rules, and those of this one may change */
-        const bool all_refused = ++r->refusals % r->routers == 0;
-        tell_lost(core, frame, error);
-        if (all_refused && r->state == PH_NEW) {
-            changed(core, PH_REFUSED, error);
-        } else {
-            ask_next(core, all_refused ? kAllRefused : 0, now);
-        }
+    } else {
+        turned_away(core, frame, error, now);
     }
 }
 
@@ -520,6 +529,41 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
         delayed(core, frame, asked, now);
     } else {
         refused(core, frame, asked, now);
+    }
+}
+
+/* A gate passes only registers until the router has acknowledged one on that connection. */
+void registration_connected(ph_core* core, unsigned router, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const bool is_asked = router == r->router;
+    if (r->state >= PH_REFUSED || !(is_asked || (r->on_trial && router == r->joined))) {
+        return;
+    }
+    r->pace.silent = 0;
+    if (is_asked && (r->asked == TYPE_HELLO || r->asked == TYPE_DEREGISTER || r->on_trial)) {
+        r->pace.asked_at = now;
+        r->tries = 0;
+        try_again(core, now);
+    } else {
+        r->returning |= r->state != PH_NEW;
+        registration_start(core, now);
+    }
+}
+
+void registration_no_connection(ph_core* core, unsigned router, bool is_refusal, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (r->state >= PH_REFUSED || router != r->router) {
+        return;
+    }
+    if (r->asked == TYPE_DEREGISTER) {
+        changed(core, PH_ENDED, PH_OK);
+    } else if (r->on_trial) {
+        give_up_trial(core, 0, now);
+    } else if (is_refusal) {
+        r->asked = 0;
+        turned_away(core, NULL, PH_GATE_REFUSED, now);
+    } else if (r->routers > 1 || r->state == PH_REGISTERED) {
+        next_router(core, now);
     }
 }
 

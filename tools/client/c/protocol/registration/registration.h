@@ -164,6 +164,10 @@ void registration_conflict(ph_core* core, const struct frame* frame, uint64_t no
 /* Sends a heartbeat now, if no other request is open. */
 void registration_check(ph_core* core, uint64_t now);
 void registration_check_routes(ph_core* core, uint64_t now);
+/* The host has a new connection to the gate before this router. */
+void registration_connected(ph_core* core, unsigned router, uint64_t now);
+/* It has got none. A refusal counts like that of a router. */
+void registration_no_connection(ph_core* core, unsigned router, bool is_refusal, uint64_t now);
 /* Deregisters. */
 void registration_end(ph_core* core, uint64_t now);
 /* Waits no longer for the router's answer to that. The caller tells the program. */

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "protocol/redial.h"
+
+static const uint64_t kOpening = 10000 * MS;
+static const uint64_t kPauseFirst = 25 * MS, kPauseMax = 500 * MS, kAfterRefusal = 1500 * MS;
+/* A silent router is no reason to connect again. A gate that does not answer a ping is. */
+static const uint64_t kPingAfter = 1000 * MS, kSilentAfter = 5000 * MS;
+/* The default lease. A router that has missed a move would take the close for the agent's end. */
+static const uint64_t kKeepUnused = 30000 * MS;
+
+enum redial_step redial_next(struct redial* redial, ph_core* core, unsigned router, uint64_t* due) {
+    const struct registration* const r = &core->registration;
+    const uint64_t now = core->now;
+    const bool is_used =
+        r->state < PH_REFUSED && (router == r->router || (router == r->joined && r->joins != 0));
+    redial->used_at = is_used ? now : redial->used_at;
+    enum redial_step step = REDIAL_WAIT;
+    uint64_t at = NEVER;
+    if (redial->state != NOT_CONNECTED && now >= redial->used_at + kKeepUnused) {
+        *redial = (struct redial){.state = NOT_CONNECTED};
+        return REDIAL_CLOSE;
+    }
+    if (redial->state == CONNECTED && redial->asked_at != 0) {
+        at = redial->asked_at + (redial->has_pinged ? kSilentAfter : kPingAfter);
+        step = redial->has_pinged ? REDIAL_GIVE_UP : REDIAL_PING;
+    } else if (redial->state == CONNECTING || (redial->state == NOT_CONNECTED && is_used)) {
+        at = redial->at;
+        step = redial->state == CONNECTING ? REDIAL_GIVE_UP : REDIAL_CONNECT;
+    }
+    if (now < at) {
+        *due = earlier(*due, at);
+        return REDIAL_WAIT;
+    }
+    if (step == REDIAL_PING) { /* from now on, since the process may have stood still */
+        redial->has_pinged = true;
+        redial->asked_at = now - kPingAfter;
+    } else if (step == REDIAL_CONNECT) {
+        redial->state = CONNECTING;
+        redial->at = now + kOpening;
+    }
+    return step;
+}
+
+void redial_note_frame(struct redial* redial, const uint8_t* frame, uint64_t now) {
+    redial->used_at = now;
+    if (frame[3] != TYPE_MESSAGE && redial->asked_at == 0) {
+        redial->asked_at = now;
+    }
+}
+
+void redial_heard(struct redial* redial) {
+    redial->asked_at = 0;
+    redial->has_pinged = false;
+}
+
+void redial_opened(struct redial* redial, ph_core* core, unsigned router) {
+    redial->state = CONNECTED;
+    redial->at = core->now;
+    redial->told = 0;
+    redial_heard(redial);
+    registration_connected(core, router, core->now);
+}
+
+void redial_ended(
+    struct redial* redial, ph_core* core, unsigned router, bool is_refusal, const char* cause) {
+    const uint64_t now = core->now;
+    const bool was_open = redial->state == CONNECTED;
+    const bool has_lasted = was_open && now >= redial->at + kPauseMax;
+    redial->pause = has_lasted ? 0 : earlier(latest(2 * redial->pause, kPauseFirst), kPauseMax);
+    redial->at = now + jitter(core, is_refusal ? kAfterRefusal : latest(redial->pause, MS));
+    redial->state = NOT_CONNECTED;
+    if (was_open) {
+        return; /* the next attempt tells whether the gate is gone */
+    }
+    uint64_t hash = 1;
+    for (const char* at = cause; *at != 0; ++at) {
+        hash = hash_add(hash, (uint8_t)*at);
+    }
+    if (hash != redial->told) {
+        redial->told = hash;
+        identity_notify(&core->identity, is_refusal ? PH_GATE_REFUSED : PH_NO_ANSWER, "%s", cause);
+    }
+    core_no_connection(core, router, is_refusal);
+}
