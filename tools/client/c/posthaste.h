@@ -170,6 +170,7 @@ typedef struct ph_identity {
      * previous secret is used. */
     const char* secret_file;
     /* Gets the cause of PH_IDENTITY, the router's reason when it refuses or ends the registration,
+     * why there is no connection to a gate (PH_GATE_REFUSED, or PH_NO_ANSWER if that may pass),
      * how many messages ph_end() has not delivered, and PH_CONFLICT at most once a second. Any
      * thread may call it. It must return soon, and must not use the agent. */
     void (*notify)(void* context, ph_error what, const char* text);
@@ -226,7 +227,15 @@ typedef struct ph_agent ph_agent;
  * answers is taken. All addresses of each name are tried, IPv4 and IPv6, and names are looked
  * up again when the router is lost. `options` may be NULL. NULL: failed; errno is ETIMEDOUT if no
  * router answered or had time in 10 s (longer with more than 8 addresses), EACCES if they refused,
- * EADDRINUSE if the id is in use, EINVAL if no router has an address or an option is wrong. */
+ * EADDRINUSE if the id is in use, EINVAL if no router has an address or an option is wrong.
+ *
+ * An item may also be a gate: wss://HOST:PORT/PATH#ca=FILE&cert=FILE&key=FILE, where only the host
+ * is needed. `ca` has the authorities that sign the gate's certificate; by default SSL_CERT_FILE,
+ * or else those of the system. `cert` and `key` are for a gate that asks for a certificate. In
+ * their names, write %, &, a comma or a space as in a URL. The library obeys HTTPS_PROXY and
+ * NO_PROXY. It needs Linux, and loads libssl and libwslay for the first gate. ws:// is the same
+ * without TLS and proxy. A wrong certificate counts as a refusal, and `notify` of a ph_identity
+ * gets the cause. */
 ph_agent* ph_open(const char* routers, const ph_options* options);
 /* The same with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
 ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity);

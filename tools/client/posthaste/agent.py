@@ -82,6 +82,9 @@ class Agent(Base):
     in memory. id: a UUID; by default that of the key file, or a new one.
     secret_file: has the tenant's secret, and is read for each registration. IdentityError is raised
     if one of the three cannot be used.
+    A router may be a gate, as "wss://HOST:PORT". ca_file: the authorities that sign its
+    certificate; by default SSL_CERT_FILE, or else those of the system. cert_file, cert_key_file: a
+    certificate for a gate that asks for one. GateRefused is raised if either side refuses.
     name: for operators. lease: seconds; by default the router's.
     port: UDP port of the routers; by default 4747. mtu: bytes of the longest frame that the network
     carries, with its IP header.

@@ -21,7 +21,9 @@ from .changes import Changes
 from .closing import Losses
 from .connection import Connection, Done, Result, as_bytes
 from .errors import (
-    Closed, NoAnswer, PosthasteError, RateLimited, Refused, failure_code, with_delivery)
+    Closed, GateRefused, NoAnswer, PosthasteError, RateLimited, Refused, failure_code,
+    with_delivery)
+from .gates import with_files
 from .headers import Headers
 from .identity import FilePath, identify
 from .message import Handler, Message, Missed
@@ -49,7 +51,9 @@ class Base:
                  on_state: StateCallback | None = None,
                  on_conflict: Callable[[str], None] | None = None,
                  handlers_max: int = HANDLERS_MAX,
-                 on_missed: Callable[[Missed], None] | None = None, threads: int = 0) -> None:
+                 on_missed: Callable[[Missed], None] | None = None, threads: int = 0,
+                 ca_file: FilePath | None = None, cert_file: FilePath | None = None,
+                 cert_key_file: FilePath | None = None) -> None:
         if not routers:
             raise ValueError("name at least one router")
         if not MTU_MIN <= mtu <= MTU_MAX:
@@ -74,6 +78,7 @@ class Base:
         self.on_state = on_state
         self.on_conflict, self.on_missed = on_conflict, on_missed
         self._routers, self._port, self._mtu = routers, port, mtu
+        self._addresses = with_files(routers, ca=ca_file, cert=cert_file, key=cert_key_file)
         self._handlers_max, self._threads = handlers_max, threads
         self._conversations_key = os.urandom(16)
         self._offers = Offers()
@@ -180,7 +185,7 @@ class Base:
         texts = [offer.text.encode() for offer in [*self._offers.offered.values()]]
         self._token = OPEN_AGENTS.new_token()
         connection = Connection(native.Settings(
-            routers=b",".join(map(as_text, self._routers)), name=name,
+            routers=b",".join(map(as_text, self._addresses)), name=name,
             secret_file=self._identity.secret_file, id=self.id.bytes, key=self._identity.key,
             offers=(ctypes.c_char_p * (len(texts) + 1))(*texts), token=self._token,
             messages_max=offers.HELD_MAX, bytes_max=offers.HELD_BYTES_MAX, lease_ms=lease_ms,
@@ -217,11 +222,14 @@ class Base:
     def _give_up_opening(self) -> PosthasteError:
         """Hangs up, since no router has taken the agent in time. Returns the error to raise."""
         refusal = self._open_connection().opening_refusal()
+        causes = "; ".join(self._open_connection().gate_causes.values())
         self._hang_up(native.ABANDON)
-        if isinstance(refusal, Refused) and refusal.name not in FOR_A_WHILE:
+        if isinstance(refusal, GateRefused) or \
+                isinstance(refusal, Refused) and refusal.name not in FOR_A_WHILE:
             return refusal
         routers = ", ".join(self._routers)
-        return NoAnswer(f"no answer from {routers}" if refusal is None else
+        causes = f" ({causes})" if causes else ""
+        return NoAnswer(f"no answer from {routers}{causes}" if refusal is None else
                         f"not registered at {routers} in time: {refusal}")
 
     def _turn_away(self, messages: list[Message]) -> None:
@@ -379,7 +387,11 @@ class Events:
 
     def notice_arrived(self, what: int, text: str) -> None:
         agent = self._agent
-        if what != native.CONFLICT:
+        if what in (native.GATE_REFUSED, native.NO_ANSWER):
+            # With one gate, a failed opening raises the cause.
+            if agent.state != "new" or len(agent._addresses) > 1 or "," in agent._addresses[0]:
+                log.warning("no connection to %s", text)
+        elif what != native.CONFLICT:
             log.warning("%s", text)
         elif agent.on_conflict is None:
             log.warning("conflict for the id %s: %s", agent.id, text)

@@ -182,7 +182,8 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
         prog="posthaste-agent", description="An agent for shells.", epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--router", action="append", metavar="ADDRESS",
-                        help="HOST or HOST:PORT of a router; repeat it for others (127.0.0.1)")
+                        help="HOST or HOST:PORT of a router, or wss://HOST:PORT of a gate; repeat "
+                             "it for others (127.0.0.1)")
     parser.add_argument("--port", type=number(int, 1, 65_535), default=0,
                         help="UDP port of the routers (4747)")
     parser.add_argument("--name", default="", help="of this agent, for operators")
@@ -192,6 +193,11 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
                         help="of this agent (that of --key-file, or a new one)")
     parser.add_argument("--secret-file", metavar="FILE",
                         help="the tenant's secret, for ports that ask for a token")
+    parser.add_argument("--ca-file", metavar="FILE",
+                        help="the authorities that sign a gate's certificate (the system's)")
+    parser.add_argument("--cert-file", metavar="FILE",
+                        help="a certificate, for a gate that asks for one")
+    parser.add_argument("--cert-key-file", metavar="FILE", help="its key (--cert-file)")
     parser.add_argument("--timeout", type=number(float, 0, 1e6), default=5.0,
                         help="seconds (%(default)s)")
     commands = parser.add_subparsers(dest="command", required=True)
@@ -241,6 +247,8 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
 async def run(options: argparse.Namespace) -> None:
     agent = Agent(*options.router, port=options.port, name=options.name, id=options.id,
                   key_file=options.key_file, secret_file=options.secret_file,
+                  ca_file=options.ca_file, cert_file=options.cert_file,
+                  cert_key_file=options.cert_key_file,
                   handlers_max=options.parallel if options.run is serve else HANDLERS_MAX)
     if options.run is serve:
         offer_command(agent, options)  # before it registers, so that a refusal ends the program

@@ -16,8 +16,8 @@ from typing import Any, Protocol
 
 from . import native, tracing
 from .errors import (
-    ROUTER_IS_SILENT, Closed, Failed, IdentityError, PosthasteError, TooLarge, exception_of,
-    refusal, with_delivery)
+    ROUTER_IS_SILENT, Closed, Failed, GateRefused, IdentityError, PosthasteError, TooLarge,
+    exception_of, refusal, with_delivery)
 from .headers import Headers, encode_headers
 from .message import CODE_HEADER, UNBEGUN_HEADER, Handler, Message
 from .native import (
@@ -87,6 +87,7 @@ class Connection:
         self._jobs: dict[bytes, list[Callable[[], None]]] = {}  # by the key of the request
         self._for_room: list[Done] = []
         self._reason = 0, ""  # of the router's last refusal
+        self.gate_causes: dict[str, str] = {}  # why each gate has last failed, by its address
         self._batch: tuple[bytes, Iterator[Record]] | None = None  # that is being passed on
 
     def __del__(self) -> None:
@@ -314,7 +315,10 @@ class Connection:
                                           self._message(blob, record).data)
 
     def _take_notice(self, what: int, text: str) -> None:
-        if what in (native.CONFLICT, native.IDENTITY, native.INVALID):
+        if what in (native.GATE_REFUSED, native.NO_ANSWER):
+            self.gate_causes[text.partition(": ")[0]] = text
+        if what in (native.CONFLICT, native.IDENTITY, native.INVALID, native.GATE_REFUSED,
+                    native.NO_ANSWER):
             self._listener.notice_arrived(what, text)
             return
         self._reason = what, text
@@ -345,6 +349,8 @@ class Connection:
         text = self._reason[1] if self._reason[0] == error else ""
         if error < native.NO_ANSWER:
             return refusal(error, text)
+        if error == native.GATE_REFUSED:
+            return GateRefused("; ".join(self.gate_causes.values()))
         return exception_of(error, text or self.why_closed, code, ROUTER_IS_SILENT, False)
 
     def _message(self, blob: bytes, record: Record) -> Message:

@@ -94,6 +94,13 @@ class IdentityError(PosthasteError):
     """A key file, a secret file or the id cannot be used. The text has the cause."""
 
 
+class GateRefused(PosthasteError):
+    """There is no connection to a gate, and another attempt would fail too. The text has the
+    cause, such as a wrong certificate or a missing library."""
+
+    delivered = False
+
+
 class Refused(PosthasteError):
     """A router or the other agent answered with an error code. No program has got the message.
 

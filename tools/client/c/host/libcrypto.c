@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* OpenSSL's libcrypto, version 3 or later. This file declares what it uses of the library's ABI, so
- * the client is compiled without OpenSSL's headers, and runs without the library. */
+/* OpenSSL's libcrypto, version 3 or later, loaded at run time. */
 #include "host/libcrypto.h"
 
-#include <dlfcn.h>
-#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/random.h>
 #include <unistd.h>
+
+#include "host/loader/library.h"
 
 enum {
     NID_X25519 = 1034,
@@ -66,7 +65,6 @@ struct parameter {
     F(uint8_t*, SHA256, const uint8_t*, size_t, uint8_t*)
 /* clang-format on */
 
-#define AS_MEMBER(result, name, ...) result (*name)(__VA_ARGS__); /* NOLINT(*-parentheses) */
 #define AS_SYMBOL(result, name, ...) {#name, (void*)&lib.name},
 
 static struct { FUNCTIONS(AS_MEMBER) } lib;
@@ -80,34 +78,10 @@ static const char kUsualNames[] =
 static _Thread_local const char* chosen_names; /* pthread_once() passes no argument */
 static bool loaded;
 
-static bool find_functions(void* library) {
-    static const struct {
-        const char* name;
-        void* member;
-    } kSymbols[] = {FUNCTIONS(AS_SYMBOL)};
-
-    for (size_t i = 0; i < sizeof kSymbols / sizeof *kSymbols; ++i) {
-        void* const address = dlsym(library, kSymbols[i].name);
-        if (address == NULL) {
-            return false;
-        }
-        memcpy(kSymbols[i].member, (const void*)&address, sizeof address);
-    }
-    return true;
-}
-
 static void load(void) {
-    for (const char* rest = chosen_names; *rest != 0 && !loaded;) {
-        const size_t length = strcspn(rest, ":");
-        char name[PATH_MAX];
-        snprintf(name, sizeof name, "%.*s", (int)length, rest);
-        rest += length + (rest[length] == ':');
-        void* const library = length != 0 ? dlopen(name, RTLD_NOW | RTLD_LOCAL) : NULL;
-        loaded = library != NULL && find_functions(library);
-        if (library != NULL && !loaded) {
-            dlclose(library);
-        }
-    }
+    static const struct symbol kSymbols[] = {FUNCTIONS(AS_SYMBOL)};
+
+    loaded = library_load(chosen_names, kSymbols, sizeof kSymbols / sizeof *kSymbols);
     if (loaded) {
         /* The thread of an open agent still uses libcrypto while the program exits. */
         lib.OPENSSL_init_crypto(INIT_NO_ATEXIT, NULL);

@@ -1,5 +1,12 @@
-# Sockets, threads, files and libcrypto.
-client_sources += files(
+# Sockets, threads, files and libraries.
+websocket_sources = files(  # posthaste-gate has them too
+  'loader/library.c',
+  'websocket/http_head.c',
+  'websocket/libraries.c',
+  'websocket/tcp_stream.c',
+  'websocket/websocket.c',
+)
+client_sources += websocket_sources + files(
   'agent/alarm.c',
   'agent/reader.c',
   'agent/send_queue.c',
@@ -10,6 +17,10 @@ client_sources += files(
   'agent/work.c',
   'background.c',
   'credentials.c',
+  'gate_dial.c',
+  'gate_tls.c',
+  'gate_url.c',
+  'gates.c',
   'key_files.c',
   'libcrypto.c',
   'link_speed.c',

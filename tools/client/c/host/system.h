@@ -63,6 +63,24 @@ size_t system_train_length(const struct cmsghdr* control);
 #define system_train_length(control) 0U
 #endif
 
+/* --- gates: only on Linux --- */
+
+#if SYSTEM_LINUX
+/* It does not block, and is closed by exec(). -1: see errno. */
+int system_tcp_socket(int family);
+/* A set of descriptors, which is readable while one of them is ready. -1: see errno. */
+int system_set_open(void);
+/* Changes the events of poll() for which it watches `fd`; 0 is none. False: see errno. */
+bool system_set_change(int set, int fd, short before, short events, void* owner);
+/* Returns the number of owners that are ready, at most 8. It does not wait. */
+unsigned system_set_ready(int set, void* owners[8]);
+#else
+#define system_tcp_socket(family) (-1)
+#define system_set_open() (-1)
+#define system_set_change(set, fd, before, events, owner) ((void)(set), (void)(fd), true)
+#define system_set_ready(set, owners) 0U
+#endif
+
 /* --- waiting --- */
 
 /* A descriptor that is readable from wakeup_set() to wakeup_clear(). Neither blocks or is a

@@ -88,6 +88,36 @@ size_t system_train_length(const struct cmsghdr* control) {
     return each > 0 ? (size_t)each : 0;
 }
 
+/* --- gates --- */
+
+static uint32_t epoll_events(short events) {
+    return ((events & POLLIN) != 0 ? (uint32_t)EPOLLIN : 0) |
+           ((events & POLLOUT) != 0 ? (uint32_t)EPOLLOUT : 0);
+}
+
+int system_tcp_socket(int family) {
+    return socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+}
+
+int system_set_open(void) {
+    return epoll_create1(EPOLL_CLOEXEC);
+}
+
+bool system_set_change(int set, int fd, short before, short events, void* owner) {
+    const int change = before == 0 ? EPOLL_CTL_ADD : events == 0 ? EPOLL_CTL_DEL : EPOLL_CTL_MOD;
+    struct epoll_event event = {epoll_events(events), {.ptr = owner}};
+    return epoll_ctl(set, change, fd, &event) == 0;
+}
+
+unsigned system_set_ready(int set, void* owners[8]) {
+    struct epoll_event event[8];
+    const int count = epoll_wait(set, event, 8, 0);
+    for (int i = 0; i < count; ++i) {
+        owners[i] = event[i].data.ptr;
+    }
+    return count > 0 ? (unsigned)count : 0;
+}
+
 /* --- waiting --- */
 
 bool wakeup_open(struct wakeup* wakeup) {
@@ -148,10 +178,8 @@ void poller_remove(struct poller* poller, unsigned index) {
 }
 
 void poller_change(struct poller* poller, unsigned index, short events) {
-    const uint32_t wanted = ((events & POLLIN) != 0 ? (uint32_t)EPOLLIN : 0) |
-                            ((events & POLLOUT) != 0 ? (uint32_t)EPOLLOUT : 0);
     poller->socket[index].events = events;
-    control(poller, EPOLL_CTL_MOD, poller->socket[index].fd, wanted, 1U << index);
+    control(poller, EPOLL_CTL_MOD, poller->socket[index].fd, epoll_events(events), 1U << index);
 }
 
 /* The time 0 stops a timer. */

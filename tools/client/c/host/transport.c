@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "host/credentials.h"
+#include "host/gate_tls.h"
 
 enum { IPV4_SAVES = 20 }; /* bytes of the IP header, against IPv6 */
 
@@ -26,6 +27,7 @@ void process_buffers_release(void) {
     if (--buffer_users == 0) {
         receive_buffers_free();
         lookups_release();
+        gate_tls_release();
         memory_release();
     }
 }
@@ -37,8 +39,12 @@ static void take_addresses(struct transport* transport, unsigned name, struct lo
     const bool only_ipv4 = !transport->connected && transport->channel[0].family == AF_INET;
     unsigned usable = 0;
     for (unsigned i = 0; i < found.count; ++i) {
-        found.addresses[usable] = found.addresses[i];
-        usable += !only_ipv4 || family_of(&found.addresses[i]) == AF_INET;
+        struct router_address* const address = &found.addresses[usable];
+        *address = found.addresses[i];
+        if (transport->gates != NULL) {
+            gates_mark(transport->gates, name, address);
+        }
+        usable += !only_ipv4 || family_of(address) == AF_INET || is_gate(address);
     }
     router_list_update(&transport->routers, transport->core, name, found.addresses, usable);
     free(found.addresses);
@@ -62,7 +68,7 @@ static uint64_t run_lookups(struct transport* transport, uint64_t now) {
         }
         if (name->wanted || (name->running && lookup_take(user, &found))) {
             take_addresses(transport, i, found);
-        } else if (name->running && !transport->connected) {
+        } else if (name->running && !transport->has_poller) {
             const uint64_t pause = (now - earlier(now, name->lookup_at)) / 4;
             due = earlier(due, now + earlier(latest(pause, kLookupPollMin), kLookupPollMax));
         }
@@ -112,9 +118,24 @@ static int bound_socket(int family) {
     return fd;
 }
 
+static bool watch_sockets(struct transport* transport) {
+    const struct channel* const channel = transport->channel;
+    struct gates* const gates = transport->gates;
+    if (gates != NULL && gates->has_udp && !gates_watch_udp(gates, channel[0].fd)) {
+        return false;
+    }
+    return !transport->has_poller ||
+           (poller_add(&transport->poller, 0, transport_fd(transport)) &&
+            (gates != NULL || poller_add(&transport->poller, 1, channel[1].fd)));
+}
+
 static bool open_sockets(struct transport* transport) {
     struct channel* const channel = transport->channel;
     channel[0].family = channel[1].family = AF_INET;
+    transport->connected = transport->has_poller && transport->gates == NULL;
+    if (transport->gates != NULL && !transport->gates->has_udp) {
+        return true;
+    }
     if (transport->connected) {
         channel[0].fd = transport_socket(AF_INET);
         channel[1].fd = transport_socket(AF_INET);
@@ -132,8 +153,7 @@ static bool open_sockets(struct transport* transport) {
     int granted = 0;
     getsockopt(channel[0].fd, SOL_SOCKET, SO_RCVBUF, &granted, &(socklen_t){sizeof granted});
     transport->buffer_bytes = (size_t)granted;
-    return !transport->connected || (poller_add(&transport->poller, 0, channel[0].fd) &&
-                                     poller_add(&transport->poller, 1, channel[1].fd));
+    return true;
 }
 
 /* Takes the hosts that are addresses. False: no memory. */
@@ -146,7 +166,7 @@ static bool read_names(struct transport* transport) {
     }
     for (unsigned i = 0; i < list->name_count; ++i) {
         const struct lookup_result found = lookup_numeric(&list->names[i]);
-        transport->lookups[i].poller = transport->connected ? &transport->poller : NULL;
+        transport->lookups[i].poller = transport->has_poller ? &transport->poller : NULL;
         list->names[i].numeric = found.error == 0;
         if (list->names[i].numeric) {
             take_addresses(transport, i, found);
@@ -172,6 +192,8 @@ static void close_descriptors(struct transport* transport) {
     close_fd(&transport->channel[0].fd);
     if (transport->connected) {
         close_fd(&transport->channel[1].fd);
+    }
+    if (transport->has_poller) {
         poller_close(&transport->poller);
     }
     transport->channel[1].fd = -1;
@@ -183,6 +205,9 @@ static void close_in_child(void) {
     for (struct link* at; (at = list_take(&open_transports)) != NULL;) {
         struct transport* const transport = OWNER(at, struct transport, in_process);
         transport->forked = true;
+        if (transport->gates != NULL) {
+            gates_abandon(transport->gates);
+        }
         close_descriptors(transport);
     }
     lookups_forked();
@@ -202,7 +227,7 @@ bool transport_open(struct transport* transport,
     pthread_once(&once, watch_forks);
     const uint64_t now = now_us();
     *transport = (struct transport){.core = core,
-                                    .connected = with_poller,
+                                    .has_poller = with_poller,
                                     .channel = {{.fd = -1}, {.fd = -1}},
                                     .moves = ~0U,
                                     .former_port = -1,
@@ -210,8 +235,9 @@ bool transport_open(struct transport* transport,
                                     .empty_at = now};
     process_buffers_hold();
     if ((with_poller && !poller_open(&transport->poller)) ||
-        !router_list_open(&transport->routers, routers, port, now) || !open_sockets(transport) ||
-        !read_names(transport)) {
+        !router_list_open(&transport->routers, routers, port, now) ||
+        !gates_open(&transport->gates, &transport->routers, core) || !open_sockets(transport) ||
+        !watch_sockets(transport) || !read_names(transport)) {
         const int error = errno;
         transport_close(transport);
         errno = error;
@@ -242,6 +268,10 @@ void transport_close(struct transport* transport) {
     free(transport->lookups);
     transport->lookups = NULL;
     close_descriptors(transport); /* no lookup wakes the poller any more */
+    if (transport->gates != NULL) {
+        gates_close(transport->gates);
+        transport->gates = NULL;
+    }
     router_list_close(&transport->routers);
     transport->core->out.drain = NULL;
     transport->core = NULL;
@@ -284,7 +314,7 @@ void transport_close_with_core(struct transport* transport) {
 static uint64_t start(struct transport* transport, uint64_t now) {
     const uint64_t poll_at = transport->lookups != NULL ? run_lookups(transport, now) : NEVER;
     const uint64_t start_at = router_list_start(&transport->routers, transport->core, now);
-    if (transport->routers.state == ROUTERS_READY && !transport->connected) {
+    if (transport->routers.state == ROUTERS_READY && !transport->has_poller) {
         tell_left_out(transport);
     }
     return earlier(poll_at, start_at);
@@ -299,10 +329,20 @@ uint64_t transport_work(struct transport* transport, uint64_t now) {
     }
     uint64_t due = ph_core_due(core, now);
     transport_send(transport, now);
+    while (transport->gates != NULL) { /* a failure makes the core ask its next router */
+        const int before = hold_cancel();
+        due = earlier(due, gates_work(transport->gates, now));
+        allow_cancel(before);
+        if (core->out.used == 0 || core->out.blocked) {
+            break;
+        }
+        transport_send(transport, now);
+    }
     if (transport->lookups != NULL) { /* after the channels have followed the core's indexes */
         due = earlier(due, run_lookups(transport, now));
     }
-    if (core->out.blocked && !(transport->connected && transport->awaits_room)) {
+    if (core->out.blocked && !(transport->connected && transport->awaits_room) &&
+        !is_gate(&transport->channel[transport->joined].router)) {
         due = earlier(due, now + kFullSocket);
     }
     return earlier(due, core->registration.next_at); /* sending may have begun a heartbeat */

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "host/addresses.h"
+#include "host/gates.h"
 #include "host/link_speed.h"
 #include "host/lookup.h"
 #include "host/system.h"
@@ -21,14 +22,17 @@ struct channel {
 
 /* A transport with a poller has two connected sockets, so the kernel finds the way once and not for
  * each datagram. One is for the router that has the registration, and one for the next router. Both
- * are read, so messages that the old router still forwards arrive. */
+ * are read, so messages that the old router still forwards arrive. With gates in the list it has
+ * one UDP socket at most, and its poller watches their set. */
 struct transport {
     ph_core* core;
-    bool connected; /* it has a poller */
+    bool has_poller;
+    bool connected; /* it has a poller, and no gates */
     bool forked;    /* this is the copy in a child: it has no descriptors, and locks may be held */
     struct poller poller;
     struct link in_process;
     struct router_list routers;
+    struct gates* gates;         /* NULL: the list has none */
     struct lookup_user* lookups; /* one for each name; NULL if all are numeric */
     int lookup_error;            /* of getaddrinfo(), for the last name that had no address */
     struct channel channel[2];
@@ -82,9 +86,10 @@ uint64_t transport_read_channel(struct transport* transport, unsigned index);
  * take stays in the core's output. Returns when to call it again. */
 uint64_t transport_work(struct transport* transport, uint64_t now);
 
-/* The socket that carries messages. */
+/* What to wait for: the socket that carries messages, or the set of the gates. */
 static inline int transport_fd(const struct transport* transport) {
-    return transport->channel[transport->joined].fd;
+    return transport->gates != NULL && SYSTEM_LINUX ? transport->gates->set
+                                                    : transport->channel[transport->joined].fd;
 }
 
 static inline uint64_t transport_read(struct transport* transport) {

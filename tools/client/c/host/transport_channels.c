@@ -87,7 +87,8 @@ static void take_move(struct transport* transport, uint64_t now) {
     if (transport->connected) {
         change_port(transport, &transport->channel[index], now);
         connect_channel(transport, index);
-    } else if (r->moves != 0 && !r->on_trial && ++transport->moves_on_port >= r->routers) {
+    } else if (transport->channel[0].fd >= 0 && r->moves != 0 && !r->on_trial &&
+               ++transport->moves_on_port >= r->routers) {
         change_port(transport, &transport->channel[transport->joined], now);
         transport->moves_on_port = 0;
     }
@@ -106,8 +107,9 @@ static unsigned mtu_towards(const struct router_address* router) {
 static void fit_datagrams(struct transport* transport) {
     struct deliveries* const all = &transport->core->deliveries;
     const struct router_address* const router = &transport->channel[transport->joined].router;
-    const bool v6 = family_of(router) == AF_INET6;
-    const unsigned headers = v6 ? IPV6_UDP : IPV4_UDP, mtu = mtu_towards(router);
+    const bool v6 = family_of(router) == AF_INET6 || is_gate(router); /* as it may be behind it */
+    const unsigned headers = v6 ? IPV6_UDP : IPV4_UDP;
+    const unsigned mtu = is_gate(router) ? 0 : mtu_towards(router);
     all->datagram_bytes =
         (unsigned)earlier(v6 ? transport->ipv6_bytes : all->datagram_max,
                           mtu > headers ? latest(mtu - headers, DATAGRAM_MIN) : NEVER);

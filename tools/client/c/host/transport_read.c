@@ -147,13 +147,7 @@ static void give_to_core(struct transport* transport,
     } while (has_frames(&all));
 }
 
-uint64_t transport_read_channel(struct transport* transport, unsigned index) {
-    const int fd = transport->channel[index].fd;
-    struct buffer* const buffer = buffer_take();
-    if (buffer == NULL) {
-        transport->drained = recv(fd, &(char){0}, 1, 0) < 0; /* lost, or the reader would spin */
-        return now_us();
-    }
+static uint64_t read_socket(struct transport* transport, int fd, struct buffer* buffer) {
     ask_for_source(buffer, !transport->connected);
     const int slots = transport->long_trains ? TRAIN_SLOTS : SLOTS;
     const int count = system_receive(fd, buffer->message, (unsigned)slots);
@@ -185,14 +179,38 @@ uint64_t transport_read_channel(struct transport* transport, unsigned index) {
     transport->drained = count < slots;
     transport->empty_at = transport->drained ? now : transport->empty_at;
     note_wait(transport->core, longest_wait, now);
+    return now;
+}
+
+/* Returns whether the UDP socket is readable. */
+static bool read_gates(struct transport* transport, struct buffer* buffer) {
+    struct gates* const gates = transport->gates;
+    const int before = hold_cancel();
+    const bool has_datagrams = gates_read(gates, buffer->bytes[0], SLOT_BYTES);
+    allow_cancel(before);
+    transport->datagrams += gates->frames;
+    transport->malformed += gates->malformed;
+    transport->drained = gates->frames == 0;
+    return has_datagrams;
+}
+
+uint64_t transport_read_channel(struct transport* transport, unsigned index) {
+    const int fd = transport->channel[index].fd;
+    struct buffer* const buffer = buffer_take();
+    if (buffer == NULL) {
+        transport->drained = recv(fd, &(char){0}, 1, 0) < 0; /* lost, or the reader would spin */
+        return now_us();
+    }
+    const bool reads_socket = transport->gates == NULL || read_gates(transport, buffer);
+    const uint64_t now = reads_socket ? read_socket(transport, fd, buffer) : now_us();
     buffer_return(buffer);
     return now;
 }
 
 void transport_watch(struct transport* transport, bool reads_messages) {
-    assert(transport->connected);
-    for (unsigned i = 0; i < 2; ++i) {
-        const bool joined = i == transport->joined;
+    assert(transport->has_poller);
+    for (unsigned i = 0; i < (transport->connected ? 2 : 1); ++i) {
+        const bool joined = i == transport->joined || !transport->connected;
         const short events = (short)((reads_messages || !joined ? POLLIN : 0) |
                                      (joined && transport->awaits_room ? POLLOUT : 0));
         if (events != transport->poller.socket[i].events) {

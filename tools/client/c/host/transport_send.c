@@ -12,6 +12,7 @@ enum {
     /* What the kernel counts for a datagram of an Ethernet frame, besides its bytes. */
     OVERHEAD_ALONE = 852,
     OVERHEAD_IN_TRAIN = 148,
+    GATE_BURST_BYTES = 2 << 20, /* a gate queues so much for a connection */
 };
 
 struct batch {
@@ -118,6 +119,19 @@ static bool send_copies(struct transport* transport,
     return send_batch(transport, index, &batch) == 1;
 }
 
+/* To the router that does not have the agent yet. */
+static void send_to_next(struct transport* transport,
+                         const uint8_t* frame,
+                         size_t bytes,
+                         uint64_t now) {
+    const struct router_address* const router = &transport->channel[transport->joined ^ 1].router;
+    if (is_gate(router)) {
+        gates_send(transport->gates, router, frame, bytes, now);
+    } else {
+        send_copies(transport, transport->joined ^ 1, frame, bytes, 1);
+    }
+}
+
 /* False: it has not left. */
 static bool send_probe(struct transport* transport,
                        const uint8_t* beat,
@@ -168,7 +182,7 @@ static void fill(struct transport* transport, struct batch* batch, uint64_t now)
         const uint8_t* frame;
         const size_t bytes = ph_core_output(transport->core, &frame);
         if (transport->moving && !output_is_for_old_router(transport->core, frame)) {
-            send_copies(transport, transport->joined ^ 1, frame, bytes, 1);
+            send_to_next(transport, frame, bytes, now);
         } else if (!join_train(transport, batch, frame, bytes, now) &&
                    (frame[3] != TYPE_HEARTBEAT ||
                     !trains_take_heartbeat(&transport->trains, transport->core) ||
@@ -183,7 +197,7 @@ static void count_bytes(struct transport* transport, const struct batch* batch, 
     for (unsigned i = 0; i < batch->count; ++i) {
         bytes += train_bytes(&batch->train[i]);
     }
-    link_speed_count(&transport->speed, transport_fd(transport), bytes, now);
+    link_speed_count(&transport->speed, transport->channel[transport->joined].fd, bytes, now);
 }
 
 static void send_output(struct transport* transport, uint64_t now) {
@@ -200,11 +214,41 @@ static void send_output(struct transport* transport, uint64_t now) {
             output_put_back(transport->core, batch.train[sent].first);
         } else if (sent < batch.count && !transport->moving) {
             /* During a move the rest is dropped, so that registers do not wait behind it. */
-            transport->awaits_room = errno == EAGAIN;
+            transport->awaits_room = errno == EAGAIN && transport->gates == NULL;
             output_put_back(transport->core, batch.train[sent].first);
             out->blocked = true;
             transport->backlog_bytes = out->used - out->taken;
             return;
+        }
+    }
+    out->taken = out->used = 0;
+}
+
+/* Frames that lie one behind the other leave as one message. */
+static void send_to_gate(struct transport* transport, uint64_t now) {
+    const struct router_address* const gate = &transport->channel[transport->joined].router;
+    struct output* const out = &transport->core->out;
+    out->blocked = transport->awaits_room = false;
+    while (out->taken < out->used) {
+        const bool is_full = gates_are_full(transport->gates, gate);
+        if (is_full && !transport->moving) {
+            output_put_back(transport->core, out->bytes + out->taken);
+            out->blocked = true;
+            transport->backlog_bytes = out->used - out->taken;
+            return;
+        }
+        const uint8_t *const first = out->bytes + out->taken, *frame;
+        size_t bytes = 0;
+        while (out->taken < out->used && bytes < OUTPUT_SLICE) {
+            const size_t each = ph_core_output(transport->core, &frame);
+            if (transport->moving && !output_is_for_old_router(transport->core, frame)) {
+                send_to_next(transport, frame, each, now);
+                break;
+            }
+            bytes += each;
+        }
+        if (bytes != 0 && !is_full) {
+            gates_send(transport->gates, gate, first, bytes, now);
         }
     }
     out->taken = out->used = 0;
@@ -245,18 +289,21 @@ void transport_send(struct transport* transport, uint64_t now) {
     struct deliveries* const all = &transport->core->deliveries;
     const int before = hold_cancel();
     transport_follow(transport, now);
+    const bool has_gate = is_gate(&transport->channel[transport->joined].router);
     trains_follow(&transport->trains, transport->core, now);
-    if (SYSTEM_HAS_TRAINS && trains_want_probe(&transport->trains, transport->core, now)) {
+    if (SYSTEM_HAS_TRAINS && !has_gate &&
+        trains_want_probe(&transport->trains, transport->core, now)) {
         probe_for_trains(transport, now);
     }
     if (transport->core->out.blocked) {
         overtake_backlog(transport);
     }
-    send_output(transport, now);
+    (has_gate ? send_to_gate : send_output)(transport, now);
     allow_cancel(before);
     transport->core->out.pads = transport->trains.pass && now < transport->speed.pads_until;
     /* The kernel gives back what was read in steps of a quarter of the buffer. */
     const size_t each =
         all->datagram_bytes + (transport->trains.pass ? OVERHEAD_IN_TRAIN : OVERHEAD_ALONE);
-    all->burst_frames = (unsigned)latest(WINDOW_MIN, transport->buffer_bytes / 4 * 3 / each);
+    const size_t room = has_gate ? GATE_BURST_BYTES : transport->buffer_bytes / 4 * 3;
+    all->burst_frames = (unsigned)latest(WINDOW_MIN, room / each);
 }

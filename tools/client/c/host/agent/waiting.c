@@ -12,9 +12,8 @@ static bool wants_datagrams(const struct waiter* waiter) {
 
 static bool may_read(const struct waiter* waiter) {
     const ph_agent* const agent = waiter->agent;
-    const struct channel* const channel = agent->transport.channel;
     return agent->polling.reader == NULL && wants_datagrams(waiter) &&
-           system_can_wait_for(channel[0].fd) && system_can_wait_for(channel[1].fd) &&
+           system_can_wait_for(transport_fd(&agent->transport)) &&
            system_can_wait_for(agent->transport.poller.reader.fd);
 }
 

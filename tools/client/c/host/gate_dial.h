@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* One attempt to reach a gate: TCP, the proxy's tunnel, TLS, and the upgrade to a WebSocket. */
+#pragma once
+
+#include "host/addresses.h"
+#include "host/gate_url.h"
+#include "host/websocket/websocket.h"
+
+enum dial_step { DIAL_NONE, DIAL_TCP, DIAL_PROXY, DIAL_TLS, DIAL_UPGRADE, DIAL_OPEN };
+
+/* After a failure, its stream has ended with the cause. */
+struct dial {
+    enum dial_step step;
+    struct websocket socket;
+    char key[WEBSOCKET_KEY_BYTES + 1];
+};
+
+/* `address` is the proxy's, if the gate has one. */
+void dial_begin(struct dial* dial,
+                const struct gate_url* url,
+                const struct router_address* address);
+/* Goes on until DIAL_OPEN, as far as the socket allows. */
+void dial_advance(struct dial* dial, const struct gate_url* url);
+void dial_close(struct dial* dial);

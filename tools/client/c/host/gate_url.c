@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "host/gate_url.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "host/system.h"
+
+enum { URL_MAX = 4096, LOGIN_MAX = 1024 };
+
+bool is_gate_url(const char* text) {
+    return strstr(text, "://") != NULL;
+}
+
+/* Copies a piece to the room at `*end`. */
+static char* keep(char** end, const char* text, size_t bytes) {
+    char* const copy = memcpy(*end, text, bytes);
+    copy[bytes] = 0;
+    *end += bytes + 1;
+    return copy;
+}
+
+static char* unescaped(char* text) {
+    char* to = text;
+    for (const char* at = text; *at != 0; ++at) {
+        if (at[0] == '%' && isxdigit((unsigned char)at[1]) && isxdigit((unsigned char)at[2])) {
+            *to++ = (char)strtoul((char[]){at[1], at[2], 0}, NULL, 16);
+            at += 2;
+        } else {
+            *to++ = *at;
+        }
+    }
+    *to = 0;
+    return text;
+}
+
+static bool is_printable(const char* text) {
+    while (*text > ' ' && *text < 0x7f) {
+        ++text;
+    }
+    return *text == 0;
+}
+
+/* Cuts HOST, HOST:PORT, [IPv6] or [IPv6]:PORT apart. `found` has the default port. */
+static bool read_authority(char* text, struct host_and_port* found) {
+    const bool bracketed = *text == '[';
+    char* const end = text + strcspn(text, bracketed ? "]" : ":@[]");
+    char* rest = end + (bracketed && *end == ']');
+    unsigned long port = found->port;
+    if (rest[0] == ':' && isdigit((unsigned char)rest[1])) {
+        port = strtoul(rest + 1, &rest, 10);
+    }
+    const bool is_right = is_printable(text) && end > text + bracketed && *rest == 0 &&
+                          (!bracketed || *end == ']') && port != 0 && port <= UINT16_MAX;
+    *end = 0;
+    *found = (struct host_and_port){text + bracketed, (uint16_t)port};
+    return is_right;
+}
+
+static bool read_files(struct gate_url* url, char* text) {
+    for (char *rest = NULL, *item = strtok_r(text, "&", &rest); item != NULL;
+         item = strtok_r(NULL, "&", &rest)) {
+        const char** const file = strncmp(item, "ca=", 3) == 0     ? &url->ca_file
+                                  : strncmp(item, "cert=", 5) == 0 ? &url->cert_file
+                                  : strncmp(item, "key=", 4) == 0  ? &url->key_file
+                                                                   : NULL;
+        if (file == NULL) {
+            return false;
+        }
+        *file = unescaped(strchr(item, '=') + 1);
+    }
+    return url->cert_file != NULL || url->key_file == NULL;
+}
+
+/* --- proxies --- */
+
+/* As in curl, the name in lower case comes first. Empty: neither is set. */
+static const char* variable(const char* lower, const char* upper) {
+    const char* value = system_getenv(lower);
+    value = value != NULL && *value != 0 ? value : system_getenv(upper);
+    return value != NULL ? value : "";
+}
+
+/* Whether the host is an address within ADDRESS or ADDRESS/BITS. */
+static bool is_in_network(const char* host, char* network) {
+    const int family = strchr(host, ':') != NULL ? AF_INET6 : AF_INET;
+    const unsigned long all = family == AF_INET6 ? 128 : 32;
+    char* const slash = strchr(network, '/');
+    const unsigned long bits = slash != NULL ? strtoul(slash + 1, NULL, 10) : all;
+    uint8_t own[16], other[16];
+    network[strcspn(network, "/")] = 0;
+    bool matches =
+        bits <= all && inet_pton(family, host, own) == 1 && inet_pton(family, network, other) == 1;
+    for (unsigned long bit = 0; matches && bit < bits; ++bit) {
+        matches = ((own[bit / 8] ^ other[bit / 8]) >> (7 - bit % 8) & 1) == 0;
+    }
+    return matches;
+}
+
+/* An item of NO_PROXY is *, a network, or a domain with or without a port. */
+static bool is_exempt_by(const struct host_and_port* gate, const char* text, size_t bytes) {
+    char item[256], network[256];
+    snprintf(item, sizeof item, "%.*s", (int)bytes, text);
+    memcpy(network, item, strlen(item) + 1);
+    if (strcmp(item, "*") == 0 || is_in_network(gate->host, network)) {
+        return true;
+    }
+    struct host_and_port named = {NULL, gate->port};
+    if (!read_authority(item + strspn(item, "*."), &named) || named.port != gate->port ||
+        strlen(named.host) > strlen(gate->host)) {
+        return false;
+    }
+    const char* const tail = gate->host + strlen(gate->host) - strlen(named.host);
+    return strcasecmp(tail, named.host) == 0 && (tail == gate->host || tail[-1] == '.');
+}
+
+static bool is_exempt(const struct host_and_port* gate) {
+    for (const char* at = variable("no_proxy", "NO_PROXY"); *(at += strspn(at, ", \t")) != 0;) {
+        const size_t bytes = strcspn(at, ", \t");
+        if (is_exempt_by(gate, at, bytes)) {
+            return true;
+        }
+        at += bytes;
+    }
+    return false;
+}
+
+/* [http://][USER:PASSWORD@]HOST[:PORT][/] */
+static const char* read_proxy(struct gate_url* url, char* text) {
+    text += strncasecmp(text, "http://", 7) == 0 ? 7 : 0;
+    if (is_gate_url(text)) {
+        return "HTTPS_PROXY must begin with http://; the connection through it has TLS all the "
+               "same";
+    }
+    char* const sign = strrchr(text, '@');
+    if (sign != NULL) {
+        *sign = 0;
+        url->proxy_login = unescaped(text);
+        text = sign + 1;
+    }
+    text[strcspn(text, "/")] = 0;
+    url->proxy.port = 80;
+    return read_authority(text, &url->proxy) &&
+                   (sign == NULL || strlen(url->proxy_login) <= LOGIN_MAX)
+               ? NULL
+               : "HTTPS_PROXY is no address; write http://HOST:PORT";
+}
+
+/* --- the whole --- */
+
+static const char* read_parts(struct gate_url* url, const char* text, const char* proxy) {
+    char* end = url->texts;
+    const char* const files = text + strcspn(text, "#");
+    url->shown = keep(&end, text, (size_t)(files - text));
+    url->has_tls = strncasecmp(text, "wss://", 6) == 0;
+    if (!url->has_tls && strncasecmp(text, "ws://", 5) != 0) {
+        return "a router is HOST:PORT, and a gate wss://HOST:PORT";
+    }
+    const char* const authority = strstr(text, "://") + 3;
+    const char* path = authority + strcspn(authority, "/?#");
+    url->authority = keep(&end, authority, (size_t)(path - authority));
+    path += *path == '/';
+    url->path = keep(&end, path, (size_t)(files - path));
+    url->gate.port = url->has_tls ? 443 : 80;
+    if (!read_authority(keep(&end, url->authority, strlen(url->authority)), &url->gate) ||
+        !is_printable(url->path) || strlen(url->shown) > URL_MAX) {
+        return "it is no address; write wss://HOST:PORT or wss://HOST:PORT/PATH";
+    }
+    if (*files != 0 && !read_files(url, keep(&end, files + 1, strlen(files + 1)))) {
+        return "after # it may have ca=FILE, cert=FILE and then key=FILE, joined by &";
+    }
+    if (!url->has_tls && (url->ca_file != NULL || url->cert_file != NULL)) {
+        return "ws:// has no TLS, and so no certificates; write wss://";
+    }
+    return url->has_tls && *proxy != 0 && !is_exempt(&url->gate)
+               ? read_proxy(url, keep(&end, proxy, strlen(proxy)))
+               : NULL;
+}
+
+bool gate_url_read(struct gate_url* url, const char* text) {
+    const char* const proxy = variable("https_proxy", "HTTPS_PROXY");
+    *url = (struct gate_url){.texts = malloc(3 * strlen(text) + strlen(proxy) + 8)};
+    if (url->texts != NULL) {
+        url->fault = read_parts(url, text, proxy);
+    }
+    return url->texts != NULL;
+}
+
+void gate_url_free(struct gate_url* url) {
+    free(url->texts);
+    url->texts = NULL;
+}

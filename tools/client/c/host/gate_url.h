@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The address of a gate, wss://HOST[:PORT][/PATH][#ca=FILE&cert=FILE&key=FILE], and the proxy that
+ * the environment names for it. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct host_and_port {
+    const char* host; /* without brackets */
+    uint16_t port;
+};
+
+struct gate_url {
+    const char* fault; /* why it cannot be used; NULL: it can */
+    const char* shown; /* for messages: without the files */
+    bool has_tls;
+    struct host_and_port gate;
+    const char* authority;                      /* host and port as they were written */
+    const char* path;                           /* with the query, without the first slash */
+    const char *ca_file, *cert_file, *key_file; /* each may be NULL */
+    struct host_and_port proxy;                 /* without a host: none */
+    const char* proxy_login;                    /* USER:PASSWORD; may be NULL */
+    char* texts;                                /* all lie in it */
+};
+
+bool is_gate_url(const char* text);
+/* False: no memory. */
+bool gate_url_read(struct gate_url* url, const char* text);
+void gate_url_free(struct gate_url* url);

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The connections of a transport to the gates in its list. One descriptor stands for all of them,
+ * and for the transport's UDP socket. It stays the same when they change. */
+#pragma once
+
+#include "host/gate_dial.h"
+#include "protocol/redial.h"
+
+struct gate {
+    struct gate* next;
+    struct router_address address;
+    const struct gate_url* url;
+    struct redial redial;
+    struct dial dial;
+    short events; /* that the set watches; 0: it lacks the socket */
+};
+
+struct gates {
+    int set;
+    ph_core* core;
+    const struct router_list* list;
+    struct gate_url* urls; /* one for each name; that of a router has no texts */
+    struct gate* first;
+    bool has_udp;
+    uint64_t frames, malformed; /* that the last read has brought */
+};
+
+/* Aims the names of gates at their hosts or proxies. `*made` is NULL if the list has no gate.
+ * False: see errno. */
+bool gates_open(struct gates** made, struct router_list* list, ph_core* core);
+/* Ends each connection in order, as far as that needs no wait. */
+void gates_close(struct gates* gates);
+/* In the child of a fork(): closes the descriptors, and sends nothing. */
+void gates_abandon(struct gates* gates);
+/* False: see errno. */
+bool gates_watch_udp(struct gates* gates, int fd);
+
+/* The same host and port may serve several gates, and a router. So the address of a gate also has
+ * the number of its name. */
+void gates_mark(const struct gates* gates, unsigned name, struct router_address* address);
+
+static inline bool is_gate(const struct router_address* address) {
+    return read16(address->bytes + ADDRESS_GATE_AT) != 0;
+}
+
+/* Sends whole frames, or drops them while there is no connection. */
+void gates_send(struct gates* gates,
+                const struct router_address* to,
+                const uint8_t* frames,
+                size_t bytes,
+                uint64_t now);
+/* Whether enough waits for this gate. The set is readable when that may have changed. */
+bool gates_are_full(struct gates* gates, const struct router_address* to);
+/* Gives what has come to the core. Returns whether the UDP socket is readable. */
+bool gates_read(struct gates* gates, uint8_t* buffer, size_t size);
+/* Begins and ends connections. Returns when to call it again. */
+uint64_t gates_work(struct gates* gates, uint64_t now);
