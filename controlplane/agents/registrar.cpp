@@ -336,6 +336,7 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
         .multi = asked->multi,
         .ip_hop_limit = routing::outer_source(request.frame.data(), request.view).hop_limit,
         .is_extended = (request.header.flags & routing::flag::extended) != 0,
+        .has_gate = (request.header.flags & routing::flag::through_gate) != 0,
         .epoch = asked->epoch,
         .lease_ms = asked->lease_ms,
         .name = std::move(asked->name),

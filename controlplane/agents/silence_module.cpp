@@ -51,7 +51,14 @@ SilenceModule::SilenceModule(const Parts& parts) : parts_(parts), rib_(parts.tab
     parts.neighbours.on_lost_host([this](const routing::Endpoint& socket) {
         for (const routing::AgentRecord* const agent : rib_.agents_at(socket)) {
             if (is_running_provider(*agent)) {
-                watch(*agent).has_no_host = true;
+                watch(*agent).absence = "its host is unreachable";
+            }
+        }
+    });
+    parts.neighbours.on_unreachable([this](const ClosedPort& closed, std::uint64_t /*now_ms*/) {
+        for (const routing::AgentRecord* const agent : rib_.agents_at(closed.at)) {
+            if (agent->registration.has_gate && is_running_provider(*agent)) {
+                watch(*agent).absence = "its connection to the gate is closed";
             }
         }
     });
@@ -171,14 +178,14 @@ bool SilenceModule::follow(const routing::AgentId& id, Watch& watch) {
         ask(agent->registration);
     }
     const bool is_due = now_ms_ >= std::max(watch.silent_at_ms, behind_ms_ + kTimeToAnswerMs);
-    if ((is_due || watch.has_no_host) && has_rivals(*agent)) {
+    if ((is_due || watch.absence != nullptr) && has_rivals(*agent)) {
         watch.load = loads.get(route->agent_slot);
         loads.set(route->agent_slot, routing::kSilentLoad);
         rib_.set_silent(id, true);
         log_at(LogLevel::info,
                "silent",
                "provider " + id.to_text() + " gets no new work until its next heartbeat: " +
-                   (is_due ? "it has missed three" : "its host is unreachable"));
+                   (is_due ? "it has missed three" : watch.absence));
     }
     return true;
 }

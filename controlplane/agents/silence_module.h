@@ -43,7 +43,7 @@ class SilenceModule final : public Module {
         std::uint64_t heard_ms = 0;
         std::uint64_t silent_at_ms = 0;
         std::uint64_t ask_at_ms = 0;
-        bool has_no_host = false;
+        const char* absence = nullptr;        // why it counts as silent at once
         std::optional<routing::Load> load{};  // its own, once it counts as silent
     };
 

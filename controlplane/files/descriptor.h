@@ -31,6 +31,9 @@ class Descriptor {
 
     [[nodiscard]] bool is_open() const noexcept { return fd_ >= 0; }
 
+    // The caller must close it.
+    [[nodiscard]] int release() noexcept { return std::exchange(fd_, -1); }
+
     // Closes it now, if it is open.
     void reset() noexcept {
         if (fd_ >= 0) {

@@ -208,7 +208,9 @@ void NeighboursModule::serve_neighbour_output(std::uint64_t now_ms) {
         lost_host_(socket);
     }
     for (const ClosedPort& closed : output.unreachable) {
-        unreachable_(closed, now_ms);
+        for (const Unreachable& observer : unreachable_) {
+            observer(closed, now_ms);
+        }
     }
     for (const TooBig& report : output.too_big) {
         too_big_(report, now_ms);

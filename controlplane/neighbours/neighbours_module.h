@@ -59,7 +59,7 @@ class NeighboursModule final : public Module {
 
     void stop() override;
 
-    void on_unreachable(Unreachable observer) { unreachable_ = std::move(observer); }
+    void on_unreachable(Unreachable observer) { unreachable_.push_back(std::move(observer)); }
 
     void on_lost_host(LostHost observer) { lost_host_ = std::move(observer); }
 
@@ -83,7 +83,7 @@ class NeighboursModule final : public Module {
     Parts parts_;
     Neighbours neighbours_;
     TableAlarm alarm_;  // of the next hops
-    Unreachable unreachable_ = [](const ClosedPort&, std::uint64_t) {};
+    std::vector<Unreachable> unreachable_;
     LostHost lost_host_ = [](const routing::Endpoint&) {};
     TooBigReported too_big_ = [](const TooBig&, std::uint64_t) {};
     std::vector<Answered> answered_;

@@ -12,6 +12,8 @@ namespace posthaste::routing {
 namespace flag {
 inline constexpr std::uint16_t extended = 256;    // the sender reads the flags below
 inline constexpr std::uint16_t attempt = 0x7000;  // a number of the client; errors repeat it
+// In a register: a gate has passed it on. The agent may live after its socket is closed.
+inline constexpr std::uint16_t through_gate = 1'024;
 }  // namespace flag
 
 // In messages these bits have other meanings, which only clients know.

@@ -42,6 +42,7 @@ struct Registration {
     bool multi = false;             // the agent may be attached to several routers at once
     std::uint8_t ip_hop_limit = 0;  // that its register had on arrival; 0: not known
     bool is_extended = false;  // its register had that flag, so it sends a heartbeat each second
+    bool has_gate = false;     // its socket is closed whenever it loses its connection
     std::uint32_t epoch = 0;   // session number chosen by the agent; 0: none
     // How often it has moved between routers, and when this session began, as its claim says. 0: it
     // has had no claim.

@@ -9,6 +9,7 @@ namespace posthaste::routing {
 namespace {
 
 constexpr std::size_t kAgentsAtOnce = 512;  // the next errors reach the others
+constexpr std::uint64_t kReconnectMs = 4'000;
 
 // Agents without a lease send no heartbeats, so they would stay unreachable. After a crash of this
 // router, a living agent may have closed its socket while it tried its other routers. It gets time
@@ -21,12 +22,16 @@ bool may_become_unreachable(const AgentRecord& record, std::uint64_t now_ms) {
     return held.origin == Origin::registered && !record.unreachable && !may_return;
 }
 
-// The error comes from a nearer host than the agent, and no heartbeat is missing yet.
+// The error comes from a nearer host than the agent, and no heartbeat is missing yet. The client of
+// a gate gets time to connect again.
 bool is_doubtful(const AgentRecord& record,
                  std::uint8_t ip_hop_limit,
                  std::uint64_t heartbeat_ms,
                  std::uint64_t now_ms) {
     const Registration& held = record.registration;
+    if (held.has_gate) {
+        return now_ms < record.heard_ms + heartbeat_ms + kReconnectMs;
+    }
     return held.ip_hop_limit != 0 && ip_hop_limit > held.ip_hop_limit &&
            !held.credentials.owner.is_none() && now_ms < record.heard_ms + heartbeat_ms + 300;
 }
