@@ -3,6 +3,7 @@ subdir('client/c')
 subdir('client/conformance')
 subdir('client/examples')
 subdir('link')
+subdir('gate')
 if not get_option('router')
   subdir_done()
 endif

@@ -15,7 +15,6 @@ from .router import Router
 from .timing import HANG_SECONDS
 
 PATIENCE_SECONDS = HANG_SECONDS
-PREFIX = "posthaste-link: "
 ID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 
 
@@ -40,6 +39,8 @@ class Link:
     `prefix` are the words before the program, such as those of taskset. `options` are for Popen;
     standard input and output are /dev/null without them. Standard error goes to `log`."""
 
+    PREFIX = "posthaste-link: "
+
     def __init__(self, lab: Laboratory, *words: object, space: Namespace | None = None,
                  prefix: Sequence[object] = (), binary: pathlib.Path | None = None,
                  **options: Any) -> None:
@@ -60,8 +61,8 @@ class Link:
 
     def lines(self, pattern: str = "") -> list[str]:
         """Its own complete lines that contain the pattern, without the program's name."""
-        own = (line.removeprefix(PREFIX) for line in self.text().split("\n")[:-1]
-               if line.startswith(PREFIX))
+        own = (line.removeprefix(self.PREFIX) for line in self.text().split("\n")[:-1]
+               if line.startswith(self.PREFIX))
         return [line for line in own if re.search(pattern, line)]
 
     def await_line(self, pattern: str, times: int = 1,

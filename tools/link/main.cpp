@@ -1,40 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // posthaste-link: carries TCP connections and standard input between agents. It needs no DPDK.
-#include <fcntl.h>
-#include <malloc.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
-#include <unistd.h>
 
-#include <algorithm>
-#include <csignal>
 #include <iostream>
 
 #include "tools/link/base/id_list.h"
 #include "tools/link/base/log.h"
+#include "tools/link/base/process.h"
 #include "tools/link/keys.h"
 #include "tools/link/options.h"
 #include "tools/link/program.h"
 
 namespace posthaste::link {
 namespace {
-
-void prepare_process(std::size_t streams_max) {
-    // A socket must not get the number of a standard file that the parent has closed.
-    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; ++fd) {
-        if (::fcntl(fd, F_GETFD) < 0) {
-            ::open("/dev/null", O_RDWR);
-        }
-    }
-    std::signal(SIGPIPE, SIG_IGN);
-    rlimit files{};
-    if (::getrlimit(RLIMIT_NOFILE, &files) == 0) {
-        files.rlim_cur = std::clamp<rlim_t>(2 * streams_max + 100, files.rlim_cur, files.rlim_max);
-        ::setrlimit(RLIMIT_NOFILE, &files);
-    }
-    // Else each long message would take its buffers from the kernel, and give them back.
-    ::mallopt(M_TRIM_THRESHOLD, 8 << 20);
-}
 
 int fail(const std::string& text) {
     say(text);
@@ -76,7 +54,7 @@ int run(const Options& options) {
     if (options.verb == Options::Verb::id) {
         return print_id(options.agent.key_file);
     }
-    prepare_process(options.streams_max);
+    prepare_process(2 * options.streams_max + 100);
     if (!options.command.empty()) {
         // Else a command could read the key and all variables of this process in /proc.
         ::prctl(PR_SET_DUMPABLE, 0);

@@ -1,11 +1,33 @@
 # The libraries of the router need DPDK, so the link compiles the few files that it shares with it.
+# The gate has this part too.
+link_base_needs = [compiler.find_library('ev', has_headers: 'ev.h'), threads]
+link_base = declare_dependency(
+  link_with: [
+    static_library(
+      'link-base',
+      [
+        '../../controlplane/process/service_notifier.cpp',
+        '../../routing/base/agent_id.cpp',
+        'base/address.cpp',
+        'base/events.cpp',
+        'base/listener.cpp',
+        'base/log.cpp',
+      ],
+      include_directories: root,
+      dependencies: link_base_needs,
+      cpp_args: '-Wno-free-nonheap-object',
+      override_options: usual_optimization + 'unity_size=20',
+    ),
+    files_lib,
+  ],
+  dependencies: link_base_needs,
+)
 link_needs = [
   client,
-  compiler.find_library('ev', has_headers: 'ev.h'),
   dependency('gnutls', include_type: 'system'),
   dependency('libngtcp2', version: '>=0.12', include_type: 'system'),
   dependency('libngtcp2_crypto_gnutls', include_type: 'system'),
-  threads,
+  link_base,
 ]
 link_parts = declare_dependency(
   link_with: [
@@ -13,16 +35,10 @@ link_parts = declare_dependency(
       'link',
       [
         '../../controlplane/config/saved_text.cpp',
-        '../../controlplane/process/service_notifier.cpp',
-        '../../routing/base/agent_id.cpp',
-        'base/address.cpp',
         'base/agent.cpp',
         'base/byte_queue.cpp',
-        'base/events.cpp',
         'base/id_list.cpp',
-        'base/log.cpp',
         'connect/connector.cpp',
-        'connect/listener.cpp',
         'connect/opening.cpp',
         'connect/providers.cpp',
         'connect/search.cpp',

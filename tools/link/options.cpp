@@ -79,7 +79,8 @@ const CLI::Validator kVariable(
 void declare_agent(CLI::App& app, AgentOptions& agent) {
     app.add_option("--router",
                    agent.routers,
-                   "HOST or HOST:PORT of a router; repeat it for others (127.0.0.1)")
+                   "HOST or HOST:PORT of a router, or wss://HOST:PORT of a gate; repeat it for "
+                   "others (127.0.0.1)")
         ->type_name("ADDRESS")
         ->allow_extra_args(false)
         ->check(kNotEmpty);
@@ -98,6 +99,14 @@ void declare_agent(CLI::App& app, AgentOptions& agent) {
                    "The tenant's secret, for ports that ask for a token")
         ->type_name("FILE")
         ->check(kNotEmpty);
+    const auto add_file = [&](const char* name, std::string& file, const char* help) {
+        app.add_option(name, file, help)->type_name("FILE")->check(kNotEmpty);
+    };
+    add_file("--ca-file",
+             agent.ca_file,
+             "The authorities that sign a gate's certificate (the system's)");
+    add_file("--cert-file", agent.cert_file, "A certificate, for a gate that asks for one");
+    add_file("--cert-key-file", agent.cert_key_file, "Its key (--cert-file)");
 }
 
 void declare_limits(CLI::App& verb,
@@ -197,6 +206,10 @@ std::string fault_of(const Line& line) {
         return "'" + options.name +
                "' is no name of a capability; write lower-case words and digits, joined by / . - "
                "or _, as in mcp/files";
+    }
+    if (!options.agent.tls_files().empty() &&
+        options.agent.router_list().find("wss://") == std::string::npos) {
+        return "certificates are for a gate; write its address as --router wss://HOST:PORT";
     }
     if (line.silence_timeout_s < 1) {
         return "--silence-timeout is too short; give 1 to 1000000 seconds";

@@ -112,6 +112,8 @@ void Program::follow_state(ph_state state, ph_error error) {
         notifier_.notify("READY=1");
     } else if (state == PH_REGISTERED && std::exchange(was_lost_, false)) {
         say("registered again");
+    } else if (state == PH_LOST && error == PH_GATE_REFUSED) {
+        was_lost_ = true;  // the agent has told the cause
     } else if (state == PH_LOST) {
         was_lost_ = true;
         const std::string reason = agent_.take_reason(error);
@@ -143,6 +145,10 @@ void Program::registration_failed(ph_error error) {
     if (phase_ == Phase::registering &&
         (error == PH_INVALID || (error == PH_NO_ANSWER && reason.empty()))) {
         given_up_ = error;
+        return;
+    }
+    if (error == PH_GATE_REFUSED) {
+        quit(1);
         return;
     }
     if (keys_.owner && options_.verb == Options::Verb::expose) {

@@ -26,10 +26,29 @@ Time time_of(std::uint64_t us) {
 
 }  // namespace
 
-std::string AgentOptions::router_list() const {
+std::string AgentOptions::tls_files() const {
+    std::string text;
+    for (const auto& [name, file] :
+         {std::pair("&ca=", ca_file), {"&cert=", cert_file}, {"&key=", cert_key_file}}) {
+        text += file.empty() ? "" : name;
+        for (const unsigned char each : file) {
+            constexpr std::string_view kDigits = "0123456789abcdef";
+            text += {'%', kDigits[each >> 4], kDigits[each & 15]};
+        }
+    }
+    return text;
+}
+
+std::string AgentOptions::router_list(const std::string& files) const {
     std::string list;
-    for (const std::string& router : routers) {
-        list += (list.empty() ? "" : ",") + router;
+    for (const std::string& several : routers) {
+        std::istringstream items(several);
+        for (std::string router; std::getline(items, router, ',');) {
+            const bool gets_files = !files.empty() && router.find("wss://") != router.npos;
+            router.erase(gets_files ? router.find_last_not_of(' ') + 1 : router.size());
+            list += (list.empty() ? "" : ",") + router +
+                    (gets_files ? (router.find('#') == router.npos ? "#" : "") + files : "");
+        }
     }
     return list.empty() ? "127.0.0.1" : list;
 }
@@ -62,13 +81,15 @@ tl::expected<void, std::string> Agent::open(const AgentOptions& options, const p
                 Agent& agent = *static_cast<Agent*>(self);
                 if (agent.core_ != nullptr && (what == PH_IDENTITY || what == PH_CONFLICT)) {
                     complain(text);  // no event follows
+                } else if (what == PH_GATE_REFUSED || what == PH_NO_ANSWER) {
+                    complain(std::string("no connection to ") + text);
                 } else {
                     agent.reason_ = text;
                 }
             },
         .context = this};
     ph_sockets* const opened =
-        ph_sockets_open(options.router_list().c_str(), &given, &identity, &key);
+        ph_sockets_open(options.router_list(options.tls_files()).c_str(), &given, &identity, &key);
     if (opened == nullptr) {
         return tl::unexpected(
             reason_.empty() ? "cannot open a UDP socket: " + error_text(errno)

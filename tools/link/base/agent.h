@@ -25,8 +25,14 @@ struct AgentOptions {
     std::string name;
     std::string key_file;
     std::string secret_file;
+    std::string ca_file;
+    std::string cert_file;
+    std::string cert_key_file;
 
-    [[nodiscard]] std::string router_list() const;
+    // As the library takes them after the address of a gate; empty: none.
+    [[nodiscard]] std::string tls_files() const;
+    // `files` is added to each wss://.
+    [[nodiscard]] std::string router_list(const std::string& files = "") const;
     [[nodiscard]] bool has_only_loopback() const;
 };
 

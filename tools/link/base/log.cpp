@@ -17,8 +17,8 @@ namespace posthaste::link {
 
 void say(std::string_view text) {
     // A pipe that is writable takes PIPE_BUF bytes at once.
-    const std::string line =
-        "posthaste-link: " + routing::replace_unprintable(text.substr(0, PIPE_BUF / 2)) + '\n';
+    const std::string line = std::string(program_name) + ": " +
+                             routing::replace_unprintable(text.substr(0, PIPE_BUF / 2)) + '\n';
     pollfd error{.fd = STDERR_FILENO, .events = POLLOUT};
     if (::poll(&error, 1, 0) != 0) {
         static_cast<void>(controlplane::write_all(STDERR_FILENO, line));

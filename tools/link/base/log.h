@@ -9,6 +9,8 @@
 
 namespace posthaste::link {
 
+inline std::string_view program_name = "posthaste-link";
+
 // Writes one line. Control characters are replaced. The line is lost if nobody reads standard
 // error, so that no stream waits for it.
 void say(std::string_view text);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tools/link/connect/listener.h"
+#include "tools/link/base/listener.h"
 
 #include <cerrno>
 
@@ -19,9 +19,12 @@ int Listener::listen_at(SocketAddress address) {
     Descriptor socket(
         ::socket(address.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     const int yes = 1;
+    const int no = 0;
     socklen_t size = address.size();
     if (!socket.is_open() ||
         ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
+        (address.any.sa_family == AF_INET6 &&
+         ::setsockopt(socket.get(), SOL_IPV6, IPV6_V6ONLY, &no, sizeof no) != 0) ||
         ::bind(socket.get(), &address.any, size) != 0 || ::listen(socket.get(), SOMAXCONN) != 0 ||
         ::getsockname(socket.get(), &address.any, &size) != 0) {
         return errno;
@@ -75,7 +78,7 @@ void Listener::accept_all(Socket& socket) {
         }
         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
             complain("cannot accept a connection: " + error_text(errno) +
-                     "; lower --max-streams, or raise the limits of this host");
+                     "; raise the limits of this host");
             socket.readable.stop();
             resume_.in(100ms);
         }

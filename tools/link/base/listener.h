@@ -7,11 +7,13 @@
 #include <string>
 #include <tl/expected.hpp>
 
+#include "controlplane/files/descriptor.h"
 #include "tools/link/base/address.h"
 #include "tools/link/base/events.h"
-#include "tools/link/relay/endpoint.h"
 
 namespace posthaste::link {
+
+using controlplane::Descriptor;
 
 class Listener {
   public:

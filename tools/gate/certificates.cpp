@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/gate/certificates.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <unistd.h>
+
+#include <cerrno>
+
+#include "tools/link/base/log.h"
+
+namespace posthaste::gate {
+
+namespace {
+
+constexpr std::size_t kSubjectBytesMax = 256;
+
+tl::unexpected<std::string> file_failure(const std::string& file, const std::string& wanted) {
+    const char* const reason = ERR_reason_error_string(ERR_peek_error());
+    ERR_clear_error();
+    if (::access(file.c_str(), R_OK) != 0) {
+        return tl::unexpected("cannot read " + file + ": " + link::error_text(errno));
+    }
+    return tl::unexpected("cannot use " + file + (reason != nullptr ? ": " : "") +
+                          (reason != nullptr ? reason : "") + "; it must have " + wanted);
+}
+
+bool ask_clients(SSL_CTX* context, const std::string& file) {
+    if (SSL_CTX_load_verify_file(context, file.c_str()) != 1) {
+        return false;
+    }
+    SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(file.c_str()));
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+    return true;
+}
+
+}  // namespace
+
+tl::expected<Certificates, std::string> Certificates::read(const Options& options) {
+    Certificates made;
+    SSL_CTX* const context = SSL_CTX_new(TLS_server_method());
+    made.context_.reset(context, SSL_CTX_free);
+    if (context == nullptr || SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) != 1) {
+        return tl::unexpected<std::string>("OpenSSL has no TLS 1.3");
+    }
+    // Without resumed sessions, each connection meets the present authorities.
+    SSL_CTX_set_num_tickets(context, 0);
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return -1; });
+    if (SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) != 1) {
+        return file_failure(options.cert_file, "the gate's certificate in PEM, before its chain");
+    }
+    const X509* const own = SSL_CTX_get0_certificate(context);
+    if (SSL_CTX_use_PrivateKey_file(context, options.key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
+        SSL_CTX_check_private_key(context) != 1) {
+        return file_failure(options.key_file,
+                            "the key of the first certificate in " + options.cert_file +
+                                ", in PEM and without a password");
+    }
+    if (!options.client_ca_file.empty() && !ask_clients(context, options.client_ca_file)) {
+        return file_failure(options.client_ca_file, "the certificates of authorities, in PEM");
+    }
+    std::tm end{};
+    ASN1_TIME_to_tm(X509_get0_notAfter(own), &end);
+    made.expires_at_ = ::timegm(&end);
+    const bool is_early = X509_cmp_current_time(X509_get0_notBefore(own)) > 0;
+    if (is_early || made.expires_at_ < std::time(nullptr)) {
+        link::say("the certificate in " + options.cert_file +
+                  (is_early ? " is not valid yet" : " has expired") +
+                  ", so clients refuse it; replace it, and send SIGHUP");
+    }
+    return made;
+}
+
+SSL* Certificates::new_session() const {
+    SSL* const session = SSL_new(context_.get());
+    if (session != nullptr) {
+        SSL_set_accept_state(session);
+    }
+    return session;
+}
+
+std::string subject_of(const SSL* session) {
+    const X509* const shown = session != nullptr ? SSL_get0_peer_certificate(session) : nullptr;
+    if (shown == nullptr) {
+        return "";
+    }
+    const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new(BIO_s_mem()), BIO_free);
+    std::string subject(kSubjectBytesMax, 0);
+    X509_NAME_print_ex(text.get(), X509_get_subject_name(shown), 0, XN_FLAG_RFC2253);
+    subject.resize(static_cast<std::size_t>(
+        std::max(0, BIO_read(text.get(), subject.data(), kSubjectBytesMax))));
+    return subject;
+}
+
+}  // namespace posthaste::gate

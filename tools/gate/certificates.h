@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Certificates: the gate's side of TLS 1.3, as its files were when it read them.
+#pragma once
+
+#include <openssl/types.h>
+
+#include <ctime>
+#include <memory>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "tools/gate/options.h"
+
+namespace posthaste::gate {
+
+class Certificates {
+  public:
+    // It warns of a certificate that clients will refuse for its dates.
+    [[nodiscard]] static tl::expected<Certificates, std::string> read(const Options& options);
+
+    // For one connection, which may outlive this object. Null: no memory.
+    [[nodiscard]] SSL* new_session() const;
+
+    [[nodiscard]] std::time_t expires_at() const { return expires_at_; }
+
+  private:
+    std::shared_ptr<SSL_CTX> context_;
+    std::time_t expires_at_ = 0;
+};
+
+// Of the client's certificate, as in RFC 2253. Empty: it has shown none.
+[[nodiscard]] std::string subject_of(const SSL* session);
+
+}  // namespace posthaste::gate

@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/gate/connection.h"
+
+#include <netinet/tcp.h>
+
+#include "routing/frame/answer_flags.h"
+#include "tools/gate/certificates.h"
+#include "tools/link/base/log.h"
+
+namespace posthaste::gate {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr link::Duration kHandshakeMax = 10s;
+constexpr link::Duration kCloseMax = 1s;
+constexpr link::Duration kCheckEvery = 15s;
+constexpr std::uint8_t kChecksMax = 3;
+constexpr int kUnreadMaxMs = 30'000;
+constexpr std::size_t kMessageBytes = 64 << 10;  // it is full then
+
+std::string client_text(const link::SocketAddress& peer) {
+    const in_port_t port = peer.any.sa_family == AF_INET ? peer.v4.sin_port : peer.v6.sin6_port;
+    return link::HostAndPort{ip_of(peer).to_text(), ntohs(port)}.to_text();
+}
+
+}  // namespace
+
+Connection::Connection(Common& common,
+                       controlplane::Descriptor accepted,
+                       link::SocketAddress peer,
+                       void* tls)
+    : common_(common),
+      holder_(holder_of(ip_of(peer))),
+      client_(client_text(peer)),
+      place_(std::in_place, common.handshakes, holder_, *this),
+      socket_(std::move(accepted),
+              {.readable = [this] { is_open() ? read_client() : await_turn(); },
+               .sent = [this] { settle(); },
+               .closed = [this] { common_.destroy(*this); }}),
+      udp_(common.addresses, common.counters),
+      udp_readable_([this] { read_router(); }),
+      timer_([this] { check_life(); }) {
+    ::setsockopt(socket_.tcp()->fd, SOL_TCP, TCP_USER_TIMEOUT, &kUnreadMaxMs, sizeof kUnreadMaxMs);
+    if (!common.options.cert_file.empty()) {
+        tcp_begin_tls(socket_.tcp(), tls);
+    }
+    timer_.in(kHandshakeMax);
+}
+
+Connection::~Connection() {
+    common_.turns.remove(holder_, this);
+    common_.queues.change(holder_, counted_bytes_, 0);
+}
+
+// --- the opening ---
+
+void Connection::await_turn() {
+    socket_.watch_input(false);
+    common_.turns.add(holder_, this, [this] { go_on_opening(); });
+}
+
+void Connection::go_on_opening() {
+    socket_.watch_input(true);
+    tcp_begin_turn(socket_.tcp());
+    if (phase_ == Phase::tls && tcp_handshake(socket_.tcp())) {
+        phase_ = Phase::request;
+    }
+    const char* const head =
+        phase_ == Phase::request ? websocket_read_head(socket_.web()) : nullptr;
+    head != nullptr ? upgrade(head) : settle();
+}
+
+std::optional<HttpRefusal> Connection::find_place() {
+    const std::size_t held = common_.open.held_by(holder_);
+    if (held >= common_.options.per_address_max && common_.options.per_address_max != 0) {
+        return HttpRefusal{Refusal::address_full,
+                           "429 Too Many Connections From This Address",
+                           "its address has reached --max-per-address"};
+    }
+    if (common_.open.is_full() && common_.open.largest().size() <= held + 1) {
+        return HttpRefusal{
+            Refusal::full, "503 The Gate Is Full", "the gate has reached --max-connections"};
+    }
+    const std::optional<link::SocketAddress>& router = common_.router.address();
+    if (const int error = router ? udp_.open(*router) : EHOSTUNREACH; error != 0) {
+        return HttpRefusal{Refusal::no_socket,
+                           "503 No Way To The Router",
+                           "cannot open a socket to the router: " + link::error_text(error)};
+    }
+    if (common_.open.is_full()) {
+        common_.open.largest().back()->refuse(
+            Refusal::gave_way, "the gate is full, and this address has most of its connections");
+    }
+    return std::nullopt;
+}
+
+void Connection::upgrade(const char* head) {
+    const bool has_proxy = !common_.options.proxies.empty();
+    const auto upgrade =
+        judge_upgrade(head, common_.options.origins, has_proxy || socket_.tcp()->tls != nullptr);
+    if (upgrade && upgrade->forwarded_for && has_proxy) {
+        common_.queues.change(holder_, std::exchange(counted_bytes_, 0), 0);
+        holder_ = holder_of(*upgrade->forwarded_for);
+        client_ = upgrade->forwarded_for->to_text();
+    }
+    if (const std::optional<HttpRefusal> refusal = upgrade ? find_place() : upgrade.error()) {
+        socket_.write(http_response(refusal->status, refusal->text + '\n'));
+        refuse(refusal->reason, refusal->text);
+        return;
+    }
+    socket_.write(upgrade->response);
+    websocket_begin(socket_.web(), false, upgrade->needs_masks);
+    phase_ = Phase::open;
+    place_.emplace(common_.open, holder_, *this);
+    sources_.emplace(common_.owners);
+    subject_ = subject_of(static_cast<const SSL*>(socket_.tcp()->tls));
+    ++common_.counters.opened;
+    udp_readable_.start(udp_.descriptor(), EV_READ);
+    timer_.every(kCheckEvery);
+    read_client();
+}
+
+// --- frames ---
+
+// Between a new connection and its ack, an honest agent sends in a name that nobody has yet.
+bool Connection::allows(RouterSocket::Frame frame, link::Time now) {
+    auto& header = *reinterpret_cast<routing::WireHeader*>(frame.data());
+    if (!sources_->allows(frame, now)) {
+        if (type_of(frame) == routing::Type::register_agent) {
+            link::complain(std::string(host_in(client_)) + " may not register " +
+                           header.source.to_text() + ": " +
+                           (sources_->is_owned(header.source) ? "another connection has that id"
+                                                              : "a connection has 64 ids at most"));
+        }
+        return false;
+    }
+    if (type_of(frame) == routing::Type::register_agent) {
+        header.flags = header.flags | routing::flag::through_gate;
+    } else if (type_of(frame) == routing::Type::message) {
+        common_.message_at = now;
+    }
+    return true;
+}
+
+void Connection::read_client() {
+    static std::array<std::uint8_t, 2 * kMessageBytes> buffer;
+    const auto take = [](void* context, std::uint8_t* frames, std::size_t bytes) {
+        Connection* const self = static_cast<Connection*>(context);
+        self->udp_.send({frames, bytes},
+                        [self, now = link::Clock::now()](RouterSocket::Frame frame) {
+                            return self->allows(frame, now);
+                        });
+    };
+    tcp_begin_turn(socket_.tcp());
+    websocket_receive(socket_.web(), buffer.data(), buffer.size(), take, this);
+    settle();
+}
+
+// The answers of the router pass a full queue for a little longer, so that the registration lasts.
+void Connection::read_router() {
+    static std::vector<std::uint8_t> message;
+    const link::Time now = link::Clock::now();
+    const auto send = [this] {
+        websocket_send(socket_.web(), message.data(), message.size());
+        socket_.flush();
+        message.clear();
+    };
+    udp_.receive([&](RouterSocket::Frame frame) {
+        const bool is_message = type_of(frame) == routing::Type::message;
+        if (!is_message && sources_->follow(frame, now)) {
+            link::say("agent " + header_of(frame).destination.to_text() + " is at " + client_ +
+                      (subject_.empty() ? "" : ", with the certificate " + subject_) +
+                      "; the router sees " + source());
+        }
+        const std::size_t queued = socket_.queued();
+        if (!sources_->has_registered() && is_message) {  // for an earlier owner of the port
+            ++common_.counters.dropped_stray;
+        } else if (queued > (is_message ? common_.queues.limit_for(holder_, queued)
+                                        : Queues::kConnectionBytes + 2 * kMessageBytes)) {
+            ++common_.counters.dropped_queue;
+        } else {
+            if (message.size() + frame.size() > kMessageBytes) {
+                send();
+            }
+            message.insert(message.end(), frame.begin(), frame.end());
+            ++common_.counters.to_client.sent;
+        }
+    });
+    if (!message.empty()) {
+        send();
+    }
+    settle();
+}
+
+// --- the end ---
+
+// Ends each event.
+void Connection::settle() {
+    const tcp_stream& stream = *socket_.tcp();
+    socket_.flush();
+    common_.queues.change(holder_, counted_bytes_, socket_.queued());
+    counted_bytes_ = socket_.queued();
+    if (stream.end == STREAM_LOST) {
+        close(CLOSE_NORMAL, "");
+    } else if (stream.end != STREAM_OPEN) {
+        refuse(stream.end == STREAM_NO_TLS ? Refusal::tls
+               : is_open()                 ? Refusal::protocol
+                                           : Refusal::request,
+               stream.cause);
+    }
+}
+
+void Connection::check_life() {
+    if (!is_open()) {
+        refuse(Refusal::timeout, "its handshake has taken 10 s");
+        return;
+    }
+    const bool has_heard = std::exchange(socket_.tcp()->has_heard, false);
+    checks_ = has_heard && sources_->has_registered() ? 0 : checks_ + 1;
+    if (checks_ >= kChecksMax) {
+        refuse(Refusal::timeout,
+               sources_->has_registered() ? "it has been silent for 45 s"
+                                          : "no agent has registered for 45 s");
+    } else if (!has_heard) {
+        websocket_ping(socket_.web());
+        settle();
+    }
+}
+
+void Connection::refuse(Refusal reason, const std::string& text) {
+    common_.counters.count(reason);
+    link::complain((is_open() ? "closed a connection of " : "refused ") +
+                   std::string(host_in(client_)) + ": " + text);
+    close(CLOSE_POLICY, text);
+}
+
+void Connection::close(close_code code, const std::string& reason) {
+    if (phase_ == Phase::closing) {
+        return;
+    }
+    websocket_close(socket_.web(), code, reason.c_str());
+    phase_ = Phase::closing;
+    common_.turns.remove(holder_, this);
+    timer_.stop();
+    udp_readable_.stop();
+    udp_.close(sources_ && sources_->has_registered());
+    sources_.reset();
+    place_.emplace(common_.handshakes, holder_, *this);
+    socket_.close(common_.handshakes.is_full() ? 0s : kCloseMax);
+}
+
+}  // namespace posthaste::gate

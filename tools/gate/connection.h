@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Connection: one client, from its handshake to its close.
+#pragma once
+
+#include <optional>
+
+#include "tools/gate/client_socket.h"
+#include "tools/gate/options.h"
+#include "tools/gate/queues.h"
+#include "tools/gate/router_socket.h"
+#include "tools/gate/router_watch.h"
+#include "tools/gate/shares.h"
+#include "tools/gate/sources.h"
+#include "tools/gate/turns.h"
+#include "tools/gate/upgrade.h"
+
+namespace posthaste::gate {
+
+class Connection;
+
+// What all connections share.
+struct Common {
+    const Options& options;
+    const RouterWatch& router;
+    std::function<void(Connection&)> destroy;
+    Shares<Connection> open{options.connections_max};
+    Shares<Connection> handshakes{options.handshakes_max};  // and those that are closing
+    Turns turns{};
+    Queues queues{};
+    Sources::Owners owners{};
+    RouterSocket::Addresses addresses{};
+    Counters counters{};
+    link::Time message_at{};  // of the last message between agents
+};
+
+class Connection {
+  public:
+    // It takes a place among the handshakes. `tls` is an SSL, which it takes over; or null.
+    Connection(Common& common,
+               controlplane::Descriptor accepted,
+               link::SocketAddress peer,
+               void* tls);
+    ~Connection();
+    Connection(const Connection&) = delete;
+    Connection& operator=(const Connection&) = delete;
+
+    // Tells an open one the reason. The connection is destroyed a moment later.
+    void close(close_code code, const std::string& reason);
+
+    [[nodiscard]] bool is_open() const { return phase_ == Phase::open; }
+
+    // The client's real address, with its port unless a proxy has told it.
+    [[nodiscard]] const std::string& client() const { return client_; }
+
+    [[nodiscard]] const std::string& subject() const { return subject_; }
+
+    // The address that the router sees.
+    [[nodiscard]] std::string source() const { return udp_.own_address().to_text(); }
+
+    [[nodiscard]] std::vector<routing::AgentId> agents() const {
+        return sources_ ? sources_->owned() : std::vector<routing::AgentId>();
+    }
+
+  private:
+    enum class Phase : std::uint8_t { tls, request, open, closing };
+
+    void await_turn();
+    void go_on_opening();
+    [[nodiscard]] std::optional<HttpRefusal> find_place();
+    void upgrade(const char* head);
+    void read_client();
+    [[nodiscard]] bool allows(RouterSocket::Frame frame, link::Time now);
+    void read_router();
+    void settle();
+    void check_life();
+    void refuse(Refusal reason, const std::string& text);
+
+    Common& common_;
+    Phase phase_ = Phase::tls;
+    IpAddress holder_;
+    std::string client_;
+    std::string subject_;
+    std::optional<Shares<Connection>::Place> place_;
+    std::optional<Sources> sources_;
+    ClientSocket socket_;
+    RouterSocket udp_;
+    link::DescriptorWatch udp_readable_;
+    link::Timer timer_;
+    std::size_t counted_bytes_ = 0;  // in the Queues
+    std::uint8_t checks_ = 0;        // of its life without a registration, or without bytes
+};
+
+}  // namespace posthaste::gate

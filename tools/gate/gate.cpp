@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/gate/gate.h"
+
+#include <algorithm>
+#include <csignal>
+
+#include "tools/gate/reports.h"
+#include "tools/link/base/log.h"
+
+namespace posthaste::gate {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr unsigned kMonitorPortAbove = 5'000;
+// A caller pings the provider of an open request twice in that time.
+constexpr link::Duration kQuiet = 1100ms;
+constexpr link::Duration kLastWords = 200ms;
+constexpr link::Duration kDrainCheck = 20ms;
+
+// On IPv6's address for all, Linux takes IPv4 too.
+link::HostAndPort with_host(link::HostAndPort name) {
+    if (name.host.empty()) {
+        const controlplane::Descriptor trial(::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0));
+        name.host = trial.is_open() ? "::" : "0.0.0.0";
+    }
+    return name;
+}
+
+}  // namespace
+
+Gate::Gate(const Options& options, std::optional<Certificates> certificates)
+    : options_(options),
+      certificates_(std::move(certificates)),
+      router_(options.router, [this] { close_all("the router has a new address"); }),
+      common_{options, router_, [this](Connection& ended) { connections_.erase(&ended); }},
+      listener_([this](controlplane::Descriptor accepted) { accept(std::move(accepted)); }),
+      monitor_([this](std::string_view path) { return respond(path); }),
+      draining_([this] { go_on_draining(); }) {}
+
+tl::expected<void, std::string> Gate::listen() {
+    if (auto listening = listener_.listen(with_host(options_.listen)); !listening) {
+        return listening;
+    }
+    const unsigned above = options_.listen.port + kMonitorPortAbove;
+    const bool has_usual_port = options_.listen.port != 0 && above <= UINT16_MAX;
+    const auto monitor = monitor_.listen(with_host(options_.http.value_or(
+        link::HostAndPort{"127.0.0.1", static_cast<std::uint16_t>(has_usual_port ? above : 0)})));
+    if (!monitor && options_.http) {
+        return tl::unexpected(monitor.error());
+    }
+    link::say(monitor ? "metrics are at http://" + monitor->to_text() + "/metrics"
+                      : "there are no metrics: " + monitor.error() + " with --http");
+    link::say(std::string("listening on ") + (certificates_ ? "wss://" : "ws://") +
+              listener_.name().to_text());
+    listener_.start();
+    return {};
+}
+
+tl::expected<void, std::string> Gate::run() {
+    const link::SignalWatch hang_up(SIGHUP, [this] { reload(); });
+    const link::SignalWatch terminate(SIGTERM, [this] { begin_drain(); });
+    const link::SignalWatch interrupt(SIGINT, [this] { begin_drain(); });
+    return listen().map([this] {
+        notifier_.notify("READY=1");
+        ev_now_update(EV_DEFAULT);
+        ev_run(EV_DEFAULT);
+    });
+}
+
+// Of the address with most handshakes, the oldest gives way. It is the least likely to end well.
+void Gate::accept(controlplane::Descriptor accepted) {
+    link::SocketAddress peer;
+    socklen_t size = sizeof peer.v6;
+    if (::getpeername(accepted.get(), &peer.any, &size) != 0) {
+        return;
+    }
+    const IpAddress ip = ip_of(peer);
+    if (!options_.proxies.empty() &&
+        std::ranges::none_of(options_.proxies, [&](auto& each) { return each.contains(ip); })) {
+        common_.counters.count(Refusal::not_the_proxy);
+        link::complain("refused " + ip.to_text() + ": --behind-proxy does not name it");
+        return;
+    }
+    if (const Shares<Connection>& handshakes = common_.handshakes; handshakes.is_full()) {
+        common_.counters.count(Refusal::handshakes_full);
+        link::complain("refused a connection, since " + std::to_string(handshakes.places()) +
+                       " are opening or closing");
+        if (handshakes.largest().size() <= handshakes.held_by(holder_of(ip))) {
+            return;
+        }
+        connections_.erase(handshakes.largest().front());
+    }
+    auto made = std::make_unique<Connection>(
+        common_, std::move(accepted), peer, certificates_ ? certificates_->new_session() : nullptr);
+    connections_.emplace(made.get(), std::move(made));
+}
+
+std::string Gate::respond(std::string_view path) const {
+    const bool is_ready = router_.answers() && !drain_ends_at_;
+    if (path == "/metrics") {
+        return http_response(
+            "200 OK",
+            metrics_text(common_, is_ready, certificates_ ? certificates_->expires_at() : 0),
+            "text/plain; version=0.0.4; charset=utf-8");
+    }
+    if (path == "/connections") {
+        std::string list;
+        for (const auto& [key, connection] : connections_) {
+            if (connection->is_open()) {
+                list += (list.empty() ? "\n" : ",\n") + connection_json(*connection);
+            }
+        }
+        return http_response("200 OK", '[' + list + "\n]\n", "application/json");
+    }
+    if (path == "/healthz" || (path == "/readyz" && is_ready)) {
+        return http_response("200 OK", "ok\n");
+    }
+    if (path == "/readyz") {
+        return http_response("503 Service Unavailable",
+                             drain_ends_at_ ? "the gate drains\n" : "the router does not answer\n");
+    }
+    return http_response("404 Not Found", "ask for /metrics, /readyz, /healthz or /connections\n");
+}
+
+void Gate::reload() {
+    if (!certificates_) {
+        link::say("there are no certificates to read again");
+    } else if (auto read = Certificates::read(options_)) {
+        certificates_ = std::move(*read);
+        link::say("has read the certificates again");
+    } else {
+        ++common_.counters.failed_reloads;
+        link::say(read.error() + "; the former certificates stay");
+    }
+}
+
+void Gate::close_all(const std::string& reason) {
+    for (const auto& [key, connection] : connections_) {
+        connection->close(CLOSE_GOING_AWAY, reason);
+    }
+}
+
+// A second signal ends the wait.
+void Gate::begin_drain() {
+    if (!drain_ends_at_) {
+        notifier_.notify("STOPPING=1");
+        link::say("draining " + link::counted(common_.open.taken(), "connection"));
+        listener_.close();
+    }
+    drain_ends_at_ = link::Clock::now() + (drain_ends_at_ ? 0s : options_.drain_timeout);
+    draining_.every(kDrainCheck);
+}
+
+// All connections end together. An idle provider that had to leave first would be missed by the
+// callers that stay.
+void Gate::go_on_draining() {
+    const link::Time now = link::Clock::now();
+    const link::Time ends_at = std::min(drain_ends_at_.value_or(now), common_.message_at + kQuiet);
+    if (connections_.empty() || (common_.open.taken() == 0 && now > *drain_ends_at_ + kLastWords)) {
+        ev_break(EV_DEFAULT);
+    } else if (now >= ends_at) {
+        drain_ends_at_ = std::min(*drain_ends_at_, now);
+        close_all("the gate shuts down");
+    }
+}
+
+}  // namespace posthaste::gate

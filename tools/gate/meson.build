@@ -1,0 +1,49 @@
+# The gate loads wslay as the C library does, so it is no dependency of the build.
+gate_needs = [
+  dependency('libssl', version: '>=3.0', include_type: 'system'),
+  crypto,
+  link_base,
+  client_dependencies,
+]
+gate_parts = declare_dependency(
+  link_with: [
+    static_library(
+      'gate',
+      [
+        '../../routing/base/address.cpp',
+        '../../routing/base/text.cpp',
+        'addresses.cpp',
+        'certificates.cpp',
+        'client_socket.cpp',
+        'connection.cpp',
+        'gate.cpp',
+        'monitor.cpp',
+        'reports.cpp',
+        'router_socket.cpp',
+        'router_watch.cpp',
+        'sources.cpp',
+        'upgrade.cpp',
+      ],
+      include_directories: [root, client_folder],
+      dependencies: gate_needs,
+      cpp_args: '-Wno-free-nonheap-object',
+      override_options: usual_optimization + 'unity_size=20',
+    ),
+    static_library(
+      'websocket',
+      websocket_sources,
+      c_args: client_arguments,
+      include_directories: client_folder,
+      override_options: ['c_std=c11', 'optimization=3', 'unity=off'],
+    ),
+  ],
+  include_directories: [root, client_folder],
+  dependencies: gate_needs,
+)
+posthaste_gate = executable(
+  'posthaste-gate',
+  ['main.cpp', 'options.cpp'],
+  dependencies: [cli11, gate_parts, version],
+  override_options: control_optimization,
+  install: true,
+)

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Monitor: the gate's HTTP port for its operator. It only reads.
+#pragma once
+
+#include <list>
+#include <string>
+
+#include "tools/gate/client_socket.h"
+#include "tools/link/base/listener.h"
+
+namespace posthaste::gate {
+
+class Monitor {
+  public:
+    // Returns a whole response.
+    using Respond = std::function<std::string(std::string_view path)>;
+
+    explicit Monitor(Respond respond);
+
+    // Returns where it listens.
+    [[nodiscard]] tl::expected<link::HostAndPort, std::string> listen(
+        const link::HostAndPort& name);
+
+  private:
+    struct Request {
+        Request(Monitor& monitor, controlplane::Descriptor accepted);
+
+        ClientSocket socket;
+        link::Timer late;
+    };
+
+    void serve(Request& request);
+    void remove(const Request& request);
+
+    Respond respond_;
+    link::Listener listener_;
+    std::list<Request> requests_;
+};
+
+}  // namespace posthaste::gate

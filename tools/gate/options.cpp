@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/gate/options.h"
+
+#include <CLI/CLI.hpp>
+
+#include "controlplane/process/version.h"
+#include "tools/gate/addresses.h"
+#include "tools/gate/upgrade.h"
+#include "tools/link/base/log.h"
+
+namespace posthaste::gate {
+
+namespace {
+
+constexpr int kWrongUsage = 2;
+
+constexpr const char* kFooter =
+    "Examples:\n"
+    "  posthaste-gate --listen :4748 --cert gate.pem --key gate.key --router 127.0.0.1:4747\n"
+    "  posthaste-gate --listen 127.0.0.1:4748 --behind-proxy 127.0.0.1\n"
+    "\n"
+    "Agents then name wss://HOST:4748 as their router. Without --cert the gate speaks plain "
+    "ws://,\n"
+    "and only on loopback or behind a proxy. SIGHUP reads the certificates again. SIGTERM drains.\n"
+    "The exit status is 1 if the gate cannot start, and 2 for wrong options.";
+
+struct Line {
+    Options options;
+    std::string listen;
+    std::string router = "127.0.0.1";
+    std::string http;
+    std::vector<std::string> proxies;
+    double drain_timeout_s = 5;
+};
+
+void declare(CLI::App& app, Line& line) {
+    Options& options = line.options;
+    const CLI::Validator not_empty(
+        [](const std::string& text) { return text.empty() ? "it is empty" : ""; }, "");
+    const auto add = [&](const char* name, auto& value, const char* kind, const char* help) {
+        return app.add_option(name, value, help)->type_name(kind)->check(not_empty);
+    };
+    add("--listen",
+        line.listen,
+        "ADDRESS",
+        "HOST:PORT, or :PORT for all addresses (:4748; without --cert 127.0.0.1:4748)");
+    add("--router", line.router, "ADDRESS", "HOST or HOST:PORT of its edge port (127.0.0.1:4747)");
+    CLI::Option* const cert = add(
+        "--cert", options.cert_file, "FILE", "The gate's certificate, and then its chain, in PEM");
+    add("--key", options.key_file, "FILE", "Its key, without a password (the file of --cert)")
+        ->needs(cert);
+    add("--client-ca",
+        options.client_ca_file,
+        "FILE",
+        "Admit only clients with a certificate of these authorities")
+        ->needs(cert);
+    add("--origin",
+        options.origins,
+        "URL",
+        "Admit web pages from this origin, or * for all; repeat it for others (none)")
+        ->allow_extra_args(false);
+    add("--behind-proxy",
+        line.proxies,
+        "NETWORK",
+        "Admit only these addresses, and believe their X-Forwarded-For; repeat it for others")
+        ->allow_extra_args(false);
+    add("--http",
+        line.http,
+        "ADDRESS",
+        "Serve /metrics, /readyz, /healthz and /connections here (127.0.0.1, the port of --listen "
+        "plus 5000)");
+    add("--max-connections", options.connections_max, "N", "Connections at a time (10000)")
+        ->check(CLI::Range(1, 500'000).description(""));
+    add("--max-per-address",
+        options.per_address_max,
+        "N",
+        "Of one address, or one /64 of IPv6 (as many as others leave)")
+        ->check(CLI::Range(1, 500'000).description(""));
+    add("--drain-timeout",
+        line.drain_timeout_s,
+        "SECONDS",
+        "How long SIGTERM waits for the messages to cease (5)")
+        ->check(CLI::Range(0.0, 1e6).description(""));
+    app.add_flag("--check", options.only_checks, "Only check the options and the certificates");
+}
+
+// Unlike for the link, :PORT means all addresses.
+tl::expected<link::HostAndPort, std::string> listener_in(const std::string& text) {
+    return link::HostAndPort::from_text(text).map([&](link::HostAndPort found) {
+        found.host = text.starts_with(':') ? "" : found.host;
+        return found;
+    });
+}
+
+tl::expected<link::HostAndPort, std::string> router_in(const std::string& text) {
+    if (routing::IpAddress::from_text(text)) {
+        return link::HostAndPort{text, 4747};
+    }
+    const bool has_port = text.find(':') != text.npos && !text.ends_with(']');
+    return link::HostAndPort::from_text(has_port ? text : text + ":4747");
+}
+
+std::optional<routing::Prefix> network_in(const std::string& text) {
+    const auto address = routing::IpAddress::from_text(text);
+    return address ? routing::Prefix{*address, static_cast<std::uint8_t>(8 * address->size())}
+                   : routing::Prefix::from_text(text);
+}
+
+tl::expected<Options, std::string> complete(Line line) {
+    Options& options = line.options;
+    const bool is_plain = options.cert_file.empty();
+    const auto listen = listener_in(!line.listen.empty() ? line.listen
+                                    : is_plain           ? "4748"
+                                                         : ":4748");
+    const auto router = router_in(line.router);
+    const auto http = listener_in(line.http.empty() ? "0" : line.http);
+    if (!listen || !router || !http) {
+        return tl::unexpected((!listen ? listen : !router ? router : http).error());
+    }
+    if (router->port == 0) {
+        return tl::unexpected<std::string>("no router has the port 0; give --router its port");
+    }
+    options.listen = *listen;
+    options.router = *router;
+    options.http = line.http.empty() ? std::nullopt : std::optional(*http);
+    for (const std::string& text : line.proxies) {
+        const std::optional<routing::Prefix> network = network_in(text);
+        if (!network) {
+            return tl::unexpected("'" + text + "' is no network; write 10.0.0.7 or 10.0.0.0/24");
+        }
+        options.proxies.push_back(*network);
+    }
+    for (std::string& origin : options.origins) {
+        const std::optional<std::string> usual = origin == "*" ? origin : usual_origin(origin);
+        if (!usual) {
+            return tl::unexpected("'" + origin +
+                                  "' is no origin; write https://HOST or https://HOST:PORT");
+        }
+        origin = *usual;
+    }
+    if (is_plain && options.proxies.empty() && !is_loopback_name(options.listen.host)) {
+        return tl::unexpected<std::string>(
+            "without TLS the gate listens only on loopback; give it --cert and --key, or name "
+            "your proxy with --behind-proxy");
+    }
+    options.key_file = options.key_file.empty() ? options.cert_file : options.key_file;
+    options.drain_timeout =
+        duration_cast<link::Duration>(std::chrono::duration<double>(line.drain_timeout_s));
+    return options;
+}
+
+}  // namespace
+
+tl::expected<Options, int> parse_options(int count, char** words) {
+    Line line;
+    CLI::App app("posthaste-gate: let agents reach a router by WebSocket and TLS.",
+                 "posthaste-gate");
+    app.set_version_flag("-V,--version",
+                         "posthaste-gate " + std::string(controlplane::version()),
+                         "Print the version");
+    app.footer(kFooter);
+    declare(app, line);
+    try {
+        app.parse(count, words);
+    } catch (const CLI::Success& request) {
+        return tl::unexpected(app.exit(request));
+    } catch (const CLI::ParseError& error) {
+        link::say(std::string(error.what()) + "; see posthaste-gate --help");
+        return tl::unexpected(kWrongUsage);
+    }
+    return complete(std::move(line)).map_error([](const std::string& fault) {
+        link::say(fault);
+        return kWrongUsage;
+    });
+}
+
+}  // namespace posthaste::gate

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The command line of posthaste-gate.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "routing/base/address.h"
+#include "tools/link/base/address.h"
+#include "tools/link/base/events.h"
+
+namespace posthaste::gate {
+
+struct Options {
+    link::HostAndPort listen;  // an empty host: all addresses
+    link::HostAndPort router;
+    std::optional<link::HostAndPort> http;
+    std::string cert_file;  // empty: no TLS
+    std::string key_file;
+    std::string client_ca_file;
+    std::vector<std::string> origins;  // as browsers write them, or "*"
+    std::vector<routing::Prefix> proxies;
+    std::size_t connections_max = 10'000;
+    std::size_t handshakes_max = 2'048;
+    std::size_t per_address_max = 0;  // 0: only its share
+    link::Duration drain_timeout{};
+    bool only_checks = false;
+};
+
+// The error is the exit status. It has printed the help or the cause then.
+[[nodiscard]] tl::expected<Options, int> parse_options(int count, char** words);
+
+}  // namespace posthaste::gate

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/gate/reports.h"
+
+namespace posthaste::gate {
+
+namespace {
+
+using Samples = std::vector<std::pair<std::string, std::uint64_t>>;  // labels and value
+
+std::string family(const std::string& name, const char* help, const Samples& samples) {
+    const std::string whole = "posthaste_gate_" + name;
+    std::string text = "# HELP " + whole + ' ' + help + "\n# TYPE " + whole +
+                       (name.ends_with("_total") ? " counter\n" : " gauge\n");
+    for (const auto& [labels, value] : samples) {
+        text += whole + (labels.empty() ? "" : '{' + labels + '}') + ' ' + std::to_string(value);
+        text += '\n';
+    }
+    return text;
+}
+
+std::string single(const std::string& name, const char* help, std::uint64_t value) {
+    return family(name, help, {{"", value}});
+}
+
+std::string frame_metrics(const Counters& all) {
+    const auto both = [&](std::uint64_t Counters::Direction::*count) {
+        return Samples{{R"(to="router")", all.to_router.*count},
+                       {R"(to="client")", all.to_client.*count}};
+    };
+    return family("received_frames_total",
+                  "Frames that the gate has received.",
+                  both(&Counters::Direction::received)) +
+           family("received_bytes_total", "Their bytes.", both(&Counters::Direction::bytes)) +
+           family("sent_frames_total",
+                  "Frames that it has passed on.",
+                  both(&Counters::Direction::sent)) +
+           family("dropped_frames_total",
+                  "Frames that it has dropped.",
+                  {{R"(to="router",reason="source")", all.dropped_source},
+                   {R"(to="router",reason="socket")", all.dropped_socket},
+                   {R"(to="client",reason="queue")", all.dropped_queue},
+                   {R"(to="client",reason="no_agent")", all.dropped_stray},
+                   {R"(to="client",reason="malformed")", all.dropped_malformed}});
+}
+
+// Its characters are printable ASCII.
+std::string quoted(const std::string& text) {
+    std::string json = "\"";
+    for (const char each : text) {
+        json += each == '"' || each == '\\' ? std::string{'\\', each} : std::string{each};
+    }
+    return json + '"';
+}
+
+}  // namespace
+
+std::string metrics_text(const Common& common, bool is_ready, std::time_t expires_at) {
+    Samples refused;
+    for (std::size_t i = 0; i < kRefusalNames.size(); ++i) {
+        refused.emplace_back("reason=\"" + std::string(kRefusalNames[i]) + '"',
+                             common.counters.refused[i]);
+    }
+    const std::string expiry = single("certificate_expiry_timestamp_seconds",
+                                      "When the gate's certificate ends.",
+                                      static_cast<std::uint64_t>(expires_at));
+    return single("ready", "1 while the router answers and the gate does not drain.", is_ready) +
+           single("connections", "Open connections.", common.open.taken()) +
+           single("connections_max", "Their limit.", common.open.places()) +
+           single("handshakes", "Connections that open or close.", common.handshakes.taken()) +
+           single("handshakes_max", "Their limit.", common.handshakes.places()) +
+           single("agents", "Ids that open connections have registered.", common.owners.size()) +
+           single("queued_bytes", "Bytes that wait for clients.", common.queues.bytes()) +
+           single("queued_bytes_max", "Their limit.", Queues::kAllBytes) +
+           single("opened_total", "Connections that were opened.", common.counters.opened) +
+           family("refused_total", "Connections that the gate has refused or ended.", refused) +
+           single("failed_reloads_total",
+                  "Reloads that have kept the former certificates.",
+                  common.counters.failed_reloads) +
+           (expires_at != 0 ? expiry : "") + frame_metrics(common.counters);
+}
+
+std::string connection_json(const Connection& connection) {
+    std::string agents;
+    for (const routing::AgentId& id : connection.agents()) {
+        agents += (agents.empty() ? "" : ", ") + quoted(id.to_text());
+    }
+    return "{\"client\": " + quoted(connection.client()) + ", \"certificate\": " +
+           (connection.subject().empty() ? "null" : quoted(connection.subject())) +
+           ", \"source\": " + quoted(connection.source()) + ", \"agents\": [" + agents + "]}";
+}
+
+}  // namespace posthaste::gate

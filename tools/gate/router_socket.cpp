@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/gate/router_socket.h"
+
+#include <netinet/udp.h>
+
+#include <random>
+
+#include "routing/frame/client_flags.h"
+#include "routing/frame/shared_datagram.h"
+#include "tools/gate/sources.h"
+
+namespace posthaste::gate {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint32_t kOwnNetwork = 0x7f40'0000;  // 127.64.0.0/10
+constexpr std::uint32_t kOwnHosts = 0x3f'ffff;
+constexpr link::Duration kPortRests = 120s;  // four default leases
+constexpr int kPortTries = 32;
+constexpr int kSocketBytes = 4 << 20;
+constexpr std::size_t kTrainDatagrams = 64;  // UDP_MAX_SEGMENTS of Linux before 6.9
+constexpr std::size_t kTrainBytes = 65'000;
+constexpr std::size_t kAtOnce = 32;  // datagrams or trains of one system call
+
+struct Control {
+    alignas(cmsghdr) std::array<std::uint8_t, CMSG_SPACE(sizeof(int))> room;
+};
+
+std::uint16_t port_of(const link::SocketAddress& address) {
+    return ntohs(address.any.sa_family == AF_INET ? address.v4.sin_port : address.v6.sin6_port);
+}
+
+// A link drops a train as a whole if its datagrams are too long. So probes leave alone.
+bool may_join_train(RouterSocket::Frame frame) {
+    return type_of(frame) == routing::Type::message &&
+           (header_of(frame).flags & routing::flag::probe) == 0;
+}
+
+}  // namespace
+
+// Frames that lie one behind the other are a train if all but the last have one length.
+struct RouterSocket::Batch {
+    struct Train {
+        iovec bytes;
+        std::size_t each;
+        std::size_t frames;
+        bool is_open;
+    };
+
+    std::array<Train, kAtOnce> trains;
+    std::size_t count = 0;
+
+    bool joins(Frame frame) {
+        Train* const last = count != 0 ? &trains[count - 1] : nullptr;
+        if (last == nullptr || !last->is_open || !may_join_train(frame) ||
+            static_cast<std::uint8_t*>(last->bytes.iov_base) + last->bytes.iov_len !=
+                frame.data() ||
+            frame.size() > last->each || last->bytes.iov_len + frame.size() > kTrainBytes) {
+            return false;
+        }
+        last->bytes.iov_len += frame.size();
+        last->is_open = ++last->frames < kTrainDatagrams && frame.size() == last->each;
+        return true;
+    }
+};
+
+RouterSocket::Addresses::Addresses() : next_(std::random_device()()) {}
+
+int RouterSocket::connect_to(const link::SocketAddress& router, bool has_own_address) {
+    const int family = router.any.sa_family;
+    socket_ =
+        controlplane::Descriptor(::socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    own_.v4 = {.sin_family = AF_INET,
+               .sin_addr = {htonl(kOwnNetwork + addresses_.next_++ % kOwnHosts)}};
+    socklen_t size = router.size();
+    if (!socket_.is_open() || (has_own_address && ::bind(socket_.get(), &own_.any, size) != 0) ||
+        ::connect(socket_.get(), &router.any, size) != 0 ||
+        ::getsockname(socket_.get(), &own_.any, &size) != 0) {
+        return errno;
+    }
+    const auto set = [this](int level, int option, int value) {
+        ::setsockopt(socket_.get(), level, option, &value, sizeof value);
+    };
+    set(SOL_SOCKET, SO_RCVBUF, kSocketBytes);
+    set(SOL_SOCKET, SO_SNDBUF, kSocketBytes);
+    set(SOL_UDP, UDP_GRO, 1);
+    set(family == AF_INET ? SOL_IP : SOL_IPV6,
+        family == AF_INET ? IP_MTU_DISCOVER : IPV6_MTU_DISCOVER,
+        IP_PMTUDISC_DO);
+    return 0;
+}
+
+int RouterSocket::open(const link::SocketAddress& router) {
+    sends_trains_ = router.is_loopback();
+    shares_address_ = !router.is_loopback() || router.any.sa_family != AF_INET;
+    for (int tries = 0; tries < kPortTries; ++tries) {
+        const int error = connect_to(router, !shares_address_);
+        const auto left = addresses_.ports_left_at_.find(port_of(own_));
+        if (error != 0 || !shares_address_ || left == addresses_.ports_left_at_.end() ||
+            link::Clock::now() > left->second + kPortRests) {
+            return error;
+        }
+    }
+    return EADDRINUSE;
+}
+
+void RouterSocket::close(bool had_agents) {
+    if (had_agents && shares_address_ && socket_.is_open()) {
+        addresses_.ports_left_at_[port_of(own_)] = link::Clock::now();
+    }
+    socket_.reset();
+}
+
+// The first error may be about an earlier datagram.
+void RouterSocket::flush(Batch& batch) {
+    std::array<mmsghdr, kAtOnce> messages;
+    std::array<Control, kAtOnce> controls;
+    for (std::size_t i = 0; i < batch.count; ++i) {
+        msghdr& message =
+            messages[i].msg_hdr = {.msg_iov = &batch.trains[i].bytes, .msg_iovlen = 1};
+        if (batch.trains[i].frames > 1) {
+            const auto each = static_cast<std::uint16_t>(batch.trains[i].each);
+            message.msg_control = &(controls[i] = {});
+            message.msg_controllen = CMSG_SPACE(sizeof each);
+            *CMSG_FIRSTHDR(&message) = {CMSG_LEN(sizeof each), SOL_UDP, UDP_SEGMENT};
+            std::memcpy(CMSG_DATA(CMSG_FIRSTHDR(&message)), &each, sizeof each);
+        }
+    }
+    bool has_failed = false;
+    for (std::size_t at = 0; at < batch.count;) {
+        const int sent =
+            ::sendmmsg(socket_.get(), &messages[at], static_cast<unsigned>(batch.count - at), 0);
+        for (int i = 0; i < sent; ++i) {
+            counters_.to_router.sent += batch.trains[at++].frames;
+        }
+        if (sent < 0 && (std::exchange(has_failed, true) || errno != ECONNREFUSED)) {
+            has_no_trains_ |= batch.trains[at].frames > 1 && (errno == EIO || errno == EINVAL);
+            counters_.dropped_socket += batch.trains[at++].frames;
+        }
+    }
+    batch.count = 0;
+}
+
+void RouterSocket::send(Frame frames, const std::function<bool(Frame)>& allows) {
+    Batch batch;
+    counters_.to_router.bytes += frames.size();
+    while (!frames.empty()) {
+        const Frame frame = frames.first(length_of(frames));
+        frames = frames.subspan(frame.size());
+        ++counters_.to_router.received;
+        if (!allows(frame)) {
+            ++counters_.dropped_source;
+        } else if (!batch.joins(frame)) {
+            if (batch.count == kAtOnce) {
+                flush(batch);
+            }
+            batch.trains[batch.count++] = {
+                {frame.data(), frame.size()},
+                frame.size(),
+                1,
+                sends_trains_ && !has_no_trains_ && may_join_train(frame)};
+        }
+    }
+    flush(batch);
+}
+
+// The router tests with an empty datagram whether the port is open.
+void RouterSocket::cut(Frame datagram, const std::function<void(Frame)>& take) {
+    const bool is_shared = routing::take_shared_mark(datagram);
+    sends_trains_ |= is_shared;
+    while (!datagram.empty()) {
+        const routing::FramePlace place =
+            is_shared ? routing::first_frame_in(datagram)
+                      : routing::FramePlace{datagram.size(), datagram.size()};
+        const Frame frame = datagram.first(place.bytes);
+        datagram = datagram.subspan(place.next);
+        ++counters_.to_client.received;
+        counters_.to_client.bytes += frame.size();
+        if (frame.size() >= routing::kHeaderBytesMin && header_of(frame).magic == routing::kMagic &&
+            header_of(frame).header_bytes() >= routing::kHeaderBytesMin &&
+            length_of(frame) == frame.size()) {
+            take(frame);
+        } else {
+            ++counters_.dropped_malformed;
+        }
+    }
+}
+
+void RouterSocket::receive(const std::function<void(Frame)>& take) {
+    // The excess spreads the slots over the sets of the cache.
+    static std::array<std::array<std::uint8_t, (64 << 10) + 192>, kAtOnce> slots;
+    static unsigned wanted =
+        kAtOnce;  // fewer while long trains come, so that they stay in the cache
+    std::array<mmsghdr, kAtOnce> messages;
+    std::array<iovec, kAtOnce> parts;
+    std::array<Control, kAtOnce> controls;
+    for (std::size_t i = 0; i < wanted; ++i) {
+        parts[i] = {slots[i].data(), slots[i].size()};
+        messages[i].msg_hdr = {.msg_iov = &parts[i],
+                               .msg_iovlen = 1,
+                               .msg_control = &controls[i],
+                               .msg_controllen = sizeof(Control)};
+    }
+    const int count = ::recvmmsg(socket_.get(), messages.data(), wanted, 0, nullptr);
+    for (std::size_t i = 0; std::cmp_less(i, count); ++i) {
+        const Frame train(slots[i].data(), messages[i].msg_len);
+        const cmsghdr* const control = CMSG_FIRSTHDR(&messages[i].msg_hdr);
+        int each = 0;
+        if (control != nullptr && control->cmsg_type == UDP_GRO) {
+            std::memcpy(&each, CMSG_DATA(control), sizeof each);
+        }
+        const std::size_t step = each > 0 ? static_cast<std::size_t>(each) : train.size();
+        for (std::size_t at = 0; at < train.size(); at += step) {
+            cut(train.subspan(at, std::min(step, train.size() - at)), take);
+        }
+        wanted = train.size() > kTrainBytes / 4 ? 4 : kAtOnce;
+    }
+}
+
+}  // namespace posthaste::gate

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// RouterSocket: the UDP socket of one connection. When it is closed, the router gets "port
+// unreachable" for its next frame.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <span>
+
+#include "controlplane/files/descriptor.h"
+#include "tools/gate/counters.h"
+#include "tools/link/base/address.h"
+#include "tools/link/base/events.h"
+
+namespace posthaste::gate {
+
+class RouterSocket {
+  public:
+    using Frame = std::span<std::uint8_t>;
+
+    // To a router on loopback, each socket has an address of its own, and so is a host of its own.
+    // Other sockets differ only in their ports.
+    class Addresses {
+      public:
+        Addresses();
+
+      private:
+        friend class RouterSocket;
+
+        std::uint32_t next_;
+        // The router may still send there the messages of an agent that has left.
+        std::map<std::uint16_t, link::Time> ports_left_at_;
+    };
+
+    RouterSocket(Addresses& addresses, Counters& counters)
+        : addresses_(addresses), counters_(counters) {}
+
+    // Returns 0 or an errno.
+    [[nodiscard]] int open(const link::SocketAddress& router);
+    // `had_agents`: no other connection may get its port soon.
+    void close(bool had_agents);
+
+    [[nodiscard]] int descriptor() const { return socket_.get(); }
+
+    [[nodiscard]] const link::SocketAddress& own_address() const { return own_; }
+
+    // Sends those of the whole frames that `allows` passes.
+    void send(Frame frames, const std::function<bool(Frame)>& allows);
+    // Reads one batch, and passes each frame, without the marks and padding of shared datagrams.
+    void receive(const std::function<void(Frame)>& take);
+
+  private:
+    struct Batch;
+
+    [[nodiscard]] int connect_to(const link::SocketAddress& router, bool has_own_address);
+    void flush(Batch& batch);
+    void cut(Frame datagram, const std::function<void(Frame)>& take);
+
+    Addresses& addresses_;
+    Counters& counters_;
+    controlplane::Descriptor socket_;
+    link::SocketAddress own_;
+    bool shares_address_ = false;
+    // Some ways lose trains without an error. Loopback and a socket port that shares do not.
+    bool sends_trains_ = false;
+    bool has_no_trains_ = false;
+};
+
+}  // namespace posthaste::gate

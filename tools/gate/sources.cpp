@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/gate/sources.h"
+
+namespace posthaste::gate {
+
+namespace {
+
+using routing::Type;
+
+std::span<const std::uint8_t> in_payload(std::span<const std::uint8_t> frame, routing::Tlv type) {
+    for (routing::TlvReader tlvs(frame.subspan(header_of(frame).header_bytes())); tlvs.next();) {
+        if (tlvs.type() == static_cast<std::uint8_t>(type)) {
+            return tlvs.value();
+        }
+    }
+    return {};
+}
+
+// Without one, the registration lasts.
+link::Duration lease_in(std::span<const std::uint8_t> ack) {
+    const std::span<const std::uint8_t> value = in_payload(ack, routing::Tlv::lease_ms);
+    const std::uint32_t ms =
+        value.size() == 4 ? std::uint32_t{*reinterpret_cast<const routing::Be32*>(value.data())}
+                          : 0;
+    return ms != 0 ? std::chrono::milliseconds(ms) : link::Duration::max();
+}
+
+}  // namespace
+
+Sources::~Sources() {
+    for (const routing::AgentId& id : owned()) {
+        owners_.erase(id);
+    }
+}
+
+std::vector<routing::AgentId> Sources::owned() const {
+    std::vector<routing::AgentId> ids;
+    for (const auto& [id, source] : sources_) {
+        if (source.is_owned) {
+            ids.push_back(id);
+        }
+    }
+    return ids;
+}
+
+// A router gives the id of an agent without a key to any program of its host. With a key, the
+// router judges, so that an agent can replace its own dead connection.
+bool Sources::allows_register(std::span<const std::uint8_t> frame, link::Time now) {
+    const routing::AgentId& id = header_of(frame).source;
+    if (const auto owner = owners_.find(id); owner != owners_.end() && owner->second != this) {
+        const Source& held = owner->second->sources_.at(id);
+        if (!held.has_key && now - held.renewed_at < held.lease) {
+            return false;
+        }
+    }
+    if (sources_.size() >= kIdsMax && !sources_.contains(id) &&
+        std::erase_if(sources_, [](const auto& each) { return !each.second.is_owned; }) == 0) {
+        return false;
+    }
+    sources_[id].has_key = !in_payload(frame, routing::Tlv::public_key).empty();
+    return true;
+}
+
+// By the answer to its heartbeat, an agent learns that another process has taken its id.
+bool Sources::allows(std::span<const std::uint8_t> frame, link::Time now) {
+    if (type_of(frame) == Type::register_agent) {
+        return allows_register(frame, now);
+    }
+    const auto found = sources_.find(header_of(frame).source);
+    return type_of(frame) == Type::hello ||
+           (found != sources_.end() &&
+            (found->second.is_owned ||
+             (type_of(frame) == Type::heartbeat && found->second.was_owned)));
+}
+
+bool Sources::follow(std::span<const std::uint8_t> frame, link::Time now) {
+    const routing::WireHeader& header = header_of(frame);
+    const auto found =
+        type_of(frame) == Type::ack ? sources_.find(header.destination) : sources_.end();
+    if (found == sources_.end()) {
+        return false;
+    }
+    Source& source = found->second;
+    const auto asked = static_cast<Type>(header.performative);
+    source.renewed_at = now;
+    if (asked == Type::deregister && source.is_owned) {
+        owners_.erase(header.destination);
+        sources_.erase(found);
+    }
+    if (asked != Type::register_agent) {
+        return false;
+    }
+    source.lease = lease_in(frame);
+    Sources* const former = std::exchange(owners_[header.destination], this);
+    if (former != nullptr) {
+        former->sources_.at(header.destination).is_owned = false;
+    }
+    source.is_owned = source.was_owned = has_registered_ = true;
+    return former != this;
+}
+
+}  // namespace posthaste::gate

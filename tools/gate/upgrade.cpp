@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/gate/upgrade.h"
+
+#include <algorithm>
+#include <array>
+
+#include "tools/gate/websocket.h"
+
+namespace posthaste::gate {
+
+namespace {
+
+constexpr std::size_t kShownBytesMax = 100;
+
+// A page of the gate's own name is no foreigner. A name that a stranger's name server aims at the
+// gate must not pass as such. With https its certificate prevents that, and loopback has no server.
+bool is_allowed(std::string_view origin, std::string_view host, std::span<const std::string> all) {
+    const std::optional<std::string> usual = usual_origin(origin);
+    const auto is_own = [&](const char* scheme) {
+        return usual && usual == usual_origin(scheme + std::string(host));
+    };
+    return std::ranges::count(all, "*") != 0 || std::ranges::count(all, usual) != 0 ||
+           is_own("https://") || (is_own("http://") && is_loopback_name(host_in(host)));
+}
+
+// A client may have written the items before the last.
+std::optional<IpAddress> last_address_in(std::string_view list) {
+    list.remove_prefix(list.find_last_of(", \t") + 1);
+    const std::optional<IpAddress> address = IpAddress::from_text(host_in(list));
+    return address ? std::optional(unmapped(*address)) : std::nullopt;
+}
+
+}  // namespace
+
+std::string_view header_in(const char* head, const char* name) {
+    const http_value value = http_header(head, name);
+    return {value.text, value.bytes};
+}
+
+std::optional<std::string> usual_origin(std::string_view text) {
+    std::string origin(text.substr(0, text.size() - (text.ends_with('/') ? 1 : 0)));
+    for (char& each : origin) {
+        each = static_cast<char>(each >= 'A' && each <= 'Z' ? each - 'A' + 'a' : each);
+    }
+    const std::size_t host = origin.find("://") + 3;
+    if (host < 4 || host == origin.size() || origin.find_first_of("/?#*@, ", host) != origin.npos) {
+        return std::nullopt;
+    }
+    const std::string_view port = origin.starts_with("https:") ? ":443" : ":80";
+    origin.resize(origin.size() - (origin.ends_with(port) ? port.size() : 0));
+    return origin;
+}
+
+std::string http_response(std::string_view status, std::string_view body, std::string_view type) {
+    return "HTTP/1.1 " + std::string(status) + "\r\nContent-Type: " + std::string(type) +
+           "\r\nContent-Length: " + std::to_string(body.size()) +
+           (status.starts_with("426") ? "\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13"
+                                      : "") +
+           "\r\nX-Content-Type-Options: nosniff\r\nConnection: close\r\n\r\n" + std::string(body);
+}
+
+tl::expected<Upgrade, HttpRefusal> judge_upgrade(const char* head,
+                                                 std::span<const std::string> origins,
+                                                 bool is_hidden) {
+    const std::string_view key = header_in(head, "Sec-WebSocket-Key");
+    if (!std::string_view(head).starts_with("GET ") ||
+        !http_has_token(head, "Upgrade", "websocket") ||
+        !http_has_token(head, "Connection", "upgrade") ||
+        header_in(head, "Sec-WebSocket-Version") != "13" || key.size() != WEBSOCKET_KEY_BYTES) {
+        return tl::unexpected(HttpRefusal{Refusal::request,
+                                          "426 Upgrade Required",
+                                          "the request opens no WebSocket; a proxy must pass the "
+                                          "headers Upgrade and Connection"});
+    }
+    const std::string_view origin = header_in(head, "Origin");
+    if (origin.data() != nullptr && !is_allowed(origin, header_in(head, "Host"), origins)) {
+        return tl::unexpected(HttpRefusal{Refusal::origin,
+                                          "403 Origin Not Allowed",
+                                          "the origin " +
+                                              std::string(origin.substr(0, kShownBytesMax)) +
+                                              " is not allowed; the gate needs --origin for it"});
+    }
+    std::array<char, WEBSOCKET_ACCEPT_BYTES + 1> accept{};
+    websocket_accept_of(key.data(), accept.data());
+    const bool needs_masks =
+        !is_hidden || !http_has_token(head, "Sec-WebSocket-Extensions", WEBSOCKET_NO_MASKING);
+    return Upgrade{.response =
+                       "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n"
+                       "Connection: Upgrade\r\nSec-WebSocket-Accept: " +
+                       std::string(accept.data()) +
+                       (needs_masks ? "" : "\r\nSec-WebSocket-Extensions: " WEBSOCKET_NO_MASKING) +
+                       "\r\n\r\n",
+                   .needs_masks = needs_masks,
+                   .forwarded_for = last_address_in(header_in(head, "X-Forwarded-For"))};
+}
+
+}  // namespace posthaste::gate

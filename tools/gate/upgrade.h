@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Judges the HTTP request that opens a WebSocket (RFC 6455, 4.2). Pure.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "tools/gate/addresses.h"
+#include "tools/gate/counters.h"
+
+namespace posthaste::gate {
+
+struct Upgrade {
+    std::string response;
+    bool needs_masks = true;
+    std::optional<IpAddress> forwarded_for{};  // as the last proxy says
+};
+
+struct HttpRefusal {
+    Refusal reason;
+    std::string status;  // as in "403 Forbidden"
+    std::string text;    // cause and cure, for the client and the log
+};
+
+// `is_hidden`: TLS carries the connection, so it needs no masks.
+[[nodiscard]] tl::expected<Upgrade, HttpRefusal> judge_upgrade(const char* head,
+                                                               std::span<const std::string> origins,
+                                                               bool is_hidden);
+
+// As a browser writes it: in lower case, and without the default port. None: it is no origin.
+[[nodiscard]] std::optional<std::string> usual_origin(std::string_view text);
+
+// The last header with this name; empty: none.
+[[nodiscard]] std::string_view header_in(const char* head, const char* name);
+
+// A whole response, after which the connection is closed.
+[[nodiscard]] std::string http_response(std::string_view status,
+                                        std::string_view body,
+                                        std::string_view type = "text/plain; charset=utf-8");
+
+}  // namespace posthaste::gate
