@@ -80,6 +80,7 @@ test(
     client_simulation,
     client_static,
     posthaste,
+    posthaste_gate,
     posthaste_link,
     posthastectl,
     preloaded_card,

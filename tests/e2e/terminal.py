@@ -12,7 +12,8 @@ from lab.namespaces import wait_until
 # By a part of a command in the background: the line for which a user waits.
 READY = {"posthaste --listen": "show agents", ".ini ": "ready: ", " serve ": "registered",
          " listen ": "registered", "posthaste-link expose": "offering ",
-         "posthaste-link connect": "listening on ", "PORT=": "listening on port"}
+         "posthaste-link connect": "listening on ", "posthaste-gate --": " answers",
+         "PORT=": "listening on port"}
 # The home folder looks like a checkout. Its programs are built already.
 SET_UP = """mount -t tmpfs none /run
 export XDG_RUNTIME_DIR=/run/user && mkdir -m 700 /run/user

@@ -87,6 +87,7 @@ def wheel_of(client: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
 
 @pytest.mark.parametrize("path", [
     "controlplane/posthaste", "tools/posthastectl", "tools/link/posthaste-link",
+    "tools/gate/posthaste-gate",
     pytest.param("tools/benchmark/posthaste-bench", marks=pytest.mark.slow)])
 def test_a_program_names_its_release_and_commit(build: pathlib.Path, path: str) -> None:
     assert re.fullmatch(re.escape(RELEASE) + r"\+([0-9a-f]{12}(\.dirty)?|unknown)",

@@ -25,6 +25,7 @@ fuzz_targets = {
   'claims_session': [gossip_claims],
   'client': [client_in_test, routing],
   'frame': [routing],
+  'gate': [client_in_test, gate_parts],
   'ini': [controlplane],
   'membership': [gossip_membership],
   'membership_packet': [gossip_membership],

@@ -18,7 +18,8 @@ constexpr link::Duration kCloseMax = 1s;
 constexpr link::Duration kCheckEvery = 15s;
 constexpr std::uint8_t kChecksMax = 3;
 constexpr int kUnreadMaxMs = 30'000;
-constexpr std::size_t kMessageBytes = 64 << 10;  // it is full then
+constexpr std::size_t kMessageBytes = 64 << 10;          // it is full then
+constexpr std::string_view kPlainHttp = "http request";  // OpenSSL's reason
 
 std::string client_text(const link::SocketAddress& peer) {
     const in_port_t port = peer.any.sa_family == AF_INET ? peer.v4.sin_port : peer.v6.sin6_port;
@@ -69,6 +70,14 @@ void Connection::go_on_opening() {
     }
     const char* const head =
         phase_ == Phase::request ? websocket_read_head(socket_.web()) : nullptr;
+    const tcp_stream& stream = *socket_.tcp();
+    if (stream.end == STREAM_BROKEN) {
+        socket_.write(http_response("400 Bad Request", stream.cause));
+    } else if (stream.end == STREAM_NO_TLS &&
+               std::string_view(stream.cause).ends_with(kPlainHttp)) {
+        const std::string plain = http_response("400 This Port Needs wss://", "");
+        ::send(stream.fd, plain.data(), plain.size(), 0);
+    }
     head != nullptr ? upgrade(head) : settle();
 }
 

@@ -327,7 +327,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, default=2.0,
                         help="time to measure the rate of one worker (%(default)s)")
     parser.add_argument("--listen", action="store_true",
-                        help="run as without root; also build posthastectl and posthaste-link")
+                        help="run as without root; also build posthastectl, the link and the gate")
     parser.add_argument("--keep", action="store_true",
                         help="leave it running and print how to look at it")
     parser.add_argument("--stop", action="store_true", help="stop what --keep left running")

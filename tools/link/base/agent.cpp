@@ -28,9 +28,9 @@ Time time_of(std::uint64_t us) {
 
 std::string AgentOptions::tls_files() const {
     std::string text;
-    for (const auto& [name, file] :
+    for (const auto& [key, file] :
          {std::pair("&ca=", ca_file), {"&cert=", cert_file}, {"&key=", cert_key_file}}) {
-        text += file.empty() ? "" : name;
+        text += file.empty() ? "" : key;
         for (const unsigned char each : file) {
             constexpr std::string_view kDigits = "0123456789abcdef";
             text += {'%', kDigits[each >> 4], kDigits[each & 15]};

@@ -68,6 +68,15 @@ TEST_F(rib_unreachable, the_word_of_a_nat_counts_once_a_heartbeat_is_missed) {
     EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5002), 1'400, heard(), 64), 1U);
 }
 
+TEST_F(rib_unreachable, an_agent_behind_a_gate_gets_time_to_connect_again) {
+    Registration wanted = registered_agent(1);
+    wanted.endpoint = endpoint(0, 7, 5001);
+    wanted.has_gate = true;
+    ASSERT_TRUE(rib_.register_agent(std::move(wanted), 0));
+    EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 4'900, heard()), 0U);
+    EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 5'100, heard()), 1U);
+}
+
 TEST_F(rib_unreachable, an_agent_that_registers_again_is_back_at_once) {
     enrol(1, 5001);
     EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 1'000, heard()), 1U);

@@ -192,7 +192,8 @@ static void check_tls(struct tcp_stream* stream, int result) {
                 "its certificate is refused: %s",
                 openssl.X509_verify_cert_error_string(verdict));
     } else {
-        tcp_end(stream, STREAM_NO_TLS, "TLS has failed: %s", cause);
+        const bool is_plain = strcmp(cause, "wrong version number") == 0;
+        tcp_end(stream, STREAM_NO_TLS, "TLS has failed: %s", is_plain ? "it speaks no TLS" : cause);
     }
 }
 

@@ -52,7 +52,7 @@ const char* websocket_read_head(struct websocket* socket) {
                 return head;
             }
             if ((unsigned char)head[at] < '\t') {
-                tcp_end(&socket->tcp, STREAM_BROKEN, "it does not speak HTTP; it may expect TLS");
+                tcp_end(&socket->tcp, STREAM_BROKEN, "it speaks no HTTP, but perhaps TLS");
                 return NULL;
             }
         }
