@@ -9,6 +9,7 @@ import pytest
 from clients.calls import INBOX_BYTES, Call, data_of
 from clients.changing import ChangingHistory
 from clients.damage import run_damaged
+from clients.gates import GatedHistory
 from clients.history import History
 from clients.mixes import ALONE_AND_MIXED, HISTORIES, PAIRS, cores_for, seeds_in_parts
 from clients.processes import World
@@ -90,6 +91,16 @@ def test_histories_at_crowded_routers_keep_the_contract(cores, seeds):
             History(seed, cores, lease=6).crowd().run()
         except AssertionError as error:
             raise AssertionError(f"seed {seed}: {error}") from error
+
+
+@seeds_in_parts(HISTORIES // 5, mixed=False)
+def test_histories_behind_gates_keep_the_contract(cores, seeds):
+    for seed in seeds:
+        try:
+            processes = GatedHistory(seed, cores).run().world.processes
+        except AssertionError as error:
+            raise AssertionError(f"seed {seed}: {error}") from error
+        assert all(process.opened for process in processes[:5])
 
 
 @seeds_in_parts(HISTORIES // 3)

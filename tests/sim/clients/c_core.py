@@ -55,6 +55,8 @@ PROTOTYPES = {
     "first_shared_train_of": (SIZE, P, SIZE, c_bool, P), "indexed_deliveries_of": (SIZE, P),
     "offer_sharing": (None, P), "siphash_of": (c_uint64, P, c_uint64),
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
+    "connection_step": (c_int, P, P, c_uint, P), "connection_used": (None, P, P, TIME),
+    "connection_heard": (None, P), "connection_changed": (None, P, P, c_uint, c_bool, TIME),
     "window_after_loss": (ctypes.c_double, ctypes.c_double, ctypes.c_double)}
 
 

@@ -2,6 +2,7 @@
 #include "tests/sim/clients/inspection.h"
 
 #include "tools/client/c/protocol/core.h"
+#include "tools/client/c/protocol/redial.h"
 #include "tools/client/c/protocol/transport/trains.h"
 
 uint64_t siphash_of(const uint64_t key[2], uint64_t word) {
@@ -103,4 +104,26 @@ double window_after_loss(double least_trip, double recent_trip) {
                 2,
                 &(struct round_trip){.least = least_trip, .recent = recent_trip, .queued = true});
     return window.size;
+}
+
+int connection_step(void* redial, ph_core* core, unsigned router, uint64_t* due) {
+    _Static_assert(sizeof(struct redial) <= 128, "it fits");
+    return (int)redial_next(redial, core, router, due);
+}
+
+void connection_used(void* redial, const uint8_t* frame, uint64_t now) {
+    redial_note_frame(redial, frame, now);
+}
+
+void connection_heard(void* redial) {
+    redial_heard(redial);
+}
+
+void connection_changed(void* redial, ph_core* core, unsigned router, bool is_open, uint64_t now) {
+    core->now = now;
+    if (is_open) {
+        redial_opened(redial, core, router);
+    } else {
+        redial_ended(redial, core, router, false, "refused");
+    }
 }

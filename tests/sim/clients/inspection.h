@@ -27,6 +27,11 @@ uint64_t send_with_receipt(ph_core* core,
                            uint64_t now);
 bool next_event_is_undelivered(const ph_core* core);
 uint64_t siphash_of(const uint64_t key[2], uint64_t word);
+/* The functions of protocol/redial.h. `redial` has 128 bytes. */
+int connection_step(void* redial, ph_core* core, unsigned router, uint64_t* due);
+void connection_used(void* redial, const uint8_t* frame, uint64_t now);
+void connection_heard(void* redial);
+void connection_changed(void* redial, ph_core* core, unsigned router, bool is_open, uint64_t now);
 #pragma GCC visibility pop
 #ifdef __cplusplus
 }

@@ -22,11 +22,12 @@ def cores_for(pair, request):
             "peer": request.getfixturevalue("earlier_core" if "peer" in pair else "core")}
 
 
-def seeds_in_parts(count):
+def seeds_in_parts(count, mixed=True):
     """Gives a test the arguments `seeds` and `cores`. A third of the seeds is quick, and another
-    third has both cores."""
+    third has both cores, if they may be mixed."""
     seeds = range(FIRST_SEED, FIRST_SEED + count)
     return pytest.mark.parametrize("seeds, cores", [
         pytest.param(seeds[:count // 3], False, id="first"),
         pytest.param(seeds[count // 3:2 * count // 3], False, id="others", marks=SLOW),
-        pytest.param(seeds[2 * count // 3:], True, id="mixed", marks=SLOW)], indirect=["cores"])
+        pytest.param(seeds[2 * count // 3:], mixed, id="mixed" if mixed else "last", marks=SLOW)],
+        indirect=["cores"])

@@ -52,7 +52,7 @@ class Cluster:
         self.requests = []  # all that were sent to a router, but not again with a new cookie
         self.errors = collections.Counter()  # of routers, by code
         self.processes = []
-        self._sockets = {}  # by process
+        self._sockets = {}  # by process, or by its connection
         self._cookies = {}  # the router that has just given one to a process
         self._states = {}  # in the last register of each process
         self._destinations = {}  # of messages, by conversation and number
@@ -117,7 +117,8 @@ class Cluster:
 
     # Datagrams.
 
-    def receive(self, process, router, datagram):
+    def receive(self, process, router, datagram, way=None):
+        """`way`: it has the socket and takes the answers, in place of the process."""
         if datagram[3] == MESSAGE:
             self._destinations[datagram[48:64]] = datagram[16:32]
         elif self._cookies.pop(process, None) != router or TLV_COOKIE not in tlvs_of(datagram):
@@ -127,27 +128,27 @@ class Cluster:
                 self._states[process] = tlvs.get(TLV_STATE, [RUNNING])[0]
         answers = self.script.answers(router, datagram) if self.up[router] else None
         if answers is None:
-            self.send(process, router, datagram)
+            self.send(process, router, datagram, False, way)
         for answer in answers or ():
-            process.carry_down(router, answer)
+            (way or process).carry_down(router, answer)
 
-    def send(self, process, router, datagram, is_refused=False):
-        sockets = self._lab.sockets
-        if process not in self._sockets:
-            self._sockets[process], _ = sockets.open(self._site.host().name, (HOST, 0),
-                                                     partial(self._take, process))
-        sockets.send(self._sockets[process], datagram, ENDPOINTS[router],
+    def send(self, process, router, datagram, is_refused=False, way=None):
+        sockets, way = self._lab.sockets, way or process
+        if way not in self._sockets:
+            self._sockets[way], _ = sockets.open(self._site.host().name, (HOST, 0),
+                                                 partial(self._take, process, way))
+        sockets.send(self._sockets[way], datagram, ENDPOINTS[router],
                      self.clock.now + self._ahead, is_refused)
 
-    def _take(self, process, at, datagram, peer):
-        self.clock.at(at - self._ahead + LOOKAHEAD, self._pass_down, process, ENDPOINTS.index(peer),
-                      datagram)
+    def _take(self, process, way, at, datagram, peer):
+        self.clock.at(at - self._ahead + LOOKAHEAD, self._pass_down, process, way,
+                      ENDPOINTS.index(peer), datagram)
 
-    def _pass_down(self, process, router, datagram):
+    def _pass_down(self, process, way, router, datagram):
         if datagram and datagram[3] != MESSAGE:
             self._note_answer(process, router, datagram)
             datagram = self.script.change(router, datagram)
-        process.carry_down(router, datagram)
+        way.carry_down(router, datagram)
 
     def _note_answer(self, process, router, answer):
         kind, code, now = answer[3], answer[4], self.clock.now
