@@ -5,6 +5,7 @@ import signal
 import socket
 import ssl
 import struct
+import subprocess
 import uuid
 
 import pytest
@@ -139,6 +140,8 @@ def test_the_operator_finds_the_real_address(host, words, seen):
     if words:
         assert host.connect(gate.port).recv(1) == b""
         assert gate.metric("refused_total", "not_the_proxy") == 1
+        assert host.web(gate, "127.0.0.9").status == 101
+        gate.await_line("the proxy 127.0.0.9 sends no X-Forwarded-For")
 
 
 @pytest.mark.timed
@@ -225,6 +228,20 @@ def test_tls_below_1_3_is_refused(host):
     assert gate.metric("refused_total", "tls") == 1
 
 
+@pytest.mark.timed
+def test_a_client_may_update_its_keys_a_hundred_times(host):
+    gate = host.gate()
+    command = host.space.command("openssl", "s_client", "-connect", f"127.0.0.1:{gate.port}")
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE, bufsize=0) as peer:
+        for _ in range(101):
+            peer.stdin.write(b"k\n")
+            assert b"KEYUPDATE\n" in iter(peer.stderr.readline, b"")
+        peer.stdin.write(b"GET")
+        peer.wait()
+    assert gate.metric("refused_total", "timeout") == 0
+
+
 def test_a_gate_may_demand_certificates_and_reads_all_again_at_sighup(host, lab):
     other = Authority(lab.folder, "other")
     trusted = shutil.copy(host.authority.file, lab.folder / "clients.pem")
@@ -303,7 +320,8 @@ def test_it_is_ready_while_the_router_answers(host):
     assert host.agent(gate) and gate.connections()[0]["client"].startswith("127.0.0.1:")
     host.router.stop()
     wait_until(lambda: gate.get("/readyz") == (503, "the router does not answer\n"))
-    assert gate.get("/healthz")[0] == 200 and gate.get("/")[0] == 404
+    assert gate.get("/healthz") == gate.get("/livez") == (200, "ok\n")
+    assert gate.get("/")[0] == 404
     host.router.start()
     wait_until(lambda: gate.metric("ready") == 1)
 
@@ -329,20 +347,20 @@ def test_wrong_options_and_files_are_named(lab):
     locked, missing = lab.folder / "locked.key", lab.folder / "missing"
     run("openssl", "pkey", "-in", own.key, "-aes256", "-passout", "pass:word", "-out", locked)
     files = "--cert", own.file, "--key", own.key
-    for words, status, text in [
-            (("--listen", ":4748"), 2, "without TLS the gate listens only on loopback"),
-            (("--listen", "wss://a:1"), 2, "not a URL"),
-            (("--origin", "app.example"), 2, "is no origin"),
-            (("--behind-proxy", "nginx"), 2, "is no network"),
-            (("--key", own.key), 2, "--cert"),
-            (("--cert", missing), 1, "No such file"),
-            (("--cert", own.key), 1, "the gate's certificate in PEM"),
-            (("--cert", own.file), 1, "the key of the first certificate"),
-            (("--cert", own.file, "--key", other.key), 1, "the key of the first certificate"),
-            (("--cert", own.file, "--key", locked), 1, "without a password"),
-            ((*files, "--client-ca", own.key), 1, "the certificates of authorities")]:
+    for words, text in [
+            (("--listen", ":4748"), "without TLS the gate listens only on loopback"),
+            (("--listen", "wss://a:1"), "not a URL"),
+            (("--origin", "app.example"), "is no origin"),
+            (("--behind-proxy", "nginx"), "is no network"),
+            (("--key", own.key), "--cert"),
+            (("--cert", missing), "No such file"),
+            (("--cert", own.key), "the gate's certificate in PEM"),
+            (("--cert", own.file), "the key of the first certificate"),
+            (("--cert", own.file, "--key", other.key), "the key of the first certificate"),
+            (("--cert", own.file, "--key", locked), "without a password"),
+            ((*files, "--client-ca", own.key), "the certificates of authorities")]:
         done = run(program(lab.build, "gate/posthaste-gate"), "--check", *words, check=False)
-        assert done.returncode == status and text in done.stderr, words
+        assert done.returncode == 2 and text in done.stderr, words
 
     saved = lab.folder / "saved.pem"  # both in one file, by an editor of Windows
     saved.write_text("\ufeff" + own.key.read_text() + own.file.read_text(), newline="\r\n")

@@ -8,6 +8,7 @@ import select
 import socket
 import subprocess
 import threading
+import time
 
 import pytest
 from cryptography import x509
@@ -18,7 +19,7 @@ from gate_ends import OTHER_HOST, GateHost
 from lab.gate import Authority
 from lab.link import Link, await_offers
 from lab.namespaces import run, wait_until
-from lab.timing import HANG_SECONDS
+from lab.timing import HANG_SECONDS, assert_in_time
 
 AGENT = "-m", "posthaste", "--timeout", HANG_SECONDS
 ALL_CALLS = """
@@ -42,6 +43,11 @@ async def main():
             await caller.send("news", each, to_all=True)
         assert [await heard.get() for _ in sent] == sent
 asyncio.run(main())
+"""
+NAMES_IT = """
+import posthaste.blocking, sys
+with posthaste.blocking.Agent(sys.argv[1]) as agent:
+    agent.request("echo", headers={"a request with headers": "has its capability's name"})
 """
 COUNTS = """
 with posthaste.blocking.Agent(*sys.argv[1:]) as agent:
@@ -114,6 +120,7 @@ def test_the_way_to_the_gate_shows_neither_payload_nor_name(host):
         url = gate.url.replace(str(gate.port), str(relay.port))
         provider = host.provider(url)
         assert ask(host, "--router", url) == (0, "top secret")
+        assert host.python("-c", NAMES_IT, url).returncode == 0
         assert (b"top secret" in relay.seen, b"echo" in relay.seen) == (url[2] == ":",) * 2
         assert provider.stop() == 0
 
@@ -321,6 +328,20 @@ def test_a_connection_that_falls_silent_is_replaced(host):
     gate.await_line(provider.id, 2)
     goes_on(caller)
     assert_once_and_in_order(provider)
+
+
+@pytest.mark.timed
+def test_the_thread_of_the_library_connects_again_for_a_busy_program(host):
+    gate = host.gate()
+    host.start_python("import time\nwith posthaste.blocking.Agent(sys.argv[1]): time.sleep(99)",
+                      gate.url)
+    for _ in range(5):
+        gate.await_line("^agent ")
+        gate.kill()
+        gate = host.gate(port=gate.port)
+        begun = time.monotonic()
+        gate.await_line("^agent ")
+        assert_in_time(time.monotonic() - begun, 1, "the new connection")
 
 
 def test_a_second_process_with_the_key_takes_over(host, lab):

@@ -34,6 +34,22 @@ bool ask_clients(SSL_CTX* context, const std::string& file) {
     return true;
 }
 
+// Each update costs as much as 10 kB of data, and OpenSSL takes any number in one read. An honest
+// client needs one after many gigabytes.
+void count_key_updates(
+    int is_sent, int, int type, const void* data, std::size_t bytes, SSL* session, void*) {
+    constexpr std::uintptr_t kUpdatesMax = 100;
+    if (is_sent != 0 || type != SSL3_RT_HANDSHAKE || bytes == 0 ||
+        *static_cast<const std::uint8_t*>(data) != SSL3_MT_KEY_UPDATE) {
+        return;
+    }
+    const std::uintptr_t count = reinterpret_cast<std::uintptr_t>(SSL_get_app_data(session)) + 1;
+    SSL_set_app_data(session, reinterpret_cast<void*>(count));  // NOLINT(*-no-int-to-ptr)
+    if (count > kUpdatesMax) {
+        SSL_set_shutdown(session, SSL_RECEIVED_SHUTDOWN);
+    }
+}
+
 }  // namespace
 
 tl::expected<Certificates, std::string> Certificates::read(const Options& options) {
@@ -46,6 +62,7 @@ tl::expected<Certificates, std::string> Certificates::read(const Options& option
     // Without resumed sessions, each connection meets the present authorities.
     SSL_CTX_set_num_tickets(context, 0);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_msg_callback(context, count_key_updates);
     SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return -1; });
     if (SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) != 1) {
         return file_failure(options.cert_file, "the gate's certificate in PEM, before its chain");

@@ -113,6 +113,9 @@ void Connection::upgrade(const char* head) {
         common_.queues.change(holder_, std::exchange(counted_bytes_, 0), 0);
         holder_ = holder_of(*upgrade->forwarded_for);
         client_ = upgrade->forwarded_for->to_text();
+    } else if (upgrade && has_proxy) {
+        link::complain("the proxy " + std::string(host_in(client_)) +
+                       " sends no X-Forwarded-For, so its clients count as one address");
     }
     if (const std::optional<HttpRefusal> refusal = upgrade ? find_place() : upgrade.error()) {
         socket_.write(http_response(refusal->status, refusal->text + '\n'));

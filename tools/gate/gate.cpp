@@ -114,7 +114,7 @@ std::string Gate::respond(std::string_view path) const {
         }
         return http_response("200 OK", '[' + list + "\n]\n", "application/json");
     }
-    if (path == "/healthz" || (path == "/readyz" && is_ready)) {
+    if (path == "/healthz" || path == "/livez" || (path == "/readyz" && is_ready)) {
         return http_response("200 OK", "ok\n");
     }
     if (path == "/readyz") {

@@ -23,23 +23,29 @@ void fit_descriptors(Options& options) {
     }
 }
 
-tl::expected<void, std::string> run(Options options) {
+int fail(const std::string& text, int status) {
+    link::say(text);
+    return status;
+}
+
+int run(Options options) {
     if (const char* const missing = websocket_load()) {
-        return tl::unexpected<std::string>(missing);
+        return fail(missing, 1);
     }
     std::optional<Certificates> certificates;
     if (!options.cert_file.empty()) {
         auto read = Certificates::read(options);
         if (!read) {
-            return tl::unexpected(read.error());
+            return fail(read.error(), kWrongUsage);
         }
         certificates = std::move(*read);
     }
     if (options.only_checks) {
-        return {};
+        return 0;
     }
     fit_descriptors(options);
-    return Gate(options, std::move(certificates)).run();
+    const auto done = Gate(options, std::move(certificates)).run();
+    return done ? 0 : fail(done.error(), 1);
 }
 
 }  // namespace
@@ -48,12 +54,5 @@ tl::expected<void, std::string> run(Options options) {
 int main(int count, char** words) {
     posthaste::link::program_name = "posthaste-gate";
     const auto options = posthaste::gate::parse_options(count, words);
-    if (!options) {
-        return options.error();
-    }
-    const auto done = posthaste::gate::run(*options);
-    if (!done) {
-        posthaste::link::say(done.error());
-    }
-    return done ? 0 : 1;
+    return options ? posthaste::gate::run(*options) : options.error();
 }

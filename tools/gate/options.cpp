@@ -12,8 +12,6 @@ namespace posthaste::gate {
 
 namespace {
 
-constexpr int kWrongUsage = 2;
-
 constexpr const char* kFooter =
     "Examples:\n"
     "  posthaste-gate --listen :4748 --cert gate.pem --key gate.key --router 127.0.0.1:4747\n"
@@ -22,7 +20,7 @@ constexpr const char* kFooter =
     "Agents then name wss://HOST:4748 as their router. Without --cert the gate speaks plain "
     "ws://,\n"
     "and only on loopback or behind a proxy. SIGHUP reads the certificates again. SIGTERM drains.\n"
-    "The exit status is 1 if the gate cannot start, and 2 for wrong options.";
+    "The exit status is 2 for wrong options or files, and 1 if it cannot start otherwise.";
 
 struct Line {
     Options options;

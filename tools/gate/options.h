@@ -13,6 +13,8 @@
 
 namespace posthaste::gate {
 
+inline constexpr int kWrongUsage = 2;  // the exit status, also for a wrong file
+
 struct Options {
     link::HostAndPort listen;  // an empty host: all addresses
     link::HostAndPort router;

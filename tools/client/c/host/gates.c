@@ -180,6 +180,7 @@ static void serve(struct gates* gates, struct gate* gate, uint8_t* buffer, size_
     if (gate->dial.step != DIAL_OPEN) {
         dial_advance(&gate->dial, gate->url);
         if (gate->dial.step == DIAL_OPEN) {
+            ++gates->frames;
             gates->core->now = now_us();
             redial_opened(&gate->redial, gates->core, router_of(gates, gate));
         }
@@ -192,6 +193,7 @@ static void serve(struct gates* gates, struct gate* gate, uint8_t* buffer, size_
         redial_heard(&gate->redial);
     }
     settle(gates, gate);
+    gates->frames += socket->tcp.end != STREAM_OPEN;
 }
 
 bool gates_read(struct gates* gates, uint8_t* buffer, size_t size) {

@@ -22,7 +22,9 @@ struct gates {
     struct gate_url* urls; /* one for each name; that of a router has no texts */
     struct gate* first;
     bool has_udp;
-    uint64_t frames, malformed; /* that the last read has brought */
+    /* What the last read has brought. The opening or the end of a connection counts like a frame,
+     * since gates_work() must follow. */
+    uint64_t frames, malformed;
 };
 
 /* Aims the names of gates at their hosts or proxies. `*made` is NULL if the list has no gate.
