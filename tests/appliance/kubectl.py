@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Stands in for kubectl and its cluster, with the commands that the manual uses.
 
-Podman runs the pods. It knows no StatefulSet and no Service, so the pods are made from the template
-here, and aliases in Podman's name server stand for the services. No NetworkPolicy is enforced.
+Podman runs the pods. It knows no StatefulSet and no Service, so the pods of sets and deployments
+are made from their templates here, and aliases in Podman's name server stand for the services.
+No NetworkPolicy is enforced.
 """
 from __future__ import annotations
 
@@ -36,7 +37,7 @@ def saved(kind: str, name: str = "*") -> list[Object]:
 
 def pods_of_sets(name: str = "*") -> list[Object]:
     pods = []
-    for one in saved("StatefulSet", name):
+    for one in saved("StatefulSet", name) + saved("Deployment", name):
         for number in range(one["spec"]["replicas"]):
             pod = {"apiVersion": "v1", "kind": "Pod", **copy.deepcopy(one["spec"]["template"])}
             pod["metadata"]["name"] = f"{one['metadata']['name']}-{number}"
@@ -93,8 +94,11 @@ def start_missing_pods() -> None:
 
 
 def await_ready(pod: Object) -> None:
+    container, = pod["spec"]["containers"]
+    asked = container["readinessProbe"]["httpGet"]
+    port, = (one["containerPort"] for one in container["ports"] if one["name"] == asked["port"])
     podman("exec", container_of(pod), "timeout", "90", "sh", "-c",
-           "until posthastectl --json check 2>&1 | grep 'ready.: *true'; do :; done")
+           f"until wget -q -O - http://127.0.0.1:{port}{asked['path']} 2>/dev/null; do :; done")
 
 
 def main(arguments: list[str]) -> None:
@@ -103,6 +107,10 @@ def main(arguments: list[str]) -> None:
             _, key, file = option.split("=")
             save({"kind": "Secret", "metadata": {"name": name},
                   "data": {key: pathlib.Path(file).read_text()}})
+        case ["create", "secret", "tls", name, cert, key]:
+            files = {"tls.crt": cert.removeprefix("--cert="), "tls.key": key.removeprefix("--key=")}
+            save({"kind": "Secret", "metadata": {"name": name},
+                  "data": {item: pathlib.Path(file).read_text() for item, file in files.items()}})
         case ["apply", "--filename", file]:
             for one in yaml.safe_load_all(pathlib.Path(file).read_text()):
                 save(one)
@@ -110,7 +118,7 @@ def main(arguments: list[str]) -> None:
         case ["delete", "pod", name]:
             podman("pod", "rm", "--force", name)
             start_missing_pods()
-        case ["rollout", "restart" | "status" as verb, name] if name.startswith("statefulset/"):
+        case ["rollout", "restart" | "status" as verb, name]:
             pods = pods_of_sets(name.partition("/")[2])
             assert pods, f"there is no {name}"
             for pod in reversed(pods):

@@ -19,11 +19,9 @@ ROUTER = "192.0.2.1"
 FOLDER = "/etc/posthaste-link"
 
 
-class Instance:
-    def __init__(self, debian: Container, name: str) -> None:
-        self.debian = debian
-        self.unit = f"posthaste-link@{name}"
-        self.key = debian.root / f"var/lib/private/posthaste-link/{name}/key.pem"
+class Unit:
+    def __init__(self, debian: Container, unit: str) -> None:
+        self.debian, self.unit = debian, unit
 
     def systemctl(self, words: str) -> str:
         return self.debian.output(f"systemctl {words} {self.unit}")
@@ -39,6 +37,12 @@ class Instance:
         wait_until(lambda: len(re.findall(pattern, self.journal(), flags=re.M)) >= times, 60,
                    lambda: f"{pattern!r} from {self.unit}\n{self.journal()}", pause=0.1)
         return re.findall(pattern, self.journal(), flags=re.M)
+
+
+class Instance(Unit):
+    def __init__(self, debian: Container, name: str) -> None:
+        super().__init__(debian, f"posthaste-link@{name}")
+        self.key = debian.root / f"var/lib/private/posthaste-link/{name}/key.pem"
 
     def ids(self, starts: int = 1) -> list[str]:
         """The id of each start."""

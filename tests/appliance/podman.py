@@ -45,6 +45,7 @@ class Podman:
                    '[engine]\nruntime = "runc"\ncgroup_manager = "cgroupfs"\n'
                    'events_logger = "file"\n')
         self.environment = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": str(self.folder),
+                            "POSTHASTE_LIBRARY": os.environ["POSTHASTE_LIBRARY"],
                             "CONTAINERS_CONF": str(self.folder / "containers.conf"),
                             "CONTAINERS_STORAGE_CONF": str(self.folder / "storage.conf")}
         os.makedirs("/var/lib/containers", exist_ok=True)

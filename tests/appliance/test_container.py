@@ -19,6 +19,7 @@ import yaml
 
 from debian_system import machine_mirrors
 from kubectl import PROBES
+from lab.gate import Authority
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import run, wait_until
 from lab.page import MANUAL, code_blocks
@@ -84,9 +85,9 @@ def await_cluster(podman: Podman, containers: list[str]) -> None:
                "--wait=90")
 
 
-def assert_confined(podman: Podman, container: str) -> None:
+def assert_confined(podman: Podman, container: str, program: str = "posthaste") -> None:
     status = podman("exec", container, "cat", "/proc/1/status")
-    for line in ("Name:\tposthaste", f"Uid:\t{USER_ID}\t{USER_ID}", f"CapBnd:\t{0:016}",
+    for line in (f"Name:\t{program}", f"Uid:\t{USER_ID}\t{USER_ID}", f"CapBnd:\t{0:016}",
                  "NoNewPrivs:\t1", "HugetlbPages:\t       0 kB"):
         assert line in status
     assert " / overlay ro," in podman("exec", container, "cat", "/proc/1/mounts")
@@ -157,6 +158,11 @@ def test_the_image_links_a_command_without_privileges(podman: Podman) -> None:
     podman("rm", "link")  # before the container whose network it has
 
 
+def test_openssl_in_the_image_finds_the_authorities(podman: Podman) -> None:
+    count = "import ssl; print(len(ssl.create_default_context().get_ca_certs()))"
+    assert int(podman("run", *CONFINED, "--entrypoint=python3", NAME, "-c", count)) > 100
+
+
 def test_the_health_check_follows_the_router_and_sigterm_ends_it(
         podman: Podman, image: pathlib.Path, measured: Measured) -> None:
     # Podman takes the health check only if it reads the file as Docker does.
@@ -199,6 +205,40 @@ def test_three_routers_of_the_compose_file(podman: Podman, measured: Measured) -
         assert "[cluster] node" not in podman.log(router), "it is no conflict of names"
 
 
+def await_answer_by_gate(podman: Podman, container: str, url: str, authority: Authority) -> None:
+    """The caller runs in that container."""
+    command = f"posthaste-agent --router {url} --ca-file /dev/shm/ca.pem request text/upper hello"
+    wait_until(lambda: podman("exec", "--interactive", container, "sh", "-c",
+                              f"cat >/dev/shm/ca.pem; {command}", check=False,
+                              input=authority.file.read_text()) == "HELLO",
+               60.0, f"an answer through {url}", pause=0.5)
+
+
+def test_the_gate_of_the_compose_file_follows_its_router(podman: Podman) -> None:
+    folder = shutil.copytree(EXAMPLES, podman.folder / "gated",
+                             ignore=shutil.ignore_patterns("secrets"))
+    authority = Authority(folder)
+    authority.issue("gate", "gate", "localhost")
+    routers, = code_blocks(MANUAL / "sockets.md", "Compose")
+    gate, _ = code_blocks(MANUAL / "sockets.md", "A gate in a container")
+    shell(podman, routers + gate, cwd=folder)
+    await_success(podman, "healthcheck", "run", "gated_gate_1")
+    assert_confined(podman, "gated_gate_1", "posthaste-gate")
+    first, other = "gated_router1_1", "gated_router2_1"
+    before = podman.address(first)
+    serve(podman, other)
+    await_answer_by_gate(podman, other, "wss://gate:4748", authority)
+    podman("stop", first)
+    podman("start", first)
+    assert podman.address(first) != before
+    await_answer_by_gate(podman, other, "wss://gate:4748", authority)
+    outside = podman.beside("/usr/bin/python3", "-B", "-m", "posthaste", "--timeout=30",
+                            "--router=wss://localhost:4748", f"--ca-file={authority.file}",
+                            "request", "text/upper", "outside",
+                            cwd=pathlib.Path(client.__file__).parent)
+    assert outside.stdout == "OUTSIDE"
+
+
 def probe(podman: Podman, router: str, container: dict[str, Any], kind: str) -> int:
     """The status that a kubelet would get."""
     asked = container[kind]["httpGet"]
@@ -232,6 +272,21 @@ def test_the_pods_of_the_kubernetes_manifest(podman: Podman, routers: list[str])
     await_answer(podman, routers[0])
     assert podman.address(routers[0]) != before
     await_cluster(podman, routers)
+
+
+def test_the_gates_of_the_kubernetes_manifest(podman: Podman, routers: list[str]) -> None:
+    text = (EXAMPLES / "kubernetes-gate.yaml").read_text()
+    podman.write("kubernetes-gate.yaml", text)
+    authority = Authority(podman.folder)
+    authority.issue("gate", "posthaste-gate")
+    shell(podman, code_blocks(MANUAL / "sockets.md", "A gate in a container")[1])
+    *_, deployment = yaml.safe_load_all(text)
+    container, = deployment["spec"]["template"]["spec"]["containers"]
+    assert_confined(podman, "posthaste-gate-0-gate", "posthaste-gate")
+    for kind in ("livenessProbe", "readinessProbe"):
+        assert probe(podman, "posthaste-gate-0-gate", container, kind) == 200
+    serve(podman, routers[2])
+    await_answer_by_gate(podman, routers[0], "wss://posthaste-gate:4748", authority)
 
 
 def test_the_pod_of_a_tenants_agent(podman: Podman, routers: list[str]) -> None:

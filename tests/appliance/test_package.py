@@ -19,6 +19,7 @@ from scapy.utils import wrpcap
 
 from container import Container, three_machines
 from debian_system import install_debian, proxy_variables
+from gate_service import GateService
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import link, run, wait_until
 from lab.page import MANUAL, code_blocks
@@ -31,6 +32,7 @@ from testing import npm
 INSTALL = "apt-get install --yes"
 ROUTER = "/packages/posthaste_*.deb /packages/posthastectl_*.deb"
 LINK = "/packages/posthaste-link_*.deb /packages/libposthaste1_*.deb"
+GATE = "/packages/posthaste-gate_*.deb"
 DOCUMENTS = "usr/share/doc/posthaste"
 Measured = Callable[[str, float], None]
 
@@ -135,6 +137,12 @@ def service_of_the_page(debian: Container, links: LinkServices) -> Instance:
     return server
 
 
+@pytest.fixture(name="gate")
+def gate_service(lab: Laboratory, debian: Container) -> Iterator[GateService]:
+    with contextlib.closing(GateService(lab, debian)) as gate:
+        yield gate
+
+
 def replace(file: pathlib.Path, old: str, new: str) -> None:
     assert old in file.read_text()
     file.write_text(file.read_text().replace(old, new))
@@ -177,8 +185,8 @@ def test_the_links_of_the_installed_manual_work(debian: Container) -> None:
 
 
 def test_examples_and_pages_are_at_their_known_paths(debian: Container) -> None:
-    named = debian.output("systemctl cat posthaste posthaste-link@; cat /etc/posthaste*/*.*; "
-                          f"zcat /{DOCUMENTS}/changelog.gz")
+    named = debian.output("systemctl cat posthaste posthaste-gate posthaste-link@; "
+                          f"cat /etc/posthaste*/*.*; zcat /{DOCUMENTS}/changelog.gz")
     for path in (*re.findall(r"usr/share/doc/\S*\w", named), f"{DOCUMENTS}/release-notes.md",
                  *(f"{DOCUMENTS}/{file.name}" for file in ROOT.glob("configs/*.ini")),
                  f"{DOCUMENTS}-link/mcp.md", f"{DOCUMENTS}-link/README.md"):
@@ -320,11 +328,70 @@ def test_the_dissector_is_where_wireshark_looks(lab: Laboratory, debian: Contain
                        dissector=pathlib.Path(script)) == [[b"seen".hex()]]
 
 
-def test_the_link_needs_neither_dpdk_nor_the_router(debian: Container) -> None:
-    planned = debian.output(f"{INSTALL} --simulate --option Dir::State::status=/dev/null {LINK}")
+@pytest.mark.parametrize("files", [GATE, LINK], ids=["gate", "link"])
+def test_gate_and_link_need_neither_dpdk_nor_the_router(debian: Container, files: str) -> None:
+    planned = debian.output(f"{INSTALL} --simulate --option Dir::State::status=/dev/null {files}")
     names = re.findall(r"^Inst (\S+)", planned, flags=re.M)
-    assert {"posthaste-link", "libc6"} <= set(names)
+    assert {"libwslay1", "libc6"} <= set(names)
     assert not [name for name in names if re.match(r"librte|dpdk|python|posthaste(ctl)?$", name)]
+
+
+def test_the_gate_serves_once_it_has_a_certificate(lab: Laboratory, debian: Container,
+                                                   gate: GateService) -> None:
+    assert (gate.shown("UnitFileState"), gate.shown("ActiveState")) == ("disabled", "inactive")
+    gate.issue()
+    debian.shell(code_blocks(MANUAL / "gate.md", "As a service")[0])
+    agent = "posthaste-agent --router wss://localhost:4748 --ca-file /authority.pem"
+    await_hello(lab, debian.command("bash", "-c"),
+                f"{agent} serve text/upper -- tr a-z A-Z &\n{agent} request text/upper hello\n")
+    status = debian.output(f"cat /proc/{gate.shown('MainPID')}/status").splitlines()
+    assert {f"CapBnd:\t{1 << 10:016x}", "NoNewPrivs:\t1", "Seccomp:\t2"} <= set(status)
+    assert "Uid:\t0\t0\t0\t0" not in status
+    assert debian.shell("runuser -u nobody cat /run/posthaste-gate/key.pem", check=False).returncode
+
+
+def test_a_reload_of_the_gate_takes_only_a_right_certificate(debian: Container,
+                                                             gate: GateService) -> None:
+    start, reload = code_blocks(MANUAL / "gate.md", "As a service")
+    first = gate.issue()
+    debian.shell(start)
+    pid, renewed = gate.shown("MainPID"), gate.issue()
+    debian.shell("install -m 600 gate.pem /etc/posthaste-gate/")  # without its key
+    assert debian.shell(reload, check=False).returncode != 0
+    assert gate.certificate() == first
+    debian.shell(f"install -m 600 gate.key /etc/posthaste-gate/; {reload}")
+    gate.await_line("has read the certificates again")
+    assert (gate.certificate(), gate.shown("MainPID")) == (renewed, pid)
+
+
+def test_the_gate_returns_after_a_crash_and_an_upgrade(debian: Container,
+                                                       gate: GateService) -> None:
+    certificate = gate.issue()
+    debian.shell(code_blocks(MANUAL / "gate.md", "As a service")[0])
+    for starts, cause in enumerate((f"kill -KILL {gate.shown('MainPID')}",
+                                    f"{INSTALL} --reinstall {GATE}"), 2):
+        debian.shell(cause)
+        gate.await_line("listening on wss:", starts)
+        assert gate.certificate() == certificate
+
+
+def test_the_gate_may_be_plain_and_have_a_low_port(gate: GateService) -> None:
+    gate.settings.write_text("CERT=\nKEY=\nARGUMENTS=--listen :80 --behind-proxy 192.0.2.7\n")
+    gate.systemctl("start")
+    assert gate.await_line(r"listening on (\w+):\S+:(\d+)") == [("ws", "80")]
+
+
+@pytest.mark.parametrize("settings, cause", [
+    ("", "CERT in gate.conf .*/etc/posthaste-gate/gate.pem"),
+    ("CERT=/gate.pem\nKEY=/authority.key", "it must have the key of the first certificate")],
+    ids=["no certificate", "wrong key"])
+def test_a_gate_with_wrong_settings_is_not_started_again(debian: Container, gate: GateService,
+                                                         settings: str, cause: str) -> None:
+    gate.issue()
+    gate.settings.write_text(f"{gate.installed}{settings}\n")
+    assert debian.shell("systemctl start posthaste-gate", check=False).returncode != 0
+    gate.await_line(cause)
+    assert (gate.shown("ActiveState"), gate.shown("NRestarts")) == ("failed", "0")
 
 
 def test_a_stopped_link_lets_its_command_finish(links: LinkServices, everything: Instance) -> None:

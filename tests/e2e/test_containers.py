@@ -9,6 +9,7 @@ import signal
 import pytest
 import yaml
 
+from lab.gate import Authority
 from lab.laboratory import ROOT, client, program
 from lab.namespaces import link, run, wait_until
 
@@ -121,6 +122,26 @@ def test_the_examples_mount_what_their_files_name():
     for line in (f"seeds = {routers['spec']['serviceName']}",
                  f"keyring = {mounts['keyring']}/keyring", f"path = {mounts['store']}/store.db"):
         assert f"{line}\n" in ini_of("kubernetes")
+
+
+def test_the_gates_of_the_examples_have_valid_options_and_find_their_routers(build, tmp_path):
+    in_compose = yaml.safe_load((EXAMPLES / "compose-gate.yaml").read_text())["services"]["gate"]
+    routers = yaml.safe_load((EXAMPLES / "compose.yaml").read_text())["services"]
+    assert in_compose["command"][0].removeprefix("--router=") in routers
+    *_, gates = yaml.safe_load_all((EXAMPLES / "kubernetes-gate.yaml").read_text())
+    in_pod, = gates["spec"]["template"]["spec"]["containers"]
+    assert in_pod["args"][0] in (
+        f"--router={one['metadata']['name']}"
+        for one in yaml.safe_load_all((EXAMPLES / "kubernetes.yaml").read_text()))
+
+    certificate = Authority(tmp_path).issue()
+    (tmp_path / "tls.crt").symlink_to(certificate.file)
+    (tmp_path / "tls.key").symlink_to(certificate.key)
+    for words, mount in ((in_compose["command"], in_compose["volumes"][0].split(":")[1]),
+                         (in_pod["args"], in_pod["volumeMounts"][0]["mountPath"])):
+        checked = run(program(build, "gate/posthaste-gate"), "--check",
+                      *(word.replace(mount, str(tmp_path)) for word in words), check=False)
+        assert (checked.returncode, checked.stderr) == (0, "")
 
 
 @pytest.mark.timed

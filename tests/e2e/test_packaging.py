@@ -20,6 +20,7 @@ import manuals  # noqa: E402
 import service_steps  # noqa: E402
 
 pytestmark = pytest.mark.xdist_group("test_packaging")
+IN_FOLDERS = {"posthaste-gate": "gate/posthaste-gate", "posthaste-link": "link/posthaste-link"}
 
 
 @pytest.fixture(name="generated", scope="module")
@@ -38,7 +39,7 @@ def rendered(page: pathlib.Path) -> str:
 
 def completed(generated: pathlib.Path, build: pathlib.Path, line: str) -> set[str]:
     name, *words = line.split(" ")
-    path = program(build.resolve(), {"posthaste-link": "link/posthaste-link"}.get(name, name))
+    path = program(build.resolve(), IN_FOLDERS.get(name, name))
     script = f'''source completions/{name}; COMP_WORDS=("$@"); COMP_CWORD={len(words)}
                  _{name} "$1"; echo "${{COMPREPLY[@]}}"'''
     done = run("bash", "-c", script, "bash", path, *words, cwd=generated)
@@ -55,10 +56,10 @@ def test_the_manuals_have_every_command(generated: pathlib.Path, build: pathlib.
     assert "Prints each message as a line of JSON." in rendered(generated / "posthaste-agent.1")
 
 
-@pytest.mark.parametrize("name", ["posthaste", "posthastectl"])
+@pytest.mark.parametrize("name", ["posthaste", "posthastectl", "posthaste-gate"])
 def test_manual_and_completion_have_every_option(generated: pathlib.Path, build: pathlib.Path,
                                                  name: str) -> None:
-    told = run(program(build, name), "--help").stdout
+    told = run(program(build, IN_FOLDERS.get(name, name)), "--help").stdout
     options = set(re.findall(r"^  (?:-\w,)?(--[\w-]+)", told, flags=re.M))
     assert "--version" in options
     assert options <= set(rendered(generated / f"{name}.1").split())
@@ -77,9 +78,12 @@ def test_manual_and_completion_have_every_option_of_the_link(
     assert set(manuals.LINK_VERBS) == completed(generated, build, "posthaste-link ")
 
 
-def test_the_manual_has_the_settings_of_the_link_service(generated: pathlib.Path) -> None:
-    comments = re.findall(r"^#(.*)", (PACKAGING / "link/example.conf").read_text(), flags=re.M)
-    assert " ".join("".join(comments).split()) in rendered(generated / "posthaste-link.1")
+@pytest.mark.parametrize("settings, page", [("gate/gate.conf", "posthaste-gate.1"),
+                                            ("link/example.conf", "posthaste-link.1")])
+def test_the_manual_has_the_settings_of_a_service(generated: pathlib.Path, settings: str,
+                                                  page: str) -> None:
+    comments = re.findall(r"^#(.*)", (PACKAGING / settings).read_text(), flags=re.M)
+    assert " ".join("".join(comments).split()) in rendered(generated / page)
 
 
 def test_the_manual_has_every_key(generated: pathlib.Path) -> None:
@@ -109,6 +113,7 @@ def test_the_manual_has_every_metric(generated: pathlib.Path, build: pathlib.Pat
     ("posthastectl -s missing.sock show agents --port ", set()),
     ("posthaste-link --router 192.0.2.1 connect mcp/files --trust posthaste.i",
      {"posthaste.ini.5"}),
+    ("posthaste-gate --listen :4748 --cert posthaste.i", {"posthaste.ini.5"}),
     ("posthaste --check posthaste.i", {"posthaste.ini.5"}),
     ("posthaste posthaste.i", {"posthaste.ini.5"})])
 def test_bash_completes(generated: pathlib.Path, build: pathlib.Path, line: str,
@@ -140,10 +145,11 @@ def test_systemd_accepts_the_unit(build: pathlib.Path, tmp_path: pathlib.Path) -
 
 
 @pytest.mark.slow
-def test_systemd_accepts_the_template_of_the_link(tmp_path: pathlib.Path) -> None:
-    unit = tmp_path / "posthaste-link@files.service"
-    unit.write_text((PACKAGING / "debian/posthaste-link@.service").read_text()
-                    .replace("/usr/share/posthaste-link", str(PACKAGING / "link")))
+@pytest.mark.parametrize("name", ["posthaste-gate.service", "posthaste-link@.service"])
+def test_systemd_accepts_the_units_of_gate_and_link(tmp_path: pathlib.Path, name: str) -> None:
+    unit = tmp_path / name.replace("@", "@files")
+    unit.write_text((PACKAGING / "debian" / name).read_text()
+                    .replace("/usr/share/posthaste-", f"{PACKAGING}/"))
     assert unit.name not in run("systemd-analyze", "verify", "--man=no", unit).stderr
 
 

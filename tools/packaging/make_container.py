@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes a container image in OCI format with the router, posthastectl, posthaste-agent and
-posthaste-link. Needs root. The image has the same release of Debian as this machine."""
+"""Makes a container image in OCI format with the router, posthastectl, posthaste-agent,
+posthaste-gate and posthaste-link. Needs root. The image has the same release of Debian as this
+machine."""
 from __future__ import annotations
 
 import argparse
@@ -22,15 +23,18 @@ from small_system import InstalledSystem
 NAME = "localhost/posthaste:latest"
 USER_ID = 4747
 SECOND = 10**9  # the format counts nanoseconds
-PACKAGES = (*OWN_PACKAGES, "posthaste-link", "libposthaste1")
+PACKAGES = (*OWN_PACKAGES, "posthaste-gate", "posthaste-link", "libposthaste1")
+AUTHORITIES = "etc/ssl/certs/ca-certificates.crt"
 # The libraries that these load are added. DPDK finds its drivers only at run time, and so does
-# libposthaste with libcrypto.
+# libposthaste with OpenSSL and libwslay.
 KEPT_PACKAGES = (*PACKAGES, "base-files", "busybox", "netbase", "librte-mempool-ring*",
                  "librte-net-null*", "libssl3*", "ncurses-base", "gcc-*-base", "python3-minimal",
-                 "python3.*-minimal", "libpython3.*-minimal", "libpython3.*-stdlib")
+                 "python3.*-minimal", "libpython3.*-minimal", "libpython3.*-stdlib",
+                 "libwslay1", "ca-certificates")
 LEFT_OUT = ("usr/lib/*/gconv/*", "usr/lib/systemd/*", "usr/bin/py3*", "usr/share/python3/*",
             "usr/share/bash-completion/*", "usr/share/lintian/*", "usr/share/gdb/*",
             "usr/share/gcc/*", "usr/share/posthaste*", "etc/posthaste*",
+            "usr/share/ca-certificates/*", "usr/sbin/update-ca-certificates",
             "usr/share/doc/posthaste/*.*",  # links into the manual, which dpkg does not exclude
             *(f"usr/lib/python3*/lib-dynload/{module}.*"
               for module in ("_curses*", "_dbm", "nis", "readline", "_test*")),
@@ -69,9 +73,17 @@ def install_system(root: pathlib.Path, packages: list[pathlib.Path], mirrors: li
     with tempfile.TemporaryDirectory(prefix="posthaste-") as readable:
         os.chmod(readable, 0o755)
         files = [shutil.copyfile(package, f"{readable}/{package.name}") for package in packages]
-        install_debian(root, ["busybox", "netbase", *files], mirrors,
+        install_debian(root, ["busybox", "ca-certificates", "netbase", *files], mirrors,
                        ["--hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount",
                         *(f"--dpkgopt={option}" for option in DPKG_OPTIONS)])
+
+
+def copy_authorities(whole: pathlib.Path, small: pathlib.Path) -> None:
+    """For wss://. No package owns this file, since a script joins it from the certificates."""
+    for folder in ("etc/ssl/certs", "usr/lib/ssl"):
+        (small / folder).mkdir(parents=True, exist_ok=True)
+    shutil.copy(whole / AUTHORITIES, small / AUTHORITIES)
+    (small / "usr/lib/ssl/cert.pem").symlink_to(f"/{AUTHORITIES}")  # where OpenSSL looks
 
 
 def configure_system(root: pathlib.Path) -> None:
@@ -89,7 +101,8 @@ def configure_system(root: pathlib.Path) -> None:
     (root / "etc/group").write_text(f"root:x:0:\nposthaste:x:{USER_ID}:\n")
     (root / "etc/nsswitch.conf").write_text("passwd: files\ngroup: files\nhosts: files dns\n")
     run("chroot", root, "/usr/bin/python3", "-B", "-c", COMPILE, env={"PATH": os.environ["PATH"]})
-    for program in ("posthaste", "posthastectl", "posthaste-agent", "posthaste-link"):
+    for program in ("posthaste", "posthastectl", "posthaste-agent", "posthaste-gate",
+                    "posthaste-link"):
         run("chroot", root, "/usr/bin/env", "PYTHONDONTWRITEBYTECODE=1", f"/usr/bin/{program}",
             "--help")
 
@@ -137,6 +150,7 @@ def main() -> None:
         with step("writing the image"):
             system = InstalledSystem(whole, LEFT_OUT)
             system.copy(system.needed_by(KEPT_PACKAGES), small)
+            copy_authorities(whole, small)
             configure_system(small)
             write_image(image, small, options.name, settings_of(version), source_time())
             image.replace(options.output)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes the Debian packages: the router, posthastectl, posthaste-link, the clients and the
-Wireshark dissector."""
+"""Makes the Debian packages: the router, posthastectl, posthaste-gate, posthaste-link, the clients
+and the Wireshark dissector."""
 from __future__ import annotations
 
 import argparse
@@ -20,8 +20,8 @@ from debian_system import machine_suite
 
 OUTPUT = ROOT / "build-packages"
 RELEASE: str = runpy.run_path(str(ROOT / "tools/client/posthaste/version.py"))["VERSION"]
-TARGETS = ("controlplane/posthaste", "tools/posthastectl", "tools/link/posthaste-link",
-           f"tools/client/c/libposthaste.so.{RELEASE}")
+TARGETS = ("controlplane/posthaste", "tools/posthastectl", "tools/gate/posthaste-gate",
+           "tools/link/posthaste-link", f"tools/client/c/libposthaste.so.{RELEASE}")
 
 
 def source_time() -> int:

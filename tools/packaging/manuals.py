@@ -20,6 +20,7 @@ Row = dict[str, Any]  # of a table that the router prints as JSON
 PAGES = {"posthaste.1": "message router for agents",
          "posthastectl.1": "inspect and control a Posthaste router",
          "posthaste-agent.1": "send and receive Posthaste messages in a shell",
+         "posthaste-gate.1": "let agents reach a router by TLS and WebSocket",
          "posthaste-link.1": "carry encrypted streams between programs, by name",
          "posthaste.ini.5": "configuration of the Posthaste router",
          "posthaste-metrics.7": "metrics of the Posthaste router"}
@@ -28,6 +29,10 @@ FILES = {"/etc/posthaste/posthaste.ini": "The configuration of posthaste.service
          "$XDG_RUNTIME_DIR/posthaste/, /tmp/posthaste-UID/": "Lock and admin socket of --listen.",
          "/var/lib/posthaste/": "The store and the keyring.",
          "/usr/share/doc/posthaste/configs/": "Example configurations."}
+GATE_FILES = {
+    "/etc/posthaste-gate/gate.conf": "The settings of posthaste-gate.service.",
+    "/run/posthaste-gate/": "The service's copies of the certificate and the key.",
+    "/usr/share/doc/posthaste-gate/": "A guide, and the reference."}
 LINK_FILES = {
     "/etc/posthaste-link/INSTANCE.conf": "The settings of posthaste-link@INSTANCE.service.",
     "/etc/posthaste-link/INSTANCE.secret": "The tenant's secret, if the router asks for a token. "
@@ -211,17 +216,18 @@ def completion(program: str, options: Mapping[str, Mapping[str, str]],
     return text
 
 
-def write_link_manual(link: pathlib.Path, version: str, output: pathlib.Path) -> None:
-    told = read_help(link)
-    verbs = {verb: read_help(link, verb) for verb in LINK_VERBS}
-    body = [*program_sections(told, (line for verb in verbs.values()
-                                     for line in command_entry(verb))),
-            *service_section((HERE / "link/example.conf").read_text()),
-            ".SH FILES", *items(LINK_FILES)]
-    (output / "posthaste-link.1").write_text(page("posthaste-link.1", version, body),
-                                             encoding="utf-8")
-    options = {name: each.options() for name, each in {"": told, **verbs}.items()}
-    (output / "completions/posthaste-link").write_text(completion("posthaste-link", options, {}))
+def write_service_manual(program: pathlib.Path, settings: str, files: Mapping[str, str],
+                         output: pathlib.Path, verbs: Iterable[str] = ()) -> None:
+    """Page and completion of a program whose service has a file of settings."""
+    told = read_help(program)
+    commands = {verb: read_help(program, verb) for verb in verbs}
+    body = [*program_sections(told, (line for command in commands.values()
+                                     for line in command_entry(command))),
+            *service_section((HERE / settings).read_text()), ".SH FILES", *items(files)]
+    file, version = f"{program.name}.1", run(program, "--version").split()[1]
+    (output / file).write_text(page(file, version, body), encoding="utf-8")
+    options = {name: each.options() for name, each in {"": told, **commands}.items()}
+    (output / "completions" / program.name).write_text(completion(program.name, options, {}))
 
 
 def write_manuals(build: pathlib.Path, output: pathlib.Path) -> None:
@@ -246,7 +252,9 @@ def write_manuals(build: pathlib.Path, output: pathlib.Path) -> None:
     version = run(router, "--version").split()[1]
     for file, body in bodies.items():
         (output / file).write_text(page(file, version, body), encoding="utf-8")
-    write_link_manual(build / "tools/link/posthaste-link", version, output)
+    write_service_manual(build / "tools/gate/posthaste-gate", "gate/gate.conf", GATE_FILES, output)
+    write_service_manual(build / "tools/link/posthaste-link", "link/example.conf", LINK_FILES,
+                         output, LINK_VERBS)
 
     options = {name: told.options() for name, told in {"": ctl_help, **local}.items()}
     parameters = {}
