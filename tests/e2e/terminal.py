@@ -23,6 +23,7 @@ tools/quickstart() {{ ln -s '{build}' build-release; }}
 sudo() {{ "$@"; }}
 """
 INSTALL = """export PATH='{build}/controlplane:{build}/tools:{root}/tools/packaging':$PATH
+export PATH='{build}/tools/gate':$PATH
 export PYTHONPATH='{root}/tools/client'
 """
 
