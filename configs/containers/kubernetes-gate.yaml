@@ -68,7 +68,7 @@ spec:
             - {name: wss, containerPort: 4748, protocol: TCP}
             - {name: http, containerPort: 9748, protocol: TCP}
           livenessProbe:
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /livez, port: http}
             periodSeconds: 10
             timeoutSeconds: 5
           readinessProbe:

@@ -320,7 +320,7 @@ def test_it_is_ready_while_the_router_answers(host):
     assert host.agent(gate) and gate.connections()[0]["client"].startswith("127.0.0.1:")
     host.router.stop()
     wait_until(lambda: gate.get("/readyz") == (503, "the router does not answer\n"))
-    assert gate.get("/healthz") == gate.get("/livez") == (200, "ok\n")
+    assert gate.get("/livez") == (200, "ok\n")
     assert gate.get("/")[0] == 404
     host.router.start()
     wait_until(lambda: gate.metric("ready") == 1)

@@ -114,14 +114,14 @@ std::string Gate::respond(std::string_view path) const {
         }
         return http_response("200 OK", '[' + list + "\n]\n", "application/json");
     }
-    if (path == "/healthz" || path == "/livez" || (path == "/readyz" && is_ready)) {
+    if (path == "/livez" || (path == "/readyz" && is_ready)) {
         return http_response("200 OK", "ok\n");
     }
     if (path == "/readyz") {
         return http_response("503 Service Unavailable",
                              drain_ends_at_ ? "the gate drains\n" : "the router does not answer\n");
     }
-    return http_response("404 Not Found", "ask for /metrics, /readyz, /healthz or /connections\n");
+    return http_response("404 Not Found", "ask for /metrics, /readyz, /livez or /connections\n");
 }
 
 void Gate::reload() {

@@ -65,7 +65,7 @@ void declare(CLI::App& app, Line& line) {
     add("--http",
         line.http,
         "ADDRESS",
-        "Serve /metrics, /readyz, /healthz and /connections here (127.0.0.1, the port of --listen "
+        "Serve /metrics, /readyz, /livez and /connections here (127.0.0.1, the port of --listen "
         "plus 5000)");
     add("--max-connections", options.connections_max, "N", "Connections at a time (10000)")
         ->check(CLI::Range(1, 500'000).description(""));
