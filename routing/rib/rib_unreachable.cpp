@@ -23,17 +23,15 @@ bool may_become_unreachable(const AgentRecord& record, std::uint64_t now_ms) {
 }
 
 // The error comes from a nearer host than the agent, and no heartbeat is missing yet. The client of
-// a gate gets time to connect again.
+// a gate gets time to connect again. Without a key it could not prove its id meanwhile.
 bool is_doubtful(const AgentRecord& record,
                  std::uint8_t ip_hop_limit,
                  std::uint64_t heartbeat_ms,
                  std::uint64_t now_ms) {
     const Registration& held = record.registration;
-    if (held.has_gate) {
-        return now_ms < record.heard_ms + heartbeat_ms + kReconnectMs;
-    }
-    return held.ip_hop_limit != 0 && ip_hop_limit > held.ip_hop_limit &&
-           !held.credentials.owner.is_none() && now_ms < record.heard_ms + heartbeat_ms + 300;
+    const bool is_nearer = held.ip_hop_limit != 0 && ip_hop_limit > held.ip_hop_limit;
+    return (held.has_gate || is_nearer) && !held.credentials.owner.is_none() &&
+           now_ms < record.heard_ms + heartbeat_ms + (held.has_gate ? kReconnectMs : 300);
 }
 
 }  // namespace

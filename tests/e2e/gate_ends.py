@@ -10,6 +10,7 @@ import sys
 
 from lab.gate import Authority, Gate
 from lab.hosts import CLIENT
+from lab.keyed import KeyedAgent
 from lab.laboratory import PatientAgent, client
 from lab.link import Link, await_offers
 from lab.socket_routers import socket_port
@@ -55,9 +56,10 @@ class GateHost:
             self.lab.closing.append(made := context.wrap_socket(made, server_hostname="localhost"))
         return WebSocket(made, {"Host": f"localhost:{gate.port}", **headers})
 
-    def agent(self, gate, *arguments, agent=None, **headers):
-        made = WebAgent(self.web(gate, *arguments, **headers), agent)
-        made.register()
+    def agent(self, gate, *arguments, prover=None, offers=(), **headers):
+        web = self.web(gate, *arguments, **headers)
+        made = KeyedWebAgent("127.0.0.1", web, prover) if prover else WebAgent(sock=web)
+        made.register(capabilities=offers)
         return made
 
     def udp_agent(self, address="127.0.0.1"):
@@ -153,10 +155,10 @@ class WebSocket:
 class WebAgent(PatientAgent):
     """An agent without a key, whose datagrams go through a WebSocket."""
 
-    def __init__(self, web, agent=None):
-        super().__init__("127.0.0.1", agent, sock=web.socket)
-        web.socket.settimeout(HANG_SECONDS)
-        self.web, self.frames = web, collections.deque()
+    def __init__(self, router="127.0.0.1", agent=None, *, sock):
+        super().__init__(router, agent, sock=sock.socket)
+        sock.socket.settimeout(HANG_SECONDS)
+        self.web, self.frames = sock, collections.deque()
 
     def send_datagram(self, data):
         self.web.send(data)
@@ -170,3 +172,7 @@ class WebAgent(PatientAgent):
                 self.frames.append(client.Message.decode(data[:size]))
                 data = data[size:]
         return self.frames.popleft()
+
+
+class KeyedWebAgent(KeyedAgent, WebAgent):
+    """The same with a key."""

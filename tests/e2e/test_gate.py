@@ -14,6 +14,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from gate_ends import (
     BINARY, FINAL, OTHER_HOST, PING, PONG, TEXT, GateHost, WebAgent, WebSocket, web_frame)
 from lab.gate import Authority, Gate
+from lab.keyed import Prover
 from lab.laboratory import client, program
 from lab.link import await_offers
 from lab.namespaces import run, wait_until
@@ -106,7 +107,7 @@ def test_a_connection_has_64_ids_at_most(host):
     gate = host.gate()
     web = host.web(gate)
     for _ in range(64):
-        WebAgent(web).register()
+        WebAgent(sock=web).register()
     web.send(client.Message(client.ROUTER_ID, uuid.uuid4(), bytes(99), client.REGISTER).encode())
     gate.await_line("a connection has 64 ids at most")
     assert gate.metric("agents") == len(host.router.agents()) == 64
@@ -145,13 +146,10 @@ def test_the_operator_finds_the_real_address(host, words, seen):
 
 
 @pytest.mark.timed
-def test_a_closed_connection_ends_new_work_but_no_conversation(host):
+def test_a_closed_connection_ends_new_work_at_once_and_the_agent_later(host):
     gate = host.gate()
-    caller, other, provider = host.udp_agent(), host.udp_agent(), host.agent(gate)
-    provider.register(capabilities=["job"])
-    await_offers(host.router)
-    caller.call("job", b"begun", conversation=1)
-    assert provider.receive(10).payload == b"begun"
+    caller, other = host.udp_agent(), host.udp_agent()
+    provider = host.agent(gate, prover=Prover(), offers=["job"])
     other.register(capabilities=["job"])
     await_offers(host.router)
     provider.web.close()
@@ -159,15 +157,14 @@ def test_a_closed_connection_ends_new_work_but_no_conversation(host):
 
     def state():
         caller.send(provider.id, b"lost")
-        return host.router.agents()[str(provider.id)]["state"]
+        rows = host.router.command("show", "capability", "job", all=True)["providers"]
+        return next(row["state"] for row in rows if row["agent"] == str(provider.id))
     wait_until(lambda: state() == "draining")
     host.router.await_logged("its connection to the gate is closed")
     await_offers(host.router)
     for number in range(2, 22):
         caller.call("job", b"new", conversation=number)
-    caller.call("job", b"goes on", conversation=1)
-    caller.send(other.id, b"last")
-    assert [other.receive(10).payload for _ in range(21)] == [*[b"new"] * 20, b"last"]
+    assert [other.receive(10).payload for _ in range(20)] == [b"new"] * 20
     wait_until(lambda: state() == "stopped")
 
 

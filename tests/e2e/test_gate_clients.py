@@ -299,6 +299,23 @@ def test_the_contract_holds_across_restarts_of_gate_and_router(host, behind):
 
 
 @pytest.mark.timed
+def test_a_conversation_waits_for_a_provider_whose_connection_is_closed(host):
+    gate = host.gate()
+    provider = host.provider(gate.url)
+    caller = host.start_python(COUNTS, "127.0.0.1")
+    goes_on(caller)
+    other = host.provider("127.0.0.1")
+    gate.kill()
+    host.router.await_logged("its connection to the gate is closed")
+    await_offers(host.router)
+    assert ask(host, "--router", "127.0.0.1") == (0, "top secret")
+    host.gate(port=gate.port)
+    goes_on(caller)
+    assert_once_and_in_order(provider)
+    assert other.lines("^got ") == [f"got {b'top secr'.hex()}"]
+
+
+@pytest.mark.timed
 def test_an_agent_moves_through_a_mixed_list_and_returns(host):
     first, second = host.gate(), host.gate()
     provider = host.provider(first.url, second.url, "127.0.0.1")

@@ -12,6 +12,7 @@ from .wire import REGISTER
 SECONDS = 6.0  # of calls and faults
 LONG = 25.0  # a timeout that outlasts all faults
 SLACK = 0.002  # seconds by which a timer may be late
+REPORT_SECONDS = 0.04  # until a report has passed the router, at most
 JOB = "job"
 
 
@@ -160,10 +161,13 @@ class History:
                     assert last.get(key, -1) < call.number, f"{last[key]} has overtaken {call}"
                     last[key] = call.number
 
-    @staticmethod
-    def _is_taken_for_gone(provider, call):
-        """0.2.0 takes a provider that a restarted router lacks for deregistered."""
-        return provider.forgotten and not isinstance(call.process.core, CCore)
+    def _is_taken_for_gone(self, provider, call):
+        """0.2.0 takes a provider that a restarted router lacks for deregistered. No caller knows of
+        one whose report was lost with that router."""
+        is_unseen = any(0 <= crashed_at - at < REPORT_SECONDS and process is provider
+                        for at, process in call.begun
+                        for crashed_at in self.world.cluster.crashed_at)
+        return provider.forgotten and (is_unseen or not isinstance(call.process.core, CCore))
 
     def check_once(self):
         conversations = collections.defaultdict(list)

@@ -48,6 +48,7 @@ class Cluster:
         self.clock, self.lease = clock, lease
         self.script = Script()
         self.up = [True] * routers
+        self.crashed_at = []
         self.sessions = {}  # by id, as routers have acknowledged them
         self.requests = []  # all that were sent to a router, but not again with a new cookie
         self.errors = collections.Counter()  # of routers, by code
@@ -75,6 +76,7 @@ class Cluster:
     def crash(self, router):
         self._catch_up()
         self.up[router] = False
+        self.crashed_at.append(self.clock.now)
         self._routers[router].process.kill()
 
     def restart(self, router):

@@ -72,6 +72,7 @@ TEST_F(rib_unreachable, an_agent_behind_a_gate_gets_time_to_connect_again) {
     Registration wanted = registered_agent(1);
     wanted.endpoint = endpoint(0, 7, 5001);
     wanted.has_gate = true;
+    wanted.credentials.owner.bytes[0] = 1;
     ASSERT_TRUE(rib_.register_agent(std::move(wanted), 0));
     EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 4'900, heard()), 0U);
     EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 5'100, heard()), 1U);
