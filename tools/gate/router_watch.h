@@ -5,6 +5,7 @@
 #pragma once
 
 #include <future>
+#include <optional>
 
 #include "controlplane/files/descriptor.h"
 #include "tools/link/base/address.h"

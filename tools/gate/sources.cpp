@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/gate/sources.h"
 
+#include <utility>
+
 namespace posthaste::gate {
 
 namespace {
