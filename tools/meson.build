@@ -2,6 +2,7 @@
 subdir('client/c')
 subdir('client/conformance')
 subdir('client/examples')
+subdir('client/javascript')
 subdir('link')
 subdir('gate')
 if not get_option('router')

@@ -41,6 +41,7 @@ FOLDER_ROW = re.compile(r"^\| \[`(\w+)/`\]", re.M)
 # Other projects compile the C client without our include path, so it names its headers from here.
 # tests/sim/test_client_layers.py checks the order of its folders.
 C_CLIENT = "tools/client/c/"
+WASM_HOST = "tools/client/javascript/wasm/"  # it names its own headers and the client's so, too
 
 # Which DPDK headers the files of a folder may include; first match of the path decides.
 DPDK_HEADERS = (
@@ -361,9 +362,11 @@ class Tree:
     def check_includes(self, path: str, text: str) -> None:
         folder = path.rsplit("/", 1)[0]
         may = (f"{folder}/", *self.may_include(folder), *self.folders_above(folder))
+        roots = ([C_CLIENT] if path.startswith(C_CLIENT) else
+                 [C_CLIENT, WASM_HOST] if path.startswith(WASM_HOST) else [])
         for number, line in enumerate(text.split("\n"), 1):
             ours = re.match(r'\s*#\s*include\s*"([^"]+)"', line)
-            if ours and not (C_CLIENT + ours.group(1) in self.files if path.startswith(C_CLIENT)
+            if ours and not (any(root + ours.group(1) in self.files for root in roots) if roots
                              else ours.group(1).startswith(may)):
                 self.report(path, number, "layers", f'{folder}/ may not include "{ours.group(1)}"')
             dpdk = re.match(r"\s*#\s*include\s*[<\"](rte_\w+\.h)", line)

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The events of the core, as batches of records for a binding. */
 #include <math.h>
-#include <netdb.h>
 #include <stdlib.h>
+#ifndef __wasm__ /* JavaScript looks names up, and keeps the errors */
+#include <netdb.h>
+#endif
 
 #include "api/binding.h"
 
@@ -102,7 +104,6 @@ static void add_result(struct batch* batch, const struct queued* result) {
 
 static void add_state(struct batch* batch, const struct queued* queued) {
     const ph_event* const event = &queued->event;
-    const struct transport* const transport = &batch->binding->connection.transport;
     const struct binding_extra extra = {
         .code = (uint8_t)batch->binding->connection.core->registration.last_code};
     struct binding_record* const record =
@@ -112,12 +113,16 @@ static void add_state(struct batch* batch, const struct queued* queued) {
     record->extra = append(batch, &extra, sizeof extra);
     if (event->kind == PH_CHANGED) {
         record->ticket = ++batch->binding->changes;
-    } else if (event->error == PH_INVALID) {
+    }
+#ifndef __wasm__
+    if (event->kind == PH_STATE && event->error == PH_INVALID) {
+        const struct transport* const transport = &batch->binding->connection.transport;
         const int error = transport->lookup_error != 0 ? transport->lookup_error : EAI_NONAME;
         record->ticket = (uint32_t)error;
         record->start = append(batch, gai_strerror(error), strlen(gai_strerror(error)));
         record->end = batch->used;
     }
+#endif
 }
 
 static enum binding_kind kind_of(const ph_event* event) {

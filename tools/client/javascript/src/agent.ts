@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The methods of an agent. node.ts and browser.ts add the way to open it.
+import { bytesOf, callOf, milliseconds, ROUTER_MS, strategyOf } from "./arguments.js";
+import type { Connection, Done, Result } from "./connection.js";
+import { decoder, EMPTY, idText, Kind, Verb, type Call } from "./core.js";
+import { Closed, Code, Gone, NoAnswer, RateLimited, type PosthasteError } from "./errors.js";
+import type { Message } from "./message.js";
+import type { Session } from "./session.js";
+import type {
+  Data, GatherOptions, Handler, MessageOptions, Posted, Provider, RequestOptions, SendOptions,
+  State, StreamOptions, WaitOptions,
+} from "./types.js";
+
+const PROVIDER_BYTES = 256; // of a ph_provider
+const PROVIDER_STATES = [undefined, "running", "draining"] as const;
+
+/** Adds the destination and the time to the text of a timeout. */
+function explained<T extends Result>(result: T, to: string, timeout: number | undefined): T {
+  if (result instanceof NoAnswer && !(result instanceof Gone)) {
+    result.message = `no answer from ${to} in ${timeout} ms: ${result.message}`;
+  }
+  return result;
+}
+
+export class AgentBase {
+  readonly id: string;
+  readonly #session: Session;
+  readonly #connection: Connection;
+
+  /** @internal */
+  constructor(session: Session) {
+    this.id = session.id;
+    this.#session = session;
+    this.#connection = session.connection;
+  }
+
+  get state(): State {
+    return this.#connection.state;
+  }
+
+  /** How many messages to all providers have not reached this agent. */
+  get missed(): number {
+    return Math.max(this.#session.missed.byNotices, this.#session.missed.byMessages);
+  }
+
+  // --- requests ---
+
+  /**
+   * Asks an agent by its id, or a provider of a capability. Rejects with NoProvider, UnknownAgent,
+   * Refused, Failed, NoAnswer, Gone or Closed.
+   */
+  request(to: string, data: Data = EMPTY, options: RequestOptions = {}): Promise<Message> {
+    try {
+      const { core } = this.#connection;
+      return this.#ask(Verb.Request, to, core.address(to, strategyOf(options)), bytesOf(data),
+        callOf(core, options), options.signal) as Promise<Message>;
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #ask(verb: Verb, to: string, target: Uint8Array, data: Uint8Array, call: Call,
+    signal: AbortSignal | undefined): Promise<Message | undefined> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const abort = () => {
+        this.#connection.forget(ticket);
+        reject(signal?.reason);
+      };
+      const ticket = this.#connection.call(verb, target, data, call, (result) => {
+        signal?.removeEventListener("abort", abort);
+        if (result instanceof Error) reject(explained(result, to, call.timeout));
+        else resolve(result);
+      });
+      signal?.addEventListener("abort", abort, { once: true });
+    });
+  }
+
+  /**
+   * As `request()`, but yields the parts of the answer. The provider waits while they are not
+   * taken. Leaving the loop cancels the request. After its first part it is not repeated.
+   */
+  async *stream(to: string, data: Data = EMPTY, options: StreamOptions = {}):
+    AsyncGenerator<Message, void, undefined> {
+    const connection = this.#connection, { core } = connection, { signal } = options;
+    const call = callOf(core, options), timeout = milliseconds(options.partTimeout, Infinity);
+    let wake = () => {}, begun = false;
+    const ticket = connection.call(
+      Verb.Stream, core.address(to, strategyOf(options)), bytesOf(data), call, () => wake());
+    const forget = () => connection.forget(ticket);
+    signal?.addEventListener("abort", forget); // also while the program holds a part
+    try {
+      for (;;) {
+        await connection.takeTurns();
+        signal?.throwIfAborted();
+        const event = core.nextResult(ticket);
+        if (event.kind !== Kind.Parts) {
+          const part = explained(connection.resultOf(event), to, call.timeout);
+          if (part instanceof Error) throw part;
+          if (!part) return;
+          begun = true;
+          yield part;
+        } else if (!await connection.wait((given) => wake = given, { timeout, signal })) {
+          throw new NoAnswer(`no part from ${to} in ${timeout} ms`, begun || undefined);
+        }
+      }
+    } finally {
+      signal?.removeEventListener("abort", forget);
+      forget();
+    }
+  }
+
+  /** Asks each of `providers()`. Returns its answer or its error by the timeout, by its id. */
+  async gather(capability: string, data: Data = EMPTY, options: GatherOptions = {}):
+    Promise<Map<string, Message | PosthasteError>> {
+    const connection = this.#connection, { core } = connection, call = callOf(core, options);
+    const to = core.address(capability, 0, "capability");
+    const results = new Map<string, Message | PosthasteError>();
+    let ticket = 0n, failure: Result;
+    try {
+      await connection.wait((wake) => {
+        ticket = connection.call(Verb.Gather, to, bytesOf(data), call, (result) => {
+          failure = result;
+          wake();
+        });
+      }, { signal: options.signal });
+      if (failure instanceof Error) throw failure;
+      for (let event; (event = core.nextResult(ticket)).kind === Kind.Answer;) {
+        const provider = idText(event.key), result = connection.resultOf(event);
+        if (result) results.set(provider, explained(result, provider, call.timeout));
+      }
+      return results;
+    } finally {
+      if (ticket) connection.forget(ticket);
+    }
+  }
+
+  // --- messages ---
+
+  /**
+   * Sends a message without an answer. Without `acknowledge`, one that fits a datagram is sent
+   * once, and the call waits only while there is no room for it.
+   */
+  async send(to: string, data: Data, options: SendOptions = {}): Promise<void> {
+    const { core } = this.#connection, bytes = bytesOf(data), call = callOf(core, options);
+    if (options.toAll && (options.acknowledge || options.headers)) {
+      throw new TypeError("a message to all providers has neither acknowledge nor headers");
+    }
+    const target = options.toAll ? core.address(to, -1, "capability") :
+      core.address(to, strategyOf(options));
+    if (options.acknowledge) {
+      await this.#ask(Verb.SendAwaited, to, target, bytes, call, options.signal);
+    } else if (options.waitForProvider) {
+      throw new TypeError("only an acknowledged message can wait for a provider");
+    } else {
+      return this.#sendWhenRoom(Verb.Send, target, bytes, call, options.signal, (error) => {
+        if (error instanceof Error) this.#session.failed({ to, data: bytes, error });
+      });
+    }
+  }
+
+  /**
+   * Begins an acknowledged message, so that many can be on their way. The call waits only while
+   * 64 MiB or 100 000 such messages are.
+   */
+  async post(to: string, data: Data, options: MessageOptions = {}): Promise<Posted> {
+    const { core } = this.#connection, bytes = bytesOf(data), call = callOf(core, options);
+    const target = core.address(to, strategyOf(options)), posted = new Posting();
+    await this.#sendWhenRoom(Verb.Post, target, bytes, call, options.signal, (result) => {
+      const error = result instanceof Error ? explained(result, to, call.timeout) : undefined;
+      if (error && (!posted.isWatched || this.#session.isClosing)) {
+        this.#session.failed({ to, data: bytes, error });
+      }
+      posted.settle(error);
+    });
+    return posted;
+  }
+
+  async #sendWhenRoom(verb: Verb, target: Uint8Array, data: Uint8Array,
+    call: Call & { timeout: number }, signal: AbortSignal | undefined, done: Done): Promise<void> {
+    const connection = this.#connection;
+    let deadline;
+    for (let result; (result = connection.call(verb, target, data, call, done)) < 0n;) {
+      deadline ??= performance.now() + call.timeout;
+      const timeout = Math.max(0, deadline - performance.now());
+      if (!await connection.wait((wake) => connection.whenRoom(wake), { timeout, signal })) {
+        const kind = -Number(result) === Code.RateLimited ? RateLimited : NoAnswer;
+        throw new kind(`not sent: no room for ${call.timeout} ms`, false);
+      }
+    }
+    return connection.takeTurns();
+  }
+
+  /**
+   * The next message to the agent's id, unless that has a handler. undefined: none came before the
+   * timeout; by default there is none. Rejects with Closed.
+   */
+  receive(options: WaitOptions = {}): Promise<Message | undefined> {
+    return this.#session.receive(options);
+  }
+
+  /** The messages of `receive()`, until the program closes the agent. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<Message, void, undefined> {
+    try {
+      for (let message; (message = await this.receive());) yield message;
+    } catch (error) {
+      if (!(error instanceof Closed && this.#session.isClosing)) throw error;
+    }
+  }
+
+  // --- offers and queries ---
+
+  /**
+   * Has `handler` take the messages to a capability, and resolves when the router knows.
+   * `capability` may be NAME@PRIORITY*WEIGHT, a pattern such as "tool/*", or the agent's id.
+   * After NoAnswer the change is still made when a router answers.
+   */
+  async serve(capability: string, handler: Handler, options: WaitOptions = {}): Promise<void> {
+    if (typeof handler !== "function") throw new TypeError("a handler is a function");
+    return this.#session.handlers.offer(this.#nameIn(capability), capability, handler, options);
+  }
+
+  /** Ends one `serve()` in the same way. Messages that have arrived are still handled. */
+  async withdraw(capability: string, options: WaitOptions = {}): Promise<void> {
+    return this.#session.handlers.withdraw(this.#nameIn(capability), options);
+  }
+
+  #nameIn(capability: string): string {
+    return capability === this.id ? "" : this.#connection.core.offerName(capability);
+  }
+
+  async #query(verb: Verb, target: Uint8Array, options: WaitOptions): Promise<Uint8Array> {
+    const call = { timeout: milliseconds(options.timeout, ROUTER_MS) };
+    const answer = await this.#ask(verb, "the router", target, EMPTY, call, options.signal);
+    return answer?.data ?? EMPTY;
+  }
+
+  /**
+   * The agents that have a capability and may get messages now. `unavailable`: also those that are
+   * draining, stopped or at a dead router.
+   */
+  async providers(capability: string, options: WaitOptions & { unavailable?: boolean } = {}):
+    Promise<Provider[]> {
+    const list = await this.#query(options.unavailable ? Verb.AllProviders : Verb.Providers,
+      this.#connection.core.address(capability, -1, "capability"), options);
+    return Array.from({ length: list.length / PROVIDER_BYTES }, (_, index) => {
+      const bytes = list.subarray(index * PROVIDER_BYTES, (index + 1) * PROVIDER_BYTES);
+      const view = new DataView(bytes.buffer, bytes.byteOffset);
+      return {
+        agent: idText(bytes),
+        priority: view.getUint16(16, true),
+        weight: view.getUint16(18, true),
+        loadPerMille: view.getUint16(20, true),
+        state: PROVIDER_STATES[view.getUint8(PROVIDER_BYTES - 1)] ?? "stopped",
+        router: decoder.decode(bytes.subarray(22, -1)).replace(/\0.*/s, ""),
+      };
+    });
+  }
+
+  /** The tenant of an agent, as the router knows it now. No sender can influence this. */
+  async tenantOf(agent: string, options: WaitOptions = {}): Promise<string | undefined> {
+    const id = this.#connection.core.address(agent, 0, "id");
+    return decoder.decode(await this.#query(Verb.Tenant, id, options)) || undefined;
+  }
+
+  // --- the end ---
+
+  /**
+   * Takes no new conversations, and waits until the handlers and their answers are done. false:
+   * the timeout of 30 s has passed first.
+   */
+  drain(options: WaitOptions = {}): Promise<boolean> {
+    return this.#session.drain(options);
+  }
+
+  /**
+   * Fails the begun requests, and gives the others back. Waits up to 30 s for messages on their
+   * way, and deregisters. Rejects with Undelivered, after it has closed, if some have not arrived.
+   */
+  close(options: WaitOptions = {}): Promise<void> {
+    return this.#session.close(options);
+  }
+}
+
+class Posting implements Posted {
+  isWatched = false;
+  #outcome: { error: PosthasteError | undefined } | undefined;
+  #arrived: Promise<void> | undefined;
+  #wake: (() => void) | undefined;
+
+  get arrived(): Promise<void> {
+    this.isWatched = true;
+    return this.#arrived ??= this.#wait();
+  }
+
+  async #wait(): Promise<void> {
+    if (!this.#outcome) await new Promise<void>((resolve) => this.#wake = resolve);
+    if (this.#outcome?.error) throw this.#outcome.error;
+  }
+
+  settle(error: PosthasteError | undefined): void {
+    this.#outcome = { error };
+    this.#wake?.();
+  }
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The package for browsers and their workers: WebSockets, and the cryptography of @noble.
+import { ed25519, x25519 } from "@noble/curves/ed25519.js";
+import { hmac } from "@noble/hashes/hmac.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+
+import { AgentBase } from "./agent.js";
+import type { GateListener, Platform, Socket } from "./platform.js";
+import { credentialsOf, Session } from "./session.js";
+import type { OpenOptions } from "./types.js";
+
+export * from "./exports.js";
+
+let module: Promise<WebAssembly.Module> | undefined;
+
+async function compile(): Promise<WebAssembly.Module> {
+  try {
+    const response = await fetch(new URL("./core.wasm", import.meta.url));
+    if (!response.ok) throw new Error(`${response.url}: status ${response.status}`);
+    return await WebAssembly.compile(await response.arrayBuffer());
+  } catch (error) {
+    module = undefined; // the next agent tries again
+    throw error;
+  }
+}
+
+function connect(url: URL, listener: GateListener): Socket {
+  const socket = new WebSocket(url);
+  socket.binaryType = "arraybuffer";
+  socket.onopen = () => listener.opened();
+  socket.onmessage = ({ data }) => {
+    if (data instanceof ArrayBuffer) listener.message(new Uint8Array(data));
+  };
+  // Browsers hide the cause from scripts.
+  socket.onclose = ({ reason }) => listener.ended(reason || "no connection. The browser's " +
+    "console has the cause, such as the certificate or the page's origin", false);
+  return {
+    send(data) {
+      if (socket.readyState === WebSocket.OPEN) socket.send(data);
+    },
+    queued: () => socket.bufferedAmount,
+    close: () => socket.close(),
+  };
+}
+
+const tasks: (() => void)[] = [];
+let channel: MessageChannel | undefined;
+
+function soon(task: () => void): void {
+  if (!channel) {
+    channel = new MessageChannel();
+    channel.port1.onmessage = () => tasks.shift()?.();
+  }
+  tasks.push(task);
+  channel.port2.postMessage(0);
+}
+
+const platform: Platform = {
+  module: () => module ??= compile(),
+  cryptography: {
+    sha256,
+    hmac: (key, data) => hmac(sha256, key, data),
+    publicKey: (key) => ed25519.getPublicKey(key),
+    sign: (key, data) => ed25519.sign(data, key),
+    x25519: (scalar, point) => x25519.scalarMult(scalar, point),
+  },
+  async gate(url) {
+    if (url.hash) throw new TypeError("a browser takes no certificates from an address");
+    return (listener) => connect(url, listener);
+  },
+  copy: (data) => data.slice(),
+  soon,
+  // In a hidden tab, Chromium runs a chain of timers once a minute, and the lease would end.
+  // Other timers run each second. A message between two timers breaks the chain.
+  after(milliseconds, task) {
+    let isCancelled = false;
+    const timer = setTimeout(() => soon(() => isCancelled || task()), milliseconds);
+    return () => {
+      isCancelled = true;
+      clearTimeout(timer);
+    };
+  },
+};
+
+/** An agent that is registered until it is closed. */
+export class Agent extends AgentBase {
+  /**
+   * Registers at the first of these gates that answers, and moves to another one if it is lost.
+   * Rejects with Refused or IdentityError, or with NoAnswer after the timeout of 10 s.
+   */
+  static async open(gates: string | readonly string[], options: OpenOptions = {}): Promise<Agent> {
+    return new Agent(await new Session(platform, credentialsOf(options), options).open(gates));
+  }
+}

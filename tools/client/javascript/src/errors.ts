@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What can go wrong. Wrong arguments are a TypeError or a RangeError instead.
+
+/** Something about a message or a registration failed. */
+export class PosthasteError extends Error {
+  /**
+   * false: no program has got the message, so it can be sent again without harm. true: one has.
+   * undefined: that is not known.
+   */
+  readonly delivered: boolean | undefined;
+
+  constructor(message: string, delivered?: boolean) {
+    super(message);
+    this.name = new.target.name;
+    this.delivered = delivered;
+  }
+}
+
+/** Nobody answered in time. The message may have arrived all the same: see `delivered`. */
+export class NoAnswer extends PosthasteError {}
+/** The destination has ended or restarted. An earlier copy may have arrived. */
+export class Gone extends NoAnswer {}
+/** The timeout has passed while a rate limit of the router held this agent back. */
+export class RateLimited extends NoAnswer {}
+/** The provider's client is too old to take a request for a capability by its id. */
+export class Unsupported extends PosthasteError {}
+/** The agent was closed, or another process has registered its id. */
+export class Closed extends PosthasteError {}
+/** The key, the secret or the id cannot be used. */
+export class IdentityError extends PosthasteError {}
+/** No connection to a gate is possible, as with a wrong certificate. */
+export class GateRefused extends PosthasteError {}
+
+/** The other agent's handler failed. A handler throws it to choose the `code`. */
+export class Failed extends PosthasteError {
+  /** For programs, such as "exception" or "closed". Empty: the other side gives none. */
+  readonly code: string;
+
+  constructor(message: string, code = "", delivered = true) {
+    super(message, delivered);
+    this.code = code;
+  }
+}
+
+const CODES = [
+  "none", "unknown-agent", "unknown-capability", "no-available-provider", "hop-limit", "lifetime",
+  "malformed", "unauthorised", "rate-limited", "draining", "overloaded", "too-large", "bad-version",
+  "superseded", "conflict", "redirected", "forbidden",
+];
+
+const codeName = (number: number): string => CODES[number] ?? `error-${number}`;
+
+/** A router or the other agent answered with an error of the wire format. */
+export class Refused extends PosthasteError {
+  /** Such as "unauthorised", which for a message means that a content policy drops it. */
+  readonly code: string;
+  readonly number: number;
+
+  constructor(number: number, detail = "", mayHaveArrived = false) {
+    super(codeName(number) + (detail && `: ${detail}`), mayHaveArrived ? undefined : false);
+    this.code = codeName(number);
+    this.number = number;
+  }
+}
+
+/** A living agent with another key holds this id. */
+export class IdInUse extends Refused {}
+/** No agent with this id is registered. */
+export class UnknownAgent extends Refused {}
+/** No agent that has this capability is available. */
+export class NoProvider extends Refused {}
+/** The message is longer than the receiver accepts. */
+export class TooLarge extends Refused {}
+/** The receiver's tenant does not accept messages from this agent's tenant. */
+export class Forbidden extends Refused {}
+
+/** A message that is not known to have arrived, and why. */
+export interface Unsent {
+  to: string;
+  data: Uint8Array;
+  error: PosthasteError;
+}
+
+/** The agent is closed now, but `messages` are not known to have arrived. */
+export class Undelivered extends PosthasteError {
+  readonly messages: Unsent[];
+
+  constructor(messages: Unsent[]) {
+    super(`closed before ${messages.length} messages were known to have arrived; the first was ` +
+      `for ${messages[0]?.to}: ${messages[0]?.error.message}`);
+    this.messages = messages;
+  }
+}
+
+/** @internal Of ph_error. */
+export const enum Code {
+  UnknownAgent = 1, UnknownCapability, NoProvider, RateLimited = 8, TooLarge = 11, Conflict = 14,
+  Forbidden = 16, NoAnswer = 100, Failed, Closed, NoMemory = 104, Invalid, IdInUse, Identity,
+  Gone = 110, NotDelivered, Unsupported, Pending = 114, LimitedNoAnswer, Revoked, GateRefused,
+}
+
+/** @internal As struct event_detail. */
+export interface Detail {
+  code?: number;
+  cause?: number;
+  undelivered?: boolean;
+}
+
+/** @internal `text` is the router's reason, or why the agent has ended. */
+export function errorOf(error: Code, text: string, detail: Detail = {}): PosthasteError {
+  const delivered = detail.undelivered ? false : undefined;
+  const last = codeName(detail.code ?? 0);
+  switch (error) {
+    case Code.UnknownAgent: return new UnknownAgent(error, text);
+    case Code.UnknownCapability:
+    case Code.NoProvider: return new NoProvider(error, text);
+    case Code.TooLarge: return new TooLarge(error, text);
+    case Code.Forbidden: return new Forbidden(error, text);
+    case Code.Revoked: return new Forbidden(Code.Forbidden, "after the request had arrived", true);
+    case Code.IdInUse: return new IdInUse(detail.code ?? 0, text);
+    case Code.RateLimited:
+    case Code.LimitedNoAnswer: return new RateLimited("rate-limited by the router", delivered);
+    case Code.Unsupported: return new Unsupported("the provider's client is too old", false);
+    case Code.Gone: return new Gone(`${last}, after the message may have arrived`, delivered);
+    case Code.GateRefused: return new GateRefused(text, false);
+    case Code.NoMemory: return new PosthasteError("no memory", delivered);
+    case Code.NoAnswer:
+    case Code.NotDelivered:
+      return new NoAnswer(text || ([
+        "nobody has reported the message", "the provider has the request",
+        "its router cannot be reached", `the last error was ${last}`,
+      ][detail.cause ?? -1] ?? "the router does not answer"), delivered);
+    default: return error < Code.NoAnswer ? new Refused(error, text) : new Closed(text, delivered);
+  }
+}
+
+/** @internal */
+export const textOf = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error);

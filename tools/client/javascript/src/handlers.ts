@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What an agent serves: its offers, their changes at the router, and the handlers that run.
+import { milliseconds, ROUTER_MS } from "./arguments.js";
+import type { Connection } from "./connection.js";
+import { cText, EMPTY, Flag, Verb, type CoreEvent } from "./core.js";
+import {
+  Closed, Failed, NoAnswer, RateLimited, Refused, type PosthasteError,
+} from "./errors.js";
+import type { Message } from "./message.js";
+import type { Answer, Data, Handler, WaitOptions } from "./types.js";
+
+const WITHDRAWN_MAX = 256;
+
+interface Change {
+  /** Of the event that answers it. */
+  number: bigint;
+  isOffer: boolean;
+  done: (error: PosthasteError | undefined) => void;
+}
+
+/** What the caller gets as `Failed.code`. */
+function codeOf(error: unknown): string {
+  if (error instanceof Failed || error instanceof Refused) return String(error.code);
+  if (error instanceof RateLimited) return "rate-limited";
+  return error instanceof NoAnswer ? "no-answer" : "exception";
+}
+
+function describe(error: unknown): string {
+  try {
+    return error instanceof Failed ? error.message : String(error);
+  } catch {
+    return "an exception without a text";
+  }
+}
+
+function isWhole(answer: Answer | Promise<Answer>): answer is Data | void {
+  return typeof answer !== "object" || answer === null || ArrayBuffer.isView(answer) ||
+    !("then" in answer || "next" in answer || Symbol.asyncIterator in answer);
+}
+
+export class Handlers {
+  readonly running = new Set<Message>();
+  /** By name or pattern. The empty name is the agent's id. */
+  readonly offered = new Map<string, Handler>();
+  /** For messages that are still on their way. */
+  readonly #withdrawn = new Map<string, Handler>();
+  #changes: Change[] = [];
+
+  constructor(
+    private readonly connection: Connection,
+    private readonly warn: (text: string, cause: unknown) => void,
+  ) {}
+
+  // --- offers ---
+
+  async offer(name: string, text: string, handler: Handler, options: WaitOptions): Promise<void> {
+    this.offered.set(name, handler);
+    this.#withdrawn.delete(name);
+    if (!name) return void this.connection.call(Verb.ServeId);
+    return this.change(Verb.Offer, text, options, () => {
+      if (this.offered.get(name) === handler) this.withdraw(name, {}).catch(() => {});
+    });
+  }
+
+  async withdraw(name: string, options: WaitOptions): Promise<void> {
+    const handler = this.offered.get(name);
+    if (!handler) throw new TypeError(`"${name}" is not offered`);
+    this.offered.delete(name);
+    this.#withdrawn.set(name, handler);
+    const [oldest = ""] = this.#withdrawn.keys();
+    if (this.#withdrawn.size > WITHDRAWN_MAX) this.#withdrawn.delete(oldest);
+    if (!name) return void this.connection.call(Verb.LeaveId);
+    return this.change(Verb.Withdraw, name, options);
+  }
+
+  /** Offers, withdraws or drains, and waits until the router has answered. */
+  async change(verb: Verb, text: string, options: WaitOptions, refused?: () => void) {
+    const timeout = milliseconds(options.timeout, ROUTER_MS);
+    if (this.connection.hasEnded) throw this.connection.closedError(false);
+    const number = this.connection.call(verb, cText(text));
+    if (number === 0n) return;
+    let failure: PosthasteError | undefined, wake = () => {};
+    this.#changes.push({ number, isOffer: verb === Verb.Offer, done: (error) => {
+      if ((failure = error) && !(error instanceof Closed)) refused?.();
+      wake();
+    } });
+    if (!await this.connection.wait((given) => wake = given, { ...options, timeout })) {
+      throw new NoAnswer(`no answer from the router in ${timeout} ms`);
+    }
+    if (failure) throw failure;
+  }
+
+  /** A refusal takes back the new offers, and the other changes stay. */
+  changesAnswered({ ticket, error, extra }: CoreEvent): void {
+    const answered = this.#changes.filter((change) => change.number <= ticket);
+    this.#changes = this.#changes.slice(answered.length);
+    const cause = error ? this.connection.refusalOf(error, extra?.code) : undefined;
+    const isForOffers = !(cause instanceof Closed) && answered.some((change) => change.isOffer);
+    answered.forEach((change) => change.done(isForOffers && !change.isOffer ? undefined : cause));
+  }
+
+  /** undefined: the message is for receive(). */
+  handlerOf({ name, flags }: CoreEvent): Handler | undefined {
+    if (flags & Flag.Withdrawn) return this.#withdrawn.get("");
+    if (flags & Flag.ForId) return undefined;
+    return this.#find(this.offered, name) ?? this.#find(this.#withdrawn, name);
+  }
+
+  #find(offers: Map<string, Handler>, name: string): Handler | undefined {
+    return offers.get(name) ?? (name ? [...offers] : []).find(
+      ([pattern]) => /[*?[]/.test(pattern) && this.connection.core.matches(pattern, name))?.[1];
+  }
+
+  // --- handlers ---
+
+  handle(message: Message, handler: Handler): void {
+    if (message.cancelled) return;
+    try {
+      this.running.add(message); // the handler may close the agent
+      const answer = handler(message);
+      if (!isWhole(answer)) return void this.#finish(message, answer);
+      settle(message, answer);
+    } catch (error) {
+      this.#failed(message, error);
+    }
+    this.running.delete(message);
+  }
+
+  async #finish(message: Message, begun: Answer | Promise<Answer>): Promise<void> {
+    message.hold(true);
+    try {
+      const answer = await begun;
+      if (isWhole(answer)) return settle(message, answer);
+      for await (const part of answer) {
+        if (!await message.replyPart(part)) break;
+      }
+      settle(message, undefined);
+    } catch (error) {
+      this.#failed(message, error);
+    } finally {
+      this.running.delete(message);
+      message.hold(false);
+      this.connection.plan();
+    }
+  }
+
+  #failed(message: Message, error: unknown): void {
+    if (!message.cancelled && !(error instanceof Failed)) {
+      this.warn(`the handler of ${message.capability || "the agent's id"} failed`, error);
+    }
+    message.giveUp(describe(error), codeOf(error));
+  }
+}
+
+function settle(message: Message, answer: Data | void): void {
+  if (message.wantsReply && !message.answered) message.reply(answer ?? EMPTY);
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What Node.js and browsers provide in their own ways.
+
+export interface Cryptography {
+  sha256(data: Uint8Array): Uint8Array;
+  hmac(key: Uint8Array, data: Uint8Array): Uint8Array;
+  /** These two are Ed25519. */
+  publicKey(privateKey: Uint8Array): Uint8Array;
+  sign(privateKey: Uint8Array, data: Uint8Array): Uint8Array;
+  x25519(scalar: Uint8Array, point: Uint8Array): Uint8Array;
+}
+
+/** A UDP socket or a WebSocket. It calls its listener only from the event loop. */
+export interface Socket {
+  /** The bytes are valid only during the call. */
+  send(data: Uint8Array): void;
+  /** Bytes that the system has not taken yet. */
+  queued(): number;
+  ping?(): void;
+  close(): void;
+}
+
+export interface UdpListener {
+  opened(bufferBytes: number): void;
+  datagram(data: Uint8Array): void;
+}
+
+export interface GateListener {
+  opened(): void;
+  /** Without bytes: a pong. */
+  message(data: Uint8Array): void;
+  /** `isRefusal`: another attempt would fail too. */
+  ended(cause: string, isRefusal: boolean): void;
+}
+
+export interface Udp {
+  lookUp(host: string): Promise<string[]>;
+  open(address: string, port: number, listener: UdpListener): Socket;
+}
+
+export interface Platform {
+  module(): Promise<WebAssembly.Module>;
+  cryptography: Cryptography;
+  udp?: Udp;
+  /** Checks a gate's address. Returns the function that connects to it. */
+  gate(url: URL): Promise<(listener: GateListener) => Socket>;
+  copy(data: Uint8Array): Uint8Array;
+  /** Calls a function after the event loop has looked at its sockets. No browser delays it. */
+  soon(task: () => void): void;
+  /** The timer must also be on time in a background tab. Returns the function that cancels it. */
+  after(milliseconds: number, task: () => void): () => void;
+}
+
+/** Of an Ed25519 key, and a function that gives the tenant's secret for each registration. */
+export interface Credentials {
+  key: Uint8Array | undefined;
+  secret: (() => Uint8Array | string) | undefined;
+}
