@@ -4,7 +4,7 @@
 
 clang-tidy parses each changed file on its own, so it also finds a missing #include, which a
 unity build hides. flake8 checks all Python files. mypy checks the types of Python that is no test.
-shellcheck checks all bash scripts, and ESLint all JavaScript.
+shellcheck checks all bash scripts, ESLint all JavaScript and TypeScript, and tsc the types.
 """
 import argparse
 import concurrent.futures
@@ -33,7 +33,8 @@ from testing.report import ROOT, Report
 # Names the last commit that clang-tidy has passed. Only --record writes it.
 RECORD = ".lint-passed"
 CPP = (".cpp", ".c", ".h")
-JAVASCRIPT = (".js", ".mjs", ".cjs")
+JAVASCRIPT = (".js", ".mjs", ".cjs", ".ts")
+TYPESCRIPT_PACKAGE = "tools/client/javascript/"
 TOOLS_IN_TESTS = ("tests/history/", "tests/sim/sites/")
 ESLINT = ROOT / "tools/testing/eslint"
 # A file takes about ten seconds of a processor. These limits bound the time of tools/test.
@@ -458,6 +459,19 @@ def eslint(files: Sequence[str]) -> set[Finding]:
             for file in json.loads(output) for each in file["messages"]}
 
 
+def tsc(files: Sequence[str]) -> set[Finding]:
+    """Compiles the whole package. The tests take the result from the cache."""
+    if not files:
+        return set()
+    output = run([sys.executable, ROOT / TYPESCRIPT_PACKAGE / "build.py", "--check"], good=(0, 1))
+    errors = re.findall(r"^(\S+)\((\d+),\d+\): error (TS\d+): (.*)", output, flags=re.M)
+    findings = {Finding(TYPESCRIPT_PACKAGE + path, int(line), check, what)
+                for path, line, check, what in errors}
+    if output and not findings:
+        raise ToolFailure(output)
+    return findings
+
+
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tools/lint.py", description=__doc__, epilog=EPILOG,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -507,13 +521,14 @@ def lint(options: argparse.Namespace) -> int:
     python = [path for path in scripts if is_script(path, ".py", b"python")]
     bash = [path for path in scripts if is_script(path, ".bash", b"bash")]
     javascript = [path for path in scripts if path.endswith(JAVASCRIPT) and (ROOT / path).is_file()]
+    typescript = [path for path in javascript if path.startswith(f"{TYPESCRIPT_PACKAGE}src/")]
     print(f"lint: {len(cpp)} C and C++ files {compared}; {len(python)} Python files", flush=True)
     no_tests = [path for path in python
                 if not path.startswith("tests/") or path.startswith(TOOLS_IN_TESTS)]
     status = max(report("clang-tidy", clang_tidy, cpp),
                  report("includers", compile_errors, unchanged), report("flake8", flake8, python),
                  report("mypy", mypy, no_tests), report("shellcheck", shellcheck, bash),
-                 report("eslint", eslint, javascript))
+                 report("eslint", eslint, javascript), report("tsc", tsc, typescript))
     if options.record and status == 0:
         record_head()
     return status

@@ -135,10 +135,11 @@ def test_defects_in_javascript_are_found(tree: Repository) -> None:
     cache.parent.mkdir()
     cache.symlink_to(npm.CACHE)
     tree.write({"good.mjs": "console.log(process.argv);\n", "page.js": "document.title = proces;\n",
-                "broken.mjs": "let (;\n"})
+                "broken.mjs": "let (;\n", "loose.ts": "export const a: any = 1;\n"})
     assert tree.run("lint", "good.mjs").returncode == 0
     done = tree.run("lint")
-    assert done.returncode == 1 and "eslint: 3 files, 2 findings" in done.stdout
+    assert done.returncode == 1 and "eslint: 4 files, 3 findings" in done.stdout
+    assert "loose.ts:1: @typescript-eslint/no-explicit-any" in done.stdout
     assert "page.js:1: no-undef" in done.stdout and "broken.mjs:1: syntax" in done.stdout
 
 
