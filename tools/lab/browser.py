@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The status page of a router in headless Chromium, which runs in the router's namespace."""
+"""A page in headless Chromium, which runs in a router's namespace. By default its status page."""
 from __future__ import annotations
 
 import contextlib
@@ -18,19 +18,19 @@ URL = "http://127.0.0.1:9747/"
 
 
 @contextlib.contextmanager
-def page_of(router: Router) -> Iterator[webdriver.Chrome]:
+def page_of(router: Router, url: str = URL, *flags: str) -> Iterator[webdriver.Chrome]:
     # pytest also collects the tests of the page where selenium is not installed.
     from selenium import webdriver
     from selenium.webdriver.chrome.service import Service
     options = webdriver.ChromeOptions()
     for flag in ("headless", "disable-gpu", "disable-dev-shm-usage", "no-proxy-server",
-                 "disable-background-networking", "window-size=1400,1500",
+                 "disable-background-networking", "window-size=1400,1500", *flags,
                  *(["no-sandbox"] if os.geteuid() == 0 else [])):
         options.add_argument(f"--{flag}")
     options.ignore_local_proxy_environment_variables()
     service = Service(shutil.which("chromedriver") or "chromedriver")
     with router.namespace.entered(), webdriver.Chrome(service=service, options=options) as page:
-        page.get(URL)
+        page.get(url)
         yield page
 
 
