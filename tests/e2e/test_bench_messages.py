@@ -80,7 +80,8 @@ def test_each_row_counts_every_message_of_both_sides(bench):
         ("many-warm", 40, 1.2), ("many-warm", 40, 1), ("cluster", 5, 2.5), ("cluster-10000", 5, 3),
         ("one-core", 5, 1.4), ("paused", 4 * 20, 50_000), ("overload", 2 * 100, 0.9),
         ("idle", 0, 0.1), ("asyncio", 5, None), ("asyncio-32", 100, None),
-        ("asyncio-stream", 100, None), ("asyncio-1m", 5, None)]
+        ("asyncio-stream", 100, None), ("asyncio-1m", 5, None), ("node", 5, 1.5),
+        ("node-1m", 5, 0.6)]
     for line in only["lines"]:
         assert_complete(line, "nats-server")
 

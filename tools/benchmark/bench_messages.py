@@ -36,7 +36,8 @@ each where they are installed. They have no rows for Python, clusters and idle a
 
 The rows asyncio... compare the Python package with nats.py. Debian has no nats.py, so --nats-py
 names the folder of its source, a clone of nats-io/nats.py. Without it they use a small stand-in,
-say so, and have no goal.
+say so, and have no goal. The rows node... compare the package for JavaScript by UDP with nats.js,
+which npm installs. They warm up until Node.js has compiled both.
 
 With --earlier, the clients of an earlier release take the place of NATS, through the same router.
 Each goal for a ratio is then 1. The row idle has only the present clients.
@@ -234,7 +235,7 @@ def measure_row(options: argparse.Namespace, row: rows.Row, routers: dict[int, s
 
 def chosen_rows(options: argparse.Namespace) -> Iterator[rows.Row]:
     for usual in rows.ROWS:
-        if options.only and usual.name not in options.only:
+        if options.only and usual.name not in options.only or usual.node and options.earlier:
             continue
         row = rows.resized(rows.quick(usual) if options.quick else usual, options.messages,
                            options.requests, options.bytes)

@@ -32,6 +32,7 @@ class Row(NamedTuple):
     send_ms: int = 400
     rate: int = 0  # messages a second; 0: as fast as possible
     python: bool = False
+    node: bool = False  # its clients are node_requests.mjs
     in_flight: int = 1  # requests of one client
     servers: int = 1  # senders use the first one, receivers the last
     one_core: bool = False
@@ -58,12 +59,14 @@ class Row(NamedTuple):
                                          for line in self.lines))
 
     def applies_to(self, system: str) -> bool:
-        return system == "nats" or not (self.python or self.idle or self.servers > 1)
+        return system == "nats" or not (self.python or self.node or self.idle or self.servers > 1)
 
     def nats_ways(self, nats_py: pathlib.Path | None) -> dict[str, tuple[str, ...]]:
         """The options of the clients, by a name. All are measured, and the best one counts."""
         if self.python:
             return {NATS_PY: (f"nats_py={nats_py}",)} if nats_py else {STAND_IN: ()}
+        if self.node:
+            return {"nats.js": ()}
         ways: dict[str, tuple[str, ...]] = {"asynchronous": (), "synchronous": ("synchronous=1",)}
         if self.idle or self.pause_ms:  # long rows, in which the way hardly matters
             return {"synchronous": ways["synchronous"]}
@@ -144,6 +147,10 @@ ROWS = (
         False, python=True),
     Row("asyncio-1m", (Line("Python, 1 MiB each way", "median_us", 2),), True, size=KIB * KIB,
         python=True),
+    Row("node", (Line("Node.js, request and reply", "median_us", 1.5),), True, warm_ms=3_000,
+        node=True),
+    Row("node-1m", (Line("Node.js, 1 MiB each way", "median_us", 0.6),), True, size=KIB * KIB,
+        warm_ms=1_000, node=True),
 )
 
 

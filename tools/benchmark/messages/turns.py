@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from benchmark.clients.programs import Libraries
+from benchmark.messages.node import node_clients
 from benchmark.messages.rows import Row
 from benchmark.messages.servers import HOST, Server
 from lab.clock import REAL_CLOCK
@@ -105,7 +106,8 @@ class Runner(NamedTuple):
     @contextlib.contextmanager
     def clients(self, row: Row, role: str, **keys: object) -> Iterator[Clients]:
         server = self.server
-        program = ([sys.executable, "-B", str(TOOLS / "benchmark/asyncio_requests.py")]
+        program = (node_clients() if row.node else
+                   [sys.executable, "-B", str(TOOLS / "benchmark/asyncio_requests.py")]
                    if row.python else [str(self.load)])
         keys |= {"host": HOST, "to": row.to, "bytes": row.size, "least_bytes": row.least_size,
                  "port": server.senders_port if role in ("ask", "send") else server.receivers_port,
