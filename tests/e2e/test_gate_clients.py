@@ -350,7 +350,7 @@ def test_a_connection_that_falls_silent_is_replaced(host):
 @pytest.mark.timed
 def test_the_thread_of_the_library_connects_again_for_a_busy_program(host):
     gate = host.gate()
-    host.start_python("import time\nwith posthaste.blocking.Agent(sys.argv[1]): time.sleep(99)",
+    host.start_python("with posthaste.blocking.Agent(sys.argv[1]): os.read(os.pipe()[0], 1)",
                       gate.url)
     for _ in range(5):
         gate.await_line("^agent ")

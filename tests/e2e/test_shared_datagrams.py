@@ -7,10 +7,10 @@ import pytest
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client
 from lab.namespaces import wait_until
-from lab.socket_routers import put_on_sockets
 from lab.timing import HANG_SECONDS
 from test_socket_port import (
-    LOOPBACK, PYTHON, datagrams, on_loopback, payloads_at, registered, send_train)
+    LOOPBACK, PYTHON, datagrams, on_loopback, payloads_at, registered, send_train,
+    start_beside_an_appliance)
 
 OFFERS, ANSWERS_OFFER, SHARED, HEARTBEAT = 512, 2, 4, 17
 PAYLOADS = [bytes([number + 1]) * (37 * number % 200) for number in range(40)]
@@ -110,12 +110,7 @@ def test_a_port_that_is_no_socket_does_not_agree(network):
 
 def test_routers_on_sockets_share_datagrams_but_not_with_an_appliance(lab):
     cluster = Cluster(lab, 3, {"profile": "lan"})
-    put_on_sockets(cluster, 2)
-    put_on_sockets(cluster, 3)
-    cluster.start()
-    agents = {number: cluster.agent(number) for number in cluster.routers}
-    for number, agent in agents.items():
-        cluster.await_route(agent.id, number)
+    agents = start_beside_an_appliance(cluster)
 
     def sent_to(number):
         before = udp_datagrams_in(cluster.spaces[2])

@@ -275,6 +275,17 @@ def test_an_error_finds_a_router_with_another_udp_port(lab):
     assert [router.drops("unknown_agent") for router in lab.routers] == [0, 1]
 
 
+def start_beside_an_appliance(cluster):
+    """Routers 2 and 3 are on sockets. Returns an agent of each router."""
+    put_on_sockets(cluster, 2)
+    put_on_sockets(cluster, 3)
+    cluster.start()
+    agents = {number: cluster.agent(number) for number in cluster.routers}
+    for number, agent in agents.items():
+        cluster.await_route(agent.id, number)
+    return agents
+
+
 @pytest.mark.parametrize("appliance", [
     "of today", pytest.param("of the earlier release", marks=pytest.mark.slow)])
 def test_socket_routers_form_a_cluster_with_an_appliance(lab, appliance, request):
@@ -282,12 +293,7 @@ def test_socket_routers_form_a_cluster_with_an_appliance(lab, appliance, request
     if appliance != "of today":
         earlier = request.getfixturevalue("earlier_build")
         cluster.routers[1].binary = earlier / "controlplane/posthaste"
-    put_on_sockets(cluster, 2)
-    put_on_sockets(cluster, 3)
-    cluster.start()
-    agents = {number: cluster.agent(number) for number in cluster.routers}
-    for number, agent in agents.items():
-        cluster.await_route(agent.id, number)
+    agents = start_beside_an_appliance(cluster)
     payloads = [bytes([number]) * 1000 for number in range(40)]
     for to in (1, 3):
         send_train(agents[2], datagrams(agents[2], agents[to], payloads))
