@@ -61,7 +61,7 @@ def assert_complete(line, *systems):
         side = line[system]
         assert side["expected"] == line["posthaste"]["expected"], line
         assert not any(side[name] for name in FAULTS), line
-        assert side["median"] > 0 or line["row"] == "idle", line
+        assert side["median"] > 0 or line["row"].endswith("idle"), line
 
 
 @pytest.mark.slow
@@ -79,11 +79,14 @@ def test_each_row_counts_every_message_of_both_sides(bench):
         ("one-way", 100, 1.2), *[("rate-1000", 5, None)] * 2, *[("rate-10000", 5, None)] * 4,
         ("many-warm", 40, 1.2), ("many-warm", 40, 1), ("cluster", 5, 2.5), ("cluster-10000", 5, 3),
         ("one-core", 5, 1.4), ("paused", 4 * 20, 50_000), ("overload", 2 * 100, 0.9),
-        ("idle", 0, 0.1), ("asyncio", 5, None), ("asyncio-32", 100, None),
+        ("idle", 0, 0.1), ("gate", 5, 0.8), ("gate-1m", 5, 0.8), ("gate-asyncio", 5, None),
+        ("gate-asyncio-1m", 5, None), ("gate-idle", 0, 50_000), ("gate-idle", 0, 0.1),
+        ("gate-killed", 100, 2_500_000), ("router-killed", 100, 2_500_000),
+        ("asyncio", 5, None), ("asyncio-32", 100, None),
         ("asyncio-stream", 100, None), ("asyncio-1m", 5, None), ("node", 5, 1.5),
         ("node-1m", 5, 0.6)]
     for line in only["lines"]:
-        assert_complete(line, "nats-server")
+        assert_complete(line, *([] if line["row"].endswith("-killed") else ["nats-server"]))
 
 
 @pytest.mark.slow

@@ -15,8 +15,10 @@ import functools
 import importlib
 import itertools
 import json
+import logging
 import random
 import resource
+import ssl
 import sys
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
@@ -98,7 +100,11 @@ class StandIn:
 @contextlib.asynccontextmanager
 async def stand_in(keys: Keys, serves: bool, take: Take | None) -> AsyncIterator[Client]:
     name = keys["name"]
-    nats = StandIn(*await asyncio.open_connection(keys["host"], int(keys["port"])))
+    host = keys["host"].removeprefix("tls://")
+    nats = StandIn(*await asyncio.open_connection(host, int(keys["port"])))
+    if host != keys["host"]:
+        await nats.reader.readline()  # INFO comes before the handshake
+        await nats.writer.start_tls(ssl.create_default_context(), server_hostname=host)
     await nats.subscribe(name if serves else "inbox.*")
     tasks = [asyncio.ensure_future(each) for each in (nats.read(), nats.serve(take))]
     yield Client(functools.partial(nats.request, name), functools.partial(nats.send, name),
@@ -117,7 +123,8 @@ async def nats_py(keys: Keys, serves: bool, take: Take | None) -> AsyncIterator[
 
     name = keys["name"]
     sys.path.insert(0, keys["nats_py"])
-    nats = await importlib.import_module("nats").connect(f"nats://{keys['host']}:{keys['port']}",
+    logging.getLogger("asyncio").setLevel(logging.ERROR)  # Python 3.11 warns when its TLS closes
+    nats = await importlib.import_module("nats").connect(f"{keys['host']}:{keys['port']}",
                                                          allow_reconnect=False)
     if serves:
         await nats.subscribe(name, "providers", echo if take is None else sink,

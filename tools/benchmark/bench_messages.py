@@ -22,6 +22,16 @@ Processor time is that of all processes, with the load's own. Four rows have mor
   idle        The agents settle for 10 s, and are measured for 10 s, which covers their heartbeats.
               They are in event loops. There is one turn. libnats needs 20 000 threads.
 
+In the rows gate... and ...-killed, caller and provider use TLS and verify the server: wss:// to a
+posthaste-gate before the router, and tls:// to nats-server. Processor time is that of gate and
+router. The gate asks for socket buffers of 4 MiB, whatever --buffers says.
+
+  gate-idle   As idle, with a connection for each agent. Its figures are of the gate alone. Memory
+              is the growth of the resident set, without the kernel's memory for sockets.
+  ...-killed  The gate or the router gets SIGKILL after the warm-up, and is started again at once.
+              Requests go on at their rate, and each may take 20 s. NATS has no such rows.
+              A request that may have arrived waits until the router has run for 2.5 s.
+
 Each message has a number, and a length and contents that depend on it. Receivers compare every
 byte. A cell names lost, repeated and damaged messages and failed calls, summed over its turns. Any
 of them on Posthaste's side makes the row `missed`. A damaged message also gives exit status 1.
@@ -32,7 +42,7 @@ Streams are buffered, and end with a flush. Subscriptions have no pending limits
 turns measure several ways to use libnats. For each line, the best way has the further turns.
 
 Valkey or Redis (publish and subscribe, with hiredis) and ZeroMQ (through zmq_proxy) get a column
-each where they are installed. They have no rows for Python, clusters and idle agents.
+each where they are installed. They have no rows for Python, TLS, clusters and idle agents.
 
 The rows asyncio... compare the Python package with nats.py. Debian has no nats.py, so --nats-py
 names the folder of its source, a clone of nats-io/nats.py. Without it they use a small stand-in,
@@ -40,12 +50,12 @@ say so, and have no goal. The rows node... compare the package for JavaScript by
 which npm installs. They warm up until Node.js has compiled both.
 
 With --earlier, the clients of an earlier release take the place of NATS, through the same router.
-Each goal for a ratio is then 1. The row idle has only the present clients.
+Each goal for a ratio is then 1. The row idle and those with TLS have only the present clients.
 
 POSTHASTE_SOCKET_BUFFER sets the buffers of the router and its clients. TCP sizes its buffers
-itself, so both tables have the same turns of the other systems. Rows at a fixed rate, and idle, are
-only in the first table. If net.core.rmem_max or wmem_max is below 4 MiB, the heading has the size
-that the machine allows.
+itself, so both tables have the same turns of the other systems. Rows at a fixed rate or with TLS,
+and idle, are only in the first table. If net.core.rmem_max or wmem_max is below 4 MiB, the heading
+has the size that the machine allows.
 
 In JSON, `tables` has each line with its turns, losses, processor times and the way of NATS. `goal`
 is for the ratio, and `bound` for Posthaste's figure. `versions` has those of the other systems.
@@ -249,17 +259,20 @@ def measure(options: argparse.Namespace, systems: dict[str, rivals.Rival],
     """Routers take long to start, so rows share them where they can."""
     buffers = buffers_of(options.buffers, servers.buffer_limit())
     tables: Tables = collections.defaultdict(list)
-    for (count, one_core, idle), group in itertools.groupby(
-            chosen_rows(options), lambda row: (row.servers, row.one_core, row.idle)):
+    for (count, one_core, idle, tls), group in itertools.groupby(
+            chosen_rows(options), lambda row: (row.servers, row.one_core, row.idle, row.tls)):
         with on_cores(one_core), Laboratory(options.build) as lab:
             routers = {buffer: servers.start_routers(lab, options.router, buffer, count)
-                       for buffer in buffers[:1 if idle else None]}
+                       for buffer in buffers[:1 if idle or tls else None]}
             for row in group:
                 with Laboratory(options.build) as of_row:
                     others = {name: (system.load, system.start(of_row, row))
                               for name, system in systems.items() if row.applies_to(name)}
                     ours = {buffers[0]: routers[buffers[0]]} if row.rate else routers
-                    lines = measure_row(options, row, ours, others, None if idle else earlier)
+                    if tls:
+                        ours = {buffers[0]: servers.start_gate(of_row, routers[buffers[0]], row)}
+                    lines = measure_row(options, row, ours, others,
+                                        None if idle or tls else earlier)
                 for buffer in lines:
                     tables[buffer] += lines[buffer]
     return tables

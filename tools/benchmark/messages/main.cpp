@@ -34,7 +34,8 @@ Each client has a thread, and an agent or a connection. The result is a line of 
 input, which says how many messages each receiver should get, and with a rate also the sender's
 began_ns. `idle` is like `answer`, but its clients share an event loop, and get no message.
 
-  host=, port=        of the server (127.0.0.1, the library's default)
+  host=, port=        of the server (127.0.0.1, the library's default); for TLS the host
+                      is wss://HOST:PORT or tls://HOST, and SSL_CERT_FILE names the authority
   to=                 agent, capability or all (capability)
   name=               the receivers' name (bench/load)
   clients=, bytes=    (1, 100); `send`, and `ask` with rate= or in_flight=, have one client
@@ -44,7 +45,7 @@ began_ns. `idle` is like `answer`, but its clients share an event loop, and get 
   warm_ms=            it sends so much longer, and the messages of that time are not timed
   rate=               messages a second; their times count from when they were planned
   in_flight=          requests that are on their way at once (1)
-  stop_at=            `receive` stops by SIGSTOP at the message with this number
+  stop_at=            `receive`, or `ask` with rate=, stops by SIGSTOP at this message number
   patience_ms=        a client waits so long for the next missing message (2000)
   synchronous=1       libnats: synchronous subscriptions
   buffered_requests=1 libnats: `ask` without SendAsap

@@ -85,10 +85,13 @@ class NatsClient final : public Client {
   private:
     void connect() {
         const std::size_t port = settings_.port == 0 ? kNatsPort : settings_.port;
-        const std::string url = "nats://" + settings_.host + ":" + std::to_string(port);
+        const std::string url = settings_.host + ":" + std::to_string(port);
         natsOptions* options = nullptr;
         require(natsOptions_Create(&options));
         require(natsOptions_SetURL(options, url.c_str()));
+        if (url.starts_with("tls://")) {
+            require(natsOptions_SetSecure(options, true));
+        }
         require(natsOptions_SetTimeout(options, kTimeoutMs));
         require(natsOptions_SetAllowReconnect(options, false));
         if (settings_.io_buffer != 0) {

@@ -39,6 +39,8 @@ class Row(NamedTuple):
     pause_ms: int = 0  # for which one of the receivers is stopped
     overload: float = 0  # after the usual load, so many times its rate are offered
     idle: bool = False  # there is no sender; warm_ms and send_ms pass all the same
+    tls: bool = False  # on the connections of all clients; Posthaste's go through a gate
+    kills: str = ""  # "gate" or "router", after the warm-up; it is started again at once
 
     @property
     def copies(self) -> int:
@@ -59,6 +61,8 @@ class Row(NamedTuple):
                                          for line in self.lines))
 
     def applies_to(self, system: str) -> bool:
+        if self.tls:
+            return system == "nats" and not self.kills
         return system == "nats" or not (self.python or self.node or self.idle or self.servers > 1)
 
     def nats_ways(self, nats_py: pathlib.Path | None) -> dict[str, tuple[str, ...]]:
@@ -140,6 +144,22 @@ ROWS = (
     Row("idle", (Line("{receivers} idle agents, the server's share of a core", "core_share",
                       bound=0.1),),
         True, receivers=10_000, warm_ms=10_000, send_ms=10_000, idle=True),
+    Row("gate", (Line("TLS, request and reply, {size} bytes", "median_us", 0.8),), True, tls=True),
+    Row("gate-1m", (Line("TLS, 1 MiB each way", "median_us", 0.8),), True, size=KIB * KIB,
+        tls=True),
+    Row("gate-asyncio", (Line("TLS, Python, request and reply", "median_us", 1),), True,
+        python=True, tls=True),
+    Row("gate-asyncio-1m", (Line("TLS, Python, 1 MiB each way", "median_us", 1),), True,
+        size=KIB * KIB, python=True, tls=True),
+    Row("gate-idle", (
+        Line("TLS, {receivers} idle agents, the gate's memory for each", "bytes_each",
+             bound=50_000),
+        Line("TLS, {receivers} idle agents, the gate's share of a core", "core_share", bound=0.1)),
+        True, receivers=8_000, warm_ms=10_000, send_ms=10_000, idle=True, tls=True),
+    *(Row(f"{killed}-killed", (Line(f"TLS, {killed} killed at {{rate}} requests a second, longest "
+                                    "wait", "longest_us", bound=2_500_000),),
+          True, warm_ms=500, send_ms=3_000, rate=1_000, tls=True, kills=killed)
+      for killed in ("gate", "router")),
     Row("asyncio", (Line("Python, request and reply", "median_us", 2.5),), True, python=True),
     Row("asyncio-32", (Line("Python, {in_flight} requests in flight", "per_second", 2),), True,
         python=True, in_flight=32),
@@ -156,7 +176,8 @@ ROWS = (
 
 def quick(row: Row) -> Row:
     """The row with tiny counts."""
-    count = 5 if row.requests and row.in_flight == 1 else 20 if row.to == "all" else 100
+    is_slow = row.requests and row.in_flight == 1 and not row.kills
+    count = 5 if is_slow else 20 if row.to == "all" else 100
     return row._replace(senders=min(row.senders, 8), receivers=min(row.receivers, 16),
                         messages=count, warm_ms=0, send_ms=50, pause_ms=min(row.pause_ms, 50))
 

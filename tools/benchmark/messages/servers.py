@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import http.client
 import pathlib
 import re
+import resource
 import socket
+import tempfile
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from benchmark.messages.rows import Row
+from lab.gate import Authority, Certificate, Gate
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
 from lab.router import DRAIN_MS, Router, ini_text
@@ -36,10 +40,17 @@ class Server(NamedTuple):
     environment: dict[str, str] = {}  # of its clients
     # Waits until senders can reach so many providers of this name.
     await_receivers: Callable[[str, int], object] = lambda name, count: None
+    host: str = HOST  # a URL, if there is TLS
+    # Sends SIGKILL, calls its argument, and starts the process again.
+    restart: Callable[[Callable[[], object]], object] = lambda meanwhile: None
 
     def processor_us(self) -> float:
         return sum(int(path.read_text().split()[0]) for pid in self.pids for path in
                    pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e3
+
+    def resident_bytes(self) -> int:
+        return sum(int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1])
+                   for pid in self.pids) * resource.getpagesize()
 
 
 def buffer_limit() -> int:
@@ -99,11 +110,42 @@ def start_routers(lab: Laboratory, binary: pathlib.Path, buffer: int, count: int
         wait_until(lambda: all(knows(router, name, providers) for router in routers), 20.0,
                    f"the workers know {providers} providers")
 
+    def restart(meanwhile: Callable[[], object]) -> None:
+        routers[0].kill()
+        meanwhile()
+        routers[0].start()
+
     wait_until(lambda: all([peer["path"] for peer in router.command("show", "routers")] ==
                            ["up"] * (count - 1) for router in routers), 20.0,
                "the paths between the routers are up")
     return Server("posthaste", edge[0], edge[-1], [router.launched().pid for router in routers],
-                  environment, await_receivers)
+                  environment, await_receivers, restart=restart)
+
+
+def new_certificate(lab: Laboratory) -> tuple[Certificate, dict[str, str]]:
+    """For a server on loopback, and the environment in which its clients verify it."""
+    authority = Authority(pathlib.Path(tempfile.mkdtemp(dir=lab.folder)))
+    return authority.issue(), {"SSL_CERT_FILE": str(authority.file), "NO_PROXY": HOST,
+                               "no_proxy": HOST}
+
+
+def start_gate(lab: Laboratory, router: Server, row: Row) -> Server:
+    certificate, environment = new_certificate(lab)
+    port, = free_ports(1)
+    start = functools.partial(Gate, lab, "--router", f"{HOST}:{router.senders_port}", "--http",
+                              f"{HOST}:0", certificate=certificate, port=port)
+    gate = start()
+
+    def restart(meanwhile: Callable[[], object]) -> None:
+        nonlocal gate
+        gate.kill()
+        meanwhile()
+        gate = start()
+
+    pids = [] if row.kills else [gate.process.pid, *([] if row.idle else router.pids)]
+    return Server("posthaste", port, port, pids, router.environment | environment,
+                  router.await_receivers, gate.url,
+                  restart if row.kills == "gate" else router.restart)
 
 
 def start_program(lab: Laboratory, command: list[Any], ready: str) -> tuple[re.Match[str], int]:
@@ -129,6 +171,11 @@ def start_nats(lab: Laboratory, command: list[Any]) -> tuple[int, int]:
 def start_nats_servers(program: pathlib.Path, lab: Laboratory, row: Row) -> Server:
     settings = lab.folder / "nats-server.conf"
     settings.write_text(NATS_SETTINGS)
+    if row.tls:
+        certificate, environment = new_certificate(lab)
+        port, pid = start_nats(lab, [program, "--config", settings, "--tls", "--tlscert",
+                                     certificate.file, "--tlskey", certificate.key])
+        return Server("nats", port, port, [pid], environment, host=f"tls://{HOST}")
     if row.servers == 1:
         port, pid = start_nats(lab, [program, "--config", settings])
         return Server("nats", port, port, [pid])

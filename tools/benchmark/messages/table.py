@@ -11,6 +11,7 @@ from benchmark.messages.turns import FAULTS, Turn
 
 TIMES = ((1e3, " ms"), (1, " us"))
 UNITS = {"per_second": ((1e6, " M/s"), (1e3, " k/s"), (1, " /s")),
+         "bytes_each": ((1e3, " kB"),),
          "of_highest": ((0.01, " %"),), "core_share": ((0.01, " %"),)}  # the others are times
 HIGHER_IS_BETTER = ("per_second", "of_highest")
 

@@ -17,11 +17,12 @@ from typing import NamedTuple
 from benchmark.clients.programs import Libraries
 from benchmark.messages.node import node_clients
 from benchmark.messages.rows import Row
-from benchmark.messages.servers import HOST, Server
+from benchmark.messages.servers import Server
 from lab.clock import REAL_CLOCK
 
 TOOLS = pathlib.Path(__file__).resolve().parents[2]
 WAIT_SECONDS = 120
+REQUEST_TIMEOUT_MS = 20_000  # of message-load
 FAULTS = ("lost", "damaged", "repeated", "errors")
 NUMBERS = itertools.count()  # each turn has a name of its own for its receivers
 IDLE_IN_A_PROCESS = 200  # an agent has several descriptors, and a process may be limited to 1 024
@@ -44,6 +45,7 @@ class Turn(NamedTuple):
     sleeps: float = 0  # of the clients' threads, for each message that arrived
     of_highest: float = 0  # under overload: per_second, divided by the rate before
     core_share: float = 0  # of the server, with idle clients
+    bytes_each: float = 0  # by which an idle client has raised the server's resident memory
 
     @property
     def processor_us(self) -> float:
@@ -55,7 +57,7 @@ class Turn(NamedTuple):
 
     def text(self) -> str:
         if self.core_share:
-            return f"the server has {self.core_share:.4f} of a core"
+            return f"the server has {self.core_share:.4f} of a core; {self.bytes_each:.0f} B each"
         times = (f"median {self.median_us:.1f} us, p99 {self.p99_us:.0f} us, "
                  f"longest {self.longest_us:.0f} us, ")
         share = f"{self.of_highest:.2f} of the highest rate, " if self.of_highest else ""
@@ -88,11 +90,12 @@ class Clients:
     def result(self) -> dict[str, int]:
         return dict(json.loads(self.line()))
 
-    def hold(self, milliseconds: int) -> None:
-        """Waits until the process has stopped itself, and lets it go on after that time."""
+    def await_stop(self) -> None:
+        """Waits until the process has stopped itself."""
         REAL_CLOCK.wait_until(lambda: os.waitid(os.P_PID, self.pid, os.WSTOPPED | os.WNOHANG),
                               what=f"{self.what}: the pause")
-        REAL_CLOCK.let_pass(milliseconds / 1000)
+
+    def go_on(self) -> None:
         os.kill(self.pid, signal.SIGCONT)
 
 
@@ -109,11 +112,12 @@ class Runner(NamedTuple):
         program = (node_clients() if row.node else
                    [sys.executable, "-B", str(TOOLS / "benchmark/asyncio_requests.py")]
                    if row.python else [str(self.load)])
-        keys |= {"host": HOST, "to": row.to, "bytes": row.size, "least_bytes": row.least_size,
+        keys |= {"host": server.host, "to": row.to, "bytes": row.size,
+                 "least_bytes": row.least_size,
                  "port": server.senders_port if role in ("ask", "send") else server.receivers_port,
                  "receivers": row.receivers, "rate": row.rate, "in_flight": row.in_flight,
                  "count": row.messages, "warm_ms": row.warm_ms, "send_ms": row.send_ms,
-                 "patience_ms": self.patience_ms}
+                 "patience_ms": max(self.patience_ms, REQUEST_TIMEOUT_MS if row.kills else 0)}
         command = [*program, server.library, role,
                    *(f"{key}={value}" for key, value in keys.items()), *self.options]
         environment = {**os.environ, **server.environment, **self.libraries.environment()}
@@ -144,15 +148,21 @@ class Runner(NamedTuple):
 
             running = row.receivers - (row.pause_ms != 0)
             receivers = [start(receives, name=name, clients=running)]
+            after_warm_up = row.rate * row.warm_ms // 1000 + 1
             if row.pause_ms:
-                receivers.append(start(receives, name=name,
-                                       stop_at=row.rate * row.warm_ms // 1000 + 1))
+                receivers.append(start(receives, name=name, stop_at=after_warm_up))
             address, *_ = [each.line() for each in receivers]
             self.server.await_receivers(name, 0 if row.to == "agent" else row.receivers)
             server_us = -self.server.processor_us()
-            senders = start(sends, name=address, clients=row.senders)
+            senders = start(sends, name=address, clients=row.senders,
+                            stop_at=after_warm_up if row.kills else 0)
             if row.pause_ms:
-                receivers[1].hold(row.pause_ms)
+                receivers[1].await_stop()
+                REAL_CLOCK.let_pass(row.pause_ms / 1000)
+                receivers[1].go_on()
+            if row.kills:
+                senders.await_stop()
+                self.server.restart(senders.go_on)
             there = senders.result()
             for each in receivers:
                 each.say(f"{there['sent']} {there['began_ns']}" if row.rate else there["sent"])
@@ -166,6 +176,7 @@ class Runner(NamedTuple):
 
     def idle(self, row: Row) -> Turn:
         name = f"bench/load{next(NUMBERS)}"
+        before = self.server.resident_bytes()
         with contextlib.ExitStack() as stack:
             for first in range(0, row.receivers, IDLE_IN_A_PROCESS):
                 count = min(IDLE_IN_A_PROCESS, row.receivers - first)
@@ -177,8 +188,9 @@ class Runner(NamedTuple):
             began, server_us = REAL_CLOCK.now(), self.server.processor_us()
             REAL_CLOCK.let_pass(row.send_ms / 1000)
             share = (self.server.processor_us() - server_us) / 1e6 / (REAL_CLOCK.now() - began)
+            grown = self.server.resident_bytes() - before
             self.server.await_receivers(name, row.receivers)  # none has lost its registration
-        return Turn(core_share=share)
+        return Turn(core_share=share, bytes_each=grown / row.receivers)
 
 
 def turn_of(row: Row, senders: dict[str, int], receivers: dict[str, int], server_us: float) -> Turn:
