@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Cores against each other, in virtual time. POSTHASTE_HISTORIES=1000 runs more histories, and
 POSTHASTE_FIRST_SEED others."""
+import contextlib
 import itertools
 import math
 
@@ -13,6 +14,7 @@ from clients.gates import GatedHistory
 from clients.history import History
 from clients.mixes import ALONE_AND_MIXED, HISTORIES, PAIRS, cores_for, seeds_in_parts
 from clients.processes import World
+from clients.routers import SETTLE_SECONDS
 
 MIB = 2**20
 
@@ -315,6 +317,14 @@ def test_calls_outlast_the_crash_of_all_routers(scenes):
         scene.clock.run(0.1)
     scene.settle()
     assert all(call.outcome == "ok" and len(call.begun) == 1 for call in calls)
+
+
+@pytest.mark.parametrize("down", [0.1, 0.35, 0.6, 0.85])
+def test_a_request_that_was_lost_with_its_router_goes_on_when_that_has_settled(cores, down):
+    with contextlib.closing(Scene(cores, ("c", "c")).begin()) as scene:
+        scene.cluster.crash(0)
+        scene.clock.after(down, scene.cluster.restart, 0)
+        assert scene.seconds() < down + SETTLE_SECONDS + 0.3
 
 
 def test_work_that_nobody_waits_for_is_not_begun(scenes):

@@ -13,6 +13,8 @@ static const uint64_t kSlack = 50 * MS; /* by which the query may be slower than
 static const uint64_t kSilent = 100 * MS; /* less than any lease */
 static const uint64_t kNews = 2000 * MS;  /* until all routers have heard of a registration */
 
+static const uint64_t kSettling = 150 * MS; /* between two searches while the router settles */
+
 static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate, uint8_t flags) {
     assert(delivery->search.running == NULL && delivery->path != NULL);
     struct search* const search = malloc(sizeof *search);
@@ -227,6 +229,7 @@ void searches_listed(ph_core* core, struct link* searches, const struct listing*
             (search->flags != 0 && has_vanished(search->delivery, listing))) {
             if (listing->unsettled) {
                 search->delivery->search.scope = ASK_ALL;
+                delivery_repeat_within(core, search->delivery, kSettling);
             }
             search_end(core, search);
         } else {

@@ -483,6 +483,10 @@ void delivery_back_off(ph_core* core, struct delivery* delivery, enum delivery_s
     wait_again(core, delivery, kBackOffFirst, kBackOffMax);
 }
 
+static uint64_t least_repeat_wait(const struct path* path) {
+    return path->delivery_count * 1000 * MS / REPEATS_PER_SECOND;
+}
+
 void delivery_repeat(ph_core* core,
                      struct delivery* delivery,
                      enum delivery_state state,
@@ -492,9 +496,18 @@ void delivery_repeat(ph_core* core,
     if (at_once && may_repeat(delivery) && !core->out.blocked) {
         send_frame(core, delivery, 0);
     }
-    const uint64_t crowded = path->delivery_count * 1000 * MS / REPEATS_PER_SECOND;
-    const uint64_t longest = path->retried == delivery ? kBackOffMax : latest(kTimeoutMax, crowded);
+    const uint64_t longest =
+        path->retried == delivery ? kBackOffMax : latest(kTimeoutMax, least_repeat_wait(path));
     wait_again(core, delivery, path_timeout(core, path), longest);
+}
+
+void delivery_repeat_within(ph_core* core, struct delivery* delivery, uint64_t wait) {
+    if (delivery->state == REPEATING) {
+        const struct path* const path = delivery->path;
+        wait = latest(wait, latest(path_timeout(core, path), least_repeat_wait(path)));
+        delivery->retry.at = earlier(delivery->retry.at, core->now + wait);
+        delivery_set_timer(core, delivery);
+    }
 }
 
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first) {

@@ -162,6 +162,8 @@ void delivery_repeat(ph_core* core,
                      struct delivery* delivery,
                      enum delivery_state state,
                      bool at_once);
+/* Shortens the wait for such a repetition, as far as the path allows. */
+void delivery_repeat_within(ph_core* core, struct delivery* delivery, uint64_t wait);
 /* Sends the first frame again, within the window. */
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first);
 /* The three steps of serving a path. The first finds losses. False: the agent pauses. */
