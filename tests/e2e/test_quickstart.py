@@ -15,6 +15,7 @@ TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools/lab/quickstart_lab.p
 STATE = pathlib.Path("/run/posthaste-quickstart.json")
 BRIEFLY = ("--seconds", 0.1)
 ROUTER, CTL, LINK = "controlplane/posthaste", "tools/posthastectl", "tools/link/posthaste-link"
+GATE = "tools/gate/posthaste-gate"
 
 
 def assert_shows_the_appliance(output):
@@ -28,8 +29,8 @@ def assert_shows_the_appliance(output):
     (True, [], {ROUTER}, "quickstart_lab.py"),
     (False, ["--keep"], {ROUTER, CTL}, "quickstart_listen.py"),
     (True, ["--keep"], {ROUTER, CTL}, "quickstart_lab.py"),
-    (False, ["--listen"], {ROUTER, CTL, LINK}, "quickstart_listen.py"),
-    (True, ["--listen"], {ROUTER, CTL, LINK}, "quickstart_listen.py")])
+    (False, ["--listen"], {ROUTER, CTL, LINK, GATE}, "quickstart_listen.py"),
+    (True, ["--listen"], {ROUTER, CTL, LINK, GATE}, "quickstart_listen.py")])
 @pytest.mark.real_root
 def test_each_mode_builds_only_its_programs(lab, has_sudo, words, programs, script):
     tools = lab.folder / "tools"

@@ -7,10 +7,10 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "agent.h"
 #include "frames/cutting.h"
 #include "protocol/redial.h"
 #include "protocol/transport/trains.h"
-#include "agent.h"
 
 enum {
     GATE_MESSAGE_MAX = 128 << 10,
