@@ -37,10 +37,18 @@ WireHeader* header_of(const iovec& payload) noexcept {
                                                  : nullptr;
 }
 
+// The link finds a narrow path by short packets that arrive beside long ones that do not.
+bool is_of_link(const WireHeader& header) noexcept {
+    constexpr std::uint8_t kProxy = 0x0e;
+    return (header.performative == kProxy || header.performative == routing::kInform) &&
+           header.flags == (routing::flag::extended | routing::flag::want_error |
+                            (header.flags & routing::flag::relayed));
+}
+
 // Probes and path tests try the size of a path, and a frame on a detour does not tell its length.
 bool may_share(const WireHeader* header) noexcept {
     return header != nullptr && static_cast<Type>(header->type) == Type::message &&
-           (header->flags & routing::flag::probe) == 0;
+           (header->flags & routing::flag::probe) == 0 && !is_of_link(*header);
 }
 
 template <typename T>

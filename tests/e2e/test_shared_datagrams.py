@@ -128,3 +128,17 @@ def test_the_library_shares_datagrams_for_requests_of_mixed_lengths(lab):
     space.run(*PYTHON, BURST, "127.0.0.1")
     assert udp_datagrams_in(space) - before < 2_000  # for 8 000 frames
     assert router.drops() == {}
+
+
+def test_packets_of_the_link_share_no_datagram(lab):
+    """A short one must arrive where a long one does not."""
+    space, router = on_loopback(lab)
+    sender, receiver = (registered(lab, space, "127.0.0.1") for _ in range(2))
+    assert beat(receiver, OFFERS) == ANSWERS_OFFER | SHARED
+    frames = [client.Message(receiver.id, sender.id, bytes(size), performative=0x0e, flags=0x101)
+              for size in (10, 10, 1_400, 10, 10)]
+    router.signal(signal.SIGSTOP)
+    for frame in frames:
+        sender.send_datagram(frame.encode())
+    router.signal(signal.SIGCONT)
+    assert [len(next_datagram(receiver)) for _ in frames] == [74, 74, 1_464, 74, 74]

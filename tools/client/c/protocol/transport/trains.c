@@ -16,6 +16,12 @@ static bool may_share(const uint8_t* datagram) {
     return datagram[3] == TYPE_MESSAGE && (read16(datagram + 8) & PROBE) == 0;
 }
 
+/* The link finds a narrow path by short packets that arrive beside long ones that do not. */
+static bool is_of_link(const uint8_t* datagram) {
+    return (datagram[4] == PROXY || datagram[4] == INFORM) &&
+           read16(datagram + 8) == (EXTENDED | WANT_ERROR);
+}
+
 static bool is_allowed(const struct train* train, enum sharing sharing, bool has_gso) {
     const size_t saved = (size_t)(train->frames - train->datagrams) * OUTER_BYTES;
     const size_t little = sharing != NO_SHARING ? train->bytes / PADDING_SHARE + saved : 0;
@@ -26,6 +32,7 @@ static bool is_allowed(const struct train* train, enum sharing sharing, bool has
 
 enum train_place train_add(
     struct train* train, const uint8_t* frame, size_t bytes, enum sharing sharing, bool has_gso) {
+    sharing = is_of_link(frame) || is_of_link(train->first) ? NO_SHARING : sharing;
     const bool joins = sharing != NO_SHARING && train->last + bytes <= train->room;
     const size_t last = joins ? train->last + bytes : bytes;
     const struct train grown = {.first = train->first,
