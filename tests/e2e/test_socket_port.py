@@ -312,8 +312,9 @@ def test_idle_workers_on_one_core_yield_to_each_other(lab):
                         lab.namespace("r"), idle_sleep_us=0).start()
 
     def turns_are_short():
-        """A time slice of the kernel lasts about a millisecond, or longer."""
+        """A time slice of the kernel lasts about a millisecond, or longer. Beside other programs,
+        each turn waits for such a slice."""
         times = [[*map(int, each.read_text().split())] for each in
                  pathlib.Path(f"/proc/{router.process.pid}/task").glob("*/schedstat")]
-        return any(turns > 10_000 and ran_ns < 100_000 * turns for ran_ns, _, turns in times)
-    wait_until(turns_are_short, 10, "a worker runs for less than 0.1 ms at a time", pause=0.1)
+        return any(turns > 2_000 and ran_ns < 100_000 * turns for ran_ns, _, turns in times)
+    wait_until(turns_are_short, HANG_SECONDS, "turns of less than 0.1 ms", pause=0.1)

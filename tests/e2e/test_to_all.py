@@ -19,6 +19,7 @@ from lab.hosts import CLIENT, TwoHosts
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
 from lab.socket_routers import put_on_sockets, socket_port
+from testing.turns import TURNS
 
 PEER = pathlib.Path(__file__).with_name("to_all_peer.py")
 KINDS = ["c", "blocking", "asyncio"]
@@ -150,10 +151,12 @@ def test_a_burst_of_any_sizes_arrives_whole_and_in_order(place, kind):
 @pytest.mark.slow
 @pytest.mark.timed
 def test_a_thousand_listeners_get_all_with_default_settings(place):
-    crowd = place.start(*place.programs["asyncio"], "crowd", place.address, 0, place.name)
-    place.await_providers(1_000)
-    said = send(place.sender("c"), (100, 100), (1, 100_000))
-    assert [crowd.words() for _ in range(1_000)] == [said] * 1_000
+    """One process has all listeners. A sender waits only 2 s for one that has not reported."""
+    with TURNS.alone():
+        crowd = place.start(*place.programs["asyncio"], "crowd", place.address, 0, place.name)
+        place.await_providers(1_000)
+        said = send(place.sender("c"), (100, 100), (1, 100_000))
+        assert [crowd.words() for _ in range(1_000)] == [said] * 1_000
 
 
 @pytest.mark.timed

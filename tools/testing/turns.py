@@ -37,6 +37,8 @@ class Turns:
         finally:
             self._take(fcntl.LOCK_SH)
 
+    alone = compiling  # for a test that needs all processors
+
     def _take(self, kind: int) -> None:
         if self._locks is not None:
             queue, turn = self._locks
