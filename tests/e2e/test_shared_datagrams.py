@@ -136,9 +136,9 @@ def test_packets_of_the_link_share_no_datagram(lab):
     sender, receiver = (registered(lab, space, "127.0.0.1") for _ in range(2))
     assert beat(receiver, OFFERS) == ANSWERS_OFFER | SHARED
     frames = [client.Message(receiver.id, sender.id, bytes(size), performative=0x0e, flags=0x101)
-              for size in (10, 10, 1_400, 10, 10)]
+              for size in (10, 10, 1_400, 10, 10) * 12]
     router.signal(signal.SIGSTOP)
     for frame in frames:
         sender.send_datagram(frame.encode())
     router.signal(signal.SIGCONT)
-    assert [len(next_datagram(receiver)) for _ in frames] == [74, 74, 1_464, 74, 74]
+    assert [len(next_datagram(receiver)) for _ in frames] == [74, 74, 1_464, 74, 74] * 12
