@@ -4,8 +4,6 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <cstdint>
-
 namespace posthaste::dataplane {
 
 WakeEvent::WakeEvent() noexcept : fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
@@ -15,13 +13,12 @@ WakeEvent::~WakeEvent() {
 }
 
 void WakeEvent::signal() noexcept {
-    constexpr std::uint64_t kOne = 1;
-    static_cast<void>(write(fd_, &kOne, sizeof kOne));
+    eventfd_write(fd_, 1);
 }
 
 void WakeEvent::clear() noexcept {
-    std::uint64_t count = 0;
-    static_cast<void>(read(fd_, &count, sizeof count));
+    eventfd_t count = 0;
+    eventfd_read(fd_, &count);
 }
 
 }  // namespace posthaste::dataplane

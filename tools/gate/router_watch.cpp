@@ -34,7 +34,9 @@ Hello make_hello() {
     hello.header.hop_limit = routing::kHopLimitDefault;
     hello.header.payload_length = sizeof hello.room;
     hello.header.destination = routing::kRouterId;
-    static_cast<void>(::getrandom(&hello.header.source, sizeof hello.header.source, 0));
+    if (::getrandom(&hello.header.source, sizeof hello.header.source, 0) < 0) {
+        link::complain("getrandom() failed; health checks of the router have no random source id");
+    }
     return hello;
 }
 

@@ -31,6 +31,7 @@ simulated_system = static_library(
   [
     'calls/dpdk.cpp',
     'calls/files.cpp',
+    'calls/fortified.cpp',
     'calls/sockets.cpp',
     'calls/time_and_threads.cpp',
     'kernel/clock.cpp',
