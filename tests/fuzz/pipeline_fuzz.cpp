@@ -21,6 +21,7 @@
 #include "routing/capability/capability_name.h"
 #include "routing/policy/policy_set.h"
 #include "tests/support/capability_router.h"
+#include "tests/support/eal_lcores.h"
 
 using namespace posthaste;
 using namespace posthaste::dataplane;
@@ -40,7 +41,7 @@ CapabilityRouter& router() {
             "--no-telemetry",
             "--no-pci",
             "-m64",
-            "--lcores=0@0",
+            support::lcores_argument(1),
             "--log-level=error",
             "--file-prefix=pipeline-fuzz-" + std::to_string(getpid())};
         std::vector<char*> pointers;

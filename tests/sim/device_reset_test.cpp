@@ -11,6 +11,7 @@
 #include "controlplane/core/workers.h"
 #include "controlplane/ports/ports.h"
 #include "tests/support/eal_fixture.h"
+#include "tests/support/eal_lcores.h"
 #include "tests/support/eventually.h"
 #include "tests/support/live_router.h"
 
@@ -60,7 +61,7 @@ Config two_ports() {
 
 const bool kArguments =
     support::eal_argument("-m" + std::to_string(plan_memory(two_ports()).total_mb())) &&
-    support::eal_argument("--lcores=(0-1)@(0,1)");
+    support::eal_argument(support::lcores_argument(2));
 
 class device_reset : public testing::Test {
   protected:

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "tests/support/eal_lcores.h"
+
 namespace posthaste::support {
 
 namespace {
@@ -45,7 +47,7 @@ class EalEnvironment : public testing::Environment {
             arguments_.emplace_back("-m64");
         }
         if (!overridden("--lcores=")) {
-            arguments_.emplace_back("--lcores=0@0");
+            arguments_.push_back(lcores_argument(1));
         }
         for (const std::string& argument : extra_arguments()) {
             arguments_.push_back(argument);

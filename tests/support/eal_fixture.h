@@ -10,8 +10,8 @@ namespace posthaste::support {
 
 // Adds or overrides an EAL argument; only from initialisers of namespace-scope variables:
 //   const bool kMemory = posthaste::support::eal_argument("-m256");
-// Two that carry values, "-m<MiB>" (default 64) and "--lcores=..." (default 0@0), replace the
-// default.
+// Two that carry values, "-m<MiB>" (default 64) and "--lcores=..." (default: one lcore), replace
+// the default.
 bool eal_argument(std::string argument);
 
 // Leaves EAL as it is at the end, from such an initialiser too. For tests that open a net_memif

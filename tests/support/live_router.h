@@ -3,7 +3,7 @@
 //
 // Its ini file is in live_router.cpp. The one in a cluster has policies, agent 1 has registered and
 // sent messages, and there is a peer without ports. The one alone has received nothing. EAL must
-// have two lcores: (0-1)@(0,1).
+// have two lcores.
 #pragma once
 
 #include <atomic>

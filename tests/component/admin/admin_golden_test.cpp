@@ -18,6 +18,7 @@
 #include "controlplane/router_catalog.h"
 #include "controlplane/routes/lookup_module.h"
 #include "tests/support/eal_fixture.h"
+#include "tests/support/eal_lcores.h"
 #include "tests/support/json_shape.h"
 #include "tests/support/live_router.h"
 #include "tests/support/numbered_id.h"
@@ -29,7 +30,7 @@ namespace {
 using test::LiveRouter;
 
 const bool kArguments =
-    support::eal_argument("-m256") && support::eal_argument("--lcores=(0-1)@(0,1)");
+    support::eal_argument("-m256") && support::eal_argument(support::lcores_argument(2));
 
 // Agent 1 has registered, the ini file has agents 2 and 3 and the route.
 #define AGENT_1 "a6e40000-0000-4000-8000-000000000001"

@@ -16,6 +16,7 @@
 #include "controlplane/router_catalog.h"
 #include "tests/support/admin_server.h"
 #include "tests/support/eal_fixture.h"
+#include "tests/support/eal_lcores.h"
 #include "tests/support/eventually.h"
 #include "tests/support/live_router.h"
 #include "tests/support/programs.h"
@@ -32,7 +33,7 @@ using test::LiveRouter;
 using test::Terminal;
 
 const bool kArguments =
-    support::eal_argument("-m256") && support::eal_argument("--lcores=(0-1)@(0,1)");
+    support::eal_argument("-m256") && support::eal_argument(support::lcores_argument(2));
 
 const std::string kRegistered = "a6e40000-0000-4000-8000-000000000001";
 const std::string kConfigured = "00000000-0000-4000-8000-000000000002";

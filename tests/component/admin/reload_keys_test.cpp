@@ -20,6 +20,7 @@
 #include "controlplane/shared_address/shared_address_module.h"
 #include "gossip/membership/membership_state.h"
 #include "tests/support/eal_fixture.h"
+#include "tests/support/eal_lcores.h"
 #include "tests/support/live_router.h"
 
 namespace posthaste::controlplane {
@@ -28,7 +29,7 @@ namespace {
 using test::LiveRouter;
 
 const bool kReloadArguments =
-    support::eal_argument("-m256") && support::eal_argument("--lcores=(0-1)@(0,1)");
+    support::eal_argument("-m256") && support::eal_argument(support::lcores_argument(2));
 
 #define AGENT_ID "00000000-0000-4000-8000-000000000002"
 #define ROUTED_ID "00000000-0000-4000-8000-00000000ff00"

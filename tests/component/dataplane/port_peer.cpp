@@ -17,6 +17,7 @@
 
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port.h"
+#include "tests/support/eal_lcores.h"
 
 namespace {
 
@@ -30,7 +31,7 @@ bool start_eal() {
                                              "--no-pci",
                                              "--log-level=critical",
                                              "-m64",
-                                             "--lcores=0@0",
+                                             posthaste::support::lcores_argument(1),
                                              "--file-prefix=peer" + std::to_string(getpid())};
     static std::vector<char*> pointers;
     for (std::string& word : words) {

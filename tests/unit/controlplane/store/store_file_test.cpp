@@ -338,8 +338,8 @@ TEST_F(store_file, a_file_or_directory_this_user_may_not_write_is_refused) {
     const uid_t self = geteuid();
     ASSERT_EQ(chmod(folder_.path().c_str(), 0555), 0);
     ASSERT_EQ(chmod(path_.c_str(), 0444), 0);
-    if (self == 0) {
-        ASSERT_EQ(seteuid(65'534), 0);
+    if (access(path_.c_str(), W_OK) == 0 && seteuid(65'534) != 0) {
+        GTEST_SKIP() << "this root cannot become another user";
     }
     const std::string of_file = refusal();
     path_ = folder_ / "new.db";
