@@ -120,6 +120,18 @@ WAITS_BY_DESIGN = (
     "tools/client/posthaste/subprocesses.py",  # no event tells that more cancellations follow
     "tools/ctl/cluster_check.cpp",  # no event tells that a starting router listens
 )
+# Test code reads the time from lab.clock only, so that it cannot mix real and simulated time.
+USES_LAB_CLOCK = ("tests/", "tools/lab/")
+REAL_CLOCK = re.compile(r"time\.(clock_gettime|monotonic|perf_counter|time)(_ns)?|"
+                        r"date(time)?\.(now|today|utcnow)")
+READS_REAL_CLOCK = (
+    "tests/history/python_agent.py",  # a separate process without a laboratory
+    "tests/history/stall_meter.py",  # the same
+    "tests/sim/test_clock.py",  # it mixes the clocks on purpose
+    "tools/lab/clock.py",
+    "tools/lab/quickstart_lab.py",  # it measures real latencies for the user
+    "tools/lab/quickstart_listen.py",  # the same
+)
 SHELL_WAITS = ((r"(^|[;&|]|\bdo|\bthen)\s*sleep\s", "waits for a time; wait for the event"),)
 LINK = re.compile(r"\]\((?!\w+:)([^)\s]+)\)")
 PAGE_NAME = re.compile(r"(?<![\w}-])(\w[\w/-]*\.md\b(?:#[\w-]+)?)")
@@ -450,6 +462,20 @@ class Tree:
                                 f"{node.name} has {length} > {FUNCTION_LINES_MAX} lines")
         if not path.startswith(("tools/tidy.py", *WAITS_BY_DESIGN)):
             self.search(path, text, "wait", TIMED_WAITS)
+        if path.startswith(USES_LAB_CLOCK) and path not in READS_REAL_CLOCK:
+            self.check_clock(path, tree)
+
+    def check_clock(self, path: str, tree: ast.AST) -> None:
+        for node in ast.walk(tree):
+            if isinstance(node, ast.ImportFrom):
+                names = [f"{node.module}.{each.name}" for each in node.names]
+            elif isinstance(node, ast.Attribute):
+                owner = getattr(node.value, "id", None) or getattr(node.value, "attr", None)
+                names = [f"{owner}.{node.attr}"]
+            else:
+                continue
+            for name in filter(REAL_CLOCK.fullmatch, names):
+                self.report(path, node.lineno, "clock", f"'{name}' is real time; use lab.clock")
 
     def check_shell(self, path: str, text: str) -> None:
         if "set -euo pipefail" not in text:

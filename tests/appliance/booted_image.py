@@ -5,9 +5,9 @@ from __future__ import annotations
 import pathlib
 import socket
 import subprocess
-import time
 
 from cards import Card
+from lab import clock
 from lab.namespaces import Namespace, wait_until
 from machine import Console
 from messages import await_forwarding
@@ -36,7 +36,7 @@ class BootedImage:
         hosts.address(EDGE.name, *EDGE.prefixes(2))
         hosts.set_up(EDGE.name)
         self.keyboard, there = socket.socketpair()
-        self.powered_on = time.monotonic()
+        self.powered_on = clock.now()
         with there:
             self.process = subprocess.Popen(hosts.command(
                 "setpriv", "--pdeathsig", "TERM", "timeout", LIFETIME_SECONDS,

@@ -5,8 +5,8 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
-import time
 
+from lab import clock
 from lab.laboratory import Laboratory, client
 from lab.namespaces import Namespace, run, wait_until
 
@@ -30,7 +30,7 @@ def await_forwarding(hosts: Namespace, address: str, router: str, seconds: float
                 return False
             return message is not None and message.payload == b"forwarded"
         wait_until(arrives, seconds, "a forwarded message")
-        return time.monotonic()
+        return clock.now()
 
 
 def await_hello(lab: Laboratory, shell: list[str], block: str) -> None:

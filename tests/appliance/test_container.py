@@ -10,7 +10,6 @@ import re
 import shutil
 import tarfile
 import textwrap
-import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -19,6 +18,7 @@ import yaml
 
 from debian_system import machine_mirrors
 from kubectl import PROBES
+from lab import clock
 from lab.gate import Authority
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import run, wait_until
@@ -173,9 +173,9 @@ def test_the_health_check_follows_the_router_and_sigterm_ends_it(
     assert not succeeds(podman, "healthcheck", "run", "alone")
     podman("kill", "--signal=CONT", "alone")
     await_success(podman, "healthcheck", "run", "alone")
-    began = time.monotonic()
+    began = clock.now()
     podman("stop", "--time=60", "alone")
-    measured("podman stop", time.monotonic() - began)
+    measured("podman stop", clock.now() - began)
     assert podman.inspect("alone")["State"]["ExitCode"] == 0
 
 
@@ -194,11 +194,11 @@ def test_three_routers_of_the_compose_file(podman: Podman, measured: Measured) -
         before = podman.address(routers[0])
         podman(ending, routers[0])
         podman("wait", routers[0])
-        began = time.monotonic()
+        began = clock.now()
         podman("start", routers[0])
         await_answer(podman, routers[0])
         measured(f"podman {ending}, then start at another address, to an answer",
-                 time.monotonic() - began)
+                 clock.now() - began)
         assert podman.address(routers[0]) != before
         await_cluster(podman, routers)
     for router in routers:

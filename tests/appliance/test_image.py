@@ -8,7 +8,6 @@ import pathlib
 import re
 import secrets
 import shlex
-import time
 import urllib.parse
 from collections.abc import Callable, Iterator
 
@@ -18,6 +17,7 @@ from booted_image import (ANSWER_SECONDS, BOOT_SECONDS, EDGE, IOMMU, LOOP, LOOP_
                           MANAGEMENT_CARD, SSH_PORT, UEFI, BootedImage)
 from debian_system import machine_mirrors
 from disk import DISK_MIB, EFI_START, MIB
+from lab import clock
 from lab.laboratory import ROOT, Laboratory
 from lab.namespaces import run, wait_until
 from lab.page import MANUAL, code_blocks
@@ -54,9 +54,9 @@ def written_disk(lab: Laboratory, packages: pathlib.Path, measured: Measured) ->
     (lab.folder / "router.ini").write_text(CONFIGURATION)
     run("ssh-keygen", "-t", "ed25519", "-N", "", "-f", lab.folder / "id_ed25519")
     make = f"'{ROOT}/tools/image' --packages '{packages}' --output build-image/posthaste.img"
-    began = time.monotonic()
+    began = clock.now()
     run("bash", "-ec", block.replace("tools/image", make), cwd=lab.folder)
-    measured("making and writing the image", time.monotonic() - began)
+    measured("making and writing the image", clock.now() - began)
     return lab.folder / "written.img"
 
 
@@ -201,7 +201,7 @@ class TestUefi:
     def test_a_second_start_reserves_no_more_hugepages(self, machine: BootedImage,
                                                        measured: Measured) -> None:
         pages = machine.shell("systemctl stop posthaste; cat /proc/sys/vm/nr_hugepages")
-        began = time.monotonic()
+        began = clock.now()
         machine.shell("systemctl start posthaste")
         measured("systemctl start to first message, emulated", machine.await_forwarding() - began)
         assert machine.shell("cat /proc/sys/vm/nr_hugepages") == pages != "0"

@@ -10,7 +10,6 @@ import re
 import shutil
 import socket
 import statistics
-import time
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -20,6 +19,7 @@ from scapy.utils import wrpcap
 from container import Container, three_machines
 from debian_system import install_debian, proxy_variables
 from gate_service import GateService
+from lab import clock
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import link, run, wait_until
 from lab.page import MANUAL, code_blocks
@@ -88,9 +88,9 @@ def debian_with_router(lab: Laboratory, system: pathlib.Path, measured: Measured
     root = lab.folder / "debian"
     run("cp", "--archive", system, root)
     debian = Container(lab, root)
-    began = time.monotonic()
+    began = clock.now()
     debian.shell(f"{INSTALL} {ROUTER}; posthastectl show ports || ! journalctl -u posthaste")
-    measured("downloaded packages to running service", time.monotonic() - began)
+    measured("downloaded packages to running service", clock.now() - began)
     link(lab.namespace("agents"), "edge", debian.space, "eth1")
     lab.namespaces["agents"].address("edge", "192.0.2.2/24")
     download(root, f"{INSTALL} --no-install-recommends --download-only /packages/*.deb nodejs")
@@ -235,7 +235,7 @@ def test_a_started_service_forwards(lab: Laboratory, debian: Container, measured
         for _ in range(5):
             debian.shell("systemctl stop posthaste")
             assert debian.service("Result") == "success"
-            began = time.monotonic()
+            began = clock.now()
             started = pool.submit(debian.shell, "systemctl start posthaste")
             arrived = await_forwarding(lab.namespaces["agents"], "192.0.2.2", "192.0.2.1", 30)
             times.append(arrived - began)

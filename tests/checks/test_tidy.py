@@ -92,3 +92,13 @@ def test_scripts_and_packaging_name_no_version(tmp_path: pathlib.Path) -> None:
     tree.write(dict.fromkeys([*files, "tools/README.md"], text))
     assert {line.split(": ")[0] for line in violations(tree, "versions")} == {
         f"{name}:{number}" for name in files for number in range(2, 2 + len(named))}
+
+
+@pytest.mark.parametrize("line", ["time.monotonic()", "read = time.time_ns",
+                                  "from time import perf_counter", "datetime.datetime.now()"])
+def test_tests_and_the_laboratory_may_not_read_a_real_clock(tmp_path, line):
+    tree = Repository(tmp_path)
+    tree.write({name: f"{line}\nclock.now()\n"
+                for name in ("tests/a.py", "tools/lab/b.py", "tools/client/c.py")})
+    assert [each.partition(": ")[0] for each in violations(tree, "clock")] == [
+        "tests/a.py:1", "tools/lab/b.py:1"]

@@ -78,7 +78,7 @@ def interrupted(request):
 def laboratory(build, request):
     """A laboratory of one test. Routers that still run at its end must have settled accounts, and
     end with status 0: after the last frame they count their buffers themselves."""
-    with (virtual_laboratory(build, request.module) if request.node.get_closest_marker("virtual")
+    with (virtual_laboratory(build) if request.node.get_closest_marker("virtual")
           else Laboratory(build, idle_sleep_us=IDLE_SLEEP_US)) as made:
         yield made
         if interrupted(request):

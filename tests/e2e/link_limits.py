@@ -3,10 +3,10 @@
 import resource
 import selectors
 import signal
-import time
 
 import pytest
 
+from lab import clock
 from lab.link_site import LinkSite, Program
 from lab.sdk_programs import SdkPrograms
 from link_ends import Key, both_ways, dropping
@@ -30,10 +30,10 @@ def test_a_session_of_the_official_sdk_outlives_its_network(lab, seconds):
     assert sessions.read() == "ready"
     with dropping(site.callers.space):
         lab.clock.let_pass(seconds)
-    back_at = time.monotonic()
+    back_at = clock.now()
     sessions.proceed()
     assert sessions.read() == ["ok"] * 3
-    print(f"\nmeasured: answers {time.monotonic() - back_at:.1f} s after {seconds} s of outage")
+    print(f"\nmeasured: answers {clock.now() - back_at:.1f} s after {seconds} s of outage")
 
 
 def test_one_id_may_have_all_connections_until_another_comes(lab, laptop):

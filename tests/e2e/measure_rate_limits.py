@@ -3,10 +3,10 @@
 
     sudo /usr/bin/python3 -m pytest -qs tests/e2e/measure_rate_limits.py"""
 import concurrent.futures
-import time
 
 import pytest
 
+from lab import clock
 from lab.namespaces import wait_until
 from test_rate_limits import BYTES, MESSAGES, LimitedAgent, hosts_of_a_router, shown  # noqa: F401
 from test_secrets import both_clients_of_both_releases, change  # noqa: F401
@@ -29,10 +29,10 @@ def test_share_of_the_limit(hosts, clients, key, limit, command, by_name, size):
         sender = LimitedAgent(hosts, "a", *clients[number]).registered()
         receiver = LimitedAgent(hosts, "b", *clients[number], capabilities=[name]).registered()
         hosts.await_capability(name)
-        began = time.monotonic()
+        began = clock.now()
         sender.order(command, name if by_name else receiver.id, count, size)
         assert sender.lines.get(timeout=130) == "sent", clients[number]
-        seconds = time.monotonic() - began
+        seconds = clock.now() - began
         assert command == "ask" or receiver.has_got(count)
         return (SECONDS - 1) / seconds
 
@@ -51,10 +51,10 @@ def test_messages_to_all(hosts, count, size):
     receivers = [LimitedAgent(hosts, "a", language, capabilities=["news"]).registered()
                  for language in ("python", "c")]
     hosts.await_capability("news")
-    began = time.monotonic()
+    began = clock.now()
     sender.order("all", "news", count, size)
     assert all(receiver.has_got(count) for receiver in receivers)
-    print(f"\n{count} of {size} bytes to all: {(SECONDS - 1) / (time.monotonic() - began):.2f}")
+    print(f"\n{count} of {size} bytes to all: {(SECONDS - 1) / (clock.now() - began):.2f}")
 
 
 def test_neighbour_of_limited_senders(hosts, clients):
@@ -63,10 +63,10 @@ def test_neighbour_of_limited_senders(hosts, clients):
     pairs = [[LimitedAgent(hosts, host, *kind).registered() for host in "ab"] for kind in clients]
 
     def round_trip():
-        began = time.monotonic()
+        began = clock.now()
         neighbour.order("ask", echo.id, 400, 100)
         neighbour.expect("sent")
-        return (time.monotonic() - began) / 400 * 1e6
+        return (clock.now() - began) / 400 * 1e6
 
     alone = round_trip()
     for sender, receiver in pairs:

@@ -5,10 +5,10 @@ POSTHASTE_BUSY_SECONDS=1800 makes it half an hour.
 """
 import os
 import random
-import time
 
 import pytest
 
+from lab import clock
 from lab.cluster import Cluster
 from lab.keyed import keyed_at
 from lab.laboratory import client
@@ -81,7 +81,7 @@ class Busy:
 
     def probe(self):
         """From each router to each agent. Fails for who is out of reach for too long."""
-        now = time.monotonic()
+        now = clock.now()
         for number in self.up:
             for agent in self.agents:
                 self.probes[number].send(agent.id, b"?")
@@ -112,9 +112,9 @@ def busy_cluster(lab):
 
 
 def test_whoever_is_attached_is_never_out_of_reach_for_long(busy):
-    ends = time.monotonic() + SECONDS
+    ends = clock.now() + SECONDS
     down = None
-    while time.monotonic() < ends:
+    while clock.now() < ends:
         for _ in range(5):
             busy.move(busy.dice.randrange(AGENTS), busy.dice.choice(["deregisters", "dies"]))
             busy.probe()

@@ -3,10 +3,10 @@
 import ctypes
 import sys
 import threading
-import time
 
 import pytest
 
+from lab import clock
 from lab.hosts import CLIENT
 from lab.timing import HANG_SECONDS
 
@@ -106,11 +106,11 @@ def test_calls_return_in_time_while_nothing_arrives(library, agent):
         thread.start()
     for _ in range(42):  # more than 4 MiB: the next one waits
         assert accepted.acquire(timeout=10)
-    begun = time.monotonic()
+    begun = clock.now()
     assert request(library, agent, library.ph_to(b"a")) == NO_ANSWER
     assert library.ph_receive(agent, 100) is None
     assert library.ph_flush(agent, 100) == NO_ANSWER
-    assert time.monotonic() - begun < 5
+    assert clock.now() - begun < 5
     library.ph_end(agent)
     for thread in threads:
         thread.join(10)

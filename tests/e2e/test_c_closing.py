@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A C agent that closes delivers what it has accepted, or says what it has not."""
 import struct
-import time
 
 import pytest
 
 from c_programs import MockRouter, Scenario, program_of, run_scenario, suite
+from lab import clock
 
 FAILURE = 0x07
 
@@ -34,7 +34,7 @@ def test_closing_waits_while_a_message_makes_progress(program):
         index, count = struct.unpack("!HH", dict(frame.tlvs)[2])
         arrived.add(index)
         counts.add(count)
-        times.append(time.monotonic())
+        times.append(clock.now())
         if len(arrived) == count:
             router.report(frame, count, count)
         elif len(times) > len(arrived):  # a repetition: the sender waits for a grant

@@ -3,11 +3,11 @@
 import collections
 import random
 import statistics
-import time
 import uuid
 
 import pytest
 
+from lab import clock
 from lab.laboratory import client
 from lab.namespaces import wait_until
 from lab.router import AdminError
@@ -154,10 +154,10 @@ def test_who_joins_is_found_within_ten_milliseconds(network):
     for number in range(2, 40):
         newcomer = network.agent("a2", agent=uuid.uuid4())
         newcomer.register(capabilities=[f"math@{number}"])
-        began = time.monotonic()
+        began = clock.now()
         conversation = 1000 * number
         while newcomer.receive(0) is None:
-            sent = time.monotonic()
+            sent = clock.now()
             sender.call("math", b"1+1", strategy="priority", conversation=conversation)
             conversation += 1
             assert sent - began < 2.0, "it is never found"

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Providers of one capability are killed while requests come at a steady rate."""
 import os
-import time
 import uuid
 
 import pytest
 
 from benchmark.bench_requests import NUMBER, digits
+from lab import clock
 from lab.laboratory import TwoRouters, client
 
 pytestmark = [pytest.mark.timed, pytest.mark.slow]
@@ -48,9 +48,9 @@ def lost_requests(caller, victims):
     unanswered = set()
 
     def receive(deadline):
-        while (answer := caller.receive(max(0.0, deadline - time.monotonic()))) is not None:
+        while (answer := caller.receive(max(0.0, deadline - clock.now()))) is not None:
             unanswered.discard(answer.payload)
-    began = time.monotonic()
+    began = clock.now()
     for number in range((len(victims) + 1) * REQUESTS_PER_KILL):
         kills, since = divmod(number, REQUESTS_PER_KILL)
         if kills > 0 and since == 0:
@@ -59,7 +59,7 @@ def lost_requests(caller, victims):
         unanswered.add(payload)
         caller.call(CAPABILITY, payload, conversation=number)
         receive(began + (number + 1) / REQUESTS_PER_SECOND)
-    receive(time.monotonic() + 0.5)
+    receive(clock.now() + 0.5)
     return len(unanswered)
 
 

@@ -2,11 +2,11 @@
 """Both client libraries, with their sockets and threads, at a router that is crowded or full."""
 import socket
 import struct
-import time
 
 import pytest
 
 from c_programs import suite
+from lab import clock
 from lab.hosts import TwoHosts
 from lab.laboratory import client
 from lab.namespaces import wait_until
@@ -54,7 +54,7 @@ def test_idle_agents_rest_at_a_crowded_router_until_they_have_work(hosts):
         """Those of an idle agent would be 10 s apart."""
         assert one.reaches(other.id)
         for agent, times in renewals.items():
-            if (at := time.monotonic() - silence_ms(agent) / 1_000) > max(times, default=0) + 0.7:
+            if (at := clock.now() - silence_ms(agent) / 1_000) > max(times, default=0) + 0.7:
                 times.append(at)
         return all(len(times) > 4 for times in renewals.values())
     wait_until(all_beat, 18, "each agent with work beats every second", pause=0.1)
@@ -68,7 +68,7 @@ def test_agents_come_back_at_the_time_that_a_busy_router_names(hosts):
 
     def have_waited():
         """False also if this process has stalled, so that the router had time for them."""
-        began = time.monotonic()
+        began = clock.now()
         for _ in range(10):
             herd.send(client.ROUTER_ID, bytes(client.REASON_ROOM), type=client.REGISTER,
                       flags=EXTENDED)
@@ -79,7 +79,7 @@ def test_agents_come_back_at_the_time_that_a_busy_router_names(hosts):
         for agent in agents:
             agent.ask(echo.id)  # its refusal makes the agent register
         wait_until(lambda: {one.id, other.id} & set(hosts.router.agents()), PATIENCE)
-        waited = time.monotonic() - began
+        waited = clock.now() - began
         wait_until(lambda: {one.id, other.id} <= set(hosts.router.agents()), PATIENCE)
         assert [agent.expect("answer") for agent in agents] == ["same"] * 2
         return waited * 1_000 >= wait_ms > 3_000

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Messages go round a dead fabric link through one other router, and return when the link does."""
-import time
 import uuid
 
 import pytest
 
+from lab import clock
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client, port, program
 from lab.namespaces import link, wait_until
@@ -54,9 +54,9 @@ def stream(sender, receiver, change, until):
     time without one."""
     times, numbers = [], []
     change()
-    while not times or not until() or time.monotonic() < times[0] + 0.5:
-        assert not times or time.monotonic() < times[0] + 10
-        times.append(time.monotonic())
+    while not times or not until() or clock.now() < times[0] + 0.5:
+        assert not times or clock.now() < times[0] + 10
+        times.append(clock.now())
         sender.send(receiver.id, (len(times) - 1).to_bytes(4, "big"))
         numbers += numbers_at(receiver, 0.005)
     numbers += numbers_at(receiver)

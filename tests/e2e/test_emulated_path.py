@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The laboratory's emulated path delays, limits and loses as its shape says."""
-import time
 
 import pytest
 
+from lab import clock
 from lab.emulated_path import Counters, EmulatedPath, Shape
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
@@ -21,10 +21,10 @@ def burst(path: EmulatedPath, packets: int) -> tuple[Counters, float]:
         return out if ended == packets else None
 
     with path.host.udp(path.address) as sender, path.gateway.udp(path.gateway_address) as receiver:
-        start = time.monotonic()
+        start = clock.now()
         for _ in range(packets):
             sender.sendto(bytes(PACKET_BYTES - 28), receiver.getsockname())
-        return wait_until(settled, 20.0), time.monotonic() - start
+        return wait_until(settled, 20.0), clock.now() - start
 
 
 def test_both_directions_have_half_of_the_round_trip(lab: Laboratory) -> None:
@@ -32,10 +32,10 @@ def test_both_directions_have_half_of_the_round_trip(lab: Laboratory) -> None:
     with path.host.udp(path.address) as here, path.gateway.udp(path.gateway_address) as there:
         for sender, receiver in ((here, there), (there, here)):
             receiver.settimeout(10.0)
-            start = time.monotonic()
+            start = clock.now()
             sender.sendto(b"ping", receiver.getsockname())
             assert receiver.recv(100) == b"ping"
-            assert time.monotonic() - start >= 0.05
+            assert clock.now() - start >= 0.05
 
 
 def test_the_bottleneck_sends_its_queue_and_drops_the_rest(lab: Laboratory) -> None:

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Errors for extended frames say whether to try again, also when routers crash and restart."""
-import time
 import uuid
 
 import pytest
 
+from lab import clock
 from lab.cluster import Cluster
 from lab.hosts import TwoHosts
 from lab.laboratory import client
@@ -66,7 +66,7 @@ def test_a_router_is_unsettled_after_its_start(lab, build):
     hosts = TwoHosts(lab, build)
     agent = lab.agent(hosts.hosts["a"], "10.61.0.2", "10.61.0.1")
     hosts.router.stop()
-    began = time.monotonic()
+    began = clock.now()
     hosts.router.start()
     agent.register(capabilities=["ocr"])
     query = [(client.TLV_CAPABILITY, b"ocr")]
@@ -74,17 +74,17 @@ def test_a_router_is_unsettled_after_its_start(lab, build):
     assert ask(agent, client.QUERY, query).flags == EXTENDED | UNSETTLED
     assert ask(agent, client.QUERY, query, flags=0).flags == 0
     await_settled(agent)
-    assert time.monotonic() - began >= 2.5
+    assert clock.now() - began >= 2.5
     assert ask(agent, client.QUERY, query).flags == EXTENDED
 
 
 @pytest.mark.virtual
 def test_a_router_whose_seeds_do_not_answer_is_unsettled_for_ten_seconds(lab):
     cluster = Cluster(lab, 2)
-    began = time.monotonic()
+    began = clock.now()
     cluster.routers[1].start()
     await_settled(cluster.agent(1))
-    assert time.monotonic() - began >= 10.0
+    assert clock.now() - began >= 10.0
 
 
 def test_an_id_of_another_host_is_taken(lab, build):
@@ -173,13 +173,13 @@ def test_a_provider_that_moves_to_a_router_out_of_use_is_listed_as_just_lost(lab
     cluster.await_route(provider.id, first)
     cluster.cut_fabric(3)
     wait_until(lambda: not is_listed_since(sender, "old", 3_000), 20.0, "r3 is out for 3 s", 0.1)
-    moved_at = time.monotonic()
+    moved_at = clock.now()
     provider.close()
     cluster.agent(3, provider.id, capabilities=["ocr"], lease_ms=LEASE_MS)
     wait_until(lambda: listed(sender, "ocr", ALL_STATES | UNAVAILABLE_ONLY) == [
         (provider.id, "running")], 20.0)
     # Its first router has given it messages for two more seconds.
-    assert is_listed_since(sender, "ocr", int(max(time.monotonic() - moved_at - 1, 0) * 1_000))
+    assert is_listed_since(sender, "ocr", int(max(clock.now() - moved_at - 1, 0) * 1_000))
 
 
 @pytest.mark.virtual

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Routers test the paths between them: a dead one gets no messages, and the management network may
 fail."""
-import time
 
 import pytest
 
+from lab import clock
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client
 from lab.timing import assert_in_time
@@ -49,9 +49,9 @@ def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
         cluster.await_path(1, number, UP)
     watcher = cluster.routers[1]
     cluster.cut_fabric(2)
-    cut = time.monotonic()
+    cut = clock.now()
     cluster.await_path(1, 2, DOWN)
-    noticed = time.monotonic() - cut
+    noticed = clock.now() - cut
     watcher.await_logged("router r2 has not answered at 10.0.0.2 on port fabric")
     assert cluster.peers(1)["r2"] == "linked"
 
@@ -103,7 +103,7 @@ def test_the_second_fabric_port_takes_over_and_order_is_kept(lab):
     cluster.cut_fabric(2)
     times, numbers = [], []
     while not times or times[-1] - times[0] < 1.5:
-        times.append(time.monotonic())
+        times.append(clock.now())
         sender.send(receiver.id, (len(times) - 1).to_bytes(4, "big"))
         numbers += received(receiver, 0.002)
     numbers += received(receiver)
@@ -142,13 +142,13 @@ def test_the_timeout_can_be_changed_and_tests_switched_off(lab, timeout_ms):
             keys["path_timeout_ms"] = timeout_ms
     router.configure(sections)
     router.command("reload")
-    before_cut = time.monotonic()
+    before_cut = clock.now()
     cluster.cut_fabric(2)
-    cut = time.monotonic()
+    cut = clock.now()
     if timeout_ms == 0:
         cluster.await_path(1, 2, ("untested", None, False))
     else:
         cluster.await_path(1, 2, DOWN)
-        noticed = time.monotonic()
+        noticed = clock.now()
         assert noticed - before_cut > 1.4
         assert_in_time(noticed - cut, 3.0, "noticing the dead path")

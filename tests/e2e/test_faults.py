@@ -9,11 +9,11 @@ import signal
 import struct
 import subprocess
 import threading
-import time
 import uuid
 
 import pytest
 
+from lab import clock
 from lab.laboratory import TwoRouters, client
 from lab.namespaces import link, wait_until
 from loop_disk import LoopDisk
@@ -76,7 +76,7 @@ class Traffic:
         self.beat_at = 0.0
 
     def turn(self):
-        now = time.monotonic()
+        now = clock.now()
         beat = now >= self.beat_at
         self.beat_at = now + BEAT_SECONDS if beat else self.beat_at
         for agent, following in zip(self.agents, [*self.agents[1:], self.agents[0]]):
@@ -96,7 +96,7 @@ class Traffic:
         return all(sent > since for sent in self.heard.values())
 
     def await_flow(self):
-        since = time.monotonic()
+        since = clock.now()
         wait_until(lambda: self.flows(since), 20, "a message to every agent")
 
 
@@ -149,17 +149,17 @@ def box_with_a_disk(lab):
 
 def test_forwarding_and_agents_survive_faults_in_turn(box):
     traffic = Traffic(box.agents)
-    end = time.monotonic() + SECONDS
+    end = clock.now() + SECONDS
     rounds = 0
-    while rounds == 0 or time.monotonic() < end:
+    while rounds == 0 or clock.now() < end:
         for fault in (box.log.stuck, box.disk.full, box.disk.hanging):
             with fault():
-                began = time.monotonic()
-                while time.monotonic() < began + HOLD_SECONDS:
+                began = clock.now()
+                while clock.now() < began + HOLD_SECONDS:
                     traffic.await_flow()
         with box.paused():
-            began = time.monotonic()
-            wait_until(lambda: time.monotonic() > began + 1.2 * LEASE_MS / 1_000, 60, "a lease")
+            began = clock.now()
+            wait_until(lambda: clock.now() > began + 1.2 * LEASE_MS / 1_000, 60, "a lease")
         traffic.await_flow()
         box.make_interface_again()
         traffic.await_flow()

@@ -8,7 +8,6 @@ import select
 import socket
 import subprocess
 import threading
-import time
 
 import pytest
 from cryptography import x509
@@ -16,6 +15,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 
 from c_programs import CLIENT, compile_c, linked_with
 from gate_ends import OTHER_HOST, GateHost
+from lab import clock
 from lab.gate import Authority
 from lab.link import Link, await_offers
 from lab.namespaces import run, wait_until
@@ -356,9 +356,9 @@ def test_the_thread_of_the_library_connects_again_for_a_busy_program(host):
         gate.await_line("^agent ")
         gate.kill()
         gate = host.gate(port=gate.port)
-        begun = time.monotonic()
+        begun = clock.now()
         gate.await_line("^agent ")
-        assert_in_time(time.monotonic() - begun, 1, "the new connection")
+        assert_in_time(clock.now() - begun, 1, "the new connection")
 
 
 def test_a_second_process_with_the_key_takes_over(host, lab):

@@ -9,10 +9,10 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import time
 
 import pytest
 
+from lab import clock
 from lab.laboratory import ROOT, program
 from lab.listening import ListeningRouter
 from lab.namespaces import run, wait_until
@@ -242,7 +242,7 @@ def test_an_idle_router_wakes_seldom_and_still_ends_leases(laptop):
     def dozes():
         """A busy machine only lowers the count."""
         sleeps = int(re.findall(r"^voluntary\S+\s+(\d+)", status.read_text(), re.MULTILINE)[0])
-        samples.append((time.monotonic(), sleeps))
+        samples.append((clock.now(), sleeps))
         (began, before), (now, _) = samples[-2:][0], samples[-1]
         return sleeps - before < 30 * (now - began)
     wait_until(dozes, 20, "fewer than 30 wake-ups a second", pause=0.5)

@@ -3,10 +3,10 @@
 import struct
 import sys
 import threading
-import time
 
 import pytest
 
+from lab import clock
 from lab.cluster import Cluster
 from lab.hosts import CLIENT
 from lab.laboratory import client, port
@@ -76,9 +76,9 @@ class Stream:
         lab.closing.append(self)
 
     def run(self):
-        began = looked = time.monotonic()
+        began = looked = clock.now()
         while not self.ended.is_set():
-            now = time.monotonic()
+            now = clock.now()
             while self.sent < (now - began) * RATE:
                 self.send(struct.pack("!I", self.sent))
                 self.sent += 1
@@ -90,7 +90,7 @@ class Stream:
 
     def take(self):
         for number in self.received():
-            self.times.setdefault(number, time.monotonic())
+            self.times.setdefault(number, clock.now())
 
     def flows(self):
         """Waits until messages arrive that are sent from now on."""
@@ -188,9 +188,9 @@ def test_an_agent_at_one_router_is_away_only_while_that_starts(lab):
     cluster = two_routers(lab)
     agent, stream = stream_to_one(cluster)
     assert cluster.routers[1].stop() == 0
-    ended = time.monotonic()
+    ended = clock.now()
     cluster.routers[1].start()
-    took = time.monotonic() - ended
+    took = clock.now() - ended
     stream.flows()
     gap = stream.stop().longest_gap()
     agent.heartbeat()

@@ -3,11 +3,11 @@
 import collections
 import contextlib
 import itertools
-import time
 import uuid
 
 import pytest
 
+from lab import clock
 from lab.cluster import Cluster
 from lab.laboratory import TwoRouters, behind_nat, client, port
 from lab.namespaces import link, wait_until
@@ -113,10 +113,10 @@ def test_an_agent_nobody_has_is_unknown_at_once_in_a_cluster(lab):
     caller = two.agent(1)
     times = []
     for _ in range(20):
-        began = time.monotonic()
+        began = clock.now()
         caller.send(uuid.uuid4(), b"anybody?", want_error=True)
         assert client.error_name(caller.receive(2.0).error[0]) == "unknown-agent"
-        times.append(time.monotonic() - began)
+        times.append(clock.now() - began)
     assert sorted(times)[10] < 0.5, times
 
 

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """An id stays with its holder while that lives, at one router and in a cluster."""
-import time
 import uuid
 
 import pytest
+from lab import clock
 from lab.cluster import exchange
 from lab.keyed import Prover, keyed, keyed_at
 from lab.laboratory import TwoRouters, client
@@ -90,16 +90,16 @@ def test_no_message_is_lost_while_a_host_claims_the_id_a_thousand_times_a_second
     holder = network.agent("a1", agent=uuid.uuid4())
     holder.register()
     sender, thief = network.registered("a2"), network.agent("a2", agent=holder.id)
-    began, notices = time.monotonic(), 0
+    began, notices = clock.now(), 0
     for step in range(200):
-        wait_until(lambda: time.monotonic() >= began + step / 100, pause=0.001)
+        wait_until(lambda: clock.now() >= began + step / 100, pause=0.001)
         for _ in range(10):
             thief.send(client.ROUTER_ID, type=client.REGISTER)
         sent = sender.send(holder.id)
         while (message := holder.receive(1.0)).error:
             notices += 1
         assert message.message == sent.message
-    assert 0 < notices <= 2 * (time.monotonic() - began) + 1
+    assert 0 < notices <= 2 * (clock.now() - began) + 1
     assert network.west.command("show", "agent", holder.id)["moves"] == 0
     wait_until(lambda: "posthaste_id_contests 0" in network.west.http("/metrics")[1])
 

@@ -7,11 +7,11 @@ import pty
 import select
 import signal
 import subprocess
-import time
 import uuid
 
 import pytest
 
+from lab import clock
 from lab.laboratory import program
 from lab.namespaces import run, wait_until
 from lab.timing import HANG_SECONDS
@@ -176,9 +176,9 @@ class Terminal:
 
     def expect(self, text, timeout=HANG_SECONDS):
         """Reads until `text` appears; what came before it is forgotten."""
-        deadline = time.monotonic() + timeout
+        deadline = clock.now() + timeout
         while text not in self.seen:
-            left = deadline - time.monotonic()
+            left = deadline - clock.now()
             assert left > 0 and select.select([self.master], [], [], left)[0], \
                 f"no {text!r} in {self.seen!r}"
             self.seen += os.read(self.master, 65536).decode(errors="replace")

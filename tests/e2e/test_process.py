@@ -5,10 +5,10 @@ import os
 import re
 import signal
 import subprocess
-import time
 
 import pytest
 
+from lab import clock
 from lab.laboratory import TwoRouters, client, port
 from lab.namespaces import link, run, wait_until
 from lab.router import AdminError
@@ -186,9 +186,9 @@ def test_sigint_ends_with_status_0(lab, space):
 def test_a_router_without_traffic_does_not_use_up_its_drain_time(lab, space):
     router = lab.router("west", [port("edge1", "edge", EDGE), ("system", {"drain_ms": 10_000})],
                         space).start()
-    began = time.monotonic()
+    began = clock.now()
     assert router.stop() == 0
-    assert time.monotonic() - began < 5
+    assert clock.now() - began < 5
 
 
 def test_a_log_that_nobody_reads_stops_nothing(lab, space):
@@ -229,8 +229,8 @@ def test_a_pause_of_the_router_is_not_the_silence_of_its_agents(lab, space):
     agent = lab.agent(lab.namespaces["a1"], "10.1.1.2", "10.1.1.1")
     lease = agent.register(lease_ms=3_000) / 1_000
     router.signal(signal.SIGSTOP)
-    began = time.monotonic()
-    wait_until(lambda: time.monotonic() > began + 1.3 * lease, 10.0, "the lease is over")
+    began = clock.now()
+    wait_until(lambda: clock.now() > began + 1.3 * lease, 10.0, "the lease is over")
     router.signal(signal.SIGCONT)
     router.await_logged("stood still")
     assert str(agent.id) in router.agents()
@@ -241,9 +241,9 @@ def test_a_pause_of_the_router_is_not_the_silence_of_its_agents(lab, space):
 @pytest.mark.timed
 def test_the_start_is_quick(lab, space):
     router = lab.router("west", [port("edge1", "edge", EDGE)], space)
-    began = time.monotonic()
+    began = clock.now()
     router.start()
-    assert time.monotonic() - began < 5
+    assert clock.now() - began < 5
 
 
 # Reload.

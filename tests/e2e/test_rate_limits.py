@@ -4,11 +4,11 @@ is, only that it is not too fast; measure_rate_limits.py does the former."""
 import pathlib
 import socket
 import struct
-import time
 import uuid
 
 import pytest
 
+from lab import clock
 from lab.hosts import TwoHosts
 from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client
@@ -56,7 +56,7 @@ def shown(router):
 def passing(router, receiver, send, count):
     """Calls send() so often. Returns how many frames have arrived, and the seconds of the limit
     that they may have used: those that have passed, and the first one."""
-    before, began = router.drops("rate_limited"), time.monotonic()
+    before, began = router.drops("rate_limited"), clock.now()
     for number in range(count):
         send(number)
     arrived = []
@@ -65,7 +65,7 @@ def passing(router, receiver, send, count):
         arrived.extend(iter(lambda: receiver.receive(0), None))
         return len(arrived) + router.drops("rate_limited") - before == count
     wait_until(is_settled, what="each frame has arrived or is dropped")
-    return len(arrived), 1 + time.monotonic() - began
+    return len(arrived), 1 + clock.now() - began
 
 
 def fragment(index, count):
@@ -198,13 +198,13 @@ def test_clients_slow_down_and_lose_nothing(hosts, clients, key, limit, count, s
     for sender, receiver in pairs:
         sender.registered()
         receiver.registered()
-    began = time.monotonic()
+    began = clock.now()
     for sender, receiver in pairs:
         sender.order("send", receiver.id, count, size)
     for sender, receiver in pairs:
         sender.expect("sent")
         assert receiver.has_got(count)
-    assert time.monotonic() - began > 0.7  # a second's worth and one frame pass at once
+    assert clock.now() - began > 0.7  # a second's worth and one frame pass at once
     assert {row["agent"] for row in shown(hosts.router)["agents"]} >= {
         sender.id for sender, _ in pairs}
 
@@ -219,10 +219,10 @@ def test_a_limit_holds_beside_tags_access_rules_and_policies(hosts, tmp_path):
     receiver = LimitedAgent(hosts, "b", "python", secret_file=secret, capabilities=["sink"])
     receiver.registered()
     hosts.await_capability("sink")
-    began = time.monotonic()
+    began = clock.now()
     sender.order("send", "sink", 40, 5_000)
     sender.expect("sent")
-    assert time.monotonic() - began > 0.9 and receiver.has_got(40)
+    assert clock.now() - began > 0.9 and receiver.has_got(40)
 
 
 @pytest.mark.timed

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A right that a reload or a restart takes away is gone, whatever lease its agent has."""
-import time
 
 import pytest
 
+from lab import clock
 from lab.hosts import TwoHosts
 from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client
@@ -102,10 +102,10 @@ def test_a_removed_secret_is_gone_from_the_cluster_in_time_however_often_it_relo
     cluster.await_route(agent.id, 1)
     write_secrets(secrets, NEXT_SECRET, NEXT_SECRET * 2)
     router.command("reload")
-    began = time.monotonic()
+    began = clock.now()
     wait_until(lambda: router.command("reload") and cluster.route_of(2, agent.id) is None,
                pause=0.1)
-    assert_in_time(time.monotonic() - began, 3.0, "the removal")
+    assert_in_time(clock.now() - began, 3.0, "the removal")
 
 
 @pytest.mark.timed

@@ -3,10 +3,10 @@
 when their router gets a new process, and beside a router of the earlier release.
 
 `vault` accepts nobody else and owns vault/*. Each agent of `shop` has a rate limit."""
-import time
 
 import pytest
 
+from lab import clock
 from lab.cluster import Cluster
 from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client, program
@@ -75,7 +75,7 @@ class Teams:
                 pass  # a late frame of await_fate()
 
     def check_limit(self):
-        before, began = self.router.drops("rate_limited"), time.monotonic()
+        before, began = self.router.drops("rate_limited"), clock.now()
         for _ in range(FLOOD):
             self.flooder.send(self.squatters[0].id, b"flood")
         arrived = []
@@ -85,7 +85,7 @@ class Teams:
                            if frame.payload == b"flood")
             return len(arrived) + self.router.drops("rate_limited") - before >= FLOOD
         wait_until(is_settled, what="each frame has arrived or is dropped")
-        assert 1 <= len(arrived) <= LIMIT * (1 + time.monotonic() - began) + 1
+        assert 1 <= len(arrived) <= LIMIT * (1 + clock.now() - began) + 1
 
 
 def await_fate(sender, receiver, wanted):

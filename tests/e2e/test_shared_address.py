@@ -7,11 +7,11 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 import uuid
 
 import pytest
 
+from lab import clock
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client, port
 from lab.metrics import moving
@@ -265,18 +265,18 @@ def cluster_that_shares_an_address(lab):
 def away(sender, agent, fail):
     """Seconds for which `agent` does not answer after fail() has been called."""
     failed_at = 0.0
-    answered_at = time.monotonic()
+    answered_at = clock.now()
     longest = 0.0
-    while not failed_at or time.monotonic() < failed_at + 5.0 or longest < 0.1:
+    while not failed_at or clock.now() < failed_at + 5.0 or longest < 0.1:
         sender.send(agent, b"there?")
         if sender.receive(0.02) is not None:
-            now = time.monotonic()
+            now = clock.now()
             longest = max(longest, now - answered_at) if failed_at else 0.0
             answered_at = now
             if not failed_at:
                 failed_at = now
                 fail()
-        assert time.monotonic() < answered_at + 30.0, "the agent does not come back"
+        assert clock.now() < answered_at + 30.0, "the agent does not come back"
     return longest
 
 

@@ -10,9 +10,9 @@ import pathlib
 import shlex
 import subprocess
 import sys
-import time
 from collections.abc import Iterable, Mapping
 
+from lab import clock
 from lab.hosts import CLIENT
 from lab.namespaces import Namespace, run
 from lab.site import R1, R2, R3, SHARED, Site
@@ -204,4 +204,4 @@ class RealProcesses(Processes):
 
 def append_line(path: pathlib.Path, text: str) -> None:
     with open(path, "a", encoding="utf-8") as stream:
-        stream.write(f"\n{time.monotonic():.4f} {text}\n")
+        stream.write(f"\n{clock.now():.4f} {text}\n")

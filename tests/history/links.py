@@ -6,9 +6,9 @@ import pathlib
 import random
 import socket
 import threading
-import time
 import uuid
 
+from lab import clock
 from lab.link import Link
 from lab.site import R1, R2, R3, SHARED, Site
 
@@ -67,11 +67,11 @@ class LinkPair:
 
     def _run(self) -> None:
         while not self._stop.wait(PAUSE_SECONDS):
-            begin = time.monotonic()
+            begin = clock.now()
             try:
                 with self._dial() as lasting:
                     while not self._stop.wait(PAUSE_SECONDS):
-                        begin = time.monotonic()
+                        begin = clock.now()
                         echo(lasting)
                         if random.randrange(NEW_STREAM_EVERY) == 0:
                             with self._dial() as brief:

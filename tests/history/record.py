@@ -26,9 +26,10 @@ import json
 import math
 import pathlib
 import re
-import time
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
+
+from lab import clock
 
 from .agents import ROSTER, Agent, Roster
 from .faults import KINDS, Kind
@@ -270,4 +271,4 @@ class Record:
 
 def write_event(path: pathlib.Path, word: str, *values: object) -> None:
     with open(path, "a", encoding="utf-8") as stream:
-        stream.write(f"{time.monotonic():.4f} {word} {json.dumps(values)}\n")
+        stream.write(f"{clock.now():.4f} {word} {json.dumps(values)}\n")

@@ -5,9 +5,9 @@ from __future__ import annotations
 import contextlib
 import pathlib
 import shutil
-import time
 from collections.abc import Callable, Iterable, Sequence
 
+from lab import clock
 from lab.laboratory import Laboratory
 from lab.router import AdminError
 from lab.site import Site
@@ -145,7 +145,7 @@ def record_run(build: pathlib.Path, folder: pathlib.Path, seed: int, plans: Iter
             rounds = Rounds(site, agents, record,
                             [LinkPair(name, site, agents, folder) for name in LINKS])
             with contextlib.closing(Watch(site, folder)) as watch:
-                record.write("run", seed, time.time() - time.monotonic())
+                record.write("run", seed, clock.unix_time() - clock.now())
                 rounds.begin()
                 try:
                     _play(rounds, plans, seconds)
@@ -162,9 +162,9 @@ def record_run(build: pathlib.Path, folder: pathlib.Path, seed: int, plans: Iter
 
 
 def _play(rounds: Rounds, plans: Iterable[Plan], seconds: float) -> None:
-    begin = time.monotonic()
+    begin = clock.now()
     for plan in plans:
-        elapsed = int(time.monotonic() - begin)
+        elapsed = int(clock.now() - begin)
         if elapsed >= seconds:
             return
         print(f"[{elapsed // 60:2}:{elapsed % 60:02}] round {plan.number}: {plan.name}", flush=True)

@@ -8,8 +8,8 @@ import pathlib
 import subprocess
 import sys
 import threading
-import time
 
+from lab import clock
 from lab.laboratory import program
 from lab.namespaces import run
 from lab.router import CPUS, CPUS_MAX, Router
@@ -49,7 +49,7 @@ class Watch:
 
     def _poll(self, router: Router) -> None:
         while not self._closed.wait(INTERVAL_SECONDS):
-            begin = time.monotonic()
+            begin = clock.now()
             problems = self._check(router)
             # The other checks may wait long for a faulty router, and one problem is enough.
             if problems.keys() <= LINGERING.keys():

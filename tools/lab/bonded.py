@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import threading
-import time
 from collections.abc import Iterator
 from typing import Any
 
+from . import clock
 from .laboratory import Laboratory
 from .namespaces import Namespace, wait_until
 from .open_vswitch import OpenVSwitch
@@ -104,7 +104,7 @@ class Flow:
         try:
             while not stop.wait(self.PAUSE):
                 self.sender.send(self.receiver.id, b"%d" % len(self.acknowledged), acknowledge=True)
-                self.acknowledged.append(time.monotonic())
+                self.acknowledged.append(clock.now())
         except posthaste.PosthasteError as error:
             self.error = error
 

@@ -6,7 +6,6 @@ import hashlib
 import hmac
 import pathlib
 import socket
-import time
 import uuid
 from typing import Any
 
@@ -14,6 +13,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from lab import clock
 from lab.cluster import Cluster
 from lab.laboratory import PatientAgent, client
 from lab.namespaces import run
@@ -72,7 +72,7 @@ class KeyedAgent(PatientAgent):
         """Sends it as it is, once. Returns the answer, or raises Refused."""
         self.recorded[datagram[3]] = datagram
         super().send_datagram(datagram)
-        while (answer := self._next_message(time.monotonic() + HANG_SECONDS)) is not None:
+        while (answer := self._next_message(clock.now() + HANG_SECONDS)) is not None:
             if answer.encode()[48:64] != datagram[48:64]:
                 self._received.append(answer)
             elif answer.error:

@@ -11,7 +11,7 @@ import struct
 import subprocess
 from collections.abc import Iterable, Iterator
 
-from lab.clock import REAL_CLOCK
+from lab import clock
 
 CLONE_NEWNET = 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS = 0x8913, 0x8914
@@ -38,7 +38,7 @@ def run(*command, check=True, text=True, **options):
     return done
 
 
-wait_until = REAL_CLOCK.wait_until
+wait_until = clock.wait_until
 
 
 class Namespace:

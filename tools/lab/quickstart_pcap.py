@@ -4,10 +4,9 @@ import dataclasses
 import pathlib
 import random
 import socket
-import time
 import uuid
 
-from lab import replay
+from lab import clock, replay
 from lab.laboratory import ROOT, Laboratory, client, program
 from lab.namespaces import wait_until
 from lab.router import Router
@@ -125,7 +124,7 @@ def measure_worker(lab: Laboratory, seconds: float) -> tuple[list[float], list[s
                                  *mixed_sections(lab.folder)]).start()
 
     def transmitted() -> tuple[int, float]:
-        return router.ports()["out"]["transmitted"], time.monotonic()
+        return router.ports()["out"]["transmitted"], clock.now()
 
     wait_until(lambda: router.ports()["edge"]["received"] > 2 * FRAMES,
                what="the router repeats the capture")

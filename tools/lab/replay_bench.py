@@ -18,10 +18,10 @@ import shutil
 import signal
 import statistics
 import sys
-import time
 from collections.abc import Iterator
 from typing import Any
 
+from lab import clock
 from lab.findings import WARM_UP_SHARE, Findings, Ratio, Row, Slice, median_ratio
 from lab.laboratory import Laboratory, program
 from lab.namespaces import Namespace, wait_until
@@ -141,7 +141,7 @@ def start_replay(lab: Laboratory, options: ReplayOptions, build: str) -> Measure
 
 def forwarding_ns(router: MeasuredRouter, seconds: float) -> float:
     def transmitted() -> tuple[int, float]:
-        return router.ports()["port1"]["transmitted"], time.monotonic()
+        return router.ports()["port1"]["transmitted"], clock.now()
 
     with router.running_now():
         let_pass(seconds * WARM_UP_SHARE)

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 import dataclasses
 import threading
-import time
 from collections.abc import Callable
 from typing import Any
 
+from lab import clock
 from lab.cluster import Cluster
 from lab.laboratory import Laboratory
 from lab.namespaces import link, wait_until
@@ -153,7 +153,7 @@ def stream_through(sender: SiteAgent, receiver: SiteAgent, fault: Callable[[], o
         while (message := receiver.receive(0.2)) is not None or not delivered.is_set():
             if message is not None:
                 stream.arrivals[message.data[0]].append(
-                    (int.from_bytes(message.data[1:], "big"), time.monotonic()))
+                    (int.from_bytes(message.data[1:], "big"), clock.now()))
 
     delivered = threading.Event()
     sending, receiving = threading.Thread(target=send), threading.Thread(target=receive)

@@ -11,10 +11,10 @@ from __future__ import annotations
 import contextlib
 import json
 import threading
-import time
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from . import clock
 from .laboratory import ROOT, Laboratory, port
 from .namespaces import Namespace, link, run, wait_until
 from .router import Router
@@ -185,7 +185,7 @@ def answers_timed(asker: SiteAgent, capability: str) -> Iterator[list[float]]:
         while not ended.wait(0.02):
             with contextlib.suppress(posthaste.PosthasteError):
                 asker.request(capability, b"x", timeout=10.0)
-                times.append(time.monotonic())
+                times.append(clock.now())
     thread = threading.Thread(target=ask, daemon=True)
     thread.start()
     try:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import threading
-import time
 import uuid
 from typing import Any
 
+from . import clock
 from . import laboratory  # noqa: F401  (it puts the package on the path)
 from .timing import unless_quick
 
@@ -46,13 +46,13 @@ class SiteAgent(posthaste.blocking.Agent):
     def reaches(self, to: uuid.UUID | str, seconds: float | None = None, size: int = 8) -> float:
         """Sends requests until one is answered. Returns the seconds that this took."""
         seconds = unless_quick(20.0) if seconds is None else seconds
-        begin = time.monotonic()
+        begin = clock.now()
         while True:
             try:
                 self.request(to, bytes(size), timeout=0.5 if size < 1000 else seconds)
-                return time.monotonic() - begin
+                return clock.now() - begin
             except posthaste.PosthasteError as error:
-                if isinstance(error, posthaste.Closed) or time.monotonic() > begin + seconds:
+                if isinstance(error, posthaste.Closed) or clock.now() > begin + seconds:
                     raise AssertionError(f"{to} is not reached: {error!r}; "
                                          f"states of the sender: {self.states}") from None
 

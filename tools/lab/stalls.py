@@ -8,13 +8,13 @@ import inspect
 import pathlib
 import signal
 import threading
-import time
 import warnings
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 
+from . import clock
 from .laboratory import Laboratory
 from .timing import Late
 
@@ -32,7 +32,7 @@ class StallMeter:
         self._lab = lab
         self._waited: dict[pathlib.Path, float] = {}  # by thread: seconds without a processor
         self._stop = threading.Event()
-        self._thread = threading.Thread(target=self._watch, args=(time.monotonic(),))
+        self._thread = threading.Thread(target=self._watch, args=(clock.now(),))
 
     def __enter__(self) -> StallMeter:
         self._thread.start()
@@ -50,7 +50,7 @@ class StallMeter:
                 if router.process is not None and router.process.returncode is None:
                     with contextlib.suppress(OSError):  # it has ended
                         self._look_at(router.name, pathlib.Path(f"/proc/{router.process.pid}"))
-            now = time.monotonic()
+            now = clock.now()
             self._note("the test", now - before - STEP_SECONDS)
             before = now
 

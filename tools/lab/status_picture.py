@@ -12,9 +12,9 @@ import pathlib
 import signal
 import subprocess
 import sys
-import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lab import clock  # noqa: E402
 from lab.browser import page_of, set_screen  # noqa: E402
 from lab.cluster import Cluster  # noqa: E402
 from lab.laboratory import ROOT, Laboratory  # noqa: E402
@@ -65,8 +65,8 @@ def picture_of_a_cluster(lab: Laboratory, seconds: float) -> bytes:
             to = start_agent(cluster, number, receiver, "receive")
             start_agent(cluster, 1, sender, "send", f"name={to}",
                         f"send_ms={(seconds + PATIENCE_SECONDS) * 1000:.0f}")
-        until = time.monotonic() + seconds
-        wait_until(lambda: time.monotonic() >= until, seconds + 1, pause=0.5)
+        until = clock.now() + seconds
+        wait_until(lambda: clock.now() >= until, seconds + 1, pause=0.5)
         wait_until(lambda: all(name in page.find_element("id", "receivers").text
                                for _, name, _ in STREAMS),
                    PATIENCE_SECONDS, "the names of all receivers", pause=0.5)

@@ -6,9 +6,9 @@ import pty
 import re
 import select
 import subprocess
-import time
 from collections.abc import Iterator
 
+from lab import clock
 from lab.findings import WARM_UP_SHARE
 from lab.laboratory import Laboratory
 from lab.namespaces import Namespace, wait_until
@@ -20,8 +20,8 @@ MBUF_BYTES = 2_600  # with its header, and its place in rings
 
 
 def let_pass(seconds: float) -> None:
-    end = time.monotonic() + seconds
-    wait_until(lambda: time.monotonic() >= end, seconds + HANG_SECONDS, pause=seconds)
+    end = clock.now() + seconds
+    wait_until(lambda: clock.now() >= end, seconds + HANG_SECONDS, pause=seconds)
 
 
 class Testpmd:

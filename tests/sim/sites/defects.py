@@ -8,10 +8,10 @@ import pathlib
 import shutil
 import subprocess
 import tempfile
-import time
 from functools import partial
 from typing import NamedTuple
 
+from lab import clock
 from testing.builds import OPTIMIZED
 from testing.report import ROOT
 
@@ -74,14 +74,14 @@ def compile_copy(copy: pathlib.Path) -> pathlib.Path:
 
 def search_for(name: str, build: pathlib.Path, sound: pathlib.Path, seed: int, jobs: int) -> bool:
     """A seed counts only if it passes with `sound`, where the defect is off."""
-    begin, found = time.monotonic(), ""
+    begin, found = clock.now(), ""
     for tried in tries(partial(try_seed, build, None, SECONDS), seed, jobs):
-        if time.monotonic() > begin + SEARCH_SECONDS:
+        if clock.now() > begin + SEARCH_SECONDS:
             break
         if tried.violations and not try_seed(sound, None, SECONDS, tried.seed).violations:
             found = f"seed {tried.seed}, {tried.violations[0]}"
             break
-    print(f"{name}: after {time.monotonic() - begin:.0f} s, {found or 'not found'}", flush=True)
+    print(f"{name}: after {clock.now() - begin:.0f} s, {found or 'not found'}", flush=True)
     return bool(found)
 
 

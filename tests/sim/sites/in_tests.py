@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from unittest import mock
 
 from lab import timing
-from lab.clock import REAL_CLOCK
 from lab.laboratory import client
 
 from .laboratory import CARD_TICK, VirtualLaboratory
@@ -23,13 +22,11 @@ def wait_for(sockets: list[VirtualSocket], _events: int, timeout: float | None) 
 
 
 @contextlib.contextmanager
-def virtual_laboratory(build: pathlib.Path, test: types.ModuleType) -> Iterator[VirtualLaboratory]:
-    """Meanwhile wait_until(), posthaste_client.py and the test's module have its time."""
+def virtual_laboratory(build: pathlib.Path) -> Iterator[VirtualLaboratory]:
+    """Meanwhile posthaste_client.py, which knows no laboratory, also runs in simulated time."""
     with VirtualLaboratory(build, 1, CARD_TICK) as lab:
         time = types.SimpleNamespace(monotonic=lab.clock.now)
-        with (mock.patch.multiple(REAL_CLOCK, now=lab.clock.now, let_pass=lab.clock.let_pass),
-              mock.patch.multiple(client, time=time, wait_for=wait_for),
-              mock.patch.object(test, "time", time, create=True),
+        with (mock.patch.multiple(client, time=time, wait_for=wait_for),
               mock.patch.object(timing, "limits_allowed", True),
               mock.patch("uuid.uuid4", lambda: uuid.UUID(bytes=lab.dice.randbytes(16), version=4))):
             yield lab

@@ -2,12 +2,14 @@
 """A laboratory of tools/lab/ whose hosts and routers are in the simulator."""
 from __future__ import annotations
 
+import contextlib
 import os
 import pathlib
 import random
 import shutil
 from typing import Any
 
+from lab.clock import simulated_by
 from lab.laboratory import Laboratory
 from lab.router import Router
 from lab.timing import HANG_SECONDS
@@ -75,6 +77,11 @@ class VirtualLaboratory(Laboratory):
         self.dice = random.Random(seed)
         self.clock = Simulator(self.build, self.folder, seed)
         self.sockets = OutsideSockets(self.clock)
+        self._entered = contextlib.ExitStack()
+
+    def __enter__(self) -> VirtualLaboratory:
+        self._entered.enter_context(simulated_by(self.clock))
+        return self
 
     def namespace(self, name: str) -> VirtualHost:
         made = self.namespaces[name] = VirtualHost(self.sockets, name, self.namespaces)
@@ -86,5 +93,6 @@ class VirtualLaboratory(Laboratory):
         return made
 
     def close(self) -> None:
+        self._entered.close()
         self.clock.close()
         shutil.rmtree(self.folder, ignore_errors=True)

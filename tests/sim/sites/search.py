@@ -6,13 +6,13 @@ import collections
 import multiprocessing
 import pathlib
 import signal
-import time
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
 from history.report import table
 from history.schedule import AND
+from lab import clock
 
 from .run import run
 
@@ -59,7 +59,7 @@ def tries(job: partial[Tried], seed: int, jobs: int) -> Iterator[Tried]:
 
 def search(job: partial[Tried], first: int, hours: float, minutes: float, jobs: int) -> bool:
     """Prints each violation, and at the end the longest gaps. True: all rules have held."""
-    begin, seconds, rounds, failed = time.monotonic(), 0.0, 0, 0
+    begin, seconds, rounds, failed = clock.now(), 0.0, 0, 0
     longest: dict[str, tuple[float, int]] = {}
     last = first - 1
     try:
@@ -70,11 +70,11 @@ def search(job: partial[Tried], first: int, hours: float, minutes: float, jobs: 
                 print(f"seed {last}, {text}", flush=True)
             for name, gap in tried.gaps:
                 longest[name] = max(longest.get(name, (0.0, 0)), (gap, last))
-            if seconds >= 3_600 * hours or time.monotonic() >= begin + 60 * minutes:
+            if seconds >= 3_600 * hours or clock.now() >= begin + 60 * minutes:
                 break
     finally:  # also after Ctrl-C
         print(table(("fault", "longest gap, s", "seed"),
                     ((name, f"{gap:.2f}", seed) for name, (gap, seed) in sorted(longest.items()))))
         print(f"\nseeds {first} to {last}: {seconds / 3_600:.1f} hours of site time and {rounds} "
-              f"rounds in {time.monotonic() - begin:.0f} s; {failed} seeds violate a rule")
+              f"rounds in {clock.now() - begin:.0f} s; {failed} seeds violate a rule")
     return rounds > 0 and not failed
