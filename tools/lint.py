@@ -28,6 +28,7 @@ from typing import NamedTuple
 from testing import npm
 from testing.builds import DEVELOPMENT
 from testing.earlier_release import cache_home
+from testing.jobs import COMPILE_JOBS
 from testing.report import ROOT, Report
 
 # Names the last commit that clang-tidy has passed. Only --record writes it.
@@ -382,7 +383,7 @@ def clang_tidy(files: Sequence[str]) -> set[Finding]:
 
     findings: set[Finding] = set()
     with tempfile.TemporaryDirectory(prefix="lint-", dir=DEVELOPMENT.folder) as database, \
-            concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+            concurrent.futures.ThreadPoolExecutor(COMPILE_JOBS) as pool:
         # The dev build's own database has no headers, and some sources more than once.
         pathlib.Path(database, "compile_commands.json").write_text(json.dumps(
             [{"directory": str(DEVELOPMENT.folder), "file": str(ROOT / path),

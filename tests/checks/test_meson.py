@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from testing.jobs import COMPILE_JOBS
 from testing.report import ROOT
 
 HEADERS = {"posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h"}
@@ -48,6 +49,7 @@ def test_the_library_and_the_link_are_built_and_installed_without_dpdk(tmp_path)
                 (packages / path.name).symlink_to(path)
     output_of("meson", "setup", build, "-Drouter=false", f"--prefix={prefix}", "--libdir=lib",
               "--buildtype=plain", PKG_CONFIG_LIBDIR=str(packages), PKG_CONFIG_PATH="")
+    output_of("ninja", f"-j{COMPILE_JOBS}", "-C", build)
     output_of("meson", "install", "-C", build)
     assert {path.name for path in prefix.rglob("*") if not path.is_dir()} == CLIENT | LINKS
     assert not re.search(r"/rte_\w+\.h|/hs\.h", output_of("ninja", "-C", build, "-t", "deps"))

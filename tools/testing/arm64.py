@@ -18,7 +18,8 @@ TOOLS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TOOLS / "packaging"), str(TOOLS)]
 from build_steps import ROOT, exit_status, run  # noqa: E402
 from debian_system import machine_mirrors, machine_suite, proxy_variables  # noqa: E402
-from testing.builds import COMPILERS, OPTIMIZED, PROCESSORS  # noqa: E402
+from testing.builds import OPTIMIZED  # noqa: E402
+from testing.jobs import COMPILE_JOBS, TEST_JOBS  # noqa: E402
 from testing.earlier_release import cache_home  # noqa: E402
 from testing.report import Cases, Report, Skip  # noqa: E402
 from testing.suites import run_pytest  # noqa: E402
@@ -103,7 +104,7 @@ def build() -> None:
         (FOLDER / "cross.ini").write_text(cross_file(root), encoding="utf-8")
         run("meson", "setup", FOLDER, ROOT, "--cross-file", FOLDER / "cross.ini", "-Drouter=false",
             "-Dtests=true", "-Dwerror=true")
-    run("ninja", f"-j{COMPILERS}", "-C", FOLDER, "all", ADAPTER)
+    run("ninja", f"-j{COMPILE_JOBS}", "-C", FOLDER, "all", ADAPTER)
     write_scripts(root)
 
 
@@ -115,7 +116,7 @@ def run_arm64(report: Report) -> None:
     report.run("arm64: unit tests", [EMULATED / UNIT_TESTS], logs / "arm64-unit.txt")
     report.count("arm64", Cases(skipped=tuple(Skip(*each) for each in LEFT_OUT.items())))
     run_pytest(report, "arm64: Python tests", "arm64",
-               ["-n", str(PROCESSORS + 1), "-k", f"not ({' or '.join(LEFT_OUT)})",
+               ["-n", str(TEST_JOBS + 1), "-k", f"not ({' or '.join(LEFT_OUT)})",
                 *(f"tests/e2e/{test}" for test in TESTS)], build=EMULATED)
 
 

@@ -10,15 +10,11 @@ import shutil
 from collections.abc import Sequence
 from typing import Any
 
+from testing.jobs import COMPILE_JOBS
 from testing.report import ROOT, Cases, Report
 
 # What was compiled before, here or in another folder, is not compiled again, where there is ccache.
 CACHE = {"CCACHE_BASEDIR": str(ROOT), "CCACHE_NOHASHDIR": "1", "CCACHE_DEPEND": "1"}
-# More compilers than processors would only push each other out of the caches.
-PROCESSORS = len(os.sched_getaffinity(0))
-COMPILER_BYTES = 2_500_000_000  # what g++ needs for the largest translation unit
-MEMORY_BYTES = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-COMPILERS = max(1, min(PROCESSORS, MEMORY_BYTES // COMPILER_BYTES))
 C_COMPILER = {"g++": "gcc", "clang++": "clang"}  # of the same kind, for the same sanitizers
 
 
@@ -77,7 +73,7 @@ class Build:
             report.count(f"{self.name}: no target to compile", Cases(failed=1))
             return False
         return report.run(f"{self.name}: compile",
-                          ["ninja", "-j", str(COMPILERS), "-C", self.folder, *wanted],
+                          ["ninja", "-j", str(COMPILE_JOBS), "-C", self.folder, *wanted],
                           self.folder / "log/compile.txt", env=CACHE, quiet=quiet)
 
 

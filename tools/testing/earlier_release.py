@@ -18,6 +18,9 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tools"))
+from testing.jobs import COMPILE_JOBS  # noqa: E402
+
 # The releases that the tests of upgrades begin with.
 RELEASES = {"0.1.0": "d627855319b224d4ead1dff276375c1114cd9ad7",
             "0.2.0": "04381509099bca9c9fd695521569dd39550a14ef"}
@@ -54,7 +57,7 @@ class BuildFailure(Exception):
 def build_of(commit: str = RELEASE, *, optimized: bool = True, jobs: int = 0) -> pathlib.Path:
     """The folder with the PROGRAMS of a commit, compiled as its tools/build_release does.
 
-    The first call compiles for minutes, with `jobs` compilers (0: one for each processor) and its
+    The first call compiles for minutes, with `jobs` compilers (0: as many as fit) and its
     output on stderr. Without `optimized`, a build that compiles faster is good enough."""
     if folder := kept_build(commit, optimized=optimized):
         return folder
@@ -63,8 +66,7 @@ def build_of(commit: str = RELEASE, *, optimized: bool = True, jobs: int = 0) ->
     with open(folder.with_suffix(".lock"), "wb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not is_usable(folder):  # another process may have built it meanwhile
-            compile_into(folder, full_name(commit), optimized,
-                         jobs or len(os.sched_getaffinity(0)), lock.fileno())
+            compile_into(folder, full_name(commit), optimized, jobs or COMPILE_JOBS, lock.fileno())
     return folder
 
 
@@ -204,7 +206,7 @@ def link_of(commit: str) -> pathlib.Path:
             tree.unpack()
             tree.run("meson", "setup", "build", *QUICK, f"--unity-size={WHOLE_LIBRARY}",
                      "-Ddefault_library=static")
-            tree.run("ninja", "-C", "build", LINK)
+            tree.run("ninja", f"-j{COMPILE_JOBS}", "-C", "build", LINK)
             (tree.folder / "build" / LINK).replace(kept)
             shutil.rmtree(tree.folder)
     return kept
@@ -219,7 +221,7 @@ def main() -> int:
                         help=f"or a release: {', '.join(RELEASES)}; default: {RELEASE[:7]}")
     parser.add_argument("--quick", action="store_true",
                         help="compile without optimisation, unless an optimised build is kept")
-    parser.add_argument("--jobs", type=int, default=0, help="default: one for each processor")
+    parser.add_argument("--jobs", type=int, default=0, help="default: as many as fit the machine")
     parser.add_argument("--clients", action="store_true",
                         help="also compile the C library, and the first posthaste-link")
     options = parser.parse_args()

@@ -9,15 +9,17 @@ import shlex
 from collections.abc import Sequence
 
 from testing.builds import Build
+from testing.jobs import TEST_JOBS
 from testing.report import ROOT, Cases, Failure, Report, Skip, junit
 
 TIMED = "_in_time"  # ends the name of each case that judges real time
 
 
 def run_suites(report: Report, build: Build, names: Sequence[str]) -> None:
-    """Runs suites without their timed cases, as many programs at a time as there are processors."""
+    """Runs suites without their timed cases, several programs at a time."""
     run_meson(report, build, ", ".join(names), f"-*{TIMED}",
-              [word for name in names for word in ("--suite", name)])
+              [f"--num-processes={TEST_JOBS}",
+               *(word for name in names for word in ("--suite", name))])
 
 
 def run_timed_cases(report: Report, build: Build, names: Sequence[str]) -> None:

@@ -14,6 +14,8 @@ import time
 import xml.etree.ElementTree as ElementTree
 from collections.abc import Callable, Mapping, Sequence
 
+from testing.jobs import Resources
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRESS_SECONDS = 30
 TAIL_LINES = 40
@@ -175,7 +177,7 @@ class Report:
             print(f"{name:{width}}  {sum(each.seconds for each in timings):7.0f}  "
                   f"{sum(each.processor_seconds for each in timings):13.0f}")
         used = sum(timing.processor_seconds for timing in self._timings)
-        cores = len(os.sched_getaffinity(0))
+        cores = Resources().cpus()
         print(f"{'all, side by side':{width}}  {whole:7.0f}  {used:13.0f}  "
               f"({100 * used / (whole * cores):.0f} % of {cores} processors)\n")
 

@@ -22,8 +22,9 @@ from typing import Any
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from testing.arm64 import run_arm64  # noqa: E402
 from testing.builds import (ADDRESS, BENCH, BENCHMARKS, LINK_CROWD, OPTIMIZED,  # noqa: E402
-                            PROCESSORS, PYTHON_SUITE, SLOW_SUITES, THREAD)
+                            PYTHON_SUITE, SLOW_SUITES, THREAD)
 from testing.fuzzing import fuzz_targets, run_fuzzer  # noqa: E402
+from testing.jobs import TEST_JOBS  # noqa: E402
 from testing.meson_suites import run_suites, run_timed_cases, skip_timed_cases  # noqa: E402
 from testing.one import run_one  # noqa: E402
 from testing.releases import FIRST_STEPS, RELEASES, run_release, skip_release  # noqa: E402
@@ -34,7 +35,7 @@ from testing.suites import (build_earlier_releases, install, run_history, run_pa
 HISTORY_SECONDS = 3600
 SEARCH_MINUTES = 10
 # The tests wait for much of their time, so more of them run than there are processors.
-PYTHON_TESTS = ("-n", str(min(PROCESSORS + 1, 8)), "--dist", "loadgroup",
+PYTHON_TESTS = ("-n", str(min(TEST_JOBS + 1, 8)), "--dist", "loadgroup",
                 "tests/e2e", "tests/scapy", "tests/sim")
 QUICK = ("sources", "build", "e2e")
 REST = ("record", "asan", "fuzz", "tsan", "vm", "slow", "timed")
@@ -90,7 +91,7 @@ class Plan:
         self.report = report
         self.parts = parts
         self.options = options
-        self.pool = concurrent.futures.ThreadPoolExecutor(PROCESSORS)
+        self.pool = concurrent.futures.ThreadPoolExecutor(TEST_JOBS)
         self.pending: list[concurrent.futures.Future[None]] = []
         self.compiled: set[str] = set()  # the names of the builds
 
@@ -124,7 +125,7 @@ class Plan:
                   *([PYTHON_SUITE] if parts & RUN_PROGRAMS else ())]
         files: tuple[str, ...] = (LINK_CROWD,) if "link" in parts else ()
         if parts & {"slow", "timed", "arm64"}:
-            self.start(build_earlier_releases)
+            build_earlier_releases(self.report)
             suites, files = [*suites, *SLOW_SUITES], BENCHMARKS
         if suites and OPTIMIZED.compile(self.report, suites=suites, files=files):
             self.compiled.add(OPTIMIZED.name)

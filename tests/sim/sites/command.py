@@ -14,7 +14,8 @@ import sys
 from functools import partial
 
 from history.schedule import plan_of
-from testing.builds import OPTIMIZED, PROCESSORS
+from testing.builds import OPTIMIZED
+from testing.jobs import TEST_JOBS
 from testing.report import ROOT, Report
 
 from .defects import find_all
@@ -45,7 +46,7 @@ def parse_arguments() -> argparse.Namespace:
     add("--list", action="store_true", help="print the faults that the seed's site can have")
     add("--hours", type=float, default=math.inf, help="search seeds for so much site time")
     add("--minutes", type=float, default=math.inf, help="search seeds for so much real time")
-    add("--jobs", type=int, default=PROCESSORS, help="of a search (%(default)s)")
+    add("--jobs", type=int, default=TEST_JOBS, help="of a search (%(default)s)")
     add("--speed", action="store_true", help="measure the site time for a second of one core")
     add("--defects", action="store_true", help="plant ten defects in a copy, and search for each")
     add("--build", type=pathlib.Path, default=os.environ.get("POSTHASTE_BUILD"),

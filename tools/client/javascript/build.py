@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterable
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1]))
 from testing import npm  # noqa: E402
+from testing.jobs import COMPILE_JOBS  # noqa: E402
 
 C = HERE.parent / "c"
 # wasm/ precedes the C library, since it replaces one of its headers.
@@ -77,7 +78,7 @@ def core() -> pathlib.Path:
                                      "them)")
         sources = sorted(path for path in files if path.suffix == ".c")
         objects = [folder / f"{number}.o" for number in range(len(sources))]
-        with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        with concurrent.futures.ThreadPoolExecutor(COMPILE_JOBS) as pool:
             list(pool.map(lambda source, to: run(*COMPILER, *COMPILE, "-c", source, "-o", to),
                           sources, objects))
         run(*COMPILER, *LINK, *objects, "-o", folder / "core.wasm")
