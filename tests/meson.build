@@ -28,8 +28,8 @@ add_test_setup(
   env: {
     'ASAN_OPTIONS': 'abort_on_error=1:detect_stack_use_after_return=1:strict_string_checks=1'
     + ':handle_sigill=1',
-    'LSAN_OPTIONS': 'print_suppressions=0:suppressions=' + here / 'support/lsan.supp',
-    'TSAN_OPTIONS': 'halt_on_error=1:suppressions=' + here / 'tsan.supp',
+    'LSAN_OPTIONS': 'print_suppressions=0:suppressions="@0@/support/lsan.supp"'.format(here),
+    'TSAN_OPTIONS': 'halt_on_error=1:suppressions="@0@/tsan.supp"'.format(here),
     'UBSAN_OPTIONS': 'halt_on_error=1:print_stacktrace=1',
   },
   is_default: true,

@@ -172,7 +172,7 @@ def test_all_clients_take_an_address_with_a_port(laptop, build):
                           f"a greeting from {command}")
     laptop.start("--listen", "localhost:5000", "--listen", "5001")
     python = ("env", f"PYTHONPATH={CLIENT}", "python3")
-    laptop.background(f"PYTHONPATH={CLIENT} python3 -m posthaste --router localhost:5000 "
+    laptop.background(f"PYTHONPATH='{CLIENT}' python3 -m posthaste --router localhost:5000 "
                       "serve greet/hello -- sed 's/^/hello /'")
     for address in ("127.0.0.1:5001", "[::1]:5000", "localhost:5000"):
         for example in ([*python, CLIENT / "examples/hello.py"],

@@ -11,7 +11,8 @@ from lab.namespaces import run
 
 def test_a_limit_that_is_too_low_is_named_at_the_start(lab):
     west = TwoRouters(lab).west
-    done = run("bash", "-c", f"ulimit -v 250000; exec {west.binary} {west.ini}", check=False)
+    done = run("bash", "-c", 'ulimit -v 250000; exec "$0" "$1"', west.binary, west.ini,
+               check=False)
     assert done.returncode == 1
     assert "not enough memory" in done.stderr and "ulimit -v" in done.stderr, done.stderr
 

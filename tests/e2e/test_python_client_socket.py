@@ -6,6 +6,7 @@ import pytest
 
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
+from lab.router import preloading
 from python_programs import Program, Provider
 
 
@@ -88,7 +89,8 @@ ctypes.c_void_p.in_dll(ctypes.CDLL(None), "name_server").value = ctypes.cast(
 
 @pytest.fixture(name="names")
 def name_server_in_the_program(hosts, build, monkeypatch):
-    monkeypatch.setenv("LD_PRELOAD", str(build.resolve() / "tests/e2e/c_client/libname-server.so"))
+    for name, value in preloading(build / "tests/e2e/c_client/libname-server.so").items():
+        monkeypatch.setenv(name, value)
 
 
 @pytest.mark.slow

@@ -14,7 +14,7 @@ import pytest
 from lab.laboratory import port, program
 from lab.namespaces import link, run, wait_until
 from lab.open_vswitch import OpenVSwitch
-from lab.router import af_packet
+from lab.router import af_packet, preloading
 from lab.switch import Switch
 from lab.timing import HANG_SECONDS
 
@@ -42,7 +42,8 @@ class Bench:
             "server", [("dataplane", {"workers": workers}), *self.ports, *more], self.space)
 
     def use_card(self, model):
-        self.environment = [f"LD_PRELOAD={self.lab.build}/tests/support/libpreloaded_card.so",
+        library = self.lab.build / "tests/support/libpreloaded_card.so"
+        self.environment = [*map("=".join, preloading(library).items()),
                             f"POSTHASTE_STAND_IN={model}"]
 
     def command(self, *options):
