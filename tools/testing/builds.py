@@ -15,6 +15,9 @@ from testing.report import ROOT, Cases, Report
 
 # What was compiled before, here or in another folder, is not compiled again, where there is ccache.
 CACHE = {"CCACHE_BASEDIR": str(ROOT), "CCACHE_NOHASHDIR": "1", "CCACHE_DEPEND": "1"}
+# .ci/run sets it. For a user, a new compiler's warning must not stop the build.
+WERROR = f"-Dwerror={'true' if os.environ.get('POSTHASTE_WERROR') == '1' else 'false'}"
+BUILD_VARIABLES = ("POSTHASTE_JOBS", "POSTHASTE_WERROR")  # passed on through sudo and chroot
 C_COMPILER = {"g++": "gcc", "clang++": "clang"}  # of the same kind, for the same sanitizers
 
 
@@ -47,7 +50,7 @@ class Build:
 
     def configure(self, report: Report, quiet: bool = False) -> bool:
         log = self.folder / "log/setup.txt"
-        options = ["-Dtests=true", "-Dwerror=true", *self.options]
+        options = ["-Dtests=true", WERROR, *self.options]
         settings, stamp = " ".join([self.compiler, self.linker, *options]), self.folder / "settings"
         if stamp.exists() and stamp.read_text(encoding="utf-8") == settings:
             # Again only where a meson.build changed.
