@@ -101,3 +101,10 @@ client_internals = declare_dependency(
   dependencies: client_dependencies,
   include_directories: [root, client_folder],
 )
+
+source_root = static_library(
+  'source_root',
+  'source_root.cpp',
+  cpp_args: '-DPOSTHASTE_SOURCE="@0@"'.format(meson.project_source_root()),
+  include_directories: root,
+)

@@ -6,6 +6,7 @@ import dataclasses
 import json
 import os
 import pathlib
+import re
 import shutil
 from collections.abc import Sequence
 from typing import Any
@@ -66,11 +67,21 @@ class Build:
         stamp.write_text(settings, encoding="utf-8")
         return True
 
+    def make_unity_files_relative(self) -> None:
+        """Meson writes absolute paths into them, so ccache could not share them between clones."""
+        for unit in self.folder.glob("**/*.p/*-unity*.c*"):
+            text = unit.read_text(encoding="utf-8") if unit.suffix in (".c", ".cpp") else ""
+            if sources := re.findall(r"^#include ?<(/.+)>$", text, flags=re.M):
+                unit.write_text("".join(f'#include "{os.path.relpath(source, unit.parent)}"\n'
+                                        for source in sources), encoding="utf-8")
+
     def compile(self, report: Report, *, suites: Sequence[str] = (), files: Sequence[str] = (),
                 quiet: bool = False) -> bool:
         """Compiles what these suites run, and these files."""
         if not self.configure(report, quiet):
             return False
+        if shutil.which("ccache"):
+            self.make_unity_files_relative()
         wanted = [*self.targets(suites), *files]
         if not wanted:
             report.count(f"{self.name}: no target to compile", Cases(failed=1))

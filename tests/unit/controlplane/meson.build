@@ -125,7 +125,7 @@ test(
       'trace/tracing_test.cpp',
       'workers/worker_options_test.cpp',
     ],
-    cpp_args: '-DPOSTHASTE_SOURCE="@0@"'.format(meson.project_source_root()),
+    link_with: source_root,
     override_options: 'unity_size=64',
     dependencies: [crypto, gtest_main, router, sqlite, test_frames],
   ),

@@ -29,7 +29,7 @@ test(
       'trains/train_test.cpp',
       'vlans/vlan_sorter_test.cpp',
     ],
-    cpp_args: '-DPOSTHASTE_SOURCE="@0@"'.format(meson.project_source_root()),
+    link_with: source_root,
     dependencies: [gtest_main, pipeline, ports, test_frames],
   ),
   suite: 'unit',

@@ -64,7 +64,7 @@ test(
       'pattern/exclusive_names_test.cpp',
     ],
     override_options: 'unity_size=40',
-    cpp_args: '-DPOSTHASTE_GOLDEN="@0@/tests/golden/frames"'.format(meson.project_source_root()),
+    link_with: source_root,
     dependencies: [gtest_main, nlohmann_json, routing, test_frames],
   ),
   suite: 'unit',

@@ -9,6 +9,7 @@
 
 #include "controlplane/config/config.h"
 #include "controlplane/config/config_table.h"
+#include "tests/support/source_root.h"
 
 namespace {
 
@@ -16,7 +17,7 @@ using namespace posthaste;
 using namespace posthaste::controlplane;
 
 std::string page_text(const std::string& file) {
-    std::ifstream stream(std::string(POSTHASTE_SOURCE) + "/" + file);
+    std::ifstream stream(std::string(support::source_root()) + "/" + file);
     EXPECT_TRUE(stream.is_open()) << file;
     return {std::istreambuf_iterator<char>(stream), {}};
 }
@@ -116,7 +117,7 @@ TEST(config_table, is_the_contract_in_tests_golden) {
     }
     const std::string file = "tests/golden/config_keys.txt";
     if (std::getenv("POSTHASTE_WRITE_GOLDEN") != nullptr) {
-        std::ofstream(std::string(POSTHASTE_SOURCE) + "/" + file) << text;
+        std::ofstream(std::string(support::source_root()) + "/" + file) << text;
     }
     EXPECT_EQ(text, page_text(file)) << "if intended: POSTHASTE_WRITE_GOLDEN=1 writes the file";
 }

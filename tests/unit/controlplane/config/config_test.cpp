@@ -12,6 +12,8 @@
 #include <fstream>
 #include <iterator>
 
+#include "tests/support/source_root.h"
+
 namespace {
 
 using namespace posthaste;
@@ -20,7 +22,7 @@ using dataplane::Role;
 using routing::IpAddress;
 using std::filesystem::path;
 
-const path kSource = POSTHASTE_SOURCE;
+const path kSource = support::source_root();
 
 std::string contents(const path& file) {
     std::ifstream stream(file, std::ios::binary);

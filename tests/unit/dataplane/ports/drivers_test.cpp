@@ -9,6 +9,8 @@
 #include <sstream>
 #include <string>
 
+#include "tests/support/source_root.h"
+
 namespace posthaste::dataplane {
 namespace {
 
@@ -59,7 +61,8 @@ std::string rows_for_the_service() {
 }
 
 TEST(drivers, the_service_has_the_bindings_of_the_table) {
-    const std::string path = POSTHASTE_SOURCE "/tools/packaging/service_steps.py";
+    const std::string path =
+        std::string(support::source_root()) + "/tools/packaging/service_steps.py";
     std::ostringstream file;
     file << std::ifstream(path).rdbuf();
     std::string script = file.str();

@@ -15,6 +15,7 @@
 #include "routing/frame/frame.h"
 #include "tests/support/frame_builder.h"
 #include "tests/support/pcap_file.h"
+#include "tests/support/source_root.h"
 
 using namespace posthaste::routing;
 using namespace posthaste::test;
@@ -22,7 +23,8 @@ using nlohmann::json;
 
 namespace {
 
-const std::filesystem::path kFolder = POSTHASTE_GOLDEN;
+const std::filesystem::path kFolder =
+    std::filesystem::path(posthaste::support::source_root()) / "tests/golden/frames";
 constexpr std::array<std::string_view, 4> kKinds = {"message", "heartbeat", "control", "neighbour"};
 
 struct Golden {

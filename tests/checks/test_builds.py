@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Warnings stop a build only in CI, and clones share their compiled objects."""
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from scratch import Repository
+from testing.report import ROOT
+
+pytestmark = pytest.mark.slow
+
+PROJECT = {"meson_options.txt": (ROOT / "meson_options.txt").read_text(),
+           "meson.build": "project('p', 'cpp', default_options: 'unity=on')\n"
+                          "executable('p', 'a.cpp')\n",
+           "a.cpp": "int main() { int unused; }\n"}
+COMPILE = ("from testing.builds import OPTIMIZED; from testing.report import Report; "
+           "exit(not OPTIMIZED.compile(Report(), files=['p']))")
+
+
+def compiles(folder, **variables):
+    Repository(folder).write(PROJECT)
+    environment = {**os.environ, "POSTHASTE_WERROR": "", **variables}
+    return subprocess.call([sys.executable, "-c", COMPILE], cwd=folder / "tools",
+                           env=environment) == 0
+
+
+def test_a_warning_is_an_error_only_with_the_variable_of_ci(tmp_path):
+    assert compiles(tmp_path / "user")
+    assert not compiles(tmp_path / "ci", POSTHASTE_WERROR="1")
+    assert "-Werror=unused-variable" in (tmp_path / "ci/build-test/log/compile.txt").read_text()
+
+
+@pytest.mark.skipif(not shutil.which("ccache"), reason="ccache is not installed")
+def test_a_clone_at_another_path_takes_its_objects_from_the_cache(tmp_path, monkeypatch):
+    monkeypatch.setenv("CCACHE_DIR", str(tmp_path / "cache"))
+    assert compiles(tmp_path / "one") and compiles(tmp_path / "an other/clöne")
+    assert "\ndirect_cache_hit\t1\n" in subprocess.getoutput("ccache --print-stats")
