@@ -11,6 +11,7 @@ import concurrent.futures
 import contextlib
 import functools
 import hashlib
+import importlib.util
 import json
 import os
 import pathlib
@@ -30,6 +31,7 @@ from testing.builds import DEVELOPMENT
 from testing.earlier_release import cache_home
 from testing.jobs import COMPILE_JOBS
 from testing.report import ROOT, Report
+from testing.sources import NO_CHECKOUT, is_checkout, source_files
 
 # Names the last commit that clang-tidy has passed. Only --record writes it.
 RECORD = ".lint-passed"
@@ -69,11 +71,15 @@ $XDG_CACHE_HOME/posthaste/lint (default: ~/.cache/posthaste/lint).
 Settings: .clang-tidy, .flake8, .mypy.ini, tools/testing/eslint/.
 To accept a finding, append NOLINT(CHECK): REASON (C++) or noqa: CODE (Python) to the line.
 
-status: 0 nothing found, 1 findings, 2 a tool could not run"""
+status: 0 nothing found, 1 findings, 2 an installed tool could not run"""
 
 
 class ToolFailure(Exception):
     """A tool could not run; the text says which one and why."""
+
+
+class MissingTool(ToolFailure):
+    """A tool is not installed, so its check is skipped."""
 
 
 class Finding(NamedTuple):
@@ -94,7 +100,7 @@ def run(command: Sequence[str | pathlib.Path], good: Iterable[int] = (0,),
         done = subprocess.run(command, cwd=cwd, env={**os.environ, **(env or {})}, text=True,
                               capture_output=True, errors="replace", check=False)
     except OSError as error:
-        raise ToolFailure(f"{command[0]}: {error.strerror} (tools/bootstrap installs it)") from None
+        raise MissingTool(f"{command[0]}: {error.strerror} (tools/bootstrap installs it)") from None
     if done.returncode not in good or (done.returncode == 1 and done.stderr and not done.stdout):
         said = (done.stderr.strip() or done.stdout.strip() or "no output").splitlines()
         raise ToolFailure(f"{command[0]}: status {done.returncode}: " + " | ".join(said[-5:]))
@@ -192,13 +198,14 @@ def record_head() -> None:
 def named_files(names: Sequence[str]) -> list[str]:
     """The files of the tree that the command line names, themselves or by their folder."""
     files: set[str] = set()
+    tree = source_files(ROOT)
     for name in names:
         path = pathlib.Path(name).resolve()
-        found = path.is_relative_to(ROOT) and git(
-            "ls-files", "--cached", "--others", "--exclude-standard", "-z", "--", str(path))
+        found = path.is_relative_to(ROOT) and [
+            each for each in tree if (ROOT / each).is_relative_to(path)]
         if not found:
             raise ToolFailure(f"{name}: no file of this tree")
-        files.update(each for each in found if (ROOT / each).is_file())
+        files.update(found)
     return sorted(files)
 
 
@@ -373,9 +380,9 @@ def clang_tidy(files: Sequence[str]) -> set[Finding]:
     units = units_of(files)
     if not units:
         return set()
+    passed = PassedFiles()
     configure_dev_build()
     flags = CompileFlags(DEVELOPMENT.folder)
-    passed = PassedFiles()
     commands = {path: ["clang", *flags.of(path), "-c", str(ROOT / path)] for path in units}
     fingerprints = {path: passed.fingerprint(path, [*commands[path], *headers])
                     for path, headers in units.items()}
@@ -425,6 +432,8 @@ def check_file(path: str, headers: Sequence[str], database: str,
 
 def run_module(module: str, files: Sequence[str]) -> str:
     """The output of a checker in Python. Without the garbage collector it takes a tenth less."""
+    if files and not importlib.util.find_spec(module):
+        raise MissingTool(f"{module} is not installed (tools/bootstrap installs it)")
     code = f"import gc, runpy; gc.disable(); runpy.run_module('{module}', run_name='__main__')"
     return run([sys.executable, "-c", code, *files], good=(0, 1)) if files else ""
 
@@ -445,13 +454,19 @@ def shellcheck(files: Sequence[str]) -> set[Finding]:
     return parse_findings(run(command, good=(0, 1))) if files else set()
 
 
+def node_with_packages(project: pathlib.Path) -> tuple[pathlib.Path, pathlib.Path]:
+    try:
+        return npm.node(), npm.packages(project)
+    except npm.MissingProgram as missing:
+        raise MissingTool(str(missing)) from None
+    except npm.InstallFailure as failure:
+        raise ToolFailure(str(failure)) from None
+
+
 def eslint(files: Sequence[str]) -> set[Finding]:
     if not files:
         return set()
-    try:
-        node, packages = npm.node(), npm.packages(ESLINT)
-    except (npm.MissingProgram, npm.InstallFailure) as failure:
-        raise ToolFailure(str(failure)) from None
+    node, packages = node_with_packages(ESLINT)
     output = run([node, packages / "eslint/bin/eslint.js", "--format=json", "--config",
                   ESLINT / "eslint.config.cjs", *files], good=(0, 1),
                  env={"NODE_PATH": str(packages)})
@@ -464,6 +479,7 @@ def tsc(files: Sequence[str]) -> set[Finding]:
     """Compiles the whole package. The tests take the result from the cache."""
     if not files:
         return set()
+    node_with_packages(ROOT / TYPESCRIPT_PACKAGE)
     output = run([sys.executable, ROOT / TYPESCRIPT_PACKAGE / "build.py", "--check"], good=(0, 1))
     errors = re.findall(r"^(\S+)\((\d+),\d+\): error (TS\d+): (.*)", output, flags=re.M)
     findings = {Finding(TYPESCRIPT_PACKAGE + path, int(line), check, what)
@@ -495,6 +511,9 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def verify_record(includers_max: int) -> int:
+    if not is_checkout(ROOT):
+        print(f"skipped: clang-tidy on the recorded changes: {NO_CHECKOUT}")
+        return 0
     earlier = base_before_last_move()
     base = earlier or run(["git", "hash-object", "-t", "tree", os.devnull]).strip()  # no file
     cpp = [path for path in differing(base) if path.endswith(CPP)]
@@ -510,10 +529,13 @@ def lint(options: argparse.Namespace) -> int:
     if options.files:
         compared, scripts = "named", named_files(options.files)
         cpp = [path for path in scripts if path.endswith(CPP)]
+    elif not (is_checkout(ROOT) or options.since or options.record):
+        print(f"skipped: clang-tidy on the changed files: {NO_CHECKOUT}")
+        compared, scripts, cpp = "changed", source_files(ROOT), []
     else:
         base = base_commit(options.since, strict=options.record)
         compared = f"since {base[:8]}"
-        scripts = git("ls-files", "--cached", "--others", "--exclude-standard", "-z")
+        scripts = source_files(ROOT)
         cpp = [path for path in differing(base) if path.endswith(CPP)]
         if len(cpp) > CHANGED_MAX and not (options.since or options.record):
             raise ToolFailure(f"{len(cpp)} files have changed {compared}, more than {CHANGED_MAX}; "
@@ -531,6 +553,7 @@ def lint(options: argparse.Namespace) -> int:
                  report("mypy", mypy, no_tests), report("shellcheck", shellcheck, bash),
                  report("eslint", eslint, javascript), report("tsc", tsc, typescript))
     if options.record and status == 0:
+        run(["clang-tidy", "--version"])  # without it, the files were skipped
         record_head()
     return status
 
@@ -560,6 +583,9 @@ def report(name: str, tool: Callable[[Sequence[str]], set[Finding]], files: Sequ
     began = time.monotonic()
     try:
         findings = sorted(tool(files))
+    except MissingTool as missing:
+        print(f"skipped: {name}: {missing}", flush=True)
+        return 0
     except ToolFailure as failure:
         print(f"{name}: could not run: {failure}", flush=True)
         return 2

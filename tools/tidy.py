@@ -7,13 +7,15 @@ to a rule is an entry in a table of this file, with its reason, and is reviewed 
 """
 import argparse
 import ast
+import os
 import pathlib
 import posixpath
 import re
-import subprocess
 import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
+
+from testing.sources import source_files
 
 Rules = Sequence[tuple[str, str]]  # a regular expression, and what is wrong where it matches
 
@@ -140,20 +142,15 @@ BANNED_NAMES = (r"\b(?:class|struct|union|enum(?: class)?)\s+"
                 r"(\w*(?:Manager|Handler|Helper|Util|Info))\b")
 
 
-def tracked_files(root: pathlib.Path) -> list[str]:
-    listed = subprocess.run(
-        ["git", "ls-files", "--cached", "--others", "--exclude-standard", "-z"],
-        cwd=root, check=True, capture_output=True).stdout.decode()
-    return sorted(path for path in listed.split("\0") if path and (root / path).is_file())
-
-
 def package_hosts() -> set[str]:
     """Hosts this machine installs packages from; they have no business in the tree."""
     hosts: set[str] = set()
     for source in [pathlib.Path("/etc/apt/sources.list"),
                    *pathlib.Path("/etc/apt/sources.list.d").glob("*")]:
-        if source.is_file():
-            hosts |= set(re.findall(r"https?://([^/\s]+)", source.read_text(errors="replace")))
+        if source.is_file() and os.access(source, os.R_OK):
+            # Only domain names: a mirror at "localhost" would match ordinary text.
+            hosts |= set(re.findall(r"^[^#\n]*?https?://([\w.-]+\.[a-z]+)\b",
+                                    source.read_text(errors="replace"), flags=re.M))
     return hosts
 
 
@@ -213,7 +210,8 @@ def anchors(page: str) -> set[str]:
 class Tree:
     def __init__(self, root: pathlib.Path) -> None:
         self.root = root
-        self.files = tracked_files(root)
+        self.files = source_files(root)
+        self.builds = [path for path in self.files if path.endswith("meson.build")]
         self.violations: list[str] = []
         self.hosts = package_hosts()
         page = f"{ORDERED_FOLDER}/README.md"
@@ -433,8 +431,7 @@ class Tree:
         if not path.endswith((".cpp", ".c")):
             return
         folder, name = path.rsplit("/", 1)
-        builds = [f for f in self.files if f.endswith("meson.build")]
-        for build in builds:
+        for build in self.builds:
             base = build[: -len("meson.build")]
             if path.startswith(base):
                 if re.search(rf"'{re.escape(path[len(base):])}'", self.text(build)):
@@ -454,7 +451,10 @@ class Tree:
         except SyntaxError as error:
             self.report(path, error.lineno or 1, "python", str(error))
             return
+        uses_lab_clock = path.startswith(USES_LAB_CLOCK) and path not in READS_REAL_CLOCK
         for node in ast.walk(tree):
+            if uses_lab_clock and isinstance(node, (ast.Attribute, ast.ImportFrom)):
+                self.check_clock(path, node)
             if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
                 length = (node.end_lineno or node.lineno) - node.lineno + 1
                 if length > FUNCTION_LINES_MAX:
@@ -462,20 +462,15 @@ class Tree:
                                 f"{node.name} has {length} > {FUNCTION_LINES_MAX} lines")
         if not path.startswith(("tools/tidy.py", *WAITS_BY_DESIGN)):
             self.search(path, text, "wait", TIMED_WAITS)
-        if path.startswith(USES_LAB_CLOCK) and path not in READS_REAL_CLOCK:
-            self.check_clock(path, tree)
 
-    def check_clock(self, path: str, tree: ast.AST) -> None:
-        for node in ast.walk(tree):
-            if isinstance(node, ast.ImportFrom):
-                names = [f"{node.module}.{each.name}" for each in node.names]
-            elif isinstance(node, ast.Attribute):
-                owner = getattr(node.value, "id", None) or getattr(node.value, "attr", None)
-                names = [f"{owner}.{node.attr}"]
-            else:
-                continue
-            for name in filter(REAL_CLOCK.fullmatch, names):
-                self.report(path, node.lineno, "clock", f"'{name}' is real time; use lab.clock")
+    def check_clock(self, path: str, node: ast.Attribute | ast.ImportFrom) -> None:
+        if isinstance(node, ast.ImportFrom):
+            names = [f"{node.module}.{each.name}" for each in node.names]
+        else:
+            owner = getattr(node.value, "id", None) or getattr(node.value, "attr", None)
+            names = [f"{owner}.{node.attr}"]
+        for name in filter(REAL_CLOCK.fullmatch, names):
+            self.report(path, node.lineno, "clock", f"'{name}' is real time; use lab.clock")
 
     def check_shell(self, path: str, text: str) -> None:
         if "set -euo pipefail" not in text:

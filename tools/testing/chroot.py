@@ -22,7 +22,9 @@ TOOLS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TOOLS / "packaging"), str(TOOLS)]
 from build_steps import ROOT, Failed, exit_status, run, step  # noqa: E402
 from debian_system import RELEASES, install_debian, proxy_variables  # noqa: E402
+from testing.builds import BUILD_VARIABLES  # noqa: E402
 from testing.earlier_release import cache_home  # noqa: E402
+from testing.sources import source_files  # noqa: E402
 
 SOURCES = "posthaste"  # the copy of the working tree, in the chroot
 MARK = "etc/debian_chroot"  # names the release; bash shows it in its prompt
@@ -80,18 +82,13 @@ def make(root: pathlib.Path, release: str) -> None:
         raise
 
 
-def files_of(tree: pathlib.Path) -> set[str]:
-    listed = run("git", "-C", tree, "ls-files", "--cached", "--others", "--exclude-standard", "-z")
-    return {name for name in listed.split("\0") if name and (tree / name).is_file()}
-
-
 def copy_sources(source: pathlib.Path, copy: pathlib.Path) -> None:
     """Copies the history and the files, committed or not. A file that is the same keeps its time,
     and a changed one gets the present time, so that ninja compiles just what has changed."""
     run("git", "init", "--quiet", copy)
     run("git", "-C", copy, "fetch", "--quiet", "--update-shallow", source, "HEAD")
-    wanted = files_of(source)
-    for name in files_of(copy) - wanted:
+    wanted = set(source_files(source))
+    for name in set(source_files(copy)) - wanted:
         (copy / name).unlink()
     for name in wanted:
         if not (copy / name).is_file() or not filecmp.cmp(source / name, copy / name, False):
@@ -113,7 +110,7 @@ def enter(root: pathlib.Path, release: str, command: Sequence[str]) -> int:
             (root / name).unlink(missing_ok=True)  # a link would lead out of the chroot
             shutil.copyfile(source, root / name)
     passed_on = {name: value for name, value in os.environ.items()
-                 if name == "TERM" or name.lower().endswith("_proxy")}
+                 if name in ("TERM", *BUILD_VARIABLES) or name.lower().endswith("_proxy")}
     return subprocess.call(["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--pid",
                             "--kill-child", "bash", "-ec", ENTER, "chroot", root, cache, *command],
                            env={**proxy_variables(), **passed_on, **VARIABLES})

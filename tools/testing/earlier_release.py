@@ -20,6 +20,7 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tools"))
 from testing.jobs import COMPILE_JOBS  # noqa: E402
+from testing.sources import NO_CHECKOUT, is_checkout  # noqa: E402
 
 # The releases that the tests of upgrades begin with.
 RELEASES = {"0.1.0": "d627855319b224d4ead1dff276375c1114cd9ad7",
@@ -90,6 +91,8 @@ def folder_of(name: str, optimized: bool) -> pathlib.Path:
 
 
 def full_name(commit: str) -> str:
+    if not is_checkout(ROOT):
+        raise MissingCommit(NO_CHECKOUT)
     found = subprocess.run(["git", "rev-parse", "--quiet", "--verify", f"{commit}^{{commit}}"],
                            cwd=ROOT, capture_output=True, text=True, check=False)
     if found.returncode != 0:

@@ -11,6 +11,7 @@ import fcntl
 import hashlib
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -22,6 +23,8 @@ SDK = ROOT / "tools/lab/sdk"
 MANIFESTS = ("package.json", "package-lock.json")
 CONDA_MAJOR = 22  # the conformance suite of MCP needs it
 CONDA_NODE = f"{CONDA_MAJOR}.22.3"
+# What npm and micromamba print if they cannot reach their servers.
+OFFLINE = re.compile(r"\bE(AI_AGAIN|CONNREFUSED|NETUNREACH|NOTFOUND|TIMEDOUT)\b|Download error")
 
 
 class MissingProgram(Exception):
@@ -48,6 +51,8 @@ def installed(folder: pathlib.Path, prepare: Callable[[], list[str]]) -> pathlib
             done = subprocess.run(command, cwd=CACHE, stdin=subprocess.DEVNULL, text=True,
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
                                   pass_fds=[lock.fileno()])
+            if done.returncode != 0 and (cause := OFFLINE.search(done.stdout)):
+                raise MissingProgram(f"{command[0]} cannot download packages ({cause[0]})")
             if done.returncode != 0:
                 raise InstallFailure(f"{command[0]}: status {done.returncode}: "
                                      + " | ".join(done.stdout.splitlines()[-8:]))
@@ -67,7 +72,8 @@ def packages(project: pathlib.Path = SDK) -> pathlib.Path:
         for name in MANIFESTS:
             shutil.copy(project / name, folder)
         return ["npm", "ci", f"--prefix={folder}", "--ignore-scripts", "--prefer-offline",
-                "--no-audit", "--no-fund"]
+                "--no-audit", "--no-fund", "--fetch-retry-mintimeout=1000",
+                "--fetch-retry-maxtimeout=3000"]
     return installed(folder, prepare) / "node_modules"
 
 
