@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import shutil
 import sys
 
 import pytest
@@ -11,15 +12,17 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tools"))
 sys.path.append(str(ROOT / "tests/sim"))
 from lab import timing  # noqa: E402
-from lab.namespaces import NeedsRoot  # noqa: E402
-from lab.users import is_only_user  # noqa: E402
+from lab.namespaces import NeedsRoot, why_no_namespaces  # noqa: E402
+from lab.users import is_restricted_root  # noqa: E402
+from testing.skips import NOT_QUICK  # noqa: E402
 from testing.turns import TURNS  # noqa: E402
 
 BUILD = pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"))
 MARKERS = ("timed: judges real time, or needs every process to run without a pause",
            "slow: takes long, or needs a program that tools/test does not install or build",
-           "virtual: its fixture lab is simulated, so that waits for timers take no time",
-           "root: needs root for more than the namespaces of a laboratory",
+           "virtual: runs in simulated time, as does its fixture lab",
+           "namespaces: mounts a file system, or starts a program that makes network namespaces",
+           "root: tests what happens to uid 0",
            "real_root: needs what the root of a user namespace may not do")
 SLOW_FIXTURES = {"earlier_build", "earlier_clients"}  # they compile an earlier release
 SLOW_FOLDERS = {"appliance", "vm"}
@@ -33,6 +36,8 @@ def pytest_configure(config):
     # Child processes inherit it. Without it, the package would take the newest build folder's.
     library = os.environ.get("POSTHASTE_LIBRARY") or BUILD / "tools/client/c/libposthaste.so.1"
     os.environ["POSTHASTE_LIBRARY"] = os.path.abspath(library)
+    # Tests read the messages of other programs, which must not be translated.
+    os.environ.update(LC_ALL="C.UTF-8", LANGUAGE="")
     for marker in MARKERS:
         config.addinivalue_line("markers", marker)
 
@@ -40,6 +45,8 @@ def pytest_configure(config):
 def pytest_itemcollected(item):
     if SLOW_FIXTURES & set(item.fixturenames) or item.path.parent.name in SLOW_FOLDERS:
         item.add_marker(pytest.mark.slow)
+    if item.path.parent.name == "sim":
+        item.add_marker(pytest.mark.virtual)
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -56,19 +63,30 @@ def pytest_runtest_protocol(item):
 def pytest_runtest_setup(item):
     timing.limits_allowed = any(item.get_closest_marker(name) for name in ("timed", "slow"))
     if timing.limits_allowed and item.config.getoption("quick"):
-        pytest.skip("they judge real time or take long (run: tools/test --rest)")
+        pytest.skip(NOT_QUICK)
+    if item.get_closest_marker("namespaces") and why_no_namespaces():
+        pytest.skip(why_no_namespaces())
     if item.get_closest_marker("root") and os.geteuid() != 0:
         pytest.skip("they need root")
-    if item.get_closest_marker("real_root") and is_only_user():
-        pytest.skip("they need root outside a user namespace")
+    if item.get_closest_marker("real_root") and is_restricted_root():
+        pytest.skip("they need root outside a user namespace, with CAP_SETUID")
+
+
+def missing_prerequisite(raised):
+    """The reason for a skip, if an exception tells that the machine lacks something."""
+    error = raised.value
+    if (isinstance(error, FileNotFoundError) and raised.traceback[-1].name == "_execute_child"
+            and "/" not in str(error.filename) and not shutil.which(error.filename)):
+        return f"{error.filename} is not installed"
+    return str(error) if isinstance(error, NeedsRoot) else ""
 
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
     report = (yield).get_result()
-    if call.excinfo is not None and call.excinfo.errisinstance(NeedsRoot):
+    if call.excinfo is not None and (reason := missing_prerequisite(call.excinfo)):
         report.outcome = "skipped"
-        report.longrepr = (str(item.path), item.location[1], f"Skipped: {call.excinfo.value}")
+        report.longrepr = (str(item.path), item.location[1], f"Skipped: {reason}")
 
 
 @pytest.fixture(name="build", scope="session")

@@ -22,6 +22,8 @@ def assert_shows_the_appliance(output):
     assert "the output has all 32 messages" in output, output
     assert re.search(r"One worker forwards [\d.]+ million frames a second", output), output
     assert "leaves out a network card" in output, output
+    has_fast_path = {"aes", "avx2"} <= set(pathlib.Path("/proc/cpuinfo").read_text().split())
+    assert ("forwarded on the fast path" if has_fast_path else "left out: the fast path") in output
 
 
 @pytest.mark.parametrize("has_sudo, words, programs, script", [
@@ -56,6 +58,31 @@ def test_without_namespaces_it_shows_the_appliance_and_the_flows(build):
     assert re.search(r"library: request and reply +20 +20 +0 ", shown), shown
 
 
+@pytest.mark.parametrize("broken", ["unshare", pytest.param("nft", marks=pytest.mark.namespaces)])
+def test_it_falls_back_to_loopback_and_says_why(build, tmp_path, broken):
+    for name in (broken, "sudo"):
+        (tmp_path / name).write_text("#!/bin/sh\necho not permitted here >&2\nexit 1\n")
+        (tmp_path / name).chmod(0o755)
+    shown = run("env", f"PATH={tmp_path}:{os.environ['PATH']}", TOOL.parents[1] / "quickstart",
+                "--build", build, "--count", 20, *BRIEFLY).stdout
+    assert re.match(r"quickstart: left out: two routers .*not permitted here.* loopback\n", shown)
+    assert re.search(r"library: request and reply +20 +20 +0 ", shown), shown
+
+
+def test_an_unexpected_error_is_a_message_and_no_traceback(tmp_path):
+    done = run("env", f"TMPDIR={tmp_path}", TOOL.parents[1] / "quickstart", "--listen",
+               f"--build={tmp_path}", check=False)
+    assert done.returncode == 1 and "Traceback" not in done.stdout + done.stderr
+    assert re.match("quickstart: failed: .*build it first", done.stderr)
+    assert "Traceback" in pathlib.Path(done.stderr.split(" are in ")[1].strip()).read_text()
+
+
+@pytest.mark.slow
+def test_it_runs_under_faketime(build):
+    assert_shows_the_appliance(run("faketime", "+3 years", TOOL.parents[1] / "quickstart",
+                                   "--build", build, "--listen", "--count", 20, *BRIEFLY).stdout)
+
+
 @pytest.mark.parametrize("spoil", [
     pytest.param(lambda frames: frames[:-1], id="lost"),
     pytest.param(lambda frames: frames + frames[-1:], id="doubled"),
@@ -71,7 +98,7 @@ def test_a_wrong_output_capture_fails_it(build, monkeypatch, capsys, spoil):
     assert f"WRONG: {quickstart_pcap.EXAMPLE_OUTPUT} has" in shown and "forwards" not in shown
 
 
-@pytest.mark.root
+@pytest.mark.namespaces
 def test_what_is_kept_can_be_looked_at_and_stopped(build):
     if STATE.exists():
         pytest.skip("a quickstart of this machine's user is running")
@@ -91,7 +118,7 @@ def test_what_is_kept_can_be_looked_at_and_stopped(build):
     assert not pathlib.Path(socket).exists() and not STATE.exists()
 
 
-@pytest.mark.root
+@pytest.mark.namespaces
 @pytest.mark.timed  # a late answer makes the library repeat the first frames
 def test_requests_of_the_client_library_get_their_replies(build: pathlib.Path) -> None:
     # So many that the first frames do not count: they wait for a name or a next hop.

@@ -87,7 +87,7 @@ def names_to_run(released, topic):
             if name not in NOT_BY_THE_API | EXPECT_LESS and words != present.get(name)]
 
 
-@pytest.mark.root
+@pytest.mark.namespaces
 @pytest.mark.timed
 @pytest.mark.parametrize("topic", WHOLE + IF_CHANGED)
 def test_the_tests_of_the_release_pass(released, build, topic):

@@ -14,7 +14,7 @@ from lab.router import AdminError
 from lab.timing import HANG_SECONDS
 from loop_disk import LoopDisk, fill
 
-pytestmark = pytest.mark.root  # each test mounts a disk
+pytestmark = pytest.mark.namespaces  # each test mounts a disk
 
 
 @pytest.fixture(name="folder")

@@ -16,6 +16,7 @@ sys.path.insert(0, str(ROOT / "tools"))
 from cards import CARDS  # noqa: E402
 from kernel import NoKernel  # noqa: E402
 from lab.laboratory import Laboratory  # noqa: E402
+from lab.namespaces import why_no_namespaces  # noqa: E402
 from virtual_router import VirtualRouter  # noqa: E402
 
 
@@ -26,8 +27,8 @@ def pytest_configure() -> None:
 
 def missing() -> str:
     """Why no virtual machine can have a network here; nothing where it can."""
-    if os.geteuid() != 0 or not shutil.which("ip"):
-        return "network namespaces need root and iproute2"
+    if why := why_no_namespaces():
+        return why
     for name in ("qemu-system-x86_64", "cpio", "busybox"):
         if not shutil.which(name):
             return f"{name} is not installed; tools/bootstrap --rest installs it"

@@ -2,10 +2,10 @@
 """Network namespaces and the veth pairs between them."""
 import contextlib
 import ctypes
-import errno
 import fcntl
+import functools
 import os
-import shutil
+import pathlib
 import socket
 import struct
 import subprocess
@@ -16,7 +16,7 @@ from lab import clock
 CLONE_NEWNET = 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS = 0x8913, 0x8914
 IFF_UP = 1
-UNPRIVILEGED = "network namespaces need a root with CAP_SYS_ADMIN and CAP_NET_ADMIN"
+PROBE = pathlib.Path(__file__).resolve().with_name("probe_namespaces")
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -25,7 +25,7 @@ class CommandFailed(RuntimeError):
 
 
 class NeedsRoot(PermissionError):
-    """This user cannot make network namespaces. A test that meets this is skipped."""
+    """This user lacks a privilege, as for network namespaces. A test that meets this is skipped."""
 
 
 def run(*command, check=True, text=True, **options):
@@ -38,6 +38,22 @@ def run(*command, check=True, text=True, **options):
     return done
 
 
+def failure_of(*command: object) -> str:
+    """Runs a probe. Returns the last line of its output if it fails, and "" if it succeeds."""
+    try:
+        run(*command, stdin=subprocess.DEVNULL, errors="replace")
+    except (CommandFailed, OSError) as error:
+        return str(error).strip().splitlines()[-1]
+    return ""
+
+
+@functools.cache
+def why_no_namespaces(*prefix: str) -> str:
+    """Empty if a command with this prefix, such as sudo, can use network namespaces."""
+    cause = failure_of(*prefix, PROBE)
+    return cause and f"network namespaces are not available ({cause})"
+
+
 wait_until = clock.wait_until
 
 
@@ -45,23 +61,11 @@ class Namespace:
     """A network namespace of ours, by name. Deleting it takes its interfaces away."""
 
     def __init__(self, name):
-        if os.geteuid() != 0:
-            raise NeedsRoot("network namespaces need root")
-        if shutil.which("ip") is None:
-            raise NeedsRoot("network namespaces need the program ip, of iproute2")
+        if why := why_no_namespaces():
+            raise NeedsRoot(why)
         self.name = name
-        try:
-            run("ip", "netns", "add", name)
-        except CommandFailed as error:
-            said = str(error).splitlines()[-1]
-            if said.endswith(tuple(map(os.strerror, (errno.EPERM, errno.EACCES, errno.EROFS)))):
-                raise NeedsRoot(f"{UNPRIVILEGED} ({said})") from None
-            raise
-        try:
-            self.set_up("lo")
-        except PermissionError as error:
-            self.delete()
-            raise NeedsRoot(f"{UNPRIVILEGED} ({error.strerror})") from None
+        run("ip", "netns", "add", name)
+        self.set_up("lo")
 
     def delete(self):
         delete([self])

@@ -21,8 +21,9 @@ from collections.abc import Iterator
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from lab import quickstart_pcap  # noqa: E402
+from lab.entry_point import run_command  # noqa: E402
 from lab.laboratory import ROOT, Laboratory, TwoRouters, client, program  # noqa: E402
-from lab.namespaces import run, wait_until  # noqa: E402
+from lab.namespaces import CommandFailed, run, wait_until  # noqa: E402
 from lab.timing import HANG_SECONDS  # noqa: E402
 import posthaste.blocking  # noqa: E402  (lab.laboratory has put its folder on the path)
 
@@ -144,8 +145,7 @@ def measure_requests(provider: posthaste.blocking.Agent, asker: posthaste.blocki
 
 
 def say_fast_path_share(network: TwoRouters) -> None:
-    ports = network.west.command("show", "fast-path")["ports"]
-    taken, messages = (sum(port[key] for port in ports) for key in ("taken", "messages"))
+    taken, messages = quickstart_pcap.fast_path_counts(network.west)
     say(f"the fast path took {taken / max(messages, 1):.1%} of the library's {messages} frames "
         "(posthastectl show fast-path)")
 
@@ -162,10 +162,12 @@ def show_appliance(build: pathlib.Path, seconds: float) -> bool:
             f"{quickstart_pcap.AGENTS} agents, payloads of 0 to {quickstart_pcap.PAYLOAD_MAX} "
             "bytes ...")
         with Laboratory(build) as lab:
-            rates, complaints = quickstart_pcap.measure_worker(lab, seconds)
+            rates, fast_share, complaints = quickstart_pcap.measure_worker(lab, seconds)
     for complaint in complaints:
         say(f"WRONG: {complaint}")
     if not complaints:
+        say("left out: the fast path (this CPU lacks AVX2 or AES-NI)" if fast_share is None else
+            f"{fast_share:.1%} of these frames were forwarded on the fast path")
         print(f"\n  One worker forwards {statistics.median(rates) / 1e6:.2f} million frames a "
               f"second on this machine ({min(rates) / 1e6:.2f} to {max(rates) / 1e6:.2f}).\n"
               f"{textwrap.indent(quickstart_pcap.LEFT_OUT, '  ')}\n", flush=True)
@@ -310,6 +312,19 @@ def stop(file: pathlib.Path) -> int:
     return 0
 
 
+def probe(build: pathlib.Path) -> int:
+    """Tries to make the network of the two routers. Prints the cause if that fails."""
+    try:
+        with Laboratory(build) as lab:
+            network = TwoRouters(lab)
+            network.behind_nat("a2")
+            network.spaces["west"].mac("fabric")  # opens a packet socket, as the ports do
+    except (CommandFailed, OSError) as error:
+        print(": ".join(str(error).splitlines()[:2]))
+        return 1
+    return 0
+
+
 def interrupted(number: int, _: object) -> None:
     raise SystemExit(128 + number)
 
@@ -320,9 +335,12 @@ def parse_arguments() -> argparse.Namespace:
         description="Builds the router, forwards a capture with configs/pcap.ini, and measures the "
         "rate of one worker. Then it joins two routers in network namespaces, sends messages "
         "between four agents on kernel sockets, prints a table, and leaves nothing behind. Without "
-        "root it starts one router with posthaste --listen in place of the two.",
+        "namespaces it starts one router with posthaste --listen in place of the two.",
         epilog="status: 0 all arrived, 1 something did not, 3 root must install packages")
-    parser.add_argument("--build", type=pathlib.Path, required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--build", type=pathlib.Path, metavar="FOLDER",
+                        default=ROOT / "build-release",
+                        help="use the programs of this build folder; install and compile nothing")
+    parser.add_argument("--probe", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--count", type=int, default=1000, help="messages a flow (%(default)s)")
     parser.add_argument("--seconds", type=float, default=2.0,
                         help="time to measure the rate of one worker (%(default)s)")
@@ -334,11 +352,15 @@ def parse_arguments() -> argparse.Namespace:
     options = parser.parse_args()
     if not 0 < options.seconds < math.inf:
         parser.error("--seconds must be a number above 0")
+    if options.count < 1:
+        parser.error("--count must be above 0")
     return options
 
 
 def main() -> int:
     options = parse_arguments()
+    if options.probe:
+        return probe(options.build)
     if options.stop:
         return stop(STATE)
     if options.keep and STATE.exists():
@@ -378,7 +400,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except KeyboardInterrupt:
-        sys.exit(130)
+    run_command("quickstart", main)

@@ -12,6 +12,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from lab import quickstart_lab as quickstart  # noqa: E402
+from lab.entry_point import run_command  # noqa: E402
 from lab.laboratory import Laboratory, PatientAgent, client, program  # noqa: E402
 from lab.listening import ListeningRouter  # noqa: E402
 from lab.quickstart_lab import Flow, say  # noqa: E402
@@ -108,7 +109,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except KeyboardInterrupt:
-        sys.exit(130)
+    run_command("quickstart", main)

@@ -25,6 +25,7 @@ FRAMES = 4_096
 SPARE_MBUFS = 4_096  # the port keeps each frame of the capture in an mbuf
 PAYLOAD_MAX = 1_400
 SAMPLES = 5
+FAST_SHARE_MIN = 0.9
 LEFT_OUT = """\
 The frames come from memory and are discarded, so this leaves out a network card, its driver and
 PCIe. They are plain messages without a UDP checksum, and no policy applies. These few routes fit
@@ -116,8 +117,15 @@ def mixed_sections(folder: pathlib.Path) -> list[replay.Section]:
               for number, agent in enumerate(receivers))]
 
 
-def measure_worker(lab: Laboratory, seconds: float) -> tuple[list[float], list[str]]:
-    """Frames a second in each of SAMPLES parts of that time, and complaints."""
+def fast_path_counts(router: Router) -> tuple[int, int]:
+    """The messages that the fast path forwarded, and all messages."""
+    ports = router.command("show", "fast-path")["ports"]
+    return sum(port["taken"] for port in ports), sum(port["messages"] for port in ports)
+
+
+def measure_worker(lab: Laboratory, seconds: float) -> tuple[list[float], float | None, list[str]]:
+    """Frames per second in each of SAMPLES parts of that time, the fraction on the fast path (None
+    if the CPU cannot run it), and complaints."""
     router = lab.router("rate", [("dataplane", {"mbufs": FRAMES + SPARE_MBUFS}),
                                  ("agents", {"agents_max": 2 * AGENTS}),
                                  ("http", {"listen": "off"}), ("system", {"drain_ms": 0}),
@@ -136,4 +144,8 @@ def measure_worker(lab: Laboratory, seconds: float) -> tuple[list[float], list[s
              for (first, began), (last, ended) in zip(counts, counts[1:])]
     complaints = [f"the router dropped {frames} frames: {reason}"
                   for reason, frames in router.drops().items() if frames]
-    return rates, [*complaints, *stop(router)]
+    taken, messages = fast_path_counts(router)
+    fast_share = None if "no_fast_path" in router.findings() else taken / messages
+    if fast_share is not None and fast_share < FAST_SHARE_MIN:
+        complaints.append(f"the fast path forwarded only {taken} of {messages} frames")
+    return rates, fast_share, [*complaints, *stop(router)]

@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Ends a command that users run with a message and a status, never with a traceback."""
+from __future__ import annotations
+
+import contextlib
+import sys
+import tempfile
+import traceback
+from collections.abc import Callable
+from typing import NoReturn
+
+from lab.faketime import faking_only_the_date
+
+
+def run_command(name: str, main: Callable[[], int]) -> NoReturn:
+    try:
+        with faking_only_the_date():
+            sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)
+    except Exception as error:
+        print(f"{name}: failed: {str(error).strip() or type(error).__name__}", file=sys.stderr)
+        with contextlib.suppress(OSError), tempfile.NamedTemporaryFile(
+                "w", prefix="posthaste-error-", suffix=".txt", errors="replace",
+                delete=False) as details:
+            traceback.print_exc(file=details)
+            print(f"{name}: details are in {details.name}", file=sys.stderr)
+        sys.exit(1)

@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Why a test case was not run, and which of these reasons CI accepts."""
+from __future__ import annotations
+
+import dataclasses
+import re
+
+NOT_QUICK = "they check real time or take long (run: tools/test --rest)"
+# Regular expressions for whole reasons. Installing a package or fetching history fixes none of
+# them, except for the compilers of two examples, which tools/bootstrap does not install.
+ACCEPTED_IN_CI = (
+    r"this CPU has no (AVX-512|vectors for 16 frames)",
+    r"this kernel has no AF_XDP sockets: .*",
+    r"(go|rustc) is not installed",
+    r"a sanitizer brings its own malloc",  # it runs in build-test
+    r"this checkout has the same tests",  # as the release, so they run anyway
+    r"the earlier release has no --replace",
+    r"they include a header that lost an #include .*",  # lint.py checks a bounded sample
+)
+
+
+@dataclasses.dataclass(frozen=True)
+class Skip:
+    """A test case that was not run. Unless it is `deferred` to another part of the full suite, it
+    cannot run on this machine."""
+    name: str
+    reason: str
+    deferred: bool = False
+
+    @property
+    def is_accepted_in_ci(self) -> bool:
+        return self.deferred or any(re.fullmatch(each, self.reason) for each in ACCEPTED_IN_CI)
