@@ -18,10 +18,11 @@ TOOLS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TOOLS / "packaging"), str(TOOLS)]
 from build_steps import ROOT, exit_status, run  # noqa: E402
 from debian_system import machine_mirrors, machine_suite, proxy_variables  # noqa: E402
-from testing.builds import OPTIMIZED  # noqa: E402
+from testing.builds import OPTIMIZED, WERROR  # noqa: E402
 from testing.jobs import COMPILE_JOBS, TEST_JOBS  # noqa: E402
 from testing.earlier_release import cache_home  # noqa: E402
-from testing.report import Cases, Report, Skip  # noqa: E402
+from testing.report import Cases, Report  # noqa: E402
+from testing.skips import Skip  # noqa: E402
 from testing.suites import run_pytest  # noqa: E402
 
 FOLDER = ROOT / "build-arm64"
@@ -103,7 +104,7 @@ def build() -> None:
         FOLDER.mkdir(exist_ok=True)
         (FOLDER / "cross.ini").write_text(cross_file(root), encoding="utf-8")
         run("meson", "setup", FOLDER, ROOT, "--cross-file", FOLDER / "cross.ini", "-Drouter=false",
-            "-Dtests=true", "-Dwerror=true")
+            "-Dtests=true", WERROR)
     run("ninja", f"-j{COMPILE_JOBS}", "-C", FOLDER, "all", ADAPTER)
     write_scripts(root)
 

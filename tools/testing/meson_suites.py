@@ -10,7 +10,8 @@ from collections.abc import Sequence
 
 from testing.builds import Build
 from testing.jobs import TEST_JOBS
-from testing.report import ROOT, Cases, Failure, Report, Skip, junit
+from testing.report import ROOT, Cases, Failure, Report, junit
+from testing.skips import NOT_QUICK, Skip
 
 TIMED = "_in_time"  # ends the name of each case that judges real time
 
@@ -31,10 +32,11 @@ def run_timed_cases(report: Report, build: Build, names: Sequence[str]) -> None:
     run_meson(report, build, "timed cases", f"*{TIMED}", ["--num-processes=1", *programs])
 
 
-def skip_timed_cases(report: Report, why: str) -> None:
+def skip_timed_cases(report: Report) -> None:
     case = re.compile(rf"^TEST\w*\(\s*\w+,\s*(\w+{TIMED})\s*\)", re.M)
     report.count("timed cases", Cases(skipped=tuple(
-        Skip(name, why) for path in sorted((ROOT / "tests").rglob("*_test.cpp"))
+        Skip(name, NOT_QUICK, deferred=True)
+        for path in sorted((ROOT / "tests").rglob("*_test.cpp"))
         for name in case.findall(path.read_text(encoding="utf-8")))))
 
 

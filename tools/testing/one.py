@@ -17,7 +17,8 @@ from typing import Any
 
 from testing.builds import BENCHMARKS, DEVELOPMENT, OPTIMIZED, PYTHON_SUITE
 from testing.report import ROOT, Cases, Report, command_line, junit
-from testing.suites import install, run_pytest
+from testing.sources import source_files
+from testing.suites import PARALLEL, install, run_pytest
 
 CASE = re.compile(r"^(?:TEST(?:_[FP])?|RC_GTEST_PROP|TYPED_TEST)\(\s*(\w+),\s*(\w+)|"
                   r"^def (test_\w+)", flags=re.M)
@@ -32,12 +33,8 @@ class Chosen:
 
 def test_files() -> list[pathlib.Path]:
     """All but those of packages and image, which only `--only` runs."""
-    listed = subprocess.run(
-        ["git", "ls-files", "--cached", "--others", "--exclude-standard", "tests",
-         ":!tests/appliance"],
-        cwd=ROOT, check=True, capture_output=True, text=True).stdout.split()
-    return [ROOT / path for path in listed
-            if re.search(r"_(test|fuzz)\.cpp$|/test_\w+\.py$", path) and (ROOT / path).exists()]
+    return [ROOT / path for path in source_files(ROOT)
+            if re.fullmatch(r"tests/(?!appliance/).*(_(test|fuzz)\.cpp|/test_\w+\.py)", path)]
 
 
 def subject_of(path: pathlib.Path) -> str:
@@ -125,20 +122,21 @@ class Program:
                    cases=junit(results, repeat) if self.test["protocol"] == "gtest" else None)
 
 
-def run_scripts(report: Report, scripts: Sequence[Chosen]) -> None:
-    """Runs Python tests one after the other, the slow and the timed ones too."""
-    text = "".join(choice.path.read_text(encoding="utf-8") for choice in scripts)
+def run_scripts(report: Report, scripts: Sequence[Chosen], quick: bool) -> None:
+    """Runs Python tests: only the quick ones in parallel, or all of them one after the other."""
+    text = "" if quick else "".join(choice.path.read_text(encoding="utf-8") for choice in scripts)
     if re.search(r"mark\.(slow|timed)|\bqemu", text) and not install(report, "--rest"):
         return
     benchmarks = BENCHMARKS if re.search("bench|crowd|emulated_path", text) else ()
     if OPTIMIZED.compile(report, suites=[PYTHON_SUITE], files=benchmarks, quiet=True):
         words = {choice.words for choice in scripts}
         run_pytest(report, "Python tests", "one",
-                   [*(str(choice.path) for choice in scripts),
+                   [*(("--quick", *PARALLEL) if quick else ()),
+                    *(str(choice.path) for choice in scripts),
                     *(("-k", " or ".join(sorted(words))) if "" not in words else ())])
 
 
-def run_one(report: Report, subjects: Sequence[str]) -> None:
+def run_one(report: Report, subjects: Sequence[str], quick: bool) -> None:
     """Runs the tests of the named files, folders or names."""
     chosen = {choice.path: choice for subject in subjects for choice in choose(subject)}
     if not chosen:
@@ -146,7 +144,7 @@ def run_one(report: Report, subjects: Sequence[str]) -> None:
                      Cases(failed=1))
         return
     if scripts := [choice for choice in chosen.values() if choice.path.suffix == ".py"]:
-        run_scripts(report, scripts)
+        run_scripts(report, scripts, quick)
     sources = [choice for choice in chosen.values() if choice.path.suffix == ".cpp"]
     if sources and DEVELOPMENT.configure(report, quiet=True):
         for choice in sources:

@@ -2,52 +2,36 @@
 """Runs the quickstart and the parts of tools/test on a release of Debian, in a chroot."""
 from __future__ import annotations
 
-import os
 import pathlib
 import shutil
 import sys
 from collections.abc import Sequence
 
+from lab.namespaces import failure_of
 from testing import chroot
-from testing.report import ROOT, Cases, Report, Skip, counts
+from testing.report import ROOT, Report
+from testing.steps import run_step
 
 RELEASES = tuple(chroot.RELEASES)
-# The steps that are no part of tools/test. They come first, while no tool of the tests is
-# installed that could hide a package which they lack.
-FIRST_STEPS = {"bootstrap": ("tools/bootstrap", "--quickstart"),
-               "quickstart": ("tools/quickstart",)}
-COUNTS = "tmp/counts.json"  # in the chroot
-
-
-def skip_release(report: Report, release: str, why: str) -> None:
-    reason = f"{why} (run: sudo tools/test --only {release})"
-    report.count(release, Cases(skipped=(Skip(release, reason),)))
 
 
 def run_release(report: Report, release: str, steps: Sequence[str], kept: pathlib.Path | None,
                 options: Sequence[str]) -> None:
     """Runs the steps one after the other; tools/test gets `options` there. The chroot is the
     folder `kept`, or else a new one, which is removed if all steps pass."""
-    if os.geteuid() != 0:
-        return skip_release(report, release, "a chroot needs root")
+    if cause := failure_of("unshare", "--mount", "true"):
+        return report.skip(release, f"a chroot needs root with CAP_SYS_ADMIN ({cause})")
     folder = ROOT / f"build-{release}"
     root = kept.resolve() if kept else folder / "chroot"
     if not kept:
         shutil.rmtree(root, ignore_errors=True)
-
-    def run(step: str, *command: str, counted: bool = False) -> bool:
-        return report.run(f"{release}: {step}",
-                          [sys.executable, chroot.__file__, release, root, *command],
-                          folder / f"log/{step}.txt",
-                          cases=counts(root / COUNTS) if counted else None)
-
-    if not run("chroot", "true"):
+    prefix = [sys.executable, chroot.__file__, release, str(root)]
+    if not report.run(f"{release}: chroot", [*prefix, "true"], folder / "log/chroot.txt"):
         return
-    passed = [run(step, *FIRST_STEPS[step]) if step in FIRST_STEPS else
-              run(step, "tools/test", "--only", step, f"--counts=/{COUNTS}", *options, counted=True)
-              for step in steps]
+    passed = [run_step(report, release, step, prefix, tree=root / chroot.SOURCES,
+                       logs=folder / "log", options=options) for step in steps]
     if not all(passed):
         report.say(f"{release}: further logs are in {root / chroot.SOURCES}/build*/log; to run a "
-                   f"step again, add: --chroot {root} --step STEP")
+                   f"step again: tools/test --only {release} --chroot {root} --step STEP")
     elif not kept:
         shutil.rmtree(root)

@@ -15,6 +15,7 @@ import xml.etree.ElementTree as ElementTree
 from collections.abc import Callable, Mapping, Sequence
 
 from testing.jobs import Resources
+from testing.skips import NOT_QUICK, Skip
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRESS_SECONDS = 30
@@ -26,13 +27,6 @@ FAILURE_LINE = re.compile(r"\berror:|FAILED|^E  |ERROR: |^==\d+==|WARNING: Threa
 
 # From the names of a case's suite, class and itself in a JUnit file to the command that runs it.
 Repeat = Callable[[str, str, str], str]
-
-
-@dataclasses.dataclass(frozen=True)
-class Skip:
-    """A test case that was not run."""
-    name: str
-    reason: str
 
 
 @dataclasses.dataclass(frozen=True)
@@ -127,6 +121,18 @@ class Report:
                 if log is not None:
                     show_tail(log)
 
+    def skip(self, what: str, reason: str, deferred: bool = False) -> None:
+        """Counts a whole step as one skipped case."""
+        self.count(what, Cases(skipped=(Skip(what, reason, deferred),)))
+
+    def fail_unexpected_skips(self, repeat: str) -> None:
+        """Counts each skipped case as failed unless CI accepts its reason."""
+        failures = tuple(Failure(skip.name, "skipped for a reason that tools/testing/skips.py does "
+                                 f"not list: {skip.reason}", repeat)
+                         for skip in self._sums().skipped if not skip.is_accepted_in_ci)
+        if failures:
+            self.count("unexpected skips", Cases(failed=len(failures), failures=failures))
+
     def stop(self) -> None:
         """Ends all commands that run, and those that are about to start."""
         with self._lock:
@@ -139,9 +145,10 @@ class Report:
         self._ended.set()
         self._print_times()
         sums = self._sums()
-        if sums.skipped:
-            self.say(f"{len(sums.skipped)} cases skipped:")
-            show_reasons(sums.skipped)
+        for deferred, title in ((True, "belongs to the full suite"), (False, "cannot run here")):
+            if skipped := [skip for skip in sums.skipped if skip.deferred == deferred]:
+                self.say(f"{title}, {len(skipped)} cases skipped:")
+                show_reasons(skipped)
         if self._failed:
             self.say(f"failed: {', '.join(self._failed)}")
         for failure in sums.failures[:FAILURES_SHOWN]:
@@ -156,6 +163,7 @@ class Report:
 
     def write_counts(self, path: pathlib.Path) -> None:
         """Writes the sums for counts() of another process."""
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(json.dumps(dataclasses.asdict(self._sums())), encoding="utf-8")
 
     def _sums(self) -> Cases:
@@ -236,7 +244,8 @@ def skip_of(case: ElementTree.Element) -> Skip | None:
     # GoogleTest names the source line first. For a whole program, meson has only its output.
     said = skipped.get("message") or case.findtext("system-out") or ""
     reason = said.strip().rpartition("\n")[2]
-    return Skip(name, "no reason given" if re.fullmatch(r"(\S+:\d+)?", reason) else reason)
+    return Skip(name, "no reason given" if re.fullmatch(r"(\S+:\d+)?", reason) else reason,
+                deferred=reason == NOT_QUICK)
 
 
 def junit(path: pathlib.Path, repeat: Repeat) -> Callable[[], Cases]:

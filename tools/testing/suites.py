@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import functools
+import importlib.util
 import os
 import pathlib
 import re
-import shutil
-import subprocess
 import sys
 from collections.abc import Sequence
 
+from lab.namespaces import why_no_namespaces
 from testing import earlier_release
-from testing.builds import OPTIMIZED
-from testing.report import ROOT, Cases, Repeat, Report, Skip, command_line, junit
+from testing.builds import BUILD_VARIABLES, OPTIMIZED
+from testing.jobs import TEST_JOBS
+from testing.report import ROOT, Cases, Repeat, Report, command_line, junit
+from testing.skips import Skip
 
 # Parts that pytest runs: their names in the report, and their files in tests/.
 PYTEST_PARTS = {"vm": ("emulated cards", "vm/test_*.py"),
@@ -22,9 +24,13 @@ PYTEST_PARTS = {"vm": ("emulated cards", "vm/test_*.py"),
                 "package": ("Debian packages", "appliance/test_package.py"),
                 "image": ("disk image", "appliance/test_image.py"),
                 "container": ("container image", "appliance/test_container.py")}
-PYTEST = ("/usr/bin/python3", "-m", "pytest", "-q", "-p", "no:cacheprovider")
+PYTEST = (sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider")
 # An empty value lets Python keep its compiled modules, which each started agent would compile anew.
-PYTHON_VARIABLES = {"PYTHONHASHSEED": "0", "PYTHONDONTWRITEBYTECODE": ""}
+PYTHON_VARIABLES = {"PYTHONHASHSEED": "0", "PYTHONDONTWRITEBYTECODE": "", "PYTHONUTF8": "1"}
+MODULES = ("cryptography", "prometheus_client", "pytest", "scapy", "yaml")  # that the tests import
+# The tests wait for much of their time, so more of them run than there are processors.
+PARALLEL = (("-n", str(min(TEST_JOBS + 1, 8)), "--dist", "loadgroup")
+            if importlib.util.find_spec("xdist") else ())
 
 
 def repeat_in_pytest(prefix: Sequence[str] = ()) -> Repeat:
@@ -41,24 +47,19 @@ def repeat_in_pytest(prefix: Sequence[str] = ()) -> Repeat:
 @functools.lru_cache(maxsize=None)
 def as_root() -> list[str] | None:
     """The prefix with which a command may make network namespaces; None where nothing can."""
-    if os.geteuid() == 0:
-        return []
-    ways = [["sudo", "-n"], ["unshare", "--user", "--map-root-user", "--net", "--mount",
+    ways: list[list[str]] = [
+        [], ["sudo", "-n"], ["unshare", "--user", "--map-root-user", "--net", "--mount",
                              str(ROOT / "tools/lab/in_namespace")]]
-    for way in ways:
-        if shutil.which(way[0]) and subprocess.run([*way, "true"], capture_output=True,
-                                                   check=False).returncode == 0:
-            return way
-    return None
+    return next((way for way in ways if not why_no_namespaces(*way)), None)
 
 
-def skip_pytest(report: Report, part: str, why: str) -> None:
+def skip_pytest(report: Report, part: str, why: str, deferred: bool = False) -> None:
     """Counts each test function of a part as skipped."""
     what, files = PYTEST_PARTS[part]
     reason = f"{why} (run: sudo tools/test --only {part})"
     report.count(what, Cases(skipped=tuple(
-        Skip(name, reason) for path in sorted((ROOT / "tests").glob(files))
-        for name in re.findall(r"^ *def (test_\w+)", path.read_text(), flags=re.M))))
+        Skip(name, reason, deferred) for path in sorted((ROOT / "tests").glob(files))
+        for name in re.findall(r"^ *def (test_\w+)", path.read_text("utf-8"), flags=re.M))))
 
 
 def install(report: Report, packages: str) -> bool:
@@ -80,18 +81,23 @@ def build_earlier_releases(report: Report) -> None:
 
 
 def run_pytest(report: Report, what: str, log: str, arguments: Sequence[str], *,
-               privileged: bool = True, build: pathlib.Path = OPTIMIZED.folder) -> None:
+               privileged: bool = True, build: pathlib.Path = OPTIMIZED.folder,
+               inside: Sequence[str] = ()) -> None:
     """Runs Python tests with the programs of a build folder. A `privileged` run is made as
-    root where that is possible; elsewhere its tests that need root are skipped."""
+    root where that is possible; elsewhere its tests that need root are skipped. `inside` is the
+    prefix of a command that enters an environment."""
+    if missing := [name for name in MODULES if not importlib.util.find_spec(name)]:
+        return report.skip(what, f"{sys.executable} lacks the modules {', '.join(missing)}")
     results = OPTIMIZED.folder / f"{log}.junit.xml"
     prefix = (as_root() or []) if privileged else []
     # sudo drops the environment, and root has another cache of earlier releases.
     variables = {**PYTHON_VARIABLES, "POSTHASTE_BUILD": str(build),
                  "XDG_CACHE_HOME": str(earlier_release.cache_home())}
-    if "POSTHASTE_WRITE_GOLDEN" in os.environ:
-        variables["POSTHASTE_WRITE_GOLDEN"] = "1"
+    variables |= {name: os.environ[name] for name in ("POSTHASTE_WRITE_GOLDEN", *BUILD_VARIABLES)
+                  if name in os.environ}
     if prefix:
         variables["PYTHONDONTWRITEBYTECODE"] = "1"  # the user could not remove root's files
+    prefix = [*prefix, *inside]
     report.run(what, [*prefix, "env", *(f"{key}={value}" for key, value in variables.items()),
                       *PYTEST, "--rootdir=.", f"--junitxml={results}", *arguments],
                OPTIMIZED.folder / f"log/{log}.txt", cases=junit(results, repeat_in_pytest(prefix)))
@@ -101,7 +107,7 @@ def run_part(report: Report, part: str, *options: str) -> None:
     """Runs one of PYTEST_PARTS, and prints the times that its tests have measured."""
     what, files = PYTEST_PARTS[part]
     if as_root() is None:
-        return skip_pytest(report, part, "network namespaces need root")
+        return skip_pytest(report, part, why_no_namespaces())
     paths = [str(path.relative_to(ROOT)) for path in sorted((ROOT / "tests").glob(files))]
     run_pytest(report, what, part, [*options, *paths])
     log = (OPTIMIZED.folder / f"log/{part}.txt").read_text(errors="replace")
@@ -111,15 +117,12 @@ def run_part(report: Report, part: str, *options: str) -> None:
 
 def run_history(report: Report, *arguments: str) -> None:
     """Runs the history check, and prints its tables."""
-    def skip(why: str) -> None:
-        report.count("history", Cases(skipped=(Skip("history", why),)))
-
     if (prefix := as_root()) is None:
-        return skip("network namespaces need root")
+        return report.skip("history", why_no_namespaces())
     try:
         earlier_release.full_name(earlier_release.RELEASE)
     except earlier_release.MissingCommit as missing:
-        return skip(str(missing))
+        return report.skip("history", str(missing))
     log = OPTIMIZED.folder / "log/history.txt"
     report.run("history", [*prefix, "env", f"XDG_CACHE_HOME={earlier_release.cache_home()}",
                            sys.executable, "-B", ROOT / "tests/history/run.py",

@@ -13,6 +13,7 @@ import concurrent.futures
 import pathlib
 import random
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -20,25 +21,29 @@ from collections.abc import Callable
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lab.entry_point import run_command  # noqa: E402
 from testing.arm64 import run_arm64  # noqa: E402
 from testing.builds import (ADDRESS, BENCH, BENCHMARKS, LINK_CROWD, OPTIMIZED,  # noqa: E402
                             PYTHON_SUITE, SLOW_SUITES, THREAD)
+from testing.environments.runner import parse_row, run_environments, run_fresh  # noqa: E402
+from testing.environments.table import ENVIRONMENTS  # noqa: E402
 from testing.fuzzing import fuzz_targets, run_fuzzer  # noqa: E402
 from testing.jobs import TEST_JOBS  # noqa: E402
 from testing.meson_suites import run_suites, run_timed_cases, skip_timed_cases  # noqa: E402
 from testing.one import run_one  # noqa: E402
-from testing.releases import FIRST_STEPS, RELEASES, run_release, skip_release  # noqa: E402
-from testing.report import ROOT, Cases, Report, Skip  # noqa: E402
-from testing.suites import (build_earlier_releases, install, run_history, run_part,  # noqa: E402
-                            run_pytest, skip_pytest)
+from testing.releases import RELEASES, run_release  # noqa: E402
+from testing.report import ROOT, Cases, Report, command_line  # noqa: E402
+from testing.skips import Skip  # noqa: E402
+from testing.sources import source_files  # noqa: E402
+from testing.steps import FIRST_STEPS, SUBSETS  # noqa: E402
+from testing.suites import (PARALLEL, build_earlier_releases, install,  # noqa: E402
+                            run_history, run_part, run_pytest, skip_pytest)
 
 HISTORY_SECONDS = 3600
 SEARCH_MINUTES = 10
-# The tests wait for much of their time, so more of them run than there are processors.
-PYTHON_TESTS = ("-n", str(min(TEST_JOBS + 1, 8)), "--dist", "loadgroup",
-                "tests/e2e", "tests/scapy", "tests/sim")
+PYTHON_TESTS = (*PARALLEL, "tests/e2e", "tests/scapy", "tests/sim")
 QUICK = ("sources", "build", "e2e")
-REST = ("record", "asan", "fuzz", "tsan", "vm", "slow", "timed")
+REST = ("record", "asan", "fuzz", "tsan", "vm", "fresh", "slow", "timed")
 GROUPS = {"quick": QUICK, "rest": REST}
 # They download a Debian system, so they run only by name.
 APPLIANCE = ("package", "image", "container")
@@ -47,9 +52,11 @@ CHROOT_STEPS = (*FIRST_STEPS, *GROUPS, "package", "image")  # unless others are 
 # The option of tools/bootstrap for each part that needs more than the quick ones.
 PACKAGES = {**dict.fromkeys((*REST, "numa", "history"), "--rest"), "package": "--appliance",
             "image": "--appliance", "container": "--podman", "arm64": "--arm64"}
-RUN_PROGRAMS = {"e2e", "vm", "slow", "timed", "numa", "history", "link", "arm64", *APPLIANCE}
+RUN_PROGRAMS = {"e2e", "vm", "fresh", "slow", "timed", "numa", "history", "link", "arm64",
+                *APPLIANCE}
 
-EPILOG = """\
+ENVIRONMENT_LINES = "\n".join(f"  {name:10} {it.description}" for name, it in ENVIRONMENTS.items())
+EPILOG = f"""\
 quick parts, which run by default:
   sources    format, tidy.py, lint, types, and the tests of these checks
   build      unit, component, property and simulation tests in C++
@@ -60,6 +67,7 @@ the rest:
   fuzz       each fuzz target, from a fixed seed
   tsan       thread tests with ThreadSanitizer
   vm         a virtual machine with emulated network cards
+  fresh      the simulated-time tests at low uptime; the quickstart with a container's capabilities
   slow       tests that take long, or need other programs or earlier releases
   timed      tests that judge real time
 only by name:
@@ -74,12 +82,22 @@ only by name:
   arm64      the C library and posthaste-link under qemu-user
   debian12, debian13
              bootstrap, quickstart, tests, packages and image in a chroot
+  environments
+             the quickstart and the affected tests in each of the environments below
+
+environments:
+{ENVIRONMENT_LINES}
+
+variables:
+  POSTHASTE_JOBS=N    parallel jobs; by default as many as fit the CPUs, the memory and the cgroup
+  POSTHASTE_WERROR=1  compiler warnings are errors, as in .ci/run
 
 examples:
   tools/test routing/rib/rib.cpp               the tests of that file
   tools/test tests/e2e/test_routes.py          that file's
   tools/test tests/e2e/test_upgrade.py::0.1.0  that file's with these words in their names
   tools/test a_lease_ends                      all whose names have these words
+  tools/test --only quick tests/e2e            only the quick ones of these Python tests
 
 logs: build-*/log/; the last line of output is 'N passed, N failed'"""
 
@@ -153,6 +171,8 @@ class Plan:
                 self.start(run_suites, OPTIMIZED, SLOW_SUITES)
             for part in sorted(parts & {"vm", *APPLIANCE}):
                 self.start(run_part, part)
+            if "fresh" in parts:
+                self.start(run_fresh)
             if "numa" in parts:
                 self.start(run_part, "numa", "-s")
         if ADDRESS.name in self.compiled and "asan" in parts:
@@ -188,42 +208,39 @@ class Plan:
 
 def skip_rest(report: Report) -> None:
     """Counts what the quick parts leave out, beside the tests that pytest skips."""
-    skip_timed_cases(report, "they judge real time or take long (run: tools/test --rest)")
+    skip_timed_cases(report)
     report.count("rest", Cases(skipped=tuple(
-        Skip(name, "they need further builds or programs (run: tools/test --rest)")
+        Skip(name, "they need further builds or programs (run: tools/test --rest)", deferred=True)
         for name in ("sanitizers", "fuzzers", "emulated cards", "benchmarks",
                      "the largest simulations"))))
 
 
 def skip_named_parts(report: Report) -> None:
     """Counts what even a full run leaves out."""
-    for part in APPLIANCE:
-        skip_pytest(report, part, "they download a Debian system")
-    skip_pytest(report, "numa", "they boot seven emulated servers")
-    skip_pytest(report, "link", "they take a quarter of an hour")
-    reason = "it downloads Debian's libraries for arm64 (run: tools/test --only arm64)"
-    report.count("arm64", Cases(skipped=(Skip("arm64", reason),)))
-    reason = "it compiles the router again (run: tools/test --only release)"
-    report.count("release", Cases(skipped=(Skip("release: compile", reason),)))
-    reason = "it takes an hour (run: sudo tools/test --only history)"
-    report.count("history", Cases(skipped=(Skip("history", reason),)))
-    reason = "its seeds are new in each run (run: tools/test --only search)"
-    report.count("search", Cases(skipped=(Skip("search", reason),)))
-    for release in RELEASES:
-        skip_release(report, release, "it builds and tests everything again in a chroot")
+    for part, why in {**dict.fromkeys(APPLIANCE, "they download a Debian system"),
+                      "numa": "they boot seven emulated servers",
+                      "link": "they take a quarter of an hour"}.items():
+        skip_pytest(report, part, why, deferred=True)
+    for part, why in {"arm64": "it downloads Debian's libraries for arm64",
+                      "release": "it compiles the router again",
+                      "history": "it takes an hour",
+                      "search": "its seeds are new in each run",
+                      "environments": "it repeats the quick tests in each environment",
+                      **dict.fromkeys(RELEASES, "it repeats everything in a chroot")}.items():
+        report.skip(part, f"{why} (run: sudo tools/test --only {part})", deferred=True)
 
 
 def check_format(report: Report) -> None:
     """Each version of clang-format breaks some lines in its own way, so only one can judge."""
+    if not shutil.which("clang-format"):
+        return report.skip("sources: format", "clang-format is not installed")
     wanted, = re.findall(r"^# .*clang-format (\d+)", (ROOT / ".clang-format").read_text(), re.M)
     said = subprocess.run(["clang-format", "--version"], check=True, capture_output=True,
                           text=True).stdout
     if f"version {wanted}." not in said:
         reason = f"the sources are formatted by clang-format {wanted}; this is {said.strip()}"
-        report.count("sources: format", Cases(skipped=(Skip("sources: format", reason),)))
-        return
-    listed = subprocess.run(["git", "ls-files", "*.cpp", "*.c", "*.h"], cwd=ROOT, check=True,
-                            capture_output=True, text=True).stdout.split()
+        return report.skip("sources: format", reason)
+    listed = [path for path in source_files(ROOT) if path.endswith((".cpp", ".c", ".h"))]
     report.run(f"sources: format ({len(listed)} files)",
                ["clang-format", "--dry-run", "--Werror", *listed],
                OPTIMIZED.folder / "log/format.txt")
@@ -262,12 +279,19 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--rest", action="store_const", dest="only", const="rest",
                         help="run the parts that tools/test leaves out; .ci/run runs both")
     parser.add_argument("--fast", action="store_true", help="only the parts sources and build")
-    parser.add_argument("--only", choices=(*GROUPS, *QUICK, *REST, *NAMED, *RELEASES),
+    parser.add_argument("--only",
+                        choices=(*GROUPS, *QUICK, *REST, *NAMED, *RELEASES, "environments"),
                         metavar="PART", help="run one of the parts below, or quick, or rest")
+    parser.add_argument("--forbid-skips", action="store_true",
+                        help="fail if a test cannot run here, as in .ci/run; "
+                        "tools/testing/skips.py lists the exceptions")
+    parser.add_argument("--environment", action="append", type=parse_row, metavar="NAME",
+                        help="of --only environments: try only this one, or a combination such as "
+                        "container+small; may be repeated")
     parser.add_argument("--step", action="append",
-                        choices=(*FIRST_STEPS, *GROUPS, *QUICK, *REST, *NAMED),
-                        metavar="STEP", help="in the chroot, run only bootstrap, quickstart or "
-                        "this part; may be repeated")
+                        choices=(*FIRST_STEPS, *SUBSETS, *GROUPS, *QUICK, *REST, *NAMED),
+                        metavar="STEP", help="in the chroot or environment, run only this part, "
+                        f"or one of {', '.join([*FIRST_STEPS, *SUBSETS])}; may be repeated")
     parser.add_argument("--chroot", type=pathlib.Path, metavar="FOLDER",
                         help="keep the chroot in this folder, and use the one that is there")
     parser.add_argument("--counts", type=pathlib.Path, metavar="FILE",
@@ -280,8 +304,10 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--history-seed", type=int, default=1,
                         help="of the faults of --only history (%(default)s)")
     options = parser.parse_args()
-    if (options.step or options.chroot) and options.only not in RELEASES:
-        parser.error(f"--step and --chroot need --only {' or --only '.join(RELEASES)}")
+    for name, parts in (("environment", ("environments",)), ("chroot", RELEASES),
+                        ("step", (*RELEASES, "environments"))):
+        if getattr(options, name) and options.only not in parts:
+            parser.error(f"--{name} needs --only {' or --only '.join(parts)}")
     return options
 
 
@@ -291,7 +317,9 @@ def main() -> int:
     report = Report()
     try:
         if options.subject:
-            run_one(report, options.subject)
+            run_one(report, options.subject, quick=options.only == "quick")
+        elif options.only == "environments":
+            run_environments(report, options.environment or (), options.step or ())
         elif options.only in RELEASES:
             run_release(report, options.only, options.step or CHROOT_STEPS, options.chroot,
                         [f"--fuzz-seconds={options.fuzz_seconds}",
@@ -305,13 +333,15 @@ def main() -> int:
                 skip_rest(report)
             elif parts == set(REST):
                 skip_named_parts(report)
-    except KeyboardInterrupt:
+    except BaseException:
         report.stop()
-        return 130
+        raise
+    if options.forbid_skips:
+        report.fail_unexpected_skips(command_line(["tools/test", *sys.argv[1:]]))
     if options.counts:
         report.write_counts(options.counts)
     return report.end()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    run_command("tools/test", main)

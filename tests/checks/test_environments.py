@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The environments of tools/test have the conditions that they claim."""
+import pytest
+
+from lab import clock
+from lab.namespaces import run
+from lab.timing import HANG_SECONDS
+from testing.environments.runner import ENTER, prefix_of
+
+pytestmark = [pytest.mark.slow, pytest.mark.namespaces, pytest.mark.real_root]
+
+
+def output_in(name, script):
+    return run(*prefix_of([name]), "sh", "-c", script).stdout.split()
+
+
+def test_the_uptime_is_low():
+    assert 10 <= float(output_in("uptime", "cat /proc/uptime")[0]) < 10 + HANG_SECONDS
+
+
+def test_the_date_is_three_years_ahead():
+    ahead = int(output_in("date", "date +%s")[0]) - clock.unix_time()
+    assert round(ahead / 86_400) in (1_095, 1_096)
+
+
+def test_the_container_has_the_capabilities_of_docker_and_no_user_namespaces():
+    script = "id -u; grep CapEff /proc/self/status; unshare --user true || echo refused"
+    assert output_in("container", script) == ["0", "CapEff:", "00000000a80425fb", "refused"]
+
+
+def test_the_package_manager_is_hidden():
+    script = "command -v apt-get || command -v dpkg-query || echo neither"
+    assert output_in("no-apt", script) == ["neither"]
+
+
+def test_an_ordinary_user_reaches_the_copy_below_a_private_folder(tmp_path):
+    copy, place = tmp_path / "copy", tmp_path / "private/place"
+    place.parent.mkdir(mode=0o700)
+    run("install", "-D", "--mode=755", ENTER, copy / "enter")
+    said = run(ENTER, "tree", copy, place, place / "enter", "user", "sh", "-c", "id -u; pwd").stdout
+    assert said.splitlines() == ["65534", str(place)]
+    assert not list(place.iterdir())
