@@ -18,7 +18,10 @@ from testing.report import ROOT, Cases, Report
 CACHE = {"CCACHE_BASEDIR": str(ROOT), "CCACHE_NOHASHDIR": "1", "CCACHE_DEPEND": "1"}
 # .ci/run sets it. For a user, a new compiler's warning must not stop the build.
 WERROR = f"-Dwerror={'true' if os.environ.get('POSTHASTE_WERROR') == '1' else 'false'}"
-BUILD_VARIABLES = ("POSTHASTE_JOBS", "POSTHASTE_WERROR")  # passed on through sudo and chroot
+# Passed on through sudo and chroot.
+BUILD_VARIABLES = ("CFLAGS", "CXXFLAGS", "POSTHASTE_JOBS", "POSTHASTE_WERROR")
+# The report looks for English messages in the log, and ccache shares no object between locales.
+NINJA = ("env", "-uLC_ALL", "-uLC_CTYPE", "-uLC_MESSAGES", "LANG=C.UTF-8", "ninja")
 C_COMPILER = {"g++": "gcc", "clang++": "clang"}  # of the same kind, for the same sanitizers
 
 
@@ -87,7 +90,7 @@ class Build:
             report.count(f"{self.name}: no target to compile", Cases(failed=1))
             return False
         return report.run(f"{self.name}: compile",
-                          ["ninja", "-j", str(COMPILE_JOBS), "-C", self.folder, *wanted],
+                          [*NINJA, "-j", str(COMPILE_JOBS), "-C", self.folder, *wanted],
                           self.folder / "log/compile.txt", env=CACHE, quiet=quiet)
 
 
