@@ -71,8 +71,8 @@ class Lone:
 
 
 @pytest.fixture(name="lone")
-def lone_router(build, request):
-    with virtual_laboratory(build, request.module) as lab:
+def lone_router(build):
+    with virtual_laboratory(build) as lab:
         yield Lone(lab)
 
 
