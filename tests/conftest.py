@@ -20,7 +20,7 @@ from testing.turns import TURNS  # noqa: E402
 BUILD = pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"))
 MARKERS = ("timed: judges real time, or needs every process to run without a pause",
            "slow: takes long, or needs a program that tools/test does not install or build",
-           "virtual: runs in simulated time, as does its fixture lab",
+           "virtual: its fixture lab is simulated, so that waits for timers take no time",
            "namespaces: mounts a file system, or starts a program that makes network namespaces",
            "root: tests what happens to uid 0",
            "real_root: needs what the root of a user namespace may not do")
@@ -45,8 +45,6 @@ def pytest_configure(config):
 def pytest_itemcollected(item):
     if SLOW_FIXTURES & set(item.fixturenames) or item.path.parent.name in SLOW_FOLDERS:
         item.add_marker(pytest.mark.slow)
-    if item.path.parent.name == "sim":
-        item.add_marker(pytest.mark.virtual)
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -35,12 +35,13 @@ def test_the_summary_separates_the_full_suite_from_what_cannot_run_here(tmp_path
 
 @pytest.mark.parametrize("options, reason, status", [
     ([], "Node.js 20 or later is missing", 0),
-    (["--forbid-skips"], "Node.js 20 or later is missing", 1),
-    (["--forbid-skips"], "cargo is not installed", 1),
-    (["--forbid-skips"], "this CPU has no AVX-512", 0),
-    (["--forbid-skips", "--rest"], "go is not installed", 0)])
+    (["--ci"], "Node.js 20 or later is missing", 1),
+    (["--ci"], "cargo is not installed", 1),
+    (["--ci"], "this CPU has no AVX-512", 0),
+    (["--ci", "--rest"], "go is not installed", 0)])
 def test_only_listed_reasons_pass_in_ci(monkeypatch, options, reason, status):
     monkeypatch.setattr(test_steps.Plan, "run", lambda plan: plan.report.skip("a test", reason))
     monkeypatch.setattr(test_steps.signal, "signal", lambda *_: None)
+    monkeypatch.setattr(test_steps, "low_uptime", lambda _: [])
     monkeypatch.setattr(sys, "argv", ["tools/test", *options])
     assert test_steps.main() == status

@@ -170,7 +170,7 @@ def test_no_step_of_the_rest_runs_beside_a_timed_one_and_no_compiler_beside_a_te
             super().finish()
             awaited.clear()
     for name in ("install", "check_record", "build_earlier_releases", "run_pytest", "run_suites",
-                 "run_part", "run_fuzzer", "run_timed_cases", "run_history", "run_fresh"):
+                 "run_part", "run_fuzzer", "run_timed_cases", "run_history"):
         monkeypatch.setattr(test_steps, name, step(name))
     monkeypatch.setattr(Build, "compile", step("compile"))
     plan = Plan(Report(), set(test_steps.REST), argparse.Namespace(fuzz_seconds=0))

@@ -10,6 +10,7 @@ import pytest
 from lab import quickstart_lab, quickstart_pcap, replay
 from lab.namespaces import run
 from lab.users import PLAIN_USER
+from testing.environments.runner import prefix_of
 
 TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools/lab/quickstart_lab.py"
 STATE = pathlib.Path("/run/posthaste-quickstart.json")
@@ -75,6 +76,16 @@ def test_an_unexpected_error_is_a_message_and_no_traceback(tmp_path):
     assert done.returncode == 1 and "Traceback" not in done.stdout + done.stderr
     assert re.match("quickstart: failed: .*build it first", done.stderr)
     assert "Traceback" in pathlib.Path(done.stderr.split(" are in ")[1].strip()).read_text()
+
+
+@pytest.mark.slow
+@pytest.mark.namespaces
+@pytest.mark.real_root
+def test_it_runs_with_the_capabilities_of_a_container(build):
+    shown = run(*prefix_of(["container"]), TOOL.parents[1] / "quickstart", "--build", build).stdout
+    assert shown.startswith("quickstart: left out: two routers in network namespaces"), shown
+    assert_shows_the_appliance(shown)
+    assert re.search(r"library: request and reply +1000 +1000 +0 ", shown), shown
 
 
 @pytest.mark.slow

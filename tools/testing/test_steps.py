@@ -17,7 +17,7 @@ import shutil
 import signal
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
@@ -25,7 +25,7 @@ from lab.entry_point import run_command  # noqa: E402
 from testing.arm64 import run_arm64  # noqa: E402
 from testing.builds import (ADDRESS, BENCH, BENCHMARKS, LINK_CROWD, OPTIMIZED,  # noqa: E402
                             PYTHON_SUITE, SLOW_SUITES, THREAD)
-from testing.environments.runner import parse_row, run_environments, run_fresh  # noqa: E402
+from testing.environments.runner import low_uptime, parse_row, run_environments  # noqa: E402
 from testing.environments.table import ENVIRONMENTS  # noqa: E402
 from testing.fuzzing import fuzz_targets, run_fuzzer  # noqa: E402
 from testing.jobs import TEST_JOBS  # noqa: E402
@@ -43,7 +43,7 @@ HISTORY_SECONDS = 3600
 SEARCH_MINUTES = 10
 PYTHON_TESTS = (*PARALLEL, "tests/e2e", "tests/scapy", "tests/sim")
 QUICK = ("sources", "build", "e2e")
-REST = ("record", "asan", "fuzz", "tsan", "vm", "fresh", "slow", "timed")
+REST = ("record", "asan", "fuzz", "tsan", "vm", "slow", "timed")
 GROUPS = {"quick": QUICK, "rest": REST}
 # They download a Debian system, so they run only by name.
 APPLIANCE = ("package", "image", "container")
@@ -52,8 +52,7 @@ CHROOT_STEPS = (*FIRST_STEPS, *GROUPS, "package", "image")  # unless others are 
 # The option of tools/bootstrap for each part that needs more than the quick ones.
 PACKAGES = {**dict.fromkeys((*REST, "numa", "history"), "--rest"), "package": "--appliance",
             "image": "--appliance", "container": "--podman", "arm64": "--arm64"}
-RUN_PROGRAMS = {"e2e", "vm", "fresh", "slow", "timed", "numa", "history", "link", "arm64",
-                *APPLIANCE}
+RUN_PROGRAMS = {"e2e", "vm", "slow", "timed", "numa", "history", "link", "arm64", *APPLIANCE}
 
 ENVIRONMENT_LINES = "\n".join(f"  {name:10} {it.description}" for name, it in ENVIRONMENTS.items())
 EPILOG = f"""\
@@ -67,7 +66,6 @@ the rest:
   fuzz       each fuzz target, from a fixed seed
   tsan       thread tests with ThreadSanitizer
   vm         a virtual machine with emulated network cards
-  fresh      the simulated-time tests at low uptime; the quickstart with a container's capabilities
   slow       tests that take long, or need other programs or earlier releases
   timed      tests that judge real time
 only by name:
@@ -105,16 +103,18 @@ logs: build-*/log/; the last line of output is 'N passed, N failed'"""
 class Plan:
     """The steps of some parts, side by side where they do not disturb each other."""
 
-    def __init__(self, report: Report, parts: set[str], options: argparse.Namespace) -> None:
+    def __init__(self, report: Report, parts: set[str], options: argparse.Namespace,
+                 inside: Sequence[str] = ()) -> None:
         self.report = report
         self.parts = parts
         self.options = options
+        self.inside = inside  # the prefix of the environment for the untimed Python tests
         self.pool = concurrent.futures.ThreadPoolExecutor(TEST_JOBS)
         self.pending: list[concurrent.futures.Future[None]] = []
         self.compiled: set[str] = set()  # the names of the builds
 
-    def start(self, step: Callable[..., None], *arguments: Any) -> None:
-        self.pending.append(self.pool.submit(step, self.report, *arguments))
+    def start(self, step: Callable[..., None], *arguments: Any, **options: Any) -> None:
+        self.pending.append(self.pool.submit(step, self.report, *arguments, **options))
 
     def finish(self) -> None:
         """Waits for all steps that were started."""
@@ -162,17 +162,16 @@ class Plan:
         parts = self.parts
         if OPTIMIZED.name in self.compiled:
             if "e2e" in parts:
-                self.start(run_pytest, "Python tests", "e2e", ("--quick", *PYTHON_TESTS))
+                self.start(run_pytest, "Python tests", "e2e", ("--quick", *PYTHON_TESTS),
+                           inside=self.inside)
             if "build" in parts:
                 self.start(run_suites, OPTIMIZED, OPTIMIZED.suites)
             if "slow" in parts:
                 self.start(run_pytest, "slow Python tests", "slow",
-                           ("-m", "slow and not timed", *PYTHON_TESTS))
+                           ("-m", "slow and not timed", *PYTHON_TESTS), inside=self.inside)
                 self.start(run_suites, OPTIMIZED, SLOW_SUITES)
             for part in sorted(parts & {"vm", *APPLIANCE}):
                 self.start(run_part, part)
-            if "fresh" in parts:
-                self.start(run_fresh)
             if "numa" in parts:
                 self.start(run_part, "numa", "-s")
         if ADDRESS.name in self.compiled and "asan" in parts:
@@ -282,9 +281,9 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--only",
                         choices=(*GROUPS, *QUICK, *REST, *NAMED, *RELEASES, "environments"),
                         metavar="PART", help="run one of the parts below, or quick, or rest")
-    parser.add_argument("--forbid-skips", action="store_true",
-                        help="fail if a test cannot run here, as in .ci/run; "
-                        "tools/testing/skips.py lists the exceptions")
+    parser.add_argument("--ci", action="store_true",
+                        help="as in .ci/run: start the Python tests at an uptime of 10 s, and fail "
+                        "for a skip that tools/testing/skips.py does not accept")
     parser.add_argument("--environment", action="append", type=parse_row, metavar="NAME",
                         help="of --only environments: try only this one, or a combination such as "
                         "container+small; may be repeated")
@@ -328,7 +327,7 @@ def main() -> int:
         else:
             only = options.only or "quick"
             parts = {"sources", "build"} if options.fast else set(GROUPS.get(only, (only,)))
-            Plan(report, parts, options).run()
+            Plan(report, parts, options, low_uptime(report) if options.ci else ()).run()
             if parts == set(QUICK):
                 skip_rest(report)
             elif parts == set(REST):
@@ -336,7 +335,7 @@ def main() -> int:
     except BaseException:
         report.stop()
         raise
-    if options.forbid_skips:
+    if options.ci:
         report.fail_unexpected_skips(command_line(["tools/test", *sys.argv[1:]]))
     if options.counts:
         report.write_counts(options.counts)

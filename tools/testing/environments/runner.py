@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The parts `environments` and `fresh` of tools/test."""
+"""The part `environments` of tools/test."""
 from __future__ import annotations
 
 import argparse
@@ -14,7 +14,7 @@ from testing.environments.tree import copy_tree
 from testing.releases import RELEASES, run_release
 from testing.report import ROOT, Report
 from testing.steps import FIRST_STEPS, run_step
-from testing.suites import PARALLEL, as_root, install, run_pytest
+from testing.suites import as_root, install
 
 ENTER = str(pathlib.Path(__file__).resolve().with_name("enter"))
 FOLDER = ROOT / "build-environments"
@@ -88,15 +88,7 @@ def run_row(report: Report, names: Sequence[str], steps: Sequence[str]) -> None:
         report.say(f"{what}: further logs are in {tree}/build*/log")
 
 
-def run_fresh(report: Report) -> None:
-    """What every CI run tries. It uses the programs of the test build, and compiles nothing."""
-    root = as_root() or []
-    what, prefix = "fresh: quickstart in a container", [*root, *prefix_of(["container"])]
-    if can_enter(report, what, prefix):
-        report.run(what, [*prefix, "env", "PYTHONDONTWRITEBYTECODE=1", ROOT / "tools/quickstart",
-                          "--build", OPTIMIZED.folder], OPTIMIZED.folder / "log/container.txt")
-    what, prefix = "fresh: simulated time at low uptime", prefix_of(["uptime"])
-    if can_enter(report, what, [*root, *prefix]):
-        run_pytest(report, what, "uptime",
-                   ("-m", "virtual and not slow and not timed", *PARALLEL, "tests/e2e",
-                    "tests/sim"), inside=prefix)
+def low_uptime(report: Report) -> list[str]:
+    """The prefix with which CI starts pytest, so that it sees a newly booted machine."""
+    prefix = prefix_of(["uptime"])
+    return prefix if can_enter(report, "low uptime", [*(as_root() or []), *prefix]) else []
