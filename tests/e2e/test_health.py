@@ -292,8 +292,9 @@ def reload_as_the_service_does(lab, router):
                    "MAINPID": str(router.launched().pid)}
     unit = (PACKAGING / "debian/posthaste.service").read_text()
     for may_fail, line in re.findall(r"^ExecReload=(-?)(.*)", unit, re.M):
-        line = line.replace("/usr/bin/", "").replace("/usr/share/posthaste", str(PACKAGING))
-        words = line.replace("/etc/posthaste/posthaste.ini", str(router.ini)).split()
+        line = line.replace("/etc/posthaste/posthaste.ini", str(router.ini))
+        words = [word.replace("/usr/bin/", "").replace("/usr/share/posthaste", str(PACKAGING))
+                 for word in line.split()]
         if router.namespace.run(*words, env=environment, check=False).returncode and not may_fail:
             return False
     return True

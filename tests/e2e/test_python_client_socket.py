@@ -6,7 +6,7 @@ import pytest
 
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
-from lab.router import preloading
+from lab.router import preloadable
 from python_programs import Program, Provider
 
 
@@ -89,8 +89,8 @@ ctypes.c_void_p.in_dll(ctypes.CDLL(None), "name_server").value = ctypes.cast(
 
 @pytest.fixture(name="names")
 def name_server_in_the_program(hosts, build, monkeypatch):
-    for name, value in preloading(build / "tests/e2e/c_client/libname-server.so").items():
-        monkeypatch.setenv(name, value)
+    library = build / "tests/e2e/c_client/libname-server.so"
+    monkeypatch.setenv("LD_PRELOAD", str(preloadable(library, hosts.lab.folder)))
 
 
 @pytest.mark.slow

@@ -14,7 +14,7 @@ import pytest
 from lab.laboratory import port, program
 from lab.namespaces import link, run, wait_until
 from lab.open_vswitch import OpenVSwitch
-from lab.router import af_packet, preloading
+from lab.router import af_packet, preloadable
 from lab.switch import Switch
 from lab.timing import HANG_SECONDS
 
@@ -43,7 +43,7 @@ class Bench:
 
     def use_card(self, model):
         library = self.lab.build / "tests/support/libpreloaded_card.so"
-        self.environment = [*map("=".join, preloading(library).items()),
+        self.environment = [f"LD_PRELOAD={preloadable(library, self.lab.folder)}",
                             f"POSTHASTE_STAND_IN={model}"]
 
     def command(self, *options):

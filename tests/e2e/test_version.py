@@ -99,8 +99,8 @@ def test_the_built_library_has_the_release_and_keeps_its_soname(build: pathlib.P
     assert library.name == f"libposthaste.so.{RELEASE}" and library_version(library) == RELEASE
     assert f"tools/client/c/{library.name}" in TARGETS
     assert "[libposthaste.so.1]" in run("readelf", "-d", library).stdout
-    assert run("pkg-config", "--modversion",
-               build / "meson-private/posthaste.pc").stdout.strip() == RELEASE
+    assert run("pkg-config", "--modversion", "./posthaste.pc",
+               cwd=build / "meson-private").stdout.strip() == RELEASE
 
 
 def test_a_subproject_follows_meson_build(tmp_path: pathlib.Path) -> None:

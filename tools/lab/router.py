@@ -67,10 +67,12 @@ def af_packet(interface):
     return f"net_af_packet_{interface},iface={interface}"
 
 
-def preloading(library: pathlib.Path) -> dict[str, str]:
-    """The variables that preload a library. LD_PRELOAD cannot hold a path with a space."""
-    folders = filter(None, (str(library.resolve().parent), os.environ.get("LD_LIBRARY_PATH")))
-    return {"LD_PRELOAD": library.name, "LD_LIBRARY_PATH": ":".join(folders)}
+def preloadable(library: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
+    """A link to the library in a temporary folder. LD_PRELOAD cannot hold a path with a space."""
+    link = folder / library.name
+    link.unlink(missing_ok=True)
+    link.symlink_to(library.resolve())
+    return link
 
 
 class Router:
@@ -128,7 +130,7 @@ class Router:
         if self.card:
             library = self.binary.parents[1] / "tests/support/libpreloaded_card.so"
             assert library.exists(), f"{library}: build it first"
-            command[:0] = ["env", *map("=".join, preloading(library).items()),
+            command[:0] = ["env", f"LD_PRELOAD={preloadable(library, self.folder)}",
                            f"POSTHASTE_STAND_IN={self.card}",
                            f"POSTHASTE_STAND_IN_ORDERS={self.card_orders}"]
         if self.namespace is not None:

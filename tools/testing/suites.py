@@ -2,6 +2,7 @@
 """How the tests in Python are run, and the history check."""
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib.util
 import os
@@ -11,7 +12,7 @@ import sys
 from collections.abc import Sequence
 
 from lab.namespaces import why_no_namespaces
-from testing import earlier_release
+from testing import earlier_release, npm
 from testing.builds import BUILD_VARIABLES, OPTIMIZED
 from testing.jobs import TEST_JOBS
 from testing.report import ROOT, Cases, Repeat, Report, command_line, junit
@@ -90,6 +91,9 @@ def run_pytest(report: Report, what: str, log: str, arguments: Sequence[str], *,
         return report.skip(what, f"{sys.executable} lacks the modules {', '.join(missing)}")
     results = OPTIMIZED.folder / f"{log}.junit.xml"
     prefix = (as_root() or []) if privileged else []
+    if "--net" in prefix:  # no download works in there; the tests report one that fails here
+        with contextlib.suppress(npm.MissingProgram, npm.InstallFailure):
+            npm.packages(ROOT / "tools/client/javascript")
     # sudo drops the environment, and root has another cache of earlier releases.
     variables = {**PYTHON_VARIABLES, "POSTHASTE_BUILD": str(build),
                  "XDG_CACHE_HOME": str(earlier_release.cache_home())}
