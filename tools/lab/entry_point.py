@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import sys
 import tempfile
 import traceback
@@ -23,6 +24,7 @@ def run_command(name: str, main: Callable[[], int]) -> NoReturn:
         with contextlib.suppress(OSError), tempfile.NamedTemporaryFile(
                 "w", prefix="posthaste-error-", suffix=".txt", errors="replace",
                 delete=False) as details:
+            os.chmod(details.name, 0o644)  # the command may run under sudo
             traceback.print_exc(file=details)
             print(f"{name}: details are in {details.name}", file=sys.stderr)
         sys.exit(1)

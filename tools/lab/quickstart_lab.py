@@ -359,8 +359,6 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> int:
     options = parse_arguments()
-    if options.probe:
-        return probe(options.build)
     if options.stop:
         return stop(STATE)
     if options.keep and STATE.exists():
@@ -368,6 +366,8 @@ def main() -> int:
         return 1
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, interrupted)
+    if options.probe:
+        return probe(options.build)
     began = time.monotonic()
     good = show_appliance(options.build, options.seconds)
     lab = Laboratory(options.build, prefix=KEPT if options.keep else None)

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The environments of tools/test have the conditions that they claim."""
+import os
+
 import pytest
 
 from lab import clock
@@ -26,6 +28,11 @@ def test_the_date_is_three_years_ahead():
 def test_the_container_has_the_capabilities_of_docker_and_no_user_namespaces():
     script = "id -u; grep CapEff /proc/self/status; unshare --user true || echo refused"
     assert output_in("container", script) == ["0", "CapEff:", "00000000a80425fb", "refused"]
+
+
+@pytest.mark.parametrize("name", ["uptime", "date", "container", "no-apt"])
+def test_no_process_stands_between_the_runner_and_its_command(name):
+    assert output_in(name, "echo $PPID") == [str(os.getpid())]
 
 
 def test_the_package_manager_is_hidden():
