@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import sys
 
@@ -12,7 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tools"))
 sys.path.append(str(ROOT / "tests/sim"))
 from lab import timing  # noqa: E402
-from lab.namespaces import NeedsRoot, why_no_namespaces  # noqa: E402
+from lab.namespaces import CommandFailed, NeedsRoot, why_no_namespaces  # noqa: E402
 from lab.users import is_restricted_root  # noqa: E402
 from testing.skips import NOT_QUICK  # noqa: E402
 from testing.turns import TURNS  # noqa: E402
@@ -26,6 +27,7 @@ MARKERS = ("timed: judges real time, or needs every process to run without a pau
            "real_root: needs what the root of a user namespace may not do")
 SLOW_FIXTURES = {"earlier_build", "earlier_clients"}  # they compile an earlier release
 SLOW_FOLDERS = {"appliance", "vm"}
+MISSING_IN_NAMESPACE = re.compile(r'exec of "([\w-]+)" failed: No such file')  # of ip netns exec
 
 
 def pytest_addoption(parser):
@@ -76,6 +78,8 @@ def missing_prerequisite(raised):
     if (isinstance(error, FileNotFoundError) and raised.traceback[-1].name == "_execute_child"
             and "/" not in str(error.filename) and not shutil.which(error.filename)):
         return f"{error.filename} is not installed"
+    if isinstance(error, CommandFailed) and (missing := MISSING_IN_NAMESPACE.search(str(error))):
+        return f"{missing[1]} is not installed"
     return str(error) if isinstance(error, NeedsRoot) else ""
 
 

@@ -151,6 +151,7 @@ def test_defects_in_python_are_found(tree: Repository) -> None:
     assert "script.py:1: F401" in done.stdout and "script.py:2: assignment" in done.stdout
 
 
+@pytest.mark.skipif(not shutil.which("clang-tidy"), reason="clang-tidy is not installed")
 def test_a_defect_behind_a_record_that_was_moved_by_hand_is_found(tree: Repository) -> None:
     tree.commit({"a.cpp": NO_INCLUDE, "types.h": "\n"})
     move_record(tree)

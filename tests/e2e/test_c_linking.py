@@ -11,6 +11,8 @@ import pytest
 import releases
 from c_programs import (
     CLIENT, SOURCES, MockRouter, compile_c, linked_with, output_of, run_scenario, suite)
+from testing.builds import WARNINGS_ARE_ERRORS
+from testing.jobs import COMPILE_JOBS
 from testing.turns import TURNS
 
 Earlier = collections.namedtuple("Earlier", "release headers library")
@@ -83,8 +85,8 @@ def test_each_released_header_gives_the_whole_api(library, tmp_path, header, lan
     uses = ", ".join(f"(function){name}" for name in sorted(declared_functions()))
     source.write_text(f"#include <{header}>\ntypedef void (*function)(void);\n"
                       f"function all[] = {{{uses}}};\nint main(void) {{ return 0; }}\n")
-    compile_c(tmp_path / "program", f"-std={language}", "-Wall", "-Wextra", "-Wpedantic", "-Werror",
-              source, *linked_with(library))
+    compile_c(tmp_path / "program", f"-std={language}", "-Wall", "-Wextra", "-Wpedantic",
+              *["-Werror"] * WARNINGS_ARE_ERRORS, source, *linked_with(library))
 
 
 def check_static_library(archive):
@@ -111,7 +113,7 @@ def test_a_project_links_the_static_subproject_without_other_packages(tmp_path):
                     "--force-fallback-for=posthaste"], check=True,
                    env={**os.environ, "PKG_CONFIG_LIBDIR": str(tmp_path)})
     with TURNS.compiling():
-        subprocess.run(["ninja", "-j2", "-C", build], check=True)
+        subprocess.run(["ninja", f"-j{COMPILE_JOBS}", "-C", build], check=True)
     check_static_library(build / "subprojects/posthaste/tools/client/c/libposthaste.a")
     assert "posthaste" not in output_of("readelf", "-d", build / "program")
     output_of(build / "program")

@@ -134,13 +134,19 @@ def test_the_packaged_file_starts_and_bash_completes_its_port(
         assert completed(generated, lab.build, line) == {"edge0"}
 
 
+def linked_in(folder: pathlib.Path, target: pathlib.Path) -> str:
+    """Another path of the target, since a unit splits a path that has a space."""
+    (folder / target.name).symlink_to(target.resolve())
+    return str(folder / target.name)
+
+
 @pytest.mark.slow
 def test_systemd_accepts_the_unit(build: pathlib.Path, tmp_path: pathlib.Path) -> None:
     text = "".join((PACKAGING / name).read_text()
                    for name in ("debian/posthaste.service", "without-iommu.conf"))
     unit = tmp_path / "posthaste.service"
-    unit.write_text(text.replace("/usr/bin", str(build.resolve() / "controlplane"))
-                    .replace("/usr/share/posthaste", str(PACKAGING)))
+    unit.write_text(text.replace("/usr/bin", linked_in(tmp_path, build / "controlplane"))
+                    .replace("/usr/share/posthaste", linked_in(tmp_path, PACKAGING)))
     assert unit.name not in run("systemd-analyze", "verify", "--man=no", unit).stderr
 
 
@@ -149,7 +155,7 @@ def test_systemd_accepts_the_unit(build: pathlib.Path, tmp_path: pathlib.Path) -
 def test_systemd_accepts_the_units_of_gate_and_link(tmp_path: pathlib.Path, name: str) -> None:
     unit = tmp_path / name.replace("@", "@files")
     unit.write_text((PACKAGING / "debian" / name).read_text()
-                    .replace("/usr/share/posthaste-", f"{PACKAGING}/"))
+                    .replace("/usr/share/posthaste-", f"{linked_in(tmp_path, PACKAGING)}/"))
     assert unit.name not in run("systemd-analyze", "verify", "--man=no", unit).stderr
 
 

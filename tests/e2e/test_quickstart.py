@@ -116,6 +116,8 @@ def test_what_is_kept_can_be_looked_at_and_stopped(build):
 
     def quickstart(*words):
         return run("/usr/bin/python3", TOOL, "--build", build, *words, check=False)
+    if cause := quickstart("--probe").stdout.strip():
+        pytest.skip(cause)
     try:
         kept = quickstart("--keep", "--count", 20, *BRIEFLY)
         assert kept.returncode == 0, kept.stdout + kept.stderr

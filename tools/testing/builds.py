@@ -17,7 +17,8 @@ from testing.report import ROOT, Cases, Report
 # What was compiled before, here or in another folder, is not compiled again, where there is ccache.
 CACHE = {"CCACHE_BASEDIR": str(ROOT), "CCACHE_NOHASHDIR": "1", "CCACHE_DEPEND": "1"}
 # .ci/run sets it. For a user, a new compiler's warning must not stop the build.
-WERROR = f"-Dwerror={'true' if os.environ.get('POSTHASTE_WERROR') == '1' else 'false'}"
+WARNINGS_ARE_ERRORS = os.environ.get("POSTHASTE_WERROR") == "1"
+WERROR = f"-Dwerror={str(WARNINGS_ARE_ERRORS).lower()}"
 # Passed on through sudo and chroot.
 BUILD_VARIABLES = ("CFLAGS", "CXXFLAGS", "POSTHASTE_JOBS", "POSTHASTE_WERROR")
 # The report looks for English messages in the log, and ccache shares no object between locales.

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 
 VARIABLE = "POSTHASTE_JOBS"
 COMPILER_BYTES = 2_500_000_000  # what g++ needs for the largest translation unit
-TEST_BYTES = 1_000_000_000  # for a test process with its routers
+TEST_BYTES = 1_000_000_000  # for a Python test with its routers, and a C++ test beside it
 
 
 def text_of(path: pathlib.Path) -> str:

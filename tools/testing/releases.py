@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from lab.namespaces import failure_of
 from testing import chroot
 from testing.report import ROOT, Report
+from testing.sources import NO_CHECKOUT, is_checkout
 from testing.steps import run_step
 
 RELEASES = tuple(chroot.RELEASES)
@@ -21,6 +22,8 @@ def run_release(report: Report, release: str, steps: Sequence[str], kept: pathli
     folder `kept`, or else a new one, which is removed if all steps pass."""
     if cause := failure_of("unshare", "--mount", "true"):
         return report.skip(release, f"a chroot needs root with CAP_SYS_ADMIN ({cause})")
+    if not is_checkout(ROOT):
+        return report.skip(release, NO_CHECKOUT)
     folder = ROOT / f"build-{release}"
     root = kept.resolve() if kept else folder / "chroot"
     if not kept:

@@ -10,7 +10,7 @@ NOT_QUICK = "they check real time or take long (run: tools/test --rest)"
 # them, except for the compilers of two examples, which tools/bootstrap does not install.
 ACCEPTED_IN_CI = (
     r"this CPU has no (AVX-512|vectors for 16 frames)",
-    r"this kernel has no AF_XDP sockets: .*",
+    r"(this kernel|its last step needs a kernel)\b.*",
     r"(go|rustc) is not installed",
     r"a sanitizer brings its own malloc",  # it runs in build-test
     r"this checkout has the same tests",  # as the release, so they run anyway
