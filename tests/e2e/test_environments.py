@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The environments of tools/test have the conditions that they claim."""
 import os
+import sys
 
 import pytest
 
@@ -8,6 +9,7 @@ from lab import clock
 from lab.namespaces import run
 from lab.timing import HANG_SECONDS
 from testing.environments.runner import ENTER, prefix_of
+from testing.report import ROOT
 
 pytestmark = [pytest.mark.slow, pytest.mark.namespaces, pytest.mark.real_root]
 
@@ -20,9 +22,11 @@ def test_the_uptime_is_low():
     assert 10 <= float(output_in("uptime", "cat /proc/uptime")[0]) < 10 + HANG_SECONDS
 
 
-def test_the_date_is_three_years_ahead():
-    ahead = int(output_in("date", "date +%s")[0]) - clock.unix_time()
-    assert round(ahead / 86_400) in (1_095, 1_096)
+def test_the_children_of_a_command_see_a_date_three_years_ahead():
+    command = ("import os; from lab.entry_point import run_command; "
+               "run_command('date', lambda: os.system('date +%s'))")
+    seen = run(*prefix_of(["date"]), sys.executable, "-c", command, cwd=ROOT / "tools").stdout
+    assert round((int(seen) - clock.unix_time()) / 86_400) == 3 * 365
 
 
 def test_the_container_has_the_capabilities_of_docker_and_no_user_namespaces():

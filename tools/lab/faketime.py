@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Lets routers start when a command runs under faketime.
+"""Gives the date of faketime to child processes, which cannot load libfaketime itself.
 
-While jemalloc initializes, it reads the monotonic clock and creates a condition variable.
-libfaketime intercepts both, and allocates memory on its first call, so the two deadlock.
-A small library in front of libfaketime answers these calls.
+libfaketime 0.9.10 deadlocks with jemalloc, the router's allocator, since each calls the other while
+it initializes. It also shifts deadlines on the monotonic clock, even if told to leave that clock
+alone. So children get a library that adds the same offset to the date, and does nothing else.
 """
 from __future__ import annotations
 
@@ -12,44 +12,47 @@ import os
 import tempfile
 from collections.abc import Iterator
 
+from lab import clock
 from lab.namespaces import run
 
-ONLY_THE_DATE = """
-#define _GNU_SOURCE
-#include <dlfcn.h>
-#include <pthread.h>
+SHIFTED_DATE = """
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <time.h>
+#include <unistd.h>
 
-#define NEXT(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
-
-int clock_gettime(clockid_t clock, struct timespec* time) {
-    if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) {
-        return NEXT(clock_gettime)(clock, time);
-    }
-    long result = SYS_clock_gettime; /* libfaketime also replaces syscall() */
-    __asm__ volatile("syscall" : "+a"(result) : "D"(clock), "S"(time) : "rcx", "r11", "memory");
-    return result < 0 ? -1 : 0;
+int clock_gettime(clockid_t clock, struct timespec* now) {
+    const int result = syscall(SYS_clock_gettime, clock, now);
+    if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) now->tv_sec += OFFSET;
+    return result;
 }
 
-int pthread_cond_init(pthread_cond_t* condition, const pthread_condattr_t* attributes) {
-    *condition = (pthread_cond_t)PTHREAD_COND_INITIALIZER;
-    return attributes ? NEXT(pthread_cond_init)(condition, attributes) : 0;
+int gettimeofday(struct timeval* now, void* zone) {
+    const int result = syscall(SYS_gettimeofday, now, zone);
+    now->tv_sec += OFFSET;
+    return result;
+}
+
+time_t time(time_t* copy) {
+    const time_t now = syscall(SYS_time, NULL) + OFFSET;
+    if (copy) *copy = now;
+    return now;
 }
 """
 
 
 @contextlib.contextmanager
 def faking_only_the_date() -> Iterator[None]:
-    """Applies to child processes. Does nothing without faketime."""
-    preloaded = os.environ.get("LD_PRELOAD", "")
-    if "libfaketime" not in preloaded:
+    """Does nothing without faketime."""
+    if "libfaketime" not in os.environ.get("LD_PRELOAD", ""):
         yield
         return
+    del os.environ["LD_PRELOAD"]
+    offset = int(clock.unix_time()) - int(run("date", "+%s").stdout)
     with tempfile.TemporaryDirectory(prefix="posthaste-faketime-") as folder:
         os.chmod(folder, 0o755)  # some tests start programs as another user
-        library = f"{folder}/only_the_date.so"
-        run("cc", "-shared", "-fPIC", "-xc", "-", "-o", library, input=ONLY_THE_DATE)
-        os.environ.update(LD_PRELOAD=f"{library}:{preloaded}", FAKETIME_DONT_FAKE_MONOTONIC="1",
-                          FAKETIME_FORCE_MONOTONIC_FIX="0", NO_FAKE_STAT="1")
+        library = f"{folder}/shifted_date.so"
+        run("cc", "-shared", "-fPIC", f"-DOFFSET={offset}L", "-xc", "-", "-o", library,
+            input=SHIFTED_DATE)
+        os.environ["LD_PRELOAD"] = library
         yield

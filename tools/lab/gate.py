@@ -16,6 +16,7 @@ from .namespaces import Namespace, run
 from .timing import HANG_SECONDS
 
 NEW_KEY = "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc"
+VALID_DAYS = 10_000
 
 
 class Certificate(NamedTuple):
@@ -32,7 +33,9 @@ class Authority:
 
     def _make(self, name: str, *words: object) -> Certificate:
         made = Certificate(self.folder / f"{name}.pem", self.folder / f"{name}.key")
-        run("openssl", "req", "-x509", *NEW_KEY, "-days", 2, "-subj", f"/CN={name}",
+        # Under faketime, a program with an environment of its own still sees the real date.
+        run("env", "-uLD_PRELOAD",
+            "openssl", "req", "-x509", *NEW_KEY, "-days", VALID_DAYS, "-subj", f"/CN={name}",
             "-out", made.file, "-keyout", made.key, *words)
         return made
 
