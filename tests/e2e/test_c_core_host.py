@@ -157,7 +157,8 @@ def loaded_library(build):
 def needed_from_outside(folder, *inputs):
     core = compile_c(folder / "core.o", "-fno-sanitize=all", "-r", "-nostdlib", *inputs)
     needed = set(output_of("nm", "--undefined-only", "--just-symbols", core).split())
-    needed = {re.sub(r"^__(\w+)_chk$", r"\1", name) for name in needed}  # of _FORTIFY_SOURCE
+    # glibc has variants for _FORTIFY_SOURCE and for C23.
+    needed = {re.sub(r"^__(\w+)_chk$|^__isoc23_", r"\1", name) for name in needed}
     assert "malloc" in needed
     return needed - PURE_FUNCTIONS - {"_GLOBAL_OFFSET_TABLE_", "__stack_chk_fail"}
 

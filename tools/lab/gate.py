@@ -29,7 +29,8 @@ class Authority:
 
     def __init__(self, folder: pathlib.Path, name: str = "authority") -> None:
         self.folder, self.name = folder, name
-        self.file, self.key = self._make(name)
+        # Python 3.13 rejects a CA without this extension.
+        self.file, self.key = self._make(name, "-addext", "keyUsage=critical,keyCertSign,cRLSign")
 
     def _make(self, name: str, *words: object) -> Certificate:
         made = Certificate(self.folder / f"{name}.pem", self.folder / f"{name}.key")

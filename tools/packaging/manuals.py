@@ -48,6 +48,9 @@ INI_SYNTAX = (
     "The file has sections in brackets, and lines of the form KEY = VALUE. Lines that begin with "
     "'#' or ';' are comments. Values with ';', '#' or a quote in them stand in quotes. Only one "
     "[port NAME] is required. posthaste --check FILE checks a file.")
+# CLI11 2.4 prints "--port N [5] " where 2.1 prints "--port N=5". A range follows the word "in".
+BRACKETED_DEFAULT = re.compile(r"^(  -\S+(?: \S+)*?)(?<! in) \[(\S*)\](?: (?= \(Env:| \.\.\.))?",
+                               flags=re.M)
 
 
 @dataclasses.dataclass
@@ -71,6 +74,7 @@ class Help:
 def read_help(*command: object) -> Help:
     text = run(*command, "--help",
                env={**os.environ, "COLUMNS": "1000", "PYTHONPATH": str(ROOT / "tools/client")})
+    text = BRACKETED_DEFAULT.sub(r"\1=\2", text)
     found = Help()
     for block in re.split(r"\n\n+|\n(?=Usage: )", text.strip()):
         first, _, rest = block.partition("\n")
