@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from benchmark import bench_messages
-from benchmark.messages import rows, servers, table
+from benchmark.messages import node, rows, servers, table
 from benchmark.messages.turns import FAULTS, Turn
 from lab.namespaces import run
 from testing import earlier_release
@@ -66,6 +66,7 @@ def assert_complete(line, *systems):
 
 @pytest.mark.slow
 def test_each_row_counts_every_message_of_both_sides(bench):
+    node.node_clients()  # downloads its packages, which the namespace cannot
     done = bench("--quick", "--json", "--beside", "nats", "--buffers", "default")
     assert done.returncode == 0, done.stderr
     (only,) = json.loads(done.stdout)["tables"]
