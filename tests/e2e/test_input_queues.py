@@ -102,7 +102,8 @@ def test_af_xdp_warns_of_queues_that_dpdk_cannot_read(lab: Laboratory, space: Na
 def test_each_capture_file_is_a_queue(lab: Laboratory, queues: int) -> None:
     capture = lab.folder / "in.pcap"
     wrpcap(str(capture), [FRAME])
-    device = f"net_pcap0,rx_pcap={capture},rx_pcap={capture},tx_pcap={lab.folder}/out.pcap"
+    # Relative to the router's folder, since DPDK 24.11 refuses more than 128 characters.
+    device = "net_pcap0,rx_pcap=../in.pcap,rx_pcap=../in.pcap,tx_pcap=../out.pcap"
     router = router_on(lab, lab.namespace("r"), device, queues=queues).start()
     await_received(router, queues)
     assert ("set queues = 2" in router.log_text()) == (queues == 1)

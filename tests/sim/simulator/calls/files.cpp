@@ -61,6 +61,13 @@ std::FILE* fopen64(const char* path, const char* mode) {
     return std::string_view(path) == "/proc/locks" ? stream_of(own_disk().list_locks()) : nullptr;
 }
 
+// libstdc++ 14 calls this one instead. With large files, <cstdio> gives its name to fopen64().
+std::FILE* open_stream(const char* path, const char* mode) asm("fopen");
+
+std::FILE* open_stream(const char* path, const char* mode) {
+    return fopen64(path, mode);
+}
+
 int open64(const char* path, int flags, ...) {
     va_list arguments;
     va_start(arguments, flags);
