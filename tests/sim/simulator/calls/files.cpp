@@ -27,7 +27,8 @@ Disk& own_disk() {
 // The files of a run are named by /proc/self/cwd, so that no path differs between two runs.
 bool describes_real_machine(std::string_view path) {
     return path.starts_with("/sys/") || path.starts_with("/etc/") ||
-           (path.starts_with("/proc/") && !path.starts_with("/proc/self/cwd/"));
+           (path.starts_with("/proc/") && !path.starts_with("/proc/self/cwd/") &&
+            !path.starts_with("/proc/self/fd/"));
 }
 
 std::FILE* stream_of(const std::string& text) {
