@@ -143,8 +143,9 @@ tl::expected<std::string, routing::RibError> AccessModule::tenant_of(
     }
     const routing::FibEntry* const entry = parts_.fib.find(agent);
     if (entry == nullptr) {
-        const bool is_asked_for = parts_.maintenance.find(agent, asker.endpoint.port, now_ms) ==
-                                  RouteWaits::Answer::awaited;
+        const bool is_asked_for = parts_.publisher.state().asks_routers &&
+                                  parts_.maintenance.find(agent, asker.endpoint.port, now_ms) ==
+                                      RouteWaits::Answer::awaited;
         return tl::unexpected(
             is_asked_for ? routing::RibError{ErrorCode::overloaded, "other routers are being asked"}
                          : unknown);
