@@ -274,6 +274,7 @@ router_lib = static_library(
     'agents/silence_module.cpp',
     'agents/port_removal.cpp',
     'agents/foreign_offers.cpp',
+    'agents/offer_acks.cpp',
     'backup/backup_module.cpp',
     'backup/backup_stream.cpp',
     'bonds/bond_health.cpp',

@@ -239,6 +239,7 @@ bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
             break;
         case Phase::answer:
             patterns_.turn(now_ms);
+            send_offer_acks(now_ms);
             break;
         case Phase::upkeep:
             watch_names();
@@ -252,7 +253,7 @@ bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
 
 bool AgentsModule::is_work_pending() const {
     return capabilities_.index().next_due_ms().has_value() || foreign_offers_.is_reviewing() ||
-           patterns_.directory().next_due_ms().has_value();
+           patterns_.directory().next_due_ms().has_value() || !offer_acks_.empty();
 }
 
 void AgentsModule::contribute(dataplane::ForwardingState& state) const {
@@ -318,8 +319,7 @@ void AgentsModule::serve_registration(unsigned worker, const Punted& punted, std
     const auto answer =
         first_segment(punted.frame)
             .first(std::min(outcome.answer_bytes, first_segment(punted.frame).size()));
-    const bool held = parts_.store.hold_answer(
-        worker, punted.ingress, answer, outcome.agent, outcome.requester, now_ms);
+    const bool held = hold_answer(worker, punted.ingress, answer, outcome, now_ms);
     parts_.io.send_answer(worker, punted.frame, punted.ingress, held ? 0 : outcome.answer_bytes);
 }
 
@@ -337,9 +337,38 @@ void AgentsModule::answer_copy(std::uint16_t port,
                                std::uint64_t now_ms) {
     note_registered(outcome, now_ms);
     const auto answer = frame.first(outcome.answer_bytes);
-    if (!answer.empty() &&
-        !parts_.store.hold_answer(0, port, answer, outcome.agent, outcome.requester, now_ms)) {
+    if (!answer.empty() && !hold_answer(0, port, answer, outcome, now_ms)) {
         parts_.io.originate(port, answer);
+    }
+}
+
+bool AgentsModule::hold_answer(unsigned worker,
+                               std::uint16_t port,
+                               std::span<const std::uint8_t> answer,
+                               const ControlOutcome& outcome,
+                               std::uint64_t now_ms) {
+    if (answer.empty() || !outcome.registered || !offer_acks_.should_hold(outcome.agent, now_ms)) {
+        return parts_.store.hold_answer(
+            worker, port, answer, outcome.agent, outcome.requester, now_ms);
+    }
+    offer_acks_.hold({outcome.agent,
+                      {.held_at_ms = now_ms,
+                       .worker = worker,
+                       .port = port,
+                       .frame = {answer.begin(), answer.end()},
+                       .requester = outcome.requester}});
+    return true;
+}
+
+void AgentsModule::send_offer_acks(std::uint64_t now_ms) {
+    if (offer_acks_.empty()) {
+        return;
+    }
+    for (const auto& [agent, ack] : offer_acks_.take_ready(parts_.io.room_to_originate(), now_ms)) {
+        if (!parts_.store.hold_answer(
+                ack.worker, ack.port, ack.frame, agent, ack.requester, now_ms)) {
+            parts_.io.originate(ack.port, ack.frame);
+        }
     }
 }
 

@@ -13,6 +13,7 @@
 
 #include "controlplane/agents/capabilities.h"
 #include "controlplane/agents/foreign_offers.h"
+#include "controlplane/agents/offer_acks.h"
 #include "controlplane/agents/patterns.h"
 #include "controlplane/agents/registrar.h"
 #include "controlplane/agents/share_reports.h"
@@ -95,6 +96,13 @@ class AgentsModule final : public Module {
                      std::span<const std::uint8_t> frame,
                      const ControlOutcome& outcome,
                      std::uint64_t now_ms);
+    // True: a copy of the answer waits until the offers are applied and the store has the change.
+    [[nodiscard]] bool hold_answer(unsigned worker,
+                                   std::uint16_t port,
+                                   std::span<const std::uint8_t> answer,
+                                   const ControlOutcome& outcome,
+                                   std::uint64_t now_ms);
+    void send_offer_acks(std::uint64_t now_ms);
     void note_registered(const ControlOutcome& outcome, std::uint64_t now_ms);
     void note_load(const ControlOutcome& outcome);
     void serve_capability(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
@@ -111,6 +119,7 @@ class AgentsModule final : public Module {
     ForeignOffers foreign_offers_;
     Capabilities capabilities_;
     Patterns patterns_;
+    OfferAcks offer_acks_{rib_, capabilities_.index(), patterns_, parts_.publisher};
     Registrar registrar_;
     Registered registered_ = [](const routing::AgentId&) {};
     std::array<TableAlarm, 3> alarms_;  // in the order of watch_names()

@@ -40,6 +40,16 @@ const ProviderSet* CapabilityIndex::providers_of(std::uint32_t offer) const noex
     return sets_.read(set_of(offer));
 }
 
+bool CapabilityIndex::has_published(std::uint32_t offer, std::uint64_t changed_ms) const noexcept {
+    if (offer == 0 || offer > places_.size()) {
+        return true;
+    }
+    const Place& at = places_[offer - 1];
+    const auto waits = [this](std::uint32_t match) { return matches_[match - 1].feed.waits; };
+    return (!at.feed.waits || at.feed.changed_at_ms > changed_ms) &&
+           std::ranges::none_of(at.matches, waits);
+}
+
 CapabilityIndex::Feed& CapabilityIndex::feed_of(std::uint32_t queued) noexcept {
     return (queued & kOfMatch) != 0 ? matches_[queued - kOfMatch - 1].feed
                                     : places_[queued - 1].feed;
@@ -79,7 +89,7 @@ bool CapabilityIndex::is_due(const Feed& feed, std::uint64_t now_ms) const noexc
 }
 
 std::optional<std::uint64_t> CapabilityIndex::next_due_ms() const {
-    if (!prompt_.empty() || !dissolving_.empty() || unreviewed_ > 0 || reviews_again_ ||
+    if (!prompt_.empty() || !dissolving_.empty() || is_matching_again() ||
         (!due_.empty() && due_.front() >= kOfMatch)) {
         return 0;
     }

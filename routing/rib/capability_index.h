@@ -86,6 +86,9 @@ class CapabilityIndex {
         return offer != 0 && offer <= places_.size() && places_[offer - 1].feed.waits;
     }
 
+    // Whether lcores see the offer's changes up to this time, also in the unions that contain it.
+    [[nodiscard]] bool has_published(std::uint32_t offer, std::uint64_t changed_ms) const noexcept;
+
     // Whether the offer has providers, or will have. False for 0, and if only agents that may not
     // offer it do so. Patterns apply to such a name.
     [[nodiscard]] bool is_offered(std::uint32_t offer) const noexcept {
@@ -116,6 +119,10 @@ class CapabilityIndex {
 
     // There are new patterns. The next turns match all offered names again.
     void match_again() noexcept { reviews_again_ = matcher_ != nullptr; }
+
+    [[nodiscard]] bool is_matching_again() const noexcept {
+        return unreviewed_ > 0 || reviews_again_;
+    }
 
     void set_options(const CapabilityIndexOptions& options) noexcept {
         if (std::exchange(options_, options).union_rows_max != options.union_rows_max) {
