@@ -14,11 +14,11 @@ from collections.abc import AsyncGenerator, AsyncIterator, Callable, Generator
 from typing import Any
 
 from . import native
-from .base import OPEN_SECONDS, Base, Conversation, answer_of, deadline, gathered, no_part, no_room
+from .base import OPEN_SECONDS, Base, Conversation, deadline, gathered, no_part, no_room
 from .capability import STICKY, capability as capability_address, destination
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, Posting, interrupts
 from .connection import Done, Result, as_bytes
-from .errors import Closed, NoAnswer, PosthasteError
+from .errors import Closed, NoAnswer, PosthasteError, concerning
 from .handlers import Handlers, next_turn
 from .headers import Headers
 from .inbox import Inbox
@@ -31,6 +31,8 @@ from .signals import SIGNALS
 # the loop a turn after so many bytes.
 TURN_BYTES = 4 * 2**20
 MESSAGE_OVERHEAD = 1_000
+# It also does after this time, for which it reads the clock once in so many sends.
+TURN_SECONDS, TURN_SENDS = 0.005, 32
 READ = native.TAKE_EVENTS | native.READ_SOCKET
 
 
@@ -39,15 +41,18 @@ class Posted(Posting):
     error. `done` and `error` tell how far it is."""
 
     _ended: asyncio.Event | None = None
+    _agent: Agent
 
     def settle(self, error: PosthasteError | None) -> None:
         super().settle(error)
         if self._ended is not None:
-            self._ended.set()
+            with contextlib.suppress(RuntimeError):  # the waiter's loop is closed
+                self._ended.set()
 
     async def result(self, timeout: float | None = None) -> None:
         """The same with a timeout, after which it raises NoAnswer. The message goes on."""
         if not self.done:
+            self._agent._check_loop()
             self._ended = self._ended or asyncio.Event()
             try:
                 await asyncio.wait_for(self._ended.wait(), timeout)
@@ -63,7 +68,10 @@ class Posted(Posting):
 
 def resolve(future: asyncio.Future[Result], result: Result) -> None:
     if not future.done():
-        future.set_result(result)
+        try:
+            future.set_result(result)
+        except RuntimeError:
+            pass  # its loop is closed
 
 
 def left(until: float) -> float | None:
@@ -99,12 +107,13 @@ class Agent(Base):
     handlers_max: async handlers that run at a time; further messages wait, and their senders
     take turns.
     threads: handlers that are plain generators run in up to so many threads, and not in the loop.
+    ordered: the handlers of one conversation run one at a time, in the order of its messages.
+    Each handler runs in a copy of the context variables with which the agent was opened.
 
     A timeout of None is no limit."""
 
     _loop: asyncio.AbstractEventLoop
     _wakes_for_messages = True
-    _sent_bytes = 0
 
     async def __aenter__(self) -> Agent:
         await self.open()
@@ -120,10 +129,11 @@ class Agent(Base):
         self._loop = asyncio.get_running_loop()
         self._thread = threading.get_ident()
         self._planned = False  # the loop will call _serve()
+        self._sent_bytes, self._sends_left, self._turn_at = 0, TURN_SENDS, 0.0
         connection = self._open(self._handlers_max)
         self._inbox = inbox = Inbox(self._loop, connection)
-        self._handlers = Handlers(self._loop, connection, self._threads, self._losses, inbox.add,
-                                  self._failed, self.reply_part)
+        self._handlers = Handlers(self._loop, connection, self._threads, self._ordered,
+                                  self._losses, inbox.add, self._failed, self.reply_part)
         try:
             self._loop.add_reader(connection.descriptor, self._serve)
             self._when(ENDED, lambda _: call_soon(self._loop, inbox.end))
@@ -140,7 +150,15 @@ class Agent(Base):
         future = loop.create_future()
         if self._connection is None or loop is self._loop:
             return future, types.MethodType(resolve, future)  # cheaper than a partial
+        self._check_loop()
         return future, functools.partial(call_soon, loop, resolve, future)
+
+    def _check_loop(self) -> None:
+        """Only close() works without the agent's loop, unless that loop is closed."""
+        if not (self._loop.is_running() or self._loop.is_closed() or self._losses.closing) and \
+                self._thread == threading.get_ident():
+            raise RuntimeError("the agent was opened in another event loop, which is not running; "
+                               "open and use it in the same loop")
 
     async def _wait(self, start: Callable[[Done], object], timeout: float | None = None) -> Result:
         """Starts something and waits until it is done. Raises its error."""
@@ -156,9 +174,18 @@ class Agent(Base):
         with contextlib.suppress(asyncio.TimeoutError, PosthasteError):
             await self._wait(start, timeout)
 
-    async def _ask(self, start: Callable[[Done], None]) -> bytes:
+    async def _change_offers(self, start: Callable[[Done], None], timeout: float | None) -> None:
+        try:
+            await self._wait(start, timeout)
+        except asyncio.TimeoutError:
+            raise NoAnswer(f"no answer from the router in {timeout} s") from None
+
+    async def _ask(self, start: Callable[[Done], None], subject: object) -> bytes:
         """Asks the router."""
-        answer = await self._wait(start)
+        try:
+            answer = await self._wait(start)
+        except PosthasteError as error:
+            raise concerning(error, subject) from None
         assert isinstance(answer, Message)
         return answer.data
 
@@ -190,20 +217,33 @@ class Agent(Base):
             return
         losses, finished = self._losses, False
         try:
-            losses.closing = True
-            self._turn_away([*self._inbox.take_all(), *self._handlers.take_unbegun()])
+            self._refuse_messages()
             unfinished = [*self._handlers.tasks.values()]
-            if running := self._handlers.others():
+            if (running := self._handlers.others()) and not self._loop.is_closed():
                 for task in running:
                     task.cancel()
-                await asyncio.wait(running, timeout=CLOSE_SECONDS)
+                if self._loop.is_running():
+                    await asyncio.wait(running, timeout=CLOSE_SECONDS)
             for message in unfinished:
                 message.give_up(*WAS_CLOSED)
             await self._try(functools.partial(self._finish, timeout), seconds + CLOSE_SECONDS)
             finished = True
         finally:
             self._hang_up(native.CLOSE)
-            losses.tell(raising and finished)
+            self._report_closing(losses, raising and finished)
+
+    def _refuse_messages(self) -> None:
+        self._losses.closing = True
+        self._turn_away([*self._inbox.take_all(), *self._handlers.take_unbegun()])
+        self._losses.cancelled += self._handlers.count_unfinished()
+
+    def _has_unfinished(self) -> bool:
+        return bool(self._handlers.tasks) or not self._inbox.is_empty()
+
+    def _stop_handlers(self) -> None:
+        self._refuse_messages()
+        for message in [*self._handlers.tasks.values()]:
+            message.give_up(*WAS_CLOSED)
 
     async def drain(self, timeout: float | None = 30.0) -> None:
         """Takes no new conversations, and waits until the handlers and their answers are done."""
@@ -241,29 +281,35 @@ class Agent(Base):
         with contextlib.ExitStack() as stack:
             await self._wait(start)
 
+    async def flush(self, timeout: float | None = OPEN_SECONDS) -> None:
+        """Sends buffered messages, and waits until the router has applied every serve() so far.
+        Other routers of a cluster learn of the offers later.
+
+        Raises Refused if the router has refused an offer since the last flush(). The text names
+        the offers that were withdrawn because of it. Also raises NoAnswer and Closed."""
+        with self._reporting_refusal():
+            await self._change_offers(self._when_offers_applied, timeout)
+
     async def withdraw(self, capability: str | uuid.UUID,
                        timeout: float | None = OPEN_SECONDS) -> None:
         """Ends one serve(), and returns when the router knows. Messages that have arrived are still
         handled. Raises ValueError if it is not offered. After NoAnswer it is withdrawn all the
         same, as soon as a router answers."""
-        try:
-            await self._wait(functools.partial(self._withdraw, capability), timeout)
-        except asyncio.TimeoutError:
-            raise NoAnswer(f"no answer from the router in {timeout} s") from None
+        await self._change_offers(functools.partial(self._withdraw, capability), timeout)
 
     async def providers(self, capability: str, *, unavailable: bool = False,
                         timeout: float | None = OPEN_SECONDS) -> list[Provider]:
         """The agents that have a capability and may get messages now. unavailable: also those that
         are draining, stopped or at a dead router. Raises NoAnswer, Refused, Closed."""
         return providers_in(await self._ask(functools.partial(self._ask_providers, capability,
-                                                              unavailable, timeout)))
+                                                              unavailable, timeout), capability))
 
     async def tenant_of(self, agent: uuid.UUID, *,
                         timeout: float | None = OPEN_SECONDS) -> str | None:
         """The tenant of an agent, such as a message's `source`, as the router knows it now. None:
         it has none. No sender can influence this. Raises UnknownAgent, NoAnswer, Closed; Refused
         if the router is too old."""
-        name = await self._ask(functools.partial(self._ask_tenant, agent, timeout))
+        name = await self._ask(functools.partial(self._ask_tenant, agent, timeout), agent)
         return name.decode(errors="replace") or None
 
     async def request(self, to: uuid.UUID | str, data: bytes = b"", *,
@@ -297,7 +343,7 @@ class Agent(Base):
         except BaseException:
             connection.forget(ticket)
             raise
-        return result if type(result) is Message else answer_of(result, to, timeout)
+        return result if type(result) is Message else self._answer_of(result, to, timeout)
 
     async def stream(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float | None = 30.0,
                      conversation: Conversation = None, strategy: str = "sticky",
@@ -321,7 +367,7 @@ class Agent(Base):
                 if kind == native.DONE and result is None:
                     return
                 if kind != native.PARTS:
-                    yield answer_of(result, to, timeout)
+                    yield self._answer_of(result, to, timeout)
                     until, begun = deadline(part_timeout), True
                 elif time.monotonic() >= until:
                     raise no_part(to, part_timeout, begun)
@@ -342,7 +388,7 @@ class Agent(Base):
             repeat, False, traceparent, headers)
         try:
             if isinstance(error := await future, PosthasteError):
-                raise error
+                raise concerning(error, capability)
             return gathered(connection, ticket, timeout)
         finally:
             connection.forget(ticket)
@@ -368,11 +414,16 @@ class Agent(Base):
         if not (acknowledge or traceparent or headers or wait_for_provider) and \
                 conversation is None and self._connection is not None and \
                 self._connection.send_short(destination(to, strategy, to_all), data):
+            self._sends_left -= 1
+            if self._sends_left <= 0 and self._is_turn_over():
+                await self._yield_to_loop()
             return
         if acknowledge:
-            await self._wait(lambda done: self._send(
-                native.SEND_AWAITED, to, data, timeout, done, conversation, strategy, to_all,
-                wait_for_provider, traceparent, headers))
+            future, done = self._future()
+            self._send(native.SEND_AWAITED, to, data, timeout, done, conversation, strategy, to_all,
+                       wait_for_provider, traceparent, headers)
+            if isinstance(error := await future, Exception):
+                raise self._error_of(error, to, timeout)
             return
         await self._send_when_room((native.SEND, to, data, timeout, None, conversation, strategy,
                                     to_all, wait_for_provider, traceparent, headers), timeout)
@@ -384,6 +435,7 @@ class Agent(Base):
         """Begins an acknowledged message. Await the result to wait until it has arrived. The call
         itself waits only while 64 MiB or 100 000 such messages are on their way."""
         posted = Posted(self._losses, to, data := as_bytes(data))
+        posted._agent = self
         await self._send_when_room((native.POST, to, data, timeout, posted.settle, conversation,
                                     strategy, False, wait_for_provider, traceparent, headers),
                                    timeout)
@@ -394,12 +446,21 @@ class Agent(Base):
             until = deadline(timeout)
             while (result := self._send(*(*message, (room := self._future())[1]))) < 0:
                 if time.monotonic() >= until:
-                    raise no_room(result, timeout)
+                    raise no_room(result, message[1], timeout)
                 await asyncio.wait([room[0]], timeout=left(until))
         self._sent_bytes += len(message[2]) + MESSAGE_OVERHEAD
-        if self._sent_bytes >= TURN_BYTES:
-            self._sent_bytes = 0
-            await next_turn()
+        self._sends_left -= 1
+        if self._sent_bytes >= TURN_BYTES or self._sends_left <= 0 and self._is_turn_over():
+            await self._yield_to_loop()
+
+    def _is_turn_over(self) -> bool:
+        self._sends_left = TURN_SENDS
+        return time.monotonic() >= self._turn_at
+
+    async def _yield_to_loop(self) -> None:
+        self._sent_bytes = 0
+        await next_turn()
+        self._turn_at = time.monotonic() + TURN_SECONDS
 
     async def receive(self, timeout: float | None = None) -> Message | None:
         """The next message that no handler takes; None if none came in time. Raises Closed."""
@@ -409,6 +470,7 @@ class Agent(Base):
         if (message := self._inbox.take()) is not None:
             return message
         self._open_connection()
+        self._check_loop()
         self._serve()
         while (message := self._inbox.take()) is None:
             if self._inbox.ended:
@@ -440,7 +502,8 @@ class Agent(Base):
                 self._inbox.look()
 
     def _attend(self) -> None:
-        if (connection := self._connection) is not None and self._loop.is_closed():
+        if (connection := self._connection) is not None and \
+                (self._loop.is_closed() or self._losses.closing and not self._loop.is_running()):
             connection.take_events(READ)  # for calls in another loop, such as close()
         elif not self._planned:
             self._planned = True

@@ -11,28 +11,31 @@ import operator
 import os
 import time
 import uuid
-from collections.abc import Callable
+import warnings
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from . import native, offers
 from .background import OPEN_AGENTS
+from .callbacks import Callbacks
 from .capability import as_text, capability as capability_address, destination, offer_name
 from .changes import Changes
-from .closing import Losses
+from .closing import CLOSE_SECONDS, Losses
 from .connection import Connection, Done, Result, as_bytes
 from .errors import (
-    Closed, GateRefused, NoAnswer, PosthasteError, RateLimited, Refused, failure_code,
-    with_delivery)
+    Closed, GateRefused, NoAnswer, NoProvider, PosthasteError, RateLimited, Refused, concerning,
+    failure_code, plain, with_delivery)
 from .gates import with_files
 from .headers import Headers
-from .identity import FilePath, identify
+from .identity import FilePath, Identity, identify
 from .message import Handler, Message, Missed
 from .native import ENDED, REPEATS, WAITS_FOR_PROVIDER
-from .offers import Cancellable, Offer, Offers
+from .offers import Cancellable, Offer, Offers, find
 
 HANDLERS_MAX = 10_000
 MTU_MIN, MTU_MAX = 1_280, 9_216
 OPEN_SECONDS = 10.0
+EXIT_POLL_SECONDS = 0.02  # another thread may take the event that ends the wait
 FOR_A_WHILE = "rate-limited", "draining", "overloaded"  # refusals that end by themselves
 
 StateCallback = Callable[[str, PosthasteError | None], None]
@@ -53,7 +56,7 @@ class Base:
                  handlers_max: int = HANDLERS_MAX,
                  on_missed: Callable[[Missed], None] | None = None, threads: int = 0,
                  ca_file: FilePath | None = None, cert_file: FilePath | None = None,
-                 cert_key_file: FilePath | None = None) -> None:
+                 cert_key_file: FilePath | None = None, ordered: bool = False) -> None:
         if not routers:
             raise ValueError("name at least one router")
         if not MTU_MIN <= mtu <= MTU_MAX:
@@ -69,7 +72,8 @@ class Base:
             raise ValueError("threads is at least 0")
         self._identity = identify(uuid.UUID(id) if isinstance(id, str) else id, key_file,
                                   secret_file)
-        self.id = self._identity.id
+        # The process that drew a random identity which the application has not seen yet.
+        self._drawn_by = os.getpid() if id is None and key_file is None else None
         self.name = name
         self.lease = lease
         self.state = "new"
@@ -79,13 +83,35 @@ class Base:
         self.on_conflict, self.on_missed = on_conflict, on_missed
         self._routers, self._port, self._mtu = routers, port, mtu
         self._addresses = with_files(routers, ca=ca_file, cert=cert_file, key=cert_key_file)
-        self._handlers_max, self._threads = handlers_max, threads
+        self._handlers_max, self._threads, self._ordered = handlers_max, threads, ordered
         self._conversations_key = os.urandom(16)
         self._offers = Offers()
         self._connection: Connection | None = None
         self._why_closed = "the agent is not open"
         self._awaited: list[tuple[tuple[str, ...], Done]] = []
-        self._losses = Losses()
+        self._reset_reports()
+
+    def _reset_reports(self) -> None:
+        self._callbacks = Callbacks()
+        self._losses = Losses(self._callbacks)
+        self._has_warned = False
+
+    @property
+    def id(self) -> uuid.UUID:
+        """The agent's UUID. A random one is drawn again after fork(), unless it was read before."""
+        identity, self._drawn_by = self._own_identity(), None
+        return identity.id
+
+    @id.setter
+    def id(self, chosen: uuid.UUID) -> None:
+        self._identity, self._drawn_by = self._own_identity()._replace(id=chosen), None
+
+    def _own_identity(self) -> Identity:
+        if self._drawn_by is not None and self._drawn_by != os.getpid():
+            self._identity = identify(None, None, None)._replace(
+                secret_file=self._identity.secret_file)
+            self._drawn_by, self._conversations_key = os.getpid(), os.urandom(16)
+        return self._identity
 
     def __reduce__(self) -> str:
         raise TypeError("an Agent cannot be pickled; create a new one in the other process")
@@ -101,7 +127,8 @@ class Base:
         Message and returns the answer as bytes. If it raises an exception, the other side gets its
         text. A generator yields the answer in parts; it is closed when its caller waits no longer.
         cancellable: the task of an async handler is cancelled then, too.
-        Raises ValueError if the name is none."""
+        On an open agent, flush() waits until the router has applied the offer.
+        Raises ValueError for an invalid name."""
         name = self._name_in(capability)
         if handler is None:
             return functools.partial(self.serve, capability, cancellable=cancellable)
@@ -109,9 +136,9 @@ class Base:
         if not name:
             self._serve_id(served)
             return handler
-        self._offers.add(name, Offer(str(capability), served))
+        self._offers.add(name, Offer(plain(capability), served))
         if self._connection is not None:
-            self._change(native.OFFER, name, str(capability))
+            self._change(native.OFFER, name, plain(capability))
         return handler
 
     def _name_in(self, capability: str | uuid.UUID) -> str:
@@ -142,6 +169,22 @@ class Base:
         else:
             done(None)
 
+    def _when_offers_applied(self, done: Done) -> None:
+        connection = self._open_connection()
+        if self.state in ENDED:
+            raise self._ended()
+        connection.call(native.FLUSH)
+        self._changes.when_applied(done)
+
+    @contextlib.contextmanager
+    def _reporting_refusal(self) -> Iterator[None]:
+        """A refusal is raised once, but stays for the next flush() if this one is interrupted."""
+        try:
+            yield
+        except Refused as error:
+            self._changes.reported(error)
+            raise
+
     def _drain(self, done: Done) -> None:
         self._change(native.DRAIN, done=done)
 
@@ -171,11 +214,12 @@ class Base:
         if self.state == "forked":
             raise Closed(self._why_closed)
         if self._connection is not None:
-            raise RuntimeError("the agent is open already")
+            raise RuntimeError("the agent is open already; run() opens and closes it, so call "
+                               "run() outside of `with`")
 
-    def _open(self, handlers_max: int) -> Connection:
+    def _open(self, handlers_max: int, *locks: object) -> Connection:
         """Begins to register. _attend() may be called from now on. `handlers_max` is as in
-        struct binding_settings."""
+        struct binding_settings. No callback runs under one of the `locks`."""
         name = (self.name or "").encode()
         if len(name) > 255 or b"\0" in name:
             raise ValueError("a name has at most 255 bytes, and no NUL character")
@@ -183,15 +227,17 @@ class Base:
         if not 0 <= lease_ms < 2**32:
             raise ValueError("lease is 0 to 4294967 seconds")
         texts = [offer.text.encode() for offer in [*self._offers.offered.values()]]
-        self._token = OPEN_AGENTS.new_token()
+        self._token, identity = OPEN_AGENTS.new_token(), self._own_identity()
+        self._reset_reports()
+        self._callbacks.locks += locks
         connection = Connection(native.Settings(
             routers=b",".join(map(as_text, self._addresses)), name=name,
-            secret_file=self._identity.secret_file, id=self.id.bytes, key=self._identity.key,
+            secret_file=identity.secret_file, id=identity.id.bytes, key=identity.key,
             offers=(ctypes.c_char_p * (len(texts) + 1))(*texts), token=self._token,
             messages_max=offers.HELD_MAX, bytes_max=offers.HELD_BYTES_MAX, lease_ms=lease_ms,
             handlers_max=int(min(handlers_max, 2**31)), port=self._port, mtu=self._mtu,
-            wakes_for_messages=self._wakes_for_messages), Events(self))
-        self.state, self._losses = "new", Losses()
+            wakes_for_messages=self._wakes_for_messages), Events(self), self._callbacks)
+        self.state = "new"
         self._awaited.clear()
         self._changes = Changes(connection, self._offers)
         self._connection = connection
@@ -244,7 +290,8 @@ class Base:
                 if message.wants_reply:
                     connection.call(native.RETURN, message._key, message.capability.encode())
         if dropped := sum(not message.wants_reply for message in messages):
-            log.warning("closed with %d messages that the program has not handled", dropped)
+            self._losses.warn("closed with %d messages that the program has not handled", dropped)
+        self._callbacks.run()
 
     def _finish(self, timeout: float | None, done: Done) -> None:
         """Has the core deliver what is on its way, and deregister."""
@@ -266,6 +313,37 @@ class Base:
                 self._connection = None
                 self.state = self.state if self.state in ENDED else "new"
 
+    def _report_closing(self, losses: Losses, raising: bool) -> None:
+        try:
+            losses.tell(raising)
+        finally:
+            self._callbacks.finish(CLOSE_SECONDS)
+
+    def _at_exit(self, until: float) -> None:
+        """An agent that loses nothing stays open, for the exit handlers that run later."""
+        if (connection := self._connection) is None:
+            return
+        losses, is_sent = self._losses, False
+        try:
+            while not (is_sent := connection.call(native.ALL_SENT) == 0) and \
+                    (left := until - time.monotonic()) > 0:
+                connection.wait(min(left, EXIT_POLL_SECONDS))
+                connection.take_events()
+            connection.take_events()
+        finally:
+            if not is_sent or losses.lost or losses.cancelled or self._has_unfinished() or \
+                    any(map(connection.has_messages, (native.HANDLED, native.RECEIVED))):
+                self._stop_handlers()
+                self._hang_up(native.CLOSE)
+                self._report_closing(losses, False)
+        self._warn_unclosed()
+
+    def _warn_unclosed(self) -> None:
+        if not self._has_warned:
+            self._has_warned = True
+            warnings.warn(f"unclosed posthaste agent {self._identity.id}; call close()",
+                          ResourceWarning, stacklevel=1, source=self)
+
     def _flush(self) -> None:
         if (connection := self._connection) is not None:
             connection.call(native.FLUSH)
@@ -276,8 +354,8 @@ class Base:
         if connection is not None:
             connection.disown()
             self._why_closed = connection.why_closed
-        self._losses = Losses()
-        self.state = "forked"
+        self._reset_reports()
+        self.state, self._drawn_by = "forked", None
 
     # Messages.
 
@@ -314,23 +392,15 @@ class Base:
             raise ValueError("only an acknowledged message can wait for a provider")
         connection = self._connection or self._open_connection()
         data = data if type(data) is bytes else as_bytes(data)
-        with connection.lock:
-            ticket = connection.call(
-                verb, destination(to, strategy, to_all), data, seconds(timeout),
-                done or functools.partial(self._losses.message_ended, to, data),
-                None if conversation is None else self._number_of(conversation), 0,
-                WAITS_FOR_PROVIDER if waits else 0, traceparent, headers)
-            if ticket < 0 and room is not None:
-                connection.when_room(room)
-        return ticket
+        return connection.call(
+            verb, destination(to, strategy, to_all), data, seconds(timeout),
+            done or functools.partial(self._losses.message_ended, to, data),
+            None if conversation is None else self._number_of(conversation), 0,
+            WAITS_FOR_PROVIDER if waits else 0, traceparent, headers, room)
 
     def _all_sent(self, room: Done) -> bool:
         """Whether all messages have arrived or failed. If not, room() is called when they may."""
-        connection = self._open_connection()
-        with connection.lock:
-            if not (sent := connection.call(native.ALL_SENT) == 0):
-                connection.when_room(room)
-        return sent
+        return self._open_connection().call(native.ALL_SENT, room=room) == 0
 
     def _when_parts_room(self, request: Message, holds_up: bool, done: Done) -> None:
         """Calls done() when the next part of an answer may follow, or nobody waits for it.
@@ -344,13 +414,38 @@ class Base:
         if self._connection is None or self._losses.closing and message.answered:
             return  # the handler or another thread has closed the agent, and close() has answered
         if not isinstance(error, (KeyboardInterrupt, SystemExit)):
-            log.error("the handler of %s failed", message.capability or self.id, exc_info=error)
+            log.error("the handler of %s failed", message.capability or self._identity.id,
+                      exc_info=error)
         text = ""
         with contextlib.suppress(Exception):
             text = str(error)
+        if message.answered and isinstance(error, TypeError) and "NoneType" in text and \
+                "await" in text:
+            log.error("message.reply() is not a coroutine; call it without await")
         message.give_up(f"{type(error).__name__}: {text}", failure_code(error))
 
+    def _answer_of(self, result: Result, to: uuid.UUID | str, timeout: float | None) -> Message:
+        """The answer to a request. Raises what went wrong."""
+        if isinstance(result, Message):
+            return result
+        raise self._error_of(result, to, timeout)
+
+    def _error_of(self, error: Any, to: uuid.UUID | str, timeout: float | None) -> Any:
+        name = plain(to)
+        if isinstance(error, Refused) and name.lower() == str(self._identity.id) or \
+                isinstance(error, NoProvider) and find(self._offers.offered, name):
+            name += "; an agent cannot reach itself"
+        return error_of(error, name, timeout)
+
     # What the two kinds of agent do in their own ways.
+
+    def _has_unfinished(self) -> bool:
+        """Whether it holds messages that have left the connection."""
+        raise NotImplementedError
+
+    def _stop_handlers(self) -> None:
+        """Begins to close: refuses further messages, and gives up those that are unfinished."""
+        raise NotImplementedError
 
     def _attend(self) -> None:
         raise NotImplementedError
@@ -363,7 +458,7 @@ class Events:
     """The Listener of an agent's connection."""
 
     def __init__(self, agent: Base) -> None:
-        self._agent = agent
+        self._agent, self._callbacks, self._warn = agent, agent._callbacks, agent._callbacks.warn
         self.handler_of = agent._offers.handler
         self.output_held = agent._output_held
         self._missed_by_notices = self._missed_by_messages = 0
@@ -378,7 +473,8 @@ class Events:
         if agent.on_state is not None:
             self._tell("on_state", state, error)
         elif state == "lost" and isinstance(error, Refused):
-            log.warning("a router refuses the agent %s, which goes on trying: %s", agent.id, error)
+            self._warn("a router refuses the agent %s, which goes on trying: %s",
+                       agent._identity.id, error)
 
     def offers_changed(self, change: int, error: PosthasteError | None) -> None:
         agent = self._agent
@@ -390,11 +486,11 @@ class Events:
         if what in (native.GATE_REFUSED, native.NO_ANSWER):
             # With one gate, a failed opening raises the cause.
             if agent.state != "new" or len(agent._addresses) > 1 or "," in agent._addresses[0]:
-                log.warning("no connection to %s", text)
+                self._warn("no connection to %s", text)
         elif what != native.CONFLICT:
-            log.warning("%s", text)
+            self._warn("%s", text)
         elif agent.on_conflict is None:
-            log.warning("conflict for the id %s: %s", agent.id, text)
+            self._warn("conflict for the id %s: %s", agent._identity.id, text)
         else:
             self._tell("on_conflict", text)
 
@@ -420,7 +516,18 @@ class Events:
     def message_unsent(self, capability: str | None, data: bytes) -> None:
         self._agent._losses.unsent(capability, data)
 
+    def keep_forgotten(self, connection: Connection) -> bool:
+        """The agent stays registered and delivers its messages, until the process exits."""
+        agent = self._agent
+        if is_open := agent._connection is connection and not agent._has_warned:
+            OPEN_AGENTS.keep(agent._token, agent)
+            agent._warn_unclosed()
+        return is_open
+
     def _tell(self, callback: str, *arguments: object) -> None:
+        self._callbacks.call(self._call, callback, *arguments)
+
+    def _call(self, callback: str, *arguments: object) -> None:
         try:
             if (function := getattr(self._agent, callback)) is not None:
                 function(*arguments)
@@ -449,17 +556,12 @@ def deadline(timeout: float | None) -> float:
     return time.monotonic() + seconds(timeout)
 
 
-def answer_of(result: Result, to: uuid.UUID | str, timeout: float | None) -> Message:
-    """The answer to a request. Raises what went wrong."""
-    if isinstance(result, Message):
-        return result
-    raise error_of(result, to, timeout)
-
-
 def error_of(error: Any, to: uuid.UUID | str, timeout: float | None) -> Any:
-    """Adds the destination and the time to the text of a timeout."""
+    """Adds the destination to the text of an error, and the time to that of a timeout."""
     if type(error) in (NoAnswer, RateLimited):
         error.args = (f"no answer from {to} in {timeout} s: {error}",)
+    elif isinstance(error, PosthasteError):
+        concerning(error, to)
     return error
 
 
@@ -473,13 +575,13 @@ def gathered(connection: Connection, ticket: int,
     return results
 
 
-def no_room(result: int, timeout: float | None) -> NoAnswer:
+def no_room(result: int, to: uuid.UUID | str, timeout: float | None) -> NoAnswer:
     """The error of a message that has found no room in time, after this result of _send()."""
     text = f"not sent: no room for {timeout} s"
     limited = result == -native.RATE_LIMITED
-    return with_delivery(RateLimited(f"{text}: {RateLimited.REASON}") if limited else
-                         NoAnswer(text), False)
+    return with_delivery(concerning(RateLimited(f"{text}: {RateLimited.REASON}") if limited else
+                                    NoAnswer(text), to), False)
 
 
 def no_part(to: uuid.UUID | str, part_timeout: float | None, begun: bool) -> NoAnswer:
-    return with_delivery(NoAnswer(f"no part from {to} in {part_timeout} s"), begun or None)
+    return with_delivery(NoAnswer(f"no part from {plain(to)} in {part_timeout} s"), begun or None)

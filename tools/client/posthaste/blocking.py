@@ -11,14 +11,15 @@ from collections.abc import Callable, Generator, Iterator
 from typing import Any
 
 from . import native
-from .base import OPEN_SECONDS, Base, Conversation, answer_of, deadline, gathered, no_part, no_room
+from .base import OPEN_SECONDS, Base, Conversation, deadline, gathered, no_part, no_room
 from .capability import STICKY, capability as capability_address, destination
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, Posting, interrupts
 from .connection import Done, Result, as_bytes
-from .errors import Closed, NoAnswer, PosthasteError
+from .errors import Closed, NoAnswer, PosthasteError, concerning
 from .headers import Headers
 from .message import NO_HANDLER, WAS_CLOSED, Message
 from .native import ENDED, HANDLED
+from .polling import GreenletWait, uses_greenlets
 from .queries import Provider, providers_in
 from .signals import SIGNALS
 from .workers import Workers
@@ -70,6 +71,8 @@ class Agent(Base):
     threads: run() has up to so many threads for the handlers, instead of its own. The messages of
     one conversation are still handled one after the other."""
 
+    _greenlet_wait: GreenletWait | None = None
+
     def __enter__(self) -> Agent:
         self.open()
         return self
@@ -88,8 +91,11 @@ class Agent(Base):
         self._told_to_end = False
         self._closers: dict[str, list[int]] = {}  # the thread that was the first in close()
         try:
-            self._open(0)
+            self._wakes_for_messages = uses_greenlets()
+            self._greenlet_wait = GreenletWait() if self._wakes_for_messages else None
+            self._open(0, self._leader)
             self._await(self._when_registered, timeout)
+            self._callbacks.finish(CLOSE_SECONDS)
         except NoAnswer:
             raise self._give_up_opening() from None
         except BaseException:
@@ -100,6 +106,13 @@ class Agent(Base):
         super()._disown()
         self._leader = threading.RLock()
         self._followers = {}
+        if self._greenlet_wait is not None:
+            self._greenlet_wait.close(after_fork=True)
+
+    def _hang_up(self, verb: int) -> None:
+        if self._greenlet_wait is not None:
+            self._greenlet_wait.close()
+        super()._hang_up(verb)
 
     def close(self, timeout: float | None = DELIVER_SECONDS) -> None:
         """Deregisters, after messages on their way have arrived. Requests that nobody has taken
@@ -119,16 +132,24 @@ class Agent(Base):
                 self._try(self._when_ended, longest)
             return
         try:
-            losses.closing = True
-            self._turn_away([] if self._workers is None else self._workers.take_unbegun())
-            for message in [*self._begun]:
-                message.give_up(*WAS_CLOSED)
+            self._stop_handlers()
             self._try(functools.partial(self._finish, timeout), longest)
             finished = True
         finally:
             self._hang_up(native.CLOSE)
             self._wake_followers()
-            losses.tell(raising and finished)
+            self._report_closing(losses, raising and finished)
+
+    def _has_unfinished(self) -> bool:
+        return bool(self._begun)
+
+    def _stop_handlers(self) -> None:
+        self._losses.closing = True
+        self._turn_away([] if self._workers is None else self._workers.take_unbegun())
+        for message in [*self._begun]:
+            self._losses.cancelled += \
+                not message.answered and message._taker != threading.get_ident()
+            message.give_up(*WAS_CLOSED)
 
     def _next_message(self) -> Message | None:
         connection = self._connection
@@ -138,6 +159,11 @@ class Agent(Base):
         connection = self._connection
         return connection is not None and connection.has_messages(HANDLED)
 
+    def flush(self, timeout: float | None = OPEN_SECONDS) -> None:
+        """As Agent.flush() for asyncio."""
+        with self._reporting_refusal():
+            self._await(self._when_offers_applied, timeout)
+
     def withdraw(self, capability: str | uuid.UUID, timeout: float | None = OPEN_SECONDS) -> None:
         """As Agent.withdraw() for asyncio."""
         self._await(functools.partial(self._withdraw, capability), timeout)
@@ -146,11 +172,11 @@ class Agent(Base):
                   timeout: float | None = OPEN_SECONDS) -> list[Provider]:
         """As Agent.providers() for asyncio."""
         return providers_in(self._ask(functools.partial(self._ask_providers, capability,
-                                                        unavailable, timeout), timeout))
+                                                        unavailable, timeout), capability, timeout))
 
     def tenant_of(self, agent: uuid.UUID, *, timeout: float | None = OPEN_SECONDS) -> str | None:
         """As Agent.tenant_of() for asyncio."""
-        name = self._ask(functools.partial(self._ask_tenant, agent, timeout), timeout)
+        name = self._ask(functools.partial(self._ask_tenant, agent, timeout), agent, timeout)
         return name.decode(errors="replace") or None
 
     def drain(self, timeout: float | None = 30.0) -> None:
@@ -167,7 +193,16 @@ class Agent(Base):
     def wait(self, done: Callable[[], object], timeout: float | None = None) -> bool:
         """Waits until done() is true. False: not within the timeout. One of the threads that wait
         takes the events for all."""
-        until = deadline(timeout)
+        until, callbacks = deadline(timeout), self._callbacks
+        while True:
+            is_done = self._lead_or_follow(done, until)
+            if callbacks.pending:
+                callbacks.run()
+            if is_done or time.monotonic() >= until:
+                return is_done
+
+    def _lead_or_follow(self, done: Callable[[], object], until: float) -> bool:
+        """False: the time has passed, or callbacks are due, which no leader may run."""
         turn: threading.Event | None = None
         try:
             while not done():
@@ -202,14 +237,19 @@ class Agent(Base):
                 leader.release()
 
     def _lead(self, done: Callable[[], object], until: float) -> bool:
-        """Takes events until done() is true. False: not within the time."""
+        """Takes events until done() is true. False: as for _lead_or_follow()."""
         while not done():  # the previous leader may have taken its event
             connection = self._open_connection()  # another thread may close it
-            connection.wait(min(LEAD_SECONDS, until - time.monotonic()))
+            seconds = min(LEAD_SECONDS, until - time.monotonic())
+            if self._greenlet_wait is None:
+                connection.wait(seconds)
+            elif not connection.wait(0) and seconds > 0:
+                self._greenlet_wait.wait(connection.descriptor, seconds)
+                connection.wait(0)
             connection.take_events()
             if self._followers:
                 self._wake_followers()
-            if time.monotonic() >= until:
+            if time.monotonic() >= until or self._callbacks.pending and self._callbacks.are_due():
                 return bool(done())
         return True
 
@@ -239,12 +279,12 @@ class Agent(Base):
             return end[0]
         return NoAnswer("the thread that took its result was interrupted")
 
-    def _ask(self, start: Callable[[Done], None], timeout: float | None) -> bytes:
+    def _ask(self, start: Callable[[Done], None], subject: object, timeout: float | None) -> bytes:
         """Asks the router."""
         end: list[Result] = []
         start(end.append)
         if not isinstance(result := self._await_end(end, timeout), Message):
-            raise result or Closed()
+            raise concerning(result or Closed(), subject)
         return result.data
 
     # Handlers.
@@ -266,7 +306,7 @@ class Agent(Base):
                     continue
                 if self.state == "closed":
                     return  # by a handler or another thread
-                if self.state in ENDED:
+                if self.state in ENDED or self.state == "forked":
                     raise self._ended()
                 self._await_work(workers, lambda: self._told_to_end, None)
             self._serve_rest(workers, deadline(drain_timeout))
@@ -337,7 +377,7 @@ class Agent(Base):
         except BaseException:
             connection.forget(ticket)
             raise
-        return answer_of(result, to, timeout)
+        return self._answer_of(result, to, timeout)
 
     def stream(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float | None = 30.0,
                conversation: Conversation = None, strategy: str = "sticky",
@@ -358,7 +398,7 @@ class Agent(Base):
                 if kind == native.DONE and result is None:
                     return
                 if kind != native.PARTS:
-                    yield answer_of(result, to, timeout)
+                    yield self._answer_of(result, to, timeout)
                     until, begun = deadline(part_timeout), True
                 elif not self.wait(lambda: news or self._connection is not connection,
                                    until - time.monotonic()):
@@ -376,7 +416,7 @@ class Agent(Base):
             repeat, False, traceparent, headers)
         try:
             if isinstance(error := self._await_end(end, timeout), PosthasteError):
-                raise error
+                raise concerning(error, capability)
             return gathered(connection, ticket, timeout)
         finally:
             connection.forget(ticket)
@@ -394,7 +434,9 @@ class Agent(Base):
             outcome = Outcome(self)
             self._send(native.SEND_AWAITED, to, data, timeout, outcome.settle, conversation,
                        strategy, to_all, wait_for_provider, traceparent, headers)
-            outcome.result()
+            self.wait(lambda: outcome.done)
+            if outcome.error is not None:
+                raise self._error_of(outcome.error, to, timeout)
             return
         message = (native.SEND, to, data, timeout, None, conversation, strategy, to_all,
                    wait_for_provider, traceparent, headers)
@@ -418,7 +460,7 @@ class Agent(Base):
         until = deadline(timeout)
         while (result := self._send(*(*message, (room := Outcome(self)).settle))) < 0:
             if time.monotonic() >= until:
-                raise no_room(result, timeout)
+                raise no_room(result, message[1], timeout)
             self.wait(lambda: room.done, until - time.monotonic())
 
     def receive(self, timeout: float | None = None) -> Message | None:
@@ -453,8 +495,11 @@ class Agent(Base):
     # What the connection and the thread of the open agents call.
 
     def _attend(self) -> None:
+        self._output_held()
         with contextlib.suppress(Closed):
             self.wait(lambda: False, 0)
 
     def _output_held(self) -> None:
         """The next wait sends it, or else the core's thread within a millisecond."""
+        if self._greenlet_wait is not None:
+            self._greenlet_wait.wake()

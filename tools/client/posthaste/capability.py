@@ -10,6 +10,7 @@ import uuid
 from posthaste_client import STRATEGIES
 
 from . import native
+from .errors import plain
 
 STICKY = STRATEGIES["sticky"]
 TO_ALL, TO_AGENT = -1, -2  # in place of a strategy
@@ -23,8 +24,11 @@ def as_text(name: str) -> bytes:
 
 
 def no_name(name: str) -> ValueError:
-    return ValueError(f"{name!r} is no name of a capability: words of a-z and 0-9, joined by "
-                      "single - _ . or /, then perhaps : and a version; at most 100 characters")
+    hint = "; the wildcard for any suffix is **, not >" if ">" in name else \
+        "; capital letters are not allowed" if name != name.lower() else ""
+    return ValueError(f"{plain(name)!r} is no name of a capability: words of a-z and 0-9, joined "
+                      "by single - _ . or /, then perhaps : and a version; at most 100 characters"
+                      + hint)
 
 
 def address(text: bytes, strategy: int) -> bytes | None:
@@ -48,7 +52,7 @@ def destination(to: uuid.UUID | str, strategy: str = "sticky", to_all: bool = Fa
         try:
             to = uuid.UUID(to)
         except ValueError:
-            return capability(str(to), TO_ALL if to_all else STRATEGIES[strategy])
+            return capability(plain(to), TO_ALL if to_all else STRATEGIES[strategy])
     return address(to.bytes, TO_AGENT) or b""
 
 

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from . import native
 from .connection import Connection, Done
-from .errors import Closed, PosthasteError
+from .errors import Closed, PosthasteError, concerning
 from .offers import Offers
 
 log = logging.getLogger("posthaste")
@@ -26,6 +26,7 @@ class Changes:
     def __init__(self, connection: Connection, offers: Offers) -> None:
         self._connection, self._offers = connection, offers
         self._open: list[Change] = []
+        self._refusal: PosthasteError | None = None  # the first that no flush() has raised
 
     def make(self, verb: int, name: str = "", text: str = "", done: Done | None = None) -> None:
         """Offers, withdraws or drains. Calls done() when the router has answered."""
@@ -34,6 +35,18 @@ class Changes:
                 self._open.append(Change(number, verb, name, text, done))
             elif done is not None:
                 done(None)
+
+    def when_applied(self, done: Done) -> None:
+        """Calls done() when the router has answered all changes so far, with any refusal."""
+        with self._connection.lock:
+            if self._open:
+                self._open.append(Change(self._open[-1].number, native.FLUSH, "", "", done))
+            else:
+                done(self._refusal)
+
+    def reported(self, error: PosthasteError) -> None:
+        if error is self._refusal:
+            self._refusal = None
 
     def answered(self, number: int, error: PosthasteError | None) -> bool:
         """A refusal takes back the new offers, and the other changes stay. True: it has."""
@@ -47,10 +60,14 @@ class Changes:
                 self._offers.withdraw(change.name)
                 with contextlib.suppress(Closed):  # the core may have it with other numbers
                     self.make(native.WITHDRAW, change.name, change.name)
+        if refused and error is not None:
+            names = ", ".join(sorted({change.text for change in refused}))
+            self._connection.callbacks.call(log.error, "the router refuses %s: %s", names,
+                                            str(error))
+            concerning(error, names)
+            self._refusal = self._refusal or error
         for change in answered:
             if change.done is not None:
-                change.done(None if refused else error)
-        if refused:
-            log.error("the router refuses %s: %s",
-                      ", ".join(sorted({change.text for change in refused})), error)
+                change.done(self._refusal or error if change.verb == native.FLUSH else
+                            None if refused else error)
         return bool(refused)

@@ -2,22 +2,23 @@
 """What the program is told about messages that did not arrive."""
 from __future__ import annotations
 
-import logging
 import uuid
 
-from .errors import Closed, PosthasteError, Undelivered, Unsent, refusal, with_delivery
+from .callbacks import Callbacks
+from .errors import (
+    Closed, PosthasteError, Undelivered, Unsent, concerning, plain, refusal, with_delivery)
 
 CLOSE_SECONDS = 1.0  # for each short step, and for all messages when the program is interrupted
 DELIVER_SECONDS = 30.0
-
-log = logging.getLogger("posthaste")
 
 
 class Losses:
     """The failed messages of one opening of an agent that no call waits for: answers, posts, and
     long messages without acknowledgement."""
 
-    def __init__(self) -> None:
+    def __init__(self, callbacks: Callbacks) -> None:
+        self.warn = callbacks.warn
+        self.cancelled = 0  # accepted messages whose handlers did not finish
         self.closing = False
         self.lost: list[Unsent] = []  # while closing
         self.lost_answers = 0
@@ -27,7 +28,7 @@ class Losses:
         if error is not None and self.closing:
             self.lost.append(Unsent(to, data, error))
         elif error is not None:
-            log.warning("a message to %s was not delivered: %s", to, error)
+            self.warn("a message to %s was not delivered: %s", plain(to), error)
 
     def unsent(self, capability: str | None, data: bytes) -> None:
         """Of a message to all providers, or else of an answer."""
@@ -40,21 +41,25 @@ class Losses:
         """A message to all has reached only some listeners. close() tells of the first one."""
         error = refusal(code, "more listeners than a router serves; see posthastectl check")
         if not self.closing:
-            log.warning("a message to %s has not reached all: %s", capability, error)
+            self.warn("a message to %s has not reached all: %s", capability, error)
         if self.closing or not self.lost:
             self.lost.append(Unsent(capability, b"", with_delivery(error, None)))
 
     def tell(self, raising: bool) -> None:
         """Raises Undelivered, or logs it."""
+        if self.cancelled:
+            self.warn("cancelled the handlers of %d accepted messages; drain() waits for them",
+                      self.cancelled)
         if self.lost_answers:
-            log.warning("closed before %d answers were known to have arrived", self.lost_answers)
+            self.warn("closed before %d answers were known to have arrived", self.lost_answers)
         if self.lost:
             first = self.lost[0]
             error = Undelivered(f"closed before {len(self.lost)} messages were known to have "
-                                f"arrived; the first was for {first.to}: {first.error}", self.lost)
+                                f"arrived; the first was for {plain(first.to)}: {first.error}",
+                                self.lost)
             if raising:
                 raise error
-            log.warning("%s", error)
+            self.warn("%s", error)
 
 
 class Posting:
@@ -63,6 +68,7 @@ class Posting:
     done = False
     error: PosthasteError | None = None
     told = False
+    _is_collected = False
 
     def __init__(self, losses: Losses, to: uuid.UUID | str, data: bytes) -> None:
         self._losses, self._to, self._data = losses, to, data
@@ -71,11 +77,16 @@ class Posting:
         if error is not None and self._losses.closing:
             self._losses.lost.append(Unsent(self._to, self._data, error))
             self.told = True  # close() tells
+        elif error is not None:
+            concerning(error, self._to)
         self._data, self.error, self.done = b"", error, True
+        if self._is_collected:  # with a forgotten agent; Python finalizes an object only once
+            self.__del__()
 
     def __del__(self) -> None:
+        self._is_collected = True
         if self.error is not None and not self.told:
-            log.warning("a posted message was not delivered: %s", self.error)
+            self._losses.warn("a posted message was not delivered: %s", self.error)
 
 
 def interrupts(error: object) -> bool:

@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Protocol
 
 from . import native, tracing
+from .callbacks import Callbacks
 from .errors import (
     ROUTER_IS_SILENT, Closed, Failed, GateRefused, IdentityError, PosthasteError, TooLarge,
     exception_of, refusal, with_delivery)
@@ -29,6 +30,7 @@ Done = Callable[[Any], None]  # takes a Result
 Record = tuple[Any, ...]  # struct binding_record
 NO_OPTIONS_BYTES = CALL.size - 2
 UNCLAIMED_MAX = 4
+NOT_NOW = native.PENDING, native.RATE_LIMITED
 SHORT_BYTES = 10_000  # more than any frame has
 
 
@@ -55,15 +57,19 @@ class Listener(Protocol):
     def output_held(self) -> None:
         """The core holds datagrams back for further calls, or has events. Call take_events()."""
 
+    def keep_forgotten(self, connection: Connection) -> bool:
+        """The garbage collector has found the connection. True: it is in use, and stays alive."""
+
 
 class Connection:
     """Any thread may use it."""
 
-    def __init__(self, settings: native.Settings, listener: Listener) -> None:
+    def __init__(self, settings: native.Settings, listener: Listener,
+                 callbacks: Callbacks) -> None:
         """Begins to register. Raises OSError or IdentityError."""
         self._functions = functions = native.functions()
         self._call, self._send, self._events = functions.call, functions.send, functions.events
-        self._listener = listener
+        self._listener, self.callbacks = listener, callbacks
         settings.make_bytes = functions.make_bytes
         text = ctypes.create_string_buffer(native.TEXT_BYTES)
         self._handle = ctypes.c_void_p()
@@ -80,6 +86,7 @@ class Connection:
         self.messages: list[collections.deque[Message]] = [collections.deque(), collections.deque()]
         self.last_id_handler: Handler | None = None
         self.lock = threading.RLock()
+        callbacks.locks.append(self.lock)
         self.why_closed = "the agent was closed"
         self._waiting: dict[int, Done] = {}  # by ticket
         # A signal handler may take the result of a call before that has returned its ticket.
@@ -91,7 +98,7 @@ class Connection:
         self._batch: tuple[bytes, Iterator[Record]] | None = None  # that is being passed on
 
     def __del__(self) -> None:
-        if handle := getattr(self, "_handle", None):
+        if (handle := getattr(self, "_handle", None)) and not self._listener.keep_forgotten(self):
             self.counters = memoryview(bytearray(8 * native.COUNTERS)).cast("Q")
             handle.value = self._functions.delete(handle)
 
@@ -100,9 +107,10 @@ class Connection:
     def call(self, verb: int, target: bytes | None = None, data: bytes = b"",
              timeout: float | None = None, done: Done | None = None, number: int | None = None,
              repeat: int = 0, flags: int = 0, traceparent: str | None = None,
-             headers: Headers | None = None) -> int:
+             headers: Headers | None = None, room: Done | None = None) -> int:
         """Returns a ticket, whose event goes to `done`; or 0; or minus a ph_error that means "not
-        now". Raises the other errors. `number` is the conversation, or a ticket."""
+        now", after which room() is called when the call may succeed. Raises the other errors.
+        `number` is the conversation, or a ticket."""
         if type(data) is not bytes:
             data = as_bytes(data)
         options = CALL.pack(math.inf if timeout is None else timeout, number or 0, len(data), verb,
@@ -116,11 +124,13 @@ class Connection:
                 self._waiting[ticket] = done
                 if self._unclaimed and ticket in self._unclaimed:
                     self._waiting.pop(ticket)(self._unclaimed.pop(ticket))
+            elif room is not None and -ticket in NOT_NOW:
+                self._for_room.append(room)
         if self.counters[HELD] == 1:
             self.counters[HELD] = 2
             self._listener.output_held()
-        if ticket < 0 and -ticket not in (native.PENDING, native.RATE_LIMITED):
-            raise self._call_error(-ticket, verb, len(data))
+        if ticket < 0 and -ticket not in NOT_NOW:
+            raise self._call_error(-ticket, verb, len(data), traceparent)
         return ticket
 
     def send_short(self, to: bytes, data: bytes) -> bool:
@@ -132,13 +142,15 @@ class Connection:
             self._listener.output_held()
         return taken > 0
 
-    def _call_error(self, error: int, verb: int, size: int) -> Exception:
+    def _call_error(self, error: int, verb: int, size: int, traceparent: str | None) -> Exception:
         if error == native.INVALID:
-            return ValueError(tracing.MALFORMED)  # the callers have checked all else
+            return ValueError(tracing.MALFORMED if traceparent else
+                              self._functions.error_text(error).decode())
         if error == native.NO_MEMORY:
             return MemoryError()
         if error != native.TOO_LARGE:
-            return with_delivery(Closed(self.why_closed), False)
+            return exception_of(error, self.why_closed if error > native.NO_ANSWER else "", 0, 0,
+                                True)
         if size <= native.MESSAGE_BYTES_MAX and verb in (native.REPLY, native.REPLY_PART):
             return TooLarge(error, "the parts are too long for one answer; use stream()")
         return TooLarge(error, f"messages have at most {native.MESSAGE_BYTES_MAX} bytes")
@@ -148,10 +160,6 @@ class Connection:
         with self.lock:
             self._waiting.pop(ticket, None)
             self._call(self._handle, CALL.pack(0, ticket, 0, native.FORGET, 0, 0), None, b"")
-
-    def when_room(self, done: Done) -> None:
-        """Calls done() when a call that has said "not now" may succeed. Hold the lock over both."""
-        self._for_room.append(done)
 
     def when_job_changes(self, verb: int, request: Message, tell: Callable[[], None],
                          flags: int = 0) -> bool:
@@ -183,9 +191,10 @@ class Connection:
         code = self.call(native.OPENING_REFUSAL)
         return self._refusal(code, 0) if code else None
 
-    def wait(self, timeout: float) -> None:
-        """Sends what is held, and waits for events. A signal ends the wait."""
-        self._functions.wait(self._handle, timeout)
+    def wait(self, timeout: float) -> int:
+        """Sends what is held, and waits for events. 0: a signal or the timeout came first."""
+        has_events: int = self._functions.wait(self._handle, timeout)
+        return has_events
 
     def close(self, verb: int) -> None:
         """Closes the socket by CLOSE or ABANDON. The calls that wait get their errors."""
@@ -247,6 +256,8 @@ class Connection:
                 self._batch = blob, (records := RECORD.iter_unpack(blob[start:]))
                 self._pass_on(blob, records)
                 what &= TAKE_EVENTS
+        if self.callbacks.pending:
+            self.callbacks.run()
 
     def _pass_on(self, blob: bytes, records: Iterator[Record]) -> None:
         listener, named_at, capability = self._listener, -1, ""
@@ -287,7 +298,7 @@ class Connection:
                         itertools.islice(self._unclaimed.items(), UNCLAIMED_MAX - 1))
             else:
                 self._pass_on_other(blob, record)
-                named_at = -1  # a callback may have changed the handlers
+                named_at = -1  # a refusal may have changed the handlers
         self._batch = None
 
     def _pass_on_other(self, blob: bytes, record: Record) -> None:

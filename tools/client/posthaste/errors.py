@@ -23,6 +23,11 @@ class PosthasteError(Exception):
 Error = TypeVar("Error", bound=PosthasteError)
 
 
+def plain(value: object) -> str:
+    """Like str(), but a member of a str enum gives its value."""
+    return str.__str__(value) if isinstance(value, str) else str(value)
+
+
 def with_delivery(error: Error, delivered: bool | None) -> Error:
     error.delivered = delivered
     return error
@@ -115,7 +120,7 @@ class Refused(PosthasteError):
         self.detail = detail
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return type(self), (self.code, self.detail), self.__dict__
+        return type(self), (self.code, self.detail), self.__dict__ | {"args": self.args}
 
 
 class IdInUse(Refused):
@@ -153,10 +158,17 @@ def refusal(code: int, detail: str = "") -> Refused:
 def failure_code(error: BaseException) -> str:
     """The `code` that the caller gets for an exception of a handler."""
     if isinstance(error, Failed):
-        return str(error.code)
+        return plain(error.code)
     if isinstance(error, (Refused, RateLimited)):
         return error.name
     return "no-answer" if isinstance(error, NoAnswer) else "exception"
+
+
+def concerning(error: Error, subject: object) -> Error:
+    """Adds the capability or agent to the text. That of Failed is the handler's, and stays."""
+    if not isinstance(error, (Failed, Closed)):
+        error.args = (f"{error} (for {plain(subject)})",)
+    return error
 
 
 ROUTER_IS_SILENT = 4
@@ -188,8 +200,8 @@ def exception_of(error: int, text: str, code: int, cause: int,
         made.code = code
     elif error in (native.NO_ANSWER, native.NOT_DELIVERED):
         made = NoAnswer(timeout_reason(cause, code))
-    elif error == native.NO_MEMORY:
-        made = PosthasteError("no memory")
-    else:
+    elif error in (native.CLOSED, native.FORKED):
         made = Closed(text)
+    else:
+        made = PosthasteError(native.functions().error_text(error).decode())
     return with_delivery(made, False if undelivered else None)

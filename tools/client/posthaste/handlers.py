@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import collections
 import concurrent.futures
 import contextlib
 import contextvars
@@ -31,7 +32,7 @@ class Handlers:
     """`keep` takes the messages that have no handler. `failed` is told of a handler's exception."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, connection: Connection,
-                 threads: int, losses: Losses, keep: Callable[[Message], None],
+                 threads: int, ordered: bool, losses: Losses, keep: Callable[[Message], None],
                  failed: Callable[[Message, BaseException], None],
                  reply_part: Callable[[Message, bytes], Awaitable[bool]]) -> None:
         self.news = connection.messages[HANDLED]
@@ -44,10 +45,20 @@ class Handlers:
         self._pool = concurrent.futures.ThreadPoolExecutor(threads, "posthaste generator") \
             if threads else None
         self._keep, self._failed, self._reply_part = keep, failed, reply_part
+        self._new_context = connection.callbacks.context.copy
+        self._ordered = ordered
+        # With `ordered`: by conversation whose handler runs, the messages behind it.
+        self._queued: dict[bytes, collections.deque[Message]] = {}
 
     def others(self) -> list[asyncio.Task[None]]:
         """The handlers that run, but for the one that asks."""
-        return [task for task in self.tasks if task is not asyncio.current_task()]
+        current = asyncio.current_task(self._loop)
+        return [task for task in self.tasks if task is not current]
+
+    def count_unfinished(self) -> int:
+        """Of the other handlers. Those that have answered, or were never begun, do not count."""
+        return sum(not (task.done() and not task.cancelled() or self.tasks[task].answered)
+                   for task in self.others())
 
     def take_unbegun(self) -> list[Message]:
         """The messages of the tasks that have run no code of the program. Cancel these tasks."""
@@ -56,6 +67,8 @@ class Handlers:
                      inspect.isasyncgenfunction(each.handler))]
         for message in messages:
             message.answered = True
+        while self._queued:
+            messages += self._queued.popitem()[1]
         return messages
 
     def take_news(self, just_taken: bool = False) -> None:
@@ -63,20 +76,22 @@ class Handlers:
         found that the callers of the news still wait."""
         if self._losses.closing or self.yielded:
             return
-        news, tasks = self.news, 0
-        now = start = time.monotonic()
-        fresh_until = start + FRESH_SECONDS if just_taken else 0.0
-        seconds = SLICE_SECONDS if self.tasks else TURN_SECONDS
-        while now - start <= seconds and tasks < TURN_TASKS:
+        news, tasks, new_context, clock = self.news, 0, self._new_context, time.monotonic
+        ordered = self._ordered
+        now = clock()
+        fresh_until = now + FRESH_SECONDS if just_taken else 0.0
+        until = now + (SLICE_SECONDS if self.tasks else TURN_SECONDS)
+        while now <= until and tasks < TURN_TASKS:
             if not news:
                 if not self._connection.fetch(HANDLED):
                     return
                 fresh_until = now + FRESH_SECONDS
             if (message := news.popleft()).handler is None:
                 self._keep(message)
-            elif not self._handle(message, now < fresh_until):
+            elif not (self._handle_in_order(message) if ordered else
+                      self._handle(message, now < fresh_until, new_context())):
                 tasks += 1
-            now = time.monotonic()
+            now = clock()
         self.yielded = True
         self._loop.call_soon(self._take_more_news)
 
@@ -93,22 +108,42 @@ class Handlers:
         if self._pool is not None:
             self._pool.shutdown(wait=False)
 
-    def _handle(self, message: Message, is_fresh: bool) -> bool:
+    def _handle_in_order(self, message: Message) -> bool:
+        """Like _handle(), but queues the message while its conversation is busy."""
+        if message._held:  # it was queued, and is next
+            message._release(HANDLED)
+        elif (queue := self._queued.get(message._key[:24])) is not None:
+            message._hold(HANDLED)
+            queue.append(message)
+            return True
+        else:
+            self._queued[message._key[:24]] = collections.deque()
+        if is_done := self._handle(message, False, self._new_context()):
+            self._resume(message._key[:24])
+        return is_done
+
+    def _resume(self, conversation: bytes) -> None:
+        if queue := self._queued.get(conversation):
+            self.news.appendleft(queue.popleft())
+        else:
+            self._queued.pop(conversation, None)
+
+    def _handle(self, message: Message, is_fresh: bool, context: contextvars.Context) -> bool:
         """False: a task goes on with it."""
         handler: Any = message.handler
         try:
-            answer = handler(message) if is_fresh or not message.cancelled else None
+            answer = context.run(handler, message) if is_fresh or not message.cancelled else None
             if answer is not None and type(answer) is not bytes:
                 if inspect.isgenerator(answer) or inspect.isasyncgen(answer):
-                    self._begin_task(message, self._send_parts(message, answer), True)
+                    context.run(self._begin_task, message, self._send_parts(message, answer), True)
                     return False
                 if inspect.isawaitable(answer):
-                    self._begin_task(message, answer, False)
+                    context.run(self._begin_task, message, answer, False)
                     return False
             if message.wants_reply and not message.answered:
                 message.reply(b"" if answer is None else answer)
         except BaseException as error:
-            self._failed(message, error)
+            context.run(self._failed, message, error)
             if isinstance(error, (KeyboardInterrupt, SystemExit)):
                 self._pause()
                 raise
@@ -135,7 +170,8 @@ class Handlers:
         """Calls stop() when the caller gives up."""
         if not task.done() and not message.answered and not message._connection.when_job_changes(
                 native.WATCH, message, lambda: self._watch(message, task, stop)):
-            self._loop.call_soon(stop)
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                self._loop.call_soon(stop)
 
     async def _send_parts(self, message: Message, parts: Yielded) -> None:
         async with contextlib.aclosing(self._as_async(parts)) as each:
@@ -181,9 +217,13 @@ class Handlers:
         if task.cancelled():
             if inspect.iscoroutine(answer):
                 answer.close()
+            # As when asyncio.run() ends. A request's caller is told, and close() counts its own.
+            self._losses.cancelled += not (message.wants_reply or self._losses.closing)
             message.give_up(*(WAS_CLOSED if self._losses.closing else WAS_CANCELLED))
         self._unbegun.discard(message)
         message._release(HANDLED)
+        if self._queued:
+            self._resume(message._key[:24])
         self.take_news()
 
 

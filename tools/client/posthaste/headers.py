@@ -18,7 +18,7 @@ def encode_headers(headers: Headers | None) -> bytes:
             raise TypeError("names and values of headers are str")
         if not name or "\0" in name or "\0" in value:
             raise ValueError("a header has a name, and no NUL character")
-    block = "".join(f"{name}\0{value}\0" for name, value in headers.items()).encode()
+    block = "".join("\0".join((name, value, "")) for name, value in headers.items()).encode()
     if len(block) > HEADERS_BYTES_MAX:
         raise ValueError(f"headers have at most {HEADERS_BYTES_MAX} bytes, and these {len(block)}")
     return block

@@ -66,6 +66,9 @@ class Inbox:
                 return waiting
         return None
 
+    def is_empty(self) -> bool:
+        return not self._messages
+
     def take_all(self) -> list[Message]:
         messages, self._messages = self._messages, collections.OrderedDict()
         for timer in filter(None, messages.values()):

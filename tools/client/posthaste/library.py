@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import ctypes
+import functools
 import os
 import sys
+import tempfile
 from collections.abc import Iterator
+from typing import IO
 
 from .version import VERSION
 
@@ -48,11 +51,33 @@ def chosen() -> str | None:
     return os.path.abspath(name) if name else None
 
 
+@functools.cache
+def extracted() -> tuple[str, IO[bytes]] | None:
+    """A loadable copy of the library if the package is in a zip file, and the open file that keeps
+    the copy alive. On Linux it needs no writable or executable folder."""
+    try:
+        content = globals()["__loader__"].get_data(os.path.join(os.path.dirname(__file__), NAME))
+    except (AttributeError, OSError):
+        return None
+    file: IO[bytes]
+    if hasattr(os, "memfd_create") and os.path.isdir("/proc/self/fd"):
+        file = open(os.memfd_create(NAME), "wb", closefd=False)
+        name = f"/proc/self/fd/{file.fileno()}"
+    else:
+        file = tempfile.NamedTemporaryFile(suffix=NAME)
+        name = file.name
+    file.write(content)
+    file.flush()
+    return name, file
+
+
 def candidates() -> Iterator[str]:
     if (name := chosen()) is not None:
         yield name
     if os.path.exists(name := os.path.join(PACKAGE, NAME)):
         yield name
+    elif (copy := extracted()) is not None:
+        yield copy[0]
     if CHECKOUT != PACKAGE:
         built = [os.path.join(CHECKOUT, each, "tools/client/c", NAME) for each in BUILD_FOLDERS]
         built += [os.path.join(each, EDITABLE_FOLDER, NAME) for each in sys.path

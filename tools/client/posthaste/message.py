@@ -104,7 +104,8 @@ class Message:
 
     def _answer(self, verb: int, data: bytes, headers: Headers | None) -> int:
         if self.answered:
-            raise ValueError("the request has its answer already")
+            raise ValueError("the request has its answer already; a handler's return value is its "
+                             "answer, even None, so reply before the handler returns")
         if not (headers or self.reply_headers):
             return self._connection.call(verb, self._key, data)
         result = self._connection.call(verb, self._key, data, headers=headers or self.reply_headers)

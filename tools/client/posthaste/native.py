@@ -80,8 +80,11 @@ class Functions:
         self.identify = declare(waiting, "identify", c_int, *[c_char_p] * 6)
         self.open = declare(waiting, "open", None, ctypes.POINTER(Settings),
                             ctypes.POINTER(c_void_p), c_char_p)
-        self.wait = declare(waiting, "wait", None, c_void_p, c_double)
+        self.wait = declare(waiting, "wait", c_int, c_void_p, c_double)
+        self.watch_unattended = declare(waiting, "watch_unattended", c_int, c_int)
         self.next_unattended = declare(waiting, "next_unattended", c_uint64)
+        self.error_text = quick.ph_error_text
+        self.error_text.restype = c_char_p
         self.make_bytes = ctypes.cast(ctypes.pythonapi.PyBytes_FromStringAndSize, c_void_p)
 
 

@@ -12,9 +12,17 @@ from typing import Any
 NUMBERS = signal.SIGINT, signal.SIGTERM
 
 
+def is_application_handler(handler: Any) -> bool:
+    """False for the defaults of Python and asyncio.run(), which would prevent draining."""
+    module = getattr(getattr(handler, "func", handler), "__module__", None)
+    return callable(handler) and handler is not signal.default_int_handler and \
+        module not in ("asyncio.runners", __name__)
+
+
 class Signals:
     """The first signal tells all listeners. Another SIGINT raises KeyboardInterrupt. The program's
-    own handlers are back when the last listener has gone, and in the child of a fork."""
+    own handlers run too. They are back in place when the last listener has gone, and in the child
+    of a fork."""
 
     def __init__(self) -> None:
         self._listeners: list[Callable[[], None]] = []
@@ -39,10 +47,12 @@ class Signals:
             if not self._listeners:
                 self.restore()
 
-    def _take(self, number: int, _: object) -> None:
+    def _take(self, number: int, frame: object) -> None:
         untold, self._untold = self._untold, []
         for listener in untold:
             listener()
+        if is_application_handler(earlier := self._earlier.get(number, signal.SIG_DFL)):
+            earlier(number, frame)
         if not untold and number == signal.SIGINT:
             raise KeyboardInterrupt
 

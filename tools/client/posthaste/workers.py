@@ -23,7 +23,7 @@ class Workers:
         self.error: BaseException | None = None  # with which a handler has ended the program
         self.running = 0  # handlers
         self._count, self._connection, self._handle = count, connection, handle
-        self._lock = connection.lock
+        self._lock, self._new_context = connection.lock, connection.callbacks.context.copy
         self._ready: queue.SimpleQueue[Message | None] = queue.SimpleQueue()  # None ends a thread
         self._waiting: dict[bytes, collections.deque[Message]] = {}  # by conversation
         self._resumable: collections.deque[bytes] = collections.deque()  # those without a handler
@@ -43,7 +43,7 @@ class Workers:
         """Begins the next handler. False: there is no message, or no free thread."""
         if not self._count:
             if (message := self._connection.next_message(HANDLED)) is not None:
-                self._handle(message)
+                self._new_context().run(self._handle, message)
             return message is not None
         with self._lock:
             if self.running == self._count or self._stopped or self.error is not None or \
@@ -73,7 +73,7 @@ class Workers:
     def _run(self) -> None:
         while (message := self._ready.get()) is not None:
             try:
-                self._handle(message)
+                self._new_context().run(self._handle, message)
             except BaseException as error:
                 self.error = error
             message._release(HANDLED)

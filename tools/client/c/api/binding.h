@@ -175,7 +175,8 @@ void ph_binding_open(const struct binding_settings* settings,
 /* Returns a binding that refuses all calls, for the finalizers that run after this one. */
 struct binding* ph_binding_delete(struct binding* binding);
 int ph_binding_descriptor(struct binding* binding);
-void ph_binding_wait(struct binding* binding, double seconds);
+int ph_binding_wait(struct binding* binding, double seconds);
+int ph_binding_watch_unattended(int watches);
 uint64_t ph_binding_next_unattended(void);
 
 /* `strategy` -1: to all; -2: `text` is a ph_id. Returns whether the text is a name. */

@@ -60,11 +60,13 @@ void ph_binding_open(const struct binding_settings* settings,
                                 .mtu = settings->mtu};
     const ph_identity identity = {NULL, settings->secret_file, queue_notice, binding};
     binding->failure = text;
+    errno = 0;
     ph_core* const core = core_open(&options, &identity, settings->key, 1, now_us());
     binding->failure = NULL;
     if (core == NULL) {
+        const int error = errno == ENOMEM ? ENOMEM : EINVAL; /* only allocation sets errno */
         free(binding);
-        errno = ENOMEM;
+        errno = error;
         return;
     }
     core->for_binding = true;
@@ -105,10 +107,13 @@ int ph_binding_descriptor(struct binding* binding) {
     return transport_fd(&binding->connection.transport);
 }
 
-void ph_binding_wait(struct binding* binding, double seconds) {
-    if (!binding->connection.transport.forked) {
-        connection_wait(&binding->connection, microseconds(seconds));
-    }
+int ph_binding_wait(struct binding* binding, double seconds) {
+    return binding->connection.transport.forked ||
+           connection_wait(&binding->connection, microseconds(seconds));
+}
+
+int ph_binding_watch_unattended(int watches) {
+    return connection_watch_unattended(watches != 0);
 }
 
 uint64_t ph_binding_next_unattended(void) {

@@ -21,13 +21,13 @@ static const uint64_t kHeldBackMax = 500; /* while further calls come */
 /* A connection's lock is taken after this one. */
 static struct {
     pthread_mutex_t lock;
-    pthread_cond_t news; /* for connection_next_unattended() */
+    struct wakeup news; /* see connection_watch_unattended() */
     struct link all, unattended;
     bool has_lost_one;  /* since the thread fell asleep */
     struct wakeup wake; /* open while the thread runs */
     _Atomic uint64_t wake_at;
 } process = {.lock = PTHREAD_MUTEX_INITIALIZER,
-             .news = PTHREAD_COND_INITIALIZER,
+             .news = {-1, -1},
              .all = {&process.all, &process.all},
              .unattended = {&process.unattended, &process.unattended},
              .wake = {-1, -1}};
@@ -209,7 +209,7 @@ static int sleep_on_socket(struct connection* connection, uint64_t until, uint64
     return ready;
 }
 
-void connection_wait(struct connection* connection, uint64_t timeout) {
+bool connection_wait(struct connection* connection, uint64_t timeout) {
     pthread_mutex_lock(&connection->lock);
     uint64_t now = now_us();
     const uint64_t until = later(now, timeout);
@@ -227,7 +227,9 @@ void connection_wait(struct connection* connection, uint64_t timeout) {
         goes_on = ready >= 0 && now < until;
     }
     plan_visit(connection, now);
+    const bool is_over = connection->closed || has_events(connection, true);
     pthread_mutex_unlock(&connection->lock);
+    return is_over;
 }
 
 /* --- the thread, with the lock of the process --- */
@@ -257,7 +259,7 @@ static void visit(struct connection* connection) {
         connection->told_at = now;
         connection->was_told = true;
         list_append(&process.unattended, &connection->unattended);
-        pthread_cond_signal(&process.news);
+        wakeup_set(&process.news);
     }
     connection->neglected &= reads;
     plan_visit(connection, now);
@@ -389,7 +391,7 @@ static void unlock_process(void) {
 static void disown_all(void) {
     list_clear(&process.all);
     list_clear(&process.unattended);
-    process.news = (pthread_cond_t)PTHREAD_COND_INITIALIZER; /* its waiter is the parent's */
+    wakeup_close(&process.news); /* its waiter is the parent's */
     close_wakeup();
     unlock_process();
 }
@@ -446,7 +448,7 @@ void connection_close(struct connection* connection) {
         transport_close(&connection->transport);
         if (list_is_empty(&process.all)) {
             wake_thread();
-            pthread_cond_broadcast(&process.news);
+            wakeup_set(&process.news);
         }
     }
     pthread_mutex_unlock(&connection->lock);
@@ -459,10 +461,21 @@ void connection_delete(struct connection* connection) {
     pthread_mutex_destroy(&connection->lock);
 }
 
+int connection_watch_unattended(bool watches) {
+    lock_process();
+    wakeup_close(&process.news);
+    if (watches && wakeup_open(&process.news)) {
+        wakeup_set(&process.news); /* a connection may be waiting already */
+    }
+    const int descriptor = process.news.fd;
+    unlock_process();
+    return descriptor;
+}
+
 uint64_t connection_next_unattended(void) {
     lock_process();
-    while (!list_is_empty(&process.all) && list_is_empty(&process.unattended)) {
-        pthread_cond_wait(&process.news, &process.lock);
+    if (list_is_empty(&process.unattended)) {
+        wakeup_clear(&process.news);
     }
     const struct link* const first = list_take(&process.unattended);
     const uint64_t token = first != NULL ? OWNER(first, struct connection, unattended)->token : 0;

@@ -63,8 +63,11 @@ void connection_attend(struct connection* connection, bool reads);
 /* It has taken them, or as many as it can at a time. */
 void connection_attended(struct connection* connection);
 
-/* Flushes, and serves the socket until there are events. A signal ends it. Without the lock. */
-void connection_wait(struct connection* connection, uint64_t timeout);
-/* Waits for a connection whose events the program has not taken, and returns its token. 0: the
- * process has no open connection. */
+/* Flushes, and serves the socket until there are events. False: a signal or the timeout has ended
+ * the wait. Without the lock. */
+bool connection_wait(struct connection* connection, uint64_t timeout);
+/* Opens or closes the process's descriptor that becomes readable when connection_next_unattended()
+ * has a token, or the last connection closes. Returns it, or -1 with errno. */
+int connection_watch_unattended(bool watches);
+/* The token of a connection whose events the program has not taken. 0: there is none. */
 uint64_t connection_next_unattended(void);
