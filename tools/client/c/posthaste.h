@@ -388,7 +388,8 @@ ph_error ph_fail_with(ph_agent* agent,
                       const ph_message* request,
                       const char* reason,
                       const char* code);
-/* A descriptor that is readable while messages wait. -1 in a child of fork(), or see errno. */
+/* A descriptor that is readable while messages wait. -1 in a child of fork(), or see errno.
+ * With edge-triggered polling, call ph_receive(agent, 0) until it returns NULL. */
 int ph_fd(const ph_agent* agent);
 
 /* Adds an offer, written as in ph_options, or changes its priority and weight. Waits until the

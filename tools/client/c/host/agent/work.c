@@ -14,13 +14,18 @@ void observer_queue_state(ph_agent* agent) {
 
 void agent_note_messages(ph_agent* agent) {
     const bool is_ready = agent->has_taken || inbox_has_next(agent->core, FOR_HANDLERS);
-    if (is_ready && !agent->is_ready) {
+    if (is_ready == agent->is_ready) {
+        return;
+    }
+    /* Store before signalling: a thread that ph_fd() wakes reads the flag without the lock, and an
+     * edge-triggered loop gets no second event. */
+    atomic_store(&agent->is_ready, is_ready);
+    if (is_ready) {
         wakeup_set(&agent->ready);
         waiters_wake(agent, FOR_MESSAGE);
-    } else if (!is_ready && agent->is_ready) {
+    } else {
         wakeup_clear(&agent->ready);
     }
-    atomic_store_explicit(&agent->is_ready, is_ready, memory_order_relaxed);
 }
 
 static void take_events(ph_agent* agent) {
