@@ -668,7 +668,8 @@ void ph_sockets_close(ph_sockets* sockets);
 /* Its times are those of CLOCK_MONOTONIC. Leave its input, output and ph_core_due() to the two
  * functions below. */
 ph_core* ph_sockets_core(ph_sockets* sockets);
-/* When this descriptor is readable, call ph_sockets_read() and then ph_sockets_work(). */
+/* When this descriptor is readable, call ph_sockets_read() and then ph_sockets_work(). On Linux,
+ * polling may be edge-triggered: a read that leaves input behind raises a new event. */
 int ph_sockets_fd(const ph_sockets* sockets);
 /* Gives the datagrams that have come to the core. Never waits. */
 void ph_sockets_read(ph_sockets* sockets);

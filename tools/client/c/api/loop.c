@@ -41,8 +41,21 @@ int ph_sockets_fd(const ph_sockets* sockets) {
 }
 
 void ph_sockets_read(ph_sockets* sockets) {
-    transport_read_ready(&sockets->transport,
-                         SYSTEM_HAS_POLLER_FD ? poller_wait(&sockets->transport.poller, NULL) : 1);
+    struct transport* const transport = &sockets->transport;
+    const unsigned readable = SYSTEM_HAS_POLLER_FD ? poller_wait(&transport->poller, NULL) : 1;
+    if (readable == 0) {
+        return;
+    }
+    const uint64_t datagrams_before = transport->datagrams;
+    transport_read_ready(transport, readable);
+    /* Each call reads one batch, so that a flood cannot starve the event loop. If input remains, an
+     * edge-triggered loop needs a new event. A short, successful read of a single UDP socket rules
+     * that out without a system call. */
+    const bool is_empty = transport->drained && transport->datagrams != datagrams_before &&
+                          transport->gates == NULL && readable == 1U << transport->joined;
+    if (SYSTEM_HAS_POLLER_FD && !is_empty && poller_wait(&transport->poller, NULL) != 0) {
+        poller_wake(&transport->poller);
+    }
 }
 
 uint64_t ph_sockets_work(ph_sockets* sockets) {
