@@ -8,9 +8,12 @@ from __future__ import annotations
 import argparse
 import concurrent.futures
 import fcntl
+import gzip
 import hashlib
+import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -33,7 +36,28 @@ EXPORTS = ("malloc", "free", "pattern_matches", "ph_error_text", "ph_binding_cal
 LINK = ["-L/usr/lib/wasm32-wasi", "-mexec-model=reactor",
         "-Wl,--strip-all,--stack-first,-z,stack-size=131072",
         *(f"-Wl,--export={name}" for name in EXPORTS)]
-BUNDLED = ("@noble/curves", "@noble/hashes", "siphash24", "nanoassert")
+# Bundled libraries try to load these, and work without them.
+OPTIONAL_DEPENDENCIES = ("bufferutil", "supports-color", "utf-8-validate")
+# Both Node.js entries load one library, so `import` and `require` return the same classes. They
+# pass it node:module because `ws` requires built-in modules, and an application that is bundled as
+# an ES module has no `require`.
+LIBRARY_START = """"use strict";
+let library;
+module.exports = ({ createRequire }) => {
+  const builtin = createRequire(process.execPath);
+  return library ??= load({}, (name) => builtin(name.replace(/^(node:)?/, "node:")));
+};
+function load(module, require) {"""
+LIBRARY_END = "return module.exports;\n}"
+ESM_ENTRY = """import Module from "node:module";
+import load from "./node.library.cjs";
+export const {{ {names} }} = load(Module);
+"""
+COMMONJS_ENTRY = """"use strict";
+const Module = process.getBuiltinModule?.("node:module") ?? require("node:module");
+const {{ {names} }} = require("./node.library.cjs")(Module);
+module.exports = {{ {names} }};
+"""
 
 
 class BuildFailure(Exception):
@@ -85,32 +109,71 @@ def core() -> pathlib.Path:
     return cached("core-wasm", files, fill) / "core.wasm"
 
 
-def scripts() -> pathlib.Path:
-    """The package without its WebAssembly. tsc checks the types."""
-    files = [*HERE.glob("src/*.ts"), *HERE.glob("*.json")]
+def typescript_sources() -> list[pathlib.Path]:
+    return [*HERE.glob("src/*.ts"), *HERE.glob("*.json")]
 
+
+def copy_project(folder: pathlib.Path) -> None:
+    (folder / "node_modules").symlink_to(npm.packages(HERE))
+    shutil.copytree(HERE / "src", folder / "src")
+    for name in "package.json", "tsconfig.json":
+        shutil.copy(HERE / name, folder)
+
+
+def declarations() -> pathlib.Path:
+    """Checks the types, and returns the folder of the declaration files. Needs no C compiler."""
     def fill(folder: pathlib.Path) -> None:
-        node, modules = npm.node(), npm.packages(HERE)
-        (folder / "node_modules").symlink_to(modules)
-        shutil.copytree(HERE / "src", folder / "src")
-        for name in "package.json", "tsconfig.json":
-            shutil.copy(HERE / name, folder)
-        run(node, modules / "typescript/bin/tsc", "--pretty", "false", folder=folder)
-        run(node, modules / "esbuild/bin/esbuild", "src/browser.ts", "--bundle", "--minify",
-            "--keep-names", "--format=esm", "--target=es2022", "--outfile=dist/browser.js",
-            folder=folder)
-        (folder / "dist/browser.LICENSE.txt").write_text("\n".join(
-            f"{name}:\n{next((modules / name).glob('LICENSE*')).read_text()}" for name in BUNDLED))
-    return cached("package-js", files, fill)
+        copy_project(folder)
+        run(npm.node(), "node_modules/typescript/bin/tsc", "--pretty", "false", folder=folder)
+        # Both module formats can import CommonJS declarations, so they share one set.
+        (folder / "types/package.json").write_text('{ "type": "commonjs" }\n')
+        for file in folder.glob("types/*.d.ts"):  # tsc's default target, ES5, rejects #private
+            file.write_text(file.read_text().replace("#private;", 'private "#private";'))
+    return cached("types-js", typescript_sources(), fill) / "types"
+
+
+def bundle(folder: pathlib.Path, platform: str, output: str, *options: str) -> list[str]:
+    """Writes a script with all its dependencies, and their licences. Returns its ES exports."""
+    run(npm.node(), "node_modules/esbuild/bin/esbuild", f"src/{platform}.ts", "--bundle",
+        f"--platform={platform}", "--target=es2022", "--loader:.gz=base64", "--preserve-symlinks",
+        "--metafile=meta.json", f"--outfile={output}", *options, folder=folder)
+    result = json.loads((folder / "meta.json").read_text())["outputs"][output]
+    libraries = {match[1]: folder / match[0] for path in result["inputs"]
+                 if (match := re.match(r".*node_modules/((@[^/]+/)?[^/]+)", path))}
+    (folder / f"dist/{platform}.LICENSE.txt").write_bytes(b"\n".join(
+        f"{name}:\n".encode() + next(path.glob("[Ll][Ii][Cc][Ee]*")).read_bytes()
+        for name, path in sorted(libraries.items())))
+    return list(result["exports"])
 
 
 def package() -> pathlib.Path:
     """The folder of the whole package. A program in it can import "posthaste"."""
-    folder, module = scripts(), core()
-    link = folder / f"core.{os.getpid()}"  # other processes may be reading the file
-    shutil.copyfile(module, link)
-    link.replace(folder / "dist/core.wasm")
-    return folder
+    types, module = declarations(), core()
+
+    def fill(folder: pathlib.Path) -> None:
+        dist = folder / "dist"
+        copy_project(folder)
+        (folder / "src/core.wasm.gz").write_bytes(gzip.compress(module.read_bytes(), mtime=0))
+        names = ", ".join(bundle(folder, "browser", "dist/browser.js", "--format=esm", "--minify",
+                                 "--keep-names"))
+        bundle(folder, "node", "dist/node.library.cjs", "--format=cjs",
+               *(f"--external:{name}" for name in OPTIONAL_DEPENDENCIES),
+               f"--banner:js={LIBRARY_START}", f"--footer:js={LIBRARY_END}")
+        (dist / "node.js").write_text(ESM_ENTRY.format(names=names))
+        (dist / "node.cjs").write_text(COMMONJS_ENTRY.format(names=names))
+        shutil.copytree(types, dist / "types")
+        for entry, suffix in ("browser", "ts"), ("node", "ts"), ("node", "cts"):
+            (dist / f"{entry}.d.{suffix}").write_text(
+                f'/// <reference lib="es2020" />\nexport * from "./types/{entry}.js";\n')
+        shutil.copy(module, dist)  # never loaded, but existing deployment scripts copy it
+    return cached("package-js", [*typescript_sources(), module], fill)
+
+
+def copy_atomically(source: str, destination: str) -> None:
+    """Another `npm pack` may be reading the destination."""
+    temporary = pathlib.Path(destination).with_name(f"._{os.getpid()}")  # npm ignores ._*
+    shutil.copyfile(source, temporary)
+    temporary.replace(destination)
 
 
 def main() -> int:
@@ -120,13 +183,14 @@ def main() -> int:
                         help="copy the built files there, and print nothing")
     options = parser.parse_args()
     try:
-        folder = scripts() if options.check else package()
+        folder = declarations() if options.check else package()
     except (BuildFailure, npm.MissingProgram, npm.InstallFailure) as failure:
         is_finding = isinstance(failure, BuildFailure)
         print(failure, file=sys.stdout if is_finding and options.check else sys.stderr)
         return 1 if is_finding else 2
     if options.copy_to:
-        shutil.copytree(folder / "dist", options.copy_to, dirs_exist_ok=True)
+        shutil.copytree(folder / "dist", options.copy_to, dirs_exist_ok=True,
+                        copy_function=copy_atomically)
     elif not options.check:
         print(folder)
     return 0

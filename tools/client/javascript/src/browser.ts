@@ -7,21 +7,14 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { AgentBase } from "./agent.js";
 import type { GateListener, Platform, Socket } from "./platform.js";
 import { credentialsOf, Session } from "./session.js";
-import type { OpenOptions } from "./types.js";
+import type { Addresses, OpenOptions } from "./types.js";
 
 export * from "./exports.js";
 
-let module: Promise<WebAssembly.Module> | undefined;
-
-async function compile(): Promise<WebAssembly.Module> {
-  try {
-    const response = await fetch(new URL("./core.wasm", import.meta.url));
-    if (!response.ok) throw new Error(`${response.url}: status ${response.status}`);
-    return await WebAssembly.compile(await response.arrayBuffer());
-  } catch (error) {
-    module = undefined; // the next agent tries again
-    throw error;
-  }
+function decompress(base64: string): Promise<ArrayBuffer> {
+  const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
+  const stream = new Response(bytes).body?.pipeThrough(new DecompressionStream("gzip"));
+  return new Response(stream).arrayBuffer();
 }
 
 function connect(url: URL, listener: GateListener): Socket {
@@ -56,7 +49,7 @@ function soon(task: () => void): void {
 }
 
 const platform: Platform = {
-  module: () => module ??= compile(),
+  decompress,
   cryptography: {
     sha256,
     hmac: (key, data) => hmac(sha256, key, data),
@@ -88,7 +81,7 @@ export class Agent extends AgentBase {
    * Registers at the first of these gates that answers, and moves to another one if it is lost.
    * Rejects with Refused or IdentityError, or with NoAnswer after the timeout of 10 s.
    */
-  static async open(gates: string | readonly string[], options: OpenOptions = {}): Promise<Agent> {
+  static async open(gates: Addresses, options: OpenOptions = {}): Promise<Agent> {
     return new Agent(await new Session(platform, credentialsOf(options), options).open(gates));
   }
 }

@@ -69,7 +69,8 @@ export class Connection {
   // --- calls ---
 
   /** Returns a ticket, 0, or minus an error that means "not now". Throws the other errors. */
-  call(verb: Verb, target = EMPTY, data = EMPTY, call: Call = {}, done?: Done): bigint {
+  call(verb: Verb, target: Uint8Array = EMPTY, data: Uint8Array = EMPTY,
+    call: Call = {}, done?: Done): bigint {
     const ticket = this.core.call(verb, target, data, call);
     const mayWait = verb === Verb.Send || verb === Verb.Post || verb === Verb.ReplyPart;
     if (mayWait && performance.now() < this.servedAt + HELD_BACK_MS) this.planSoon();

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One instance of the WebAssembly module. It has the layouts of c/api/binding.h, which describes
 // them, and the functions of wasm/.
-import siphash24 from "siphash24";
-
 import { Code, IdentityError, textOf } from "./errors.js";
 import type { Credentials, Platform } from "./platform.js";
+import type { Bytes } from "./types.js";
+import { compileOnce, type Compiled } from "./webassembly.js";
 
 export const enum Verb {
   Request, Stream, Gather, Send, Post, SendAwaited, Reply, Fail, Return, ReplyPart, PartsRoom,
@@ -22,7 +22,7 @@ export const enum News { ForHandlers = 1, ForReceive = 2, Events = 4 }
 const CALL_BYTES = 32, RECORD_BYTES = 72, EXTRA_BYTES = 72, KEY_BYTES = 32, ADDRESS_BYTES = 118;
 const TARGET_BYTES = 256, TEXTS_BYTES = 17_000;
 const ADDRESSES_MAX = 1000;
-export const EMPTY: Uint8Array = new Uint8Array();
+export const EMPTY: Bytes = new Uint8Array();
 
 export interface Call {
   timeout?: number | undefined;
@@ -43,7 +43,7 @@ export interface CoreEvent {
   remaining: number;
   name: string;
   key: Uint8Array;
-  data: Uint8Array;
+  data: Bytes;
   extra: { missed: number; code: number; cause: number; trace: string; headers: string } | null;
 }
 
@@ -93,7 +93,7 @@ export class Core {
   #scratchBytes = 0;
   #resultAt = 0;
   #resultBytes = 0;
-  #longData: Uint8Array | undefined;
+  #longData: Bytes | undefined;
   readonly #addresses = new Map<string, Uint8Array>();
 
   /** `notify` must not call the core. */
@@ -105,8 +105,9 @@ export class Core {
 
   async load(network: WebAssembly.ModuleImports): Promise<void> {
     const unused = () => 0; // libc's printf() refers to files
-    const instance = await WebAssembly.instantiate(await this.platform.module(), {
-      host: { ...network, ...this.#imports() },
+    const { core, siphash24 } = await compileOnce(this.platform);
+    const instance = await WebAssembly.instantiate(core, {
+      host: { ...network, ...this.#imports(siphash24) },
       wasi_snapshot_preview1: new Proxy({}, { get: () => unused }),
     });
     this.exports = instance.exports as Exports;
@@ -115,7 +116,7 @@ export class Core {
     this.#call = this.#allocate(TARGET_BYTES + CALL_BYTES + TEXTS_BYTES) + TARGET_BYTES;
   }
 
-  #imports(): WebAssembly.ModuleImports {
+  #imports(siphash24: Compiled["siphash24"]): WebAssembly.ModuleImports {
     const { cryptography } = this.platform;
     const write = (to: number, compute: () => Uint8Array): boolean => {
       try {
@@ -353,7 +354,7 @@ export class Core {
     };
   }
 
-  #takeLongData(number: number): Uint8Array {
+  #takeLongData(number: number): Bytes {
     this.#longData = EMPTY;
     this.exports.ph_binding_long_data(this.#binding, BigInt(number));
     const data = this.#longData;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What can go wrong. Wrong arguments are a TypeError or a RangeError instead.
+import type { Bytes } from "./types.js";
 
 /** Something about a message or a registration failed. */
 export class PosthasteError extends Error {
@@ -77,7 +78,7 @@ export class Forbidden extends Refused {}
 /** A message that is not known to have arrived, and why. */
 export interface Unsent {
   to: string;
-  data: Uint8Array;
+  data: Bytes;
   error: PosthasteError;
 }
 

@@ -4,14 +4,14 @@ import { bytesOf, textsOf } from "./arguments.js";
 import type { Connection } from "./connection.js";
 import { CallFlag, decoder, EMPTY, Flag, idText, Verb, type CoreEvent } from "./core.js";
 import { Closed, NoAnswer, PosthasteError } from "./errors.js";
-import type { Data, Headers } from "./types.js";
+import type { Bytes, Data, Headers } from "./types.js";
 
 const REASON_MAX = 65_536, CODE_MAX = 100;
 
 /** A message from another agent, an answer, or a part of an answer. */
 export class Message {
   /** In Node.js it is a Buffer. */
-  readonly data: Uint8Array;
+  readonly data: Bytes;
   /** To which it was addressed. Empty: to this agent's id. */
   readonly capability: string;
   readonly wantsReply: boolean;

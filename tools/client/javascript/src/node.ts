@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The package for Node.js.
-import { readFile } from "node:fs/promises";
+import { gunzipSync } from "node:zlib";
 
 import { AgentBase } from "./agent.js";
 import { gateOf } from "./node_gate.js";
@@ -8,7 +8,7 @@ import { cryptography, readKeyFile, secretFileReader } from "./node_identity.js"
 import { udp } from "./node_udp.js";
 import type { Platform } from "./platform.js";
 import { credentialsOf, Session } from "./session.js";
-import type { OpenOptions } from "./types.js";
+import type { Addresses, OpenOptions } from "./types.js";
 
 export * from "./exports.js";
 
@@ -21,6 +21,7 @@ export interface TlsOptions {
   key?: string | Uint8Array;
 }
 
+/** Browsers ignore the options that this adds to OpenOptions. */
 export interface NodeOptions extends OpenOptions {
   /** Of the routers that name none; 4747 by default. */
   port?: number;
@@ -31,11 +32,8 @@ export interface NodeOptions extends OpenOptions {
   tls?: TlsOptions;
 }
 
-let module: Promise<WebAssembly.Module> | undefined;
-
 const platformOf = (tls: TlsOptions): Platform => ({
-  module: () => module ??=
-    readFile(new URL("./core.wasm", import.meta.url)).then((code) => WebAssembly.compile(code)),
+  decompress: async (base64) => gunzipSync(Buffer.from(base64, "base64")),
   cryptography,
   udp,
   gate: (url) => gateOf(url, tls),
@@ -58,8 +56,7 @@ export class Agent extends AgentBase {
    * Each is HOST, HOST:PORT or [IPv6]:PORT for UDP, or wss://HOST:PORT for a gate. Rejects with
    * Refused, GateRefused or IdentityError, or with NoAnswer after the timeout of 10 s.
    */
-  static async open(routers: string | readonly string[], options: NodeOptions = {}):
-    Promise<Agent> {
+  static async open(routers: Addresses, options: NodeOptions = {}): Promise<Agent> {
     const { keyFile, secretFile, tls = {} } = options, credentials = credentialsOf(options);
     if ((keyFile && credentials.key) || (secretFile && credentials.secret)) {
       throw new TypeError("give a key or a secret either itself or as a file");

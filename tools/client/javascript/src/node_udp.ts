@@ -48,7 +48,7 @@ export const udp: Udp = {
         if (isOpen) socket.send(copy);
         else early?.push(copy);
       },
-      queued: () => isOpen ? socket.getSendQueueSize() : 0,
+      queued: () => isOpen ? socket.getSendQueueSize?.() ?? 0 : 0, // Deno lacks the method
       close() {
         if (!isClosed) socket.close();
         isClosed = true;

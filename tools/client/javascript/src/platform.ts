@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What Node.js and browsers provide in their own ways.
+import type { Bytes } from "./types.js";
 
 export interface Cryptography {
   sha256(data: Uint8Array): Uint8Array;
@@ -39,12 +40,13 @@ export interface Udp {
 }
 
 export interface Platform {
-  module(): Promise<WebAssembly.Module>;
+  /** Decodes Base64, then gzip. */
+  decompress(base64: string): Promise<BufferSource>;
   cryptography: Cryptography;
   udp?: Udp;
   /** Checks a gate's address. Returns the function that connects to it. */
   gate(url: URL): Promise<(listener: GateListener) => Socket>;
-  copy(data: Uint8Array): Uint8Array;
+  copy(data: Uint8Array): Bytes;
   /** Calls a function after the event loop has looked at its sockets. No browser delays it. */
   soon(task: () => void): void;
   /** The timer must also be on time in a background tab. Returns the function that cancels it. */

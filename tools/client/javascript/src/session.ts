@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The life of an agent: how it opens, what it tells the program, and how it drains and closes.
-import { integer, MESSAGE_MS, milliseconds, ROUTER_MS } from "./arguments.js";
+import { addressesOf, integer, MESSAGE_MS, milliseconds, ROUTER_MS } from "./arguments.js";
 import { Connection, type Listener } from "./connection.js";
 import { EMPTY, encoder, idText, Kind, News, Take, Verb, type CoreEvent } from "./core.js";
 import {
@@ -9,7 +9,7 @@ import {
 import { Handlers } from "./handlers.js";
 import { Message } from "./message.js";
 import type { Credentials, Platform } from "./platform.js";
-import type { OpenOptions, WaitOptions } from "./types.js";
+import type { Addresses, OpenOptions, WaitOptions } from "./types.js";
 
 /** For the router's answer to a deregister. */
 const DEREGISTER_MS = 1000;
@@ -45,10 +45,10 @@ export class Session implements Listener {
     this.handlers = new Handlers(this.connection, (text, cause) => this.warn(text, cause));
   }
 
-  async open(given: string | readonly string[], port = 0): Promise<this> {
+  async open(given: Addresses, port = 0): Promise<this> {
     const { connection, options } = this, { core, network } = connection;
     const { id = "", name = "", serve = {}, signal } = options;
-    const routers = [given].flat().flatMap((text) => text.split(/[, ]/)).filter(Boolean);
+    const routers = addressesOf(given);
     const timeout = milliseconds(options.timeout, ROUTER_MS);
     if (routers.length === 0) throw new TypeError("name at least one router");
     if (id && !UUID.test(id)) throw new IdentityError(`"${id}" is no UUID`);

@@ -3,6 +3,10 @@
 import type { PosthasteError } from "./errors.js";
 import type { Message } from "./message.js";
 
+/** One router or gate, or several. A string may list several, separated by commas or spaces. */
+export type Addresses = string | URL | readonly (string | URL)[];
+/** `Uint8Array<ArrayBuffer>`, written so that TypeScript before 5.7 accepts it too. */
+export type Bytes = ReturnType<Uint8Array["slice"]>;
 /** Up to 10 MiB. Text is sent as UTF-8. */
 export type Data = string | ArrayBuffer | ArrayBufferView;
 /** Names and values have up to 16 KiB together. */
