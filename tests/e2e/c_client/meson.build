@@ -1,7 +1,7 @@
 # The Python tests run these. They compile some of them again, with other headers or libraries.
 c_client_programs = []
 foreach name : ['between', 'calls', 'closing', 'kernel', 'layout', 'leaving', 'names', 'offers',
-                'own_names', 'peer', 'process', 'system', 'to_all']
+                'own_names', 'peer', 'process', 'system', 'to_all', 'wakeups']
   c_client_programs += executable(
     'c-client-' + name,
     name + '.c',

@@ -113,6 +113,7 @@ ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered,
     struct losses losses;
     const ph_error waited = deliver(agent, timeout_of(timeout_ms), UNTIL_DEADLINE, &losses);
     await_deregistration(agent, waited == PH_OK ? deadline : 0);
+    notifier_flush(agent);
     pthread_mutex_unlock(&agent->lock);
     tell_and_free(&losses.kept, undelivered, context);
     if (waited == PH_INTERRUPTED) {
@@ -122,7 +123,7 @@ ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered,
     return losses.error;
 }
 
-static void say_losses(const struct identity* identity, const struct losses* losses) {
+static void say_losses(ph_agent* agent, const struct losses* losses) {
     char text[160];
     snprintf(text,
              sizeof text,
@@ -130,8 +131,11 @@ static void say_losses(const struct identity* identity, const struct losses* los
              losses->count,
              losses->count == 1 ? "was" : "were",
              ph_error_text(losses->error));
-    if (identity->host.notify != NULL) {
-        identity_notify(identity, losses->error, "%s", text);
+    if (agent->notifier.notify != NULL) {
+        pthread_mutex_lock(&agent->lock);
+        identity_notify(&agent->core->identity, losses->error, "%s", text);
+        notifier_flush(agent);
+        pthread_mutex_unlock(&agent->lock);
     } else {
         fprintf(stderr, "posthaste: %s\n", text);
     }
@@ -146,10 +150,11 @@ void ph_end(ph_agent* agent) {
     struct losses losses;
     deliver(agent, NEVER, WHILE_PROGRESS, &losses);
     await_deregistration(agent, NEVER);
-    if (losses.count != 0) {
-        say_losses(&agent->core->identity, &losses);
-    }
+    notifier_flush(agent);
     pthread_mutex_unlock(&agent->lock);
+    if (losses.count != 0) {
+        say_losses(agent, &losses);
+    }
     tell_and_free(&losses.kept, NULL, NULL);
 }
 

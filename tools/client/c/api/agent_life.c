@@ -25,6 +25,7 @@ static int await_registration(ph_agent* agent) {
             "not registered in time: %s; the router is full, and has named a later time",
             ph_error_text(full));
     }
+    notifier_flush(agent);
     pthread_mutex_unlock(&agent->lock);
     if (state >= PH_REFUSED) {
         return cause == PH_INVALID ? EINVAL : cause == PH_ID_IN_USE ? EADDRINUSE : EACCES;

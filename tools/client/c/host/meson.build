@@ -8,6 +8,7 @@ websocket_sources = files(  # posthaste-gate has them too
 )
 client_sources += websocket_sources + files(
   'agent/alarm.c',
+  'agent/notifier.c',
   'agent/reader.c',
   'agent/send_queue.c',
   'agent/signals.c',

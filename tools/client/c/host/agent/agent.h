@@ -81,6 +81,20 @@ struct observer {
     bool ends;
 };
 
+/* Pending calls of ph_identity.notify. See notifier.c. */
+struct notifier {
+    void (*notify)(void* context, ph_error what, const char* text);
+    void* context;
+    struct link queue;
+    unsigned queued;
+    pthread_cond_t changed;
+    pthread_t thread;
+    bool has_thread, in_callback, stopping;
+    /* A final state is published only after the program has been given its reason. */
+    bool has_deferred_state;
+    ph_event deferred_state;
+};
+
 struct ph_agent {
     ph_core* core; /* of the transport */
     struct transport transport;
@@ -102,6 +116,7 @@ struct ph_agent {
     struct stored_list taken; /* the rest of the core's last batch */
     struct waiter* waiters;
     struct observer observer;
+    struct notifier notifier;
     uint64_t alarm_at; /* no waiter has an earlier deadline */
     struct polling polling;
     uint64_t answered_at;
@@ -169,6 +184,8 @@ uint64_t waiters_due(ph_agent* agent, uint64_t now);
 /* --- work.c: with the lock --- */
 /* Queues the agent's state for the function of ph_on_state(). */
 void observer_queue_state(ph_agent* agent);
+/* Publishes the state that was waiting for the notifier, if any. */
+void agent_publish_deferred_state(ph_agent* agent);
 /* Tells the threads that wait, and ph_fd(), whether there are messages. */
 void agent_note_messages(ph_agent* agent);
 /* Does what is due, sends, wakes the waiters, and notes when to do it again. */
@@ -180,6 +197,14 @@ void hurry_reports(ph_agent* agent);
 /* Reads the socket in a call that does not wait, unless another thread needs its datagrams. Returns
  * the time. agent_work() must follow. */
 uint64_t agent_read(ph_agent* agent);
+
+/* --- notifier.c --- */
+/* Returns a copy of the identity, which may be NULL, whose notices go through the notifier. */
+ph_identity notifier_open(ph_agent* agent, const ph_identity* identity);
+/* Delivers all pending notices. Called with the lock, which it releases during each callback. */
+void notifier_flush(ph_agent* agent);
+/* Flushes, and joins the thread. Called without the lock, once no thread uses the core. */
+void notifier_close(ph_agent* agent);
 
 /* --- send_queue.c: without the lock --- */
 /* Sends at once, or queues the message if it closely follows another one. */

@@ -64,6 +64,7 @@ static void* observe(void* argument) {
             continue;
         }
         const ph_event event = observer->event[observer->taken++ % STATES_MAX];
+        notifier_flush(agent);
         pthread_mutex_unlock(&agent->lock);
         observer->changed(observer->context, event.state, event.error);
         pthread_mutex_lock(&agent->lock);
@@ -102,11 +103,14 @@ ph_error observer_start(ph_agent* agent, ph_state_changed* changed, void* contex
 /* --- start and stop --- */
 
 static void agent_delete(ph_agent* agent) {
+    notifier_close(agent);
     assert(agent->waiters == NULL && agent->polling.reader == NULL && agent->polling.sleepers == 0);
     for (ph_message* message; (message = stored_take(&agent->taken)) != NULL;) {
         ph_free(message);
     }
-    transport_close_with_core(&agent->transport);
+    if (agent->core != NULL) {
+        transport_close_with_core(&agent->transport);
+    }
     wakeup_close(&agent->ready);
     free(agent->queue.bytes);
     pthread_mutex_destroy(&agent->lock);
@@ -123,21 +127,22 @@ ph_agent* agent_start(const char* routers,
     if (agent == NULL) {
         return NULL;
     }
-    if (!transport_open_with_core(&agent->transport, routers, options, identity, NULL, true)) {
+    pthread_mutex_init(&agent->lock, NULL);
+    pthread_mutex_init(&agent->taking, NULL);
+    pthread_mutex_init(&agent->queue_lock, NULL);
+    agent->ready = kClosedWakeup;
+    const ph_identity wrapped = notifier_open(agent, identity);
+    if (!transport_open_with_core(&agent->transport, routers, options, &wrapped, NULL, true)) {
         const int error = errno;
-        free(agent);
+        agent_delete(agent);
         errno = error;
         return NULL;
     }
     agent->core = agent->transport.core;
     agent->interruptible = interruptible;
-    agent->ready = kClosedWakeup;
     agent->alarm_at = agent->polling.due_at = agent->polling.flush_at = NEVER;
     agent->polling.spin = setting("POSTHASTE_SPIN_US", 0, SPIN_US);
     agent->polling.last_wait = SPIN_US;
-    pthread_mutex_init(&agent->lock, NULL);
-    pthread_mutex_init(&agent->taking, NULL);
-    pthread_mutex_init(&agent->queue_lock, NULL);
     const int error = start_thread(&agent->thread, serve, agent);
     if (error != 0) {
         agent_delete(agent);

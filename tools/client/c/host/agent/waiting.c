@@ -65,6 +65,9 @@ bool waiter_sleep(struct waiter* waiter) {
     }
     pthread_cleanup_pop(0);
     end_wait(waiter);
+    if (waiter->topic == FOR_ROUTER && waiter->error != PH_OK && waiter->error != PH_NO_ANSWER) {
+        notifier_flush(waiter->agent); /* the reason for a refusal arrives before the error */
+    }
     return uninterrupted;
 }
 

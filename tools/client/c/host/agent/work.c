@@ -28,18 +28,41 @@ void agent_note_messages(ph_agent* agent) {
     }
 }
 
+static void publish_state(ph_agent* agent, const ph_event* event) {
+    agent->state = event->state;
+    agent->cause = event->error;
+    atomic_store(&agent->ended, event->state >= PH_REFUSED);
+    waiters_wake(agent, FOR_MESSAGE);
+    waiters_wake(agent, FOR_ROOM);
+    waiters_wake(agent, FOR_CHANGE);
+    observer_queue_state(agent);
+}
+
+void agent_publish_deferred_state(ph_agent* agent) {
+    if (agent->notifier.has_deferred_state) {
+        agent->notifier.has_deferred_state = false;
+        publish_state(agent, &agent->notifier.deferred_state);
+    }
+}
+
+static void take_state(ph_agent* agent, const ph_event* event) {
+    struct notifier* const notifier = &agent->notifier;
+    agent_publish_deferred_state(agent); /* states keep their order */
+    if (event->state >= PH_REFUSED && notifier->has_thread &&
+        (notifier->queued != 0 || notifier->in_callback)) {
+        notifier->deferred_state = *event;
+        notifier->has_deferred_state = true;
+    } else {
+        publish_state(agent, event);
+    }
+}
+
 static void take_events(ph_agent* agent) {
     agent_note_messages(agent);
     for (struct queued queued; core_take_event(agent->core, &queued);) {
         const ph_event event = queued.event;
         if (event.kind == PH_STATE) {
-            agent->state = event.state;
-            agent->cause = event.error;
-            atomic_store(&agent->ended, event.state >= PH_REFUSED);
-            waiters_wake(agent, FOR_MESSAGE);
-            waiters_wake(agent, FOR_ROOM);
-            waiters_wake(agent, FOR_CHANGE);
-            observer_queue_state(agent);
+            take_state(agent, &event);
         } else {
             waiters_answer(agent, &event);
         }
