@@ -14,7 +14,7 @@ from testing.report import ROOT
 HEADERS = {"posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h"}
 VERSION, = re.findall(r"^  version: '(.+)',", (ROOT / "meson.build").read_text(), flags=re.M)
 CLIENT = {*HEADERS, f"libposthaste.so.{VERSION}", "posthaste.pc", "posthaste-link",
-          "posthaste-gate"}
+          "posthaste-gate", "posthaste-config.cmake", "posthaste-config-version.cmake"}
 LINKS = {"libposthaste.so", "libposthaste.so.1"}
 
 

@@ -113,6 +113,7 @@ def test_a_subproject_follows_meson_build(tmp_path: pathlib.Path) -> None:
     installed = json.loads((build / "meson-info/intro-installed.json").read_text())
     assert {pathlib.Path(path).name for path in installed.values()} == {
         "libposthaste.so", "libposthaste.so.1", f"libposthaste.so.{OTHER}", "posthaste.pc",
+        "posthaste-config.cmake", "posthaste-config-version.cmake",
         "posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h"}
     assert f"\nVersion: {OTHER}\n" in (build / "meson-private/posthaste.pc").read_text()
 

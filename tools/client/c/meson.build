@@ -83,3 +83,4 @@ import('pkgconfig').generate(
   version: meson.project_version(),
   description: 'Agents for the Posthaste message router',
 )
+subdir('cmake')
