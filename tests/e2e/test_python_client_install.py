@@ -7,6 +7,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import tarfile
 import zipfile
 
 import pytest
@@ -131,6 +132,35 @@ def test_pip_compiles_the_library_from_a_git_repository(venv, client, built, tmp
     assert compiled == by_meson
     assert "assert" not in output_of("nm", "--dynamic", "--undefined-only", library)
     assert "NODELETE" in output_of("readelf", "--dynamic", library)
+
+
+@pytest.mark.slow
+def test_build_makes_a_wheel_and_an_sdist_that_installs(venv, client, built, tmp_path):
+    run(sys.executable, "-m", "build", "--no-isolation", "--outdir", tmp_path, client,
+        POSTHASTE_LIBRARY=built)
+    shutil.rmtree(client.parents[1])
+    stem = f"posthaste-{VERSION}"
+    with tarfile.open(tmp_path / f"{stem}.tar.gz") as sdist, \
+            zipfile.ZipFile(next(tmp_path.glob(f"{stem}-*.whl"))) as wheel:
+        assert sdist.extractfile(f"{stem}/PKG-INFO").read() == \
+            wheel.read(f"{stem}.dist-info/METADATA")
+        assert {f"{stem}/{path.relative_to(CLIENT)}" for path in CLIENT.glob("c/**/*.*")
+                if path.suffix not in (".build", ".in", ".md")} <= set(sdist.getnames())
+    venv.install(tmp_path / f"{stem}.tar.gz", POSTHASTE_LIBRARY=built)
+    assert venv.library_in_use() == str(venv.site / "posthaste" / NAME)
+
+
+def test_the_sdist_is_reproducible(client, tmp_path):
+    def sdist_of(folder):
+        source = "import sys, wheel_builder; print(wheel_builder.build_sdist(sys.argv[1]))"
+        name = run(sys.executable, "-c", source, tmp_path, PYTHONPATH=folder).stdout.strip()
+        return (tmp_path / name).read_bytes()
+
+    os.utime(client / "LICENSE", (0, 0))
+    (client / "LICENSE").chmod(0o600)
+    sdist = sdist_of(client)
+    assert sdist == sdist_of(CLIENT)
+    assert sdist[4:8] == bytes(4), "the gzip header has a timestamp"
 
 
 def test_a_package_from_a_folder_has_its_library(venv, client, built):

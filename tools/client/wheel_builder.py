@@ -1,11 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes the wheel for pip (PEP 517, PEP 660, PEP 427), with Python's own library and a C compiler:
-pip then needs no package registry. To make a wheel by hand: python3 wheel_builder.py FOLDER"""
+"""Makes the wheel and the sdist (PEP 517, PEP 660, PEP 427), with Python's own library and a C
+compiler: pip then needs no package registry.
+
+To make a wheel by hand: python3 wheel_builder.py FOLDER"""
 from __future__ import annotations
 
 import base64
+import calendar
 import concurrent.futures
+import gzip
 import hashlib
+import io
 import os
 import pathlib
 import platform
@@ -15,6 +20,7 @@ import shutil
 import subprocess
 import sys
 import sysconfig
+import tarfile
 import tempfile
 import zipfile
 from typing import Any
@@ -24,8 +30,9 @@ from posthaste.version import VERSION
 
 HERE = pathlib.Path(__file__).resolve().parent
 SOURCES = ("posthaste/*.py", "posthaste/py.typed", "posthaste_client.py", "posthaste_commands.py")
+BUILD_SOURCES = ("LICENSE", "README.md", "pyproject.toml", "wheel_builder.py", "c/**/*.[ch]")
 VERSION_FILE = "posthaste/version.py"
-TIME = (2026, 1, 1, 0, 0, 0)  # so that equal sources make equal wheels
+TIME = (2026, 1, 1, 0, 0, 0)  # so that equal sources make equal archives
 
 # As in c/meson.build. Threads and the handlers for fork() may outlast dlclose(), hence nodelete.
 COMPILE_FLAGS = ["-std=c11", "-O3", "-DNDEBUG", "-D_GNU_SOURCE", f'-DPOSTHASTE_VERSION="{VERSION}"',
@@ -101,12 +108,45 @@ def read_table(name: str) -> dict[str, str]:
     return dict(re.findall(r'^([\w-]+) = (?:\{ text = )?"([^"]*)"', table, flags=re.M))
 
 
+def read_sources(*patterns: str) -> dict[str, bytes]:
+    """The matching files, with a version file that does not depend on the checkout."""
+    files = {path.relative_to(HERE).as_posix(): path.read_bytes()
+             for pattern in patterns for path in sorted(HERE.glob(pattern))}
+    files[VERSION_FILE] = f'VERSION = "{VERSION}"\n'.encode()
+    return files
+
+
+def archive_stem() -> str:
+    return f"{read_table('project')['name']}-{VERSION}"
+
+
+def metadata() -> bytes:
+    """The wheel's METADATA and the sdist's PKG-INFO, which requires at least format 2.2."""
+    project = read_table("project")
+    return (f"Metadata-Version: 2.2\nName: {project['name']}\nVersion: {VERSION}\n"
+            f"Summary: {project['description']}\nLicense: {project['license']}\n"
+            "Classifier: Typing :: Typed\n"
+            f"Requires-Python: {project['requires-python']}\n").encode()
+
+
+def build_sdist(folder: str, config_settings: Any = None) -> str:
+    """Writes the source distribution into a folder, and returns its name."""
+    files = {**read_sources(*SOURCES, *BUILD_SOURCES), "PKG-INFO": metadata()}
+    stem = archive_stem()
+    sdist = pathlib.Path(folder, f"{stem}.tar.gz")
+    os.makedirs(folder, exist_ok=True)
+    with gzip.GzipFile(sdist, "wb", mtime=0) as compressed, \
+            tarfile.TarFile(fileobj=compressed, mode="w", format=tarfile.PAX_FORMAT) as archive:
+        for name, data in sorted(files.items()):
+            member = tarfile.TarInfo(f"{stem}/{name}")
+            member.size, member.mtime = len(data), calendar.timegm(TIME)
+            archive.addfile(member, io.BytesIO(data))
+    return sdist.name
+
+
 def build_wheel(folder: str, config_settings: Any = None, metadata_directory: Any = None) -> str:
     """Writes the wheel into a folder, and returns its name."""
-    files = {path.relative_to(HERE).as_posix(): path.read_bytes()
-             for pattern in SOURCES for path in sorted(HERE.glob(pattern))}
-    files[VERSION_FILE] = f'VERSION = "{VERSION}"\n'.encode()
-    return write_wheel(folder, files, library_in("posthaste"))
+    return write_wheel(folder, read_sources(*SOURCES), library_in("posthaste"))
 
 
 def build_editable(folder: str, config_settings: Any = None, metadata_directory: Any = None) -> str:
@@ -119,14 +159,10 @@ def build_editable(folder: str, config_settings: Any = None, metadata_directory:
 def write_wheel(folder: str, files: dict[str, bytes], compiled: dict[str, bytes]) -> str:
     files.update(compiled)
     tag = f"py3-none-{PLATFORM if compiled else 'any'}"  # ctypes needs no certain Python
-    project = read_table("project")
-    stem = f"{project['name']}-{VERSION}"
+    stem = archive_stem()
     scripts = "".join(f"{name} = {to}\n" for name, to in read_table("project.scripts").items())
-    metadata = (f"Metadata-Version: 2.1\nName: {project['name']}\nVersion: {VERSION}\n"
-                f"Summary: {project['description']}\nLicense: {project['license']}\n"
-                f"Classifier: Typing :: Typed\nRequires-Python: {project['requires-python']}\n")
     files[f"{stem}.dist-info/LICENSE"] = (HERE / "LICENSE").read_bytes()
-    files[f"{stem}.dist-info/METADATA"] = metadata.encode()
+    files[f"{stem}.dist-info/METADATA"] = metadata()
     files[f"{stem}.dist-info/WHEEL"] = (
         "Wheel-Version: 1.0\nGenerator: posthaste\n"
         f"Root-Is-Purelib: {str(not compiled).lower()}\nTag: {tag}\n").encode()
