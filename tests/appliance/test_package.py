@@ -56,8 +56,8 @@ def empty_debian(lab: Laboratory, packages: pathlib.Path) -> pathlib.Path:
 
 @pytest.fixture(name="later", scope="module")
 def later_packages(lab: Laboratory) -> pathlib.Path:
-    run(ROOT / "tools/package", "--build", lab.build, "--version", "99", "--output",
-        lab.folder / "later")
+    run(ROOT / "tools/package", "--build", lab.build, "--version", "99", "--debian-only",
+        "--output", lab.folder / "later")
     return lab.folder / "later"
 
 
@@ -202,6 +202,18 @@ def test_all_that_is_installed_has_one_version(debian: Container) -> None:
     libraries = debian.root / "usr/lib/x86_64-linux-gnu"
     assert (libraries / "libposthaste.so.1").readlink().name == f"libposthaste.so.{RELEASE}"
     assert f"\nVersion: {RELEASE}\n" in (libraries / "pkgconfig/posthaste.pc").read_text()
+    for name in "posthaste-config.cmake", "posthaste-config-version.cmake":
+        assert RELEASE in (libraries / "cmake/posthaste" / name).read_text()
+
+
+@pytest.mark.parametrize("suffix", ["-py3-none-linux_x86_64.whl", ".tar.gz", ".tgz"])
+def test_the_client_packages_are_written(packages: pathlib.Path, suffix: str) -> None:
+    if suffix == ".tgz":
+        try:
+            npm.packages(ROOT / "tools/client/javascript")
+        except npm.MissingProgram as missing:
+            pytest.skip(str(missing))
+    assert (packages / f"posthaste-{RELEASE}{suffix}").is_file()
 
 
 def test_the_python_package_has_its_own_library(debian: Container) -> None:

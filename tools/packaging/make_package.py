@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Makes the Debian packages: the router, posthastectl, posthaste-gate, posthaste-link, the clients
-and the Wireshark dissector."""
+and the Wireshark dissector. Also makes the Python wheel and sdist, and the npm tarball. The tarball
+is skipped, with a message, if it cannot be built, for example without Node.js or clang."""
 from __future__ import annotations
 
 import argparse
@@ -19,9 +20,12 @@ from build_steps import HERE, ROOT, Failed, exit_status, run, step
 from debian_system import machine_suite
 
 OUTPUT = ROOT / "build-packages"
-RELEASE: str = runpy.run_path(str(ROOT / "tools/client/posthaste/version.py"))["VERSION"]
+RELEASE_BUILD = ROOT / "build-release"
+CLIENT = ROOT / "tools/client"
+RELEASE: str = runpy.run_path(str(CLIENT / "posthaste/version.py"))["VERSION"]
+LIBRARY = f"tools/client/c/libposthaste.so.{RELEASE}"
 TARGETS = ("controlplane/posthaste", "tools/posthastectl", "tools/gate/posthaste-gate",
-           "tools/link/posthaste-link", f"tools/client/c/libposthaste.so.{RELEASE}")
+           "tools/link/posthaste-link", LIBRARY)
 
 
 def source_time() -> int:
@@ -65,7 +69,7 @@ def make_packages(output: pathlib.Path, build: pathlib.Path | None = None,
     if version is not None:
         run("dpkg", "--validate-version", "--", version)
     if build is None:
-        build = ROOT / "build-release"
+        build = RELEASE_BUILD
         with step("compiling a release (some minutes)"):
             run(ROOT / "tools/build_release", *TARGETS)
     for target in TARGETS:
@@ -79,16 +83,50 @@ def make_packages(output: pathlib.Path, build: pathlib.Path | None = None,
         (tree / "programs").symlink_to(build.resolve())
         run("dpkg-buildpackage", "--build=binary", "--no-sign", "--no-pre-clean", cwd=tree,
             env={**os.environ, "DEB_BUILD_OPTIONS": "noautodbgsym", "PATH": "/usr/bin:/bin"})
-        made = sorted(tree.parent.glob("*.deb"))
-        for package in made:
-            set_aside(output, package.name.split("_")[0])
-            shutil.copy(package, output)
-    return [output / package.name for package in made]
+        return [collect(tree.parent, package.name.split("_")[0] + "_*.deb", output)
+                for package in sorted(tree.parent.glob("*.deb"))]
 
 
-def set_aside(output: pathlib.Path, name: str) -> None:
-    """Moves earlier versions of a package away, so that NAME_*.deb names one file."""
-    for earlier in output.glob(f"{name}_*.deb"):
+def make_python_packages(output: pathlib.Path, build: pathlib.Path) -> list[pathlib.Path]:
+    """The wheel, which contains the library of `build`, and the sdist."""
+    with step("making the Python packages"), tempfile.TemporaryDirectory() as scratch:
+        for hook in "build_wheel", "build_sdist":
+            run(sys.executable, "-Bc", f"import wheel_builder; wheel_builder.{hook}({scratch!r})",
+                cwd=CLIENT, env={**os.environ, "POSTHASTE_LIBRARY": str(build.resolve() / LIBRARY)})
+        return [collect(pathlib.Path(scratch), pattern, output)
+                for pattern in ("posthaste-*.whl", "posthaste-*.tar.gz")]
+
+
+def make_npm_package(output: pathlib.Path) -> list[pathlib.Path]:
+    """Returns no file if the build fails: a router's packages must not depend on the JavaScript
+    toolchain, or on access to the npm registry."""
+    pattern = "posthaste-*.tgz"
+    try:
+        if not shutil.which("npm"):
+            raise Failed("npm is missing")
+        with step("making the npm package"), tempfile.TemporaryDirectory() as scratch:
+            # The package is built by a script, which the user's npm settings may disable.
+            run("npm", "pack", "--ignore-scripts=false", "--pack-destination", scratch,
+                cwd=CLIENT / "javascript")
+            return [collect(pathlib.Path(scratch), pattern, output)]
+    except Failed as cause:
+        set_aside(output, pattern)
+        print(f"package: skipped the npm tarball: {cause}\n"
+              "package: it needs the npm registry and the tools of tools/bootstrap --test",
+              file=sys.stderr)
+        return []
+
+
+def collect(folder: pathlib.Path, pattern: str, output: pathlib.Path) -> pathlib.Path:
+    """Copies the only matching package from `folder` to `output`, and returns its new path."""
+    package, = folder.glob(pattern)
+    set_aside(output, pattern)
+    return pathlib.Path(shutil.copy(package, output))
+
+
+def set_aside(output: pathlib.Path, pattern: str) -> None:
+    """Moves earlier versions of a package away, so that its pattern matches one file."""
+    for earlier in output.glob(pattern):
         (output / "earlier").mkdir(exist_ok=True)
         earlier.replace(output / "earlier" / earlier.name)
 
@@ -100,12 +138,18 @@ def main() -> None:
                         help="for the packages (build-packages); those that are there already "
                         "move to its subfolder 'earlier'")
     parser.add_argument("--build", type=pathlib.Path, metavar="FOLDER",
-                        help="take the programs of this build folder, and compile nothing")
+                        help="take the programs of this build folder, instead of compiling them")
     parser.add_argument("--version",
-                        help="of the packages (the release, the last commit's time, the commit, "
-                        "the release of Debian)")
+                        help="of the Debian packages (the release, the last commit's time, the "
+                        "commit, the release of Debian)")
+    parser.add_argument("--debian-only", action="store_true",
+                        help="do not make the Python and npm packages")
     options = parser.parse_args()
-    for package in make_packages(options.output, options.build, options.version):
+    packages = make_packages(options.output, options.build, options.version)
+    if not options.debian_only:
+        packages += make_python_packages(options.output, options.build or RELEASE_BUILD)
+        packages += make_npm_package(options.output)
+    for package in packages:
         print(package)
 
 
