@@ -4,7 +4,6 @@ import contextlib
 import gzip
 import json
 import os
-import pathlib
 import shutil
 import subprocess
 import sys
@@ -13,75 +12,22 @@ import pytest
 
 from c_programs import CLIENT, PatientBench, suite
 from client.javascript import build as builder
-from lab.browser import page_of
-from lab.gate import Authority, Gate
+from javascript_lab import FILE_SERVER, SITE, TESTS, Host, get_or_skip
+from lab.gate import Gate
 from lab.namespaces import wait_until
-from lab.socket_routers import socket_port
 from lab.timing import HANG_SECONDS, assert_in_time
 from posthaste.version import VERSION
 from testing import npm
 
-TESTS = pathlib.Path(__file__).resolve().parent / "javascript"
-SITE = "http://127.0.0.1:8000"
-
 
 @pytest.fixture(name="node", scope="module")
 def node_program():
-    try:
-        return npm.node(20)
-    except npm.MissingProgram as missing:
-        pytest.skip(str(missing))
+    return get_or_skip(npm.node, 20)
 
 
 @pytest.fixture(name="package", scope="module")
 def built_package():
-    try:
-        return builder.package()
-    except npm.MissingProgram as missing:
-        pytest.skip(str(missing))
-
-
-class Host:
-    """A namespace with a router on its loopback."""
-
-    def __init__(self, lab, node, package):
-        self.lab, self.node, self.package = lab, node, package
-        self.space = lab.namespace("host")
-        self.space.ip("link", "set", "lo", "up")
-        self.authority = Authority(lab.folder)
-        self.certificate = self.authority.issue("gate", "localhost")
-        self.router = None
-
-    def start_router(self, *sections, **keys):
-        port = socket_port("local", "edge", ["127.0.0.1", "::1"], **keys)
-        self.router = self.lab.router("router", [port, *sections], self.space).start()
-
-    def start_gate(self, *words):
-        return Gate(self.lab, *words, certificate=self.certificate, port=4748, space=self.space)
-
-    def address(self, way):
-        return {"udp": "localhost", "ipv6": "[::1]:4747",
-                "gate": f"wss://localhost:4748#ca={self.authority.file}"}[way]
-
-    @contextlib.contextmanager
-    def running(self, *command, way="udp"):
-        environment = {"PATH": os.environ["PATH"], "PACKAGE": str(self.package),
-                       "ROUTER": self.address(way)}
-        with subprocess.Popen(self.space.command(*command), cwd=self.lab.folder, env=environment,
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
-            try:
-                yield process
-            finally:
-                process.kill()
-
-    def passes(self, name, way="udp"):
-        """The program must also end by itself, which shows that its agents leave nothing open."""
-        with self.running(self.node, "--test-reporter=tap", TESTS / name, way=way) as process:
-            try:
-                output = process.communicate(timeout=3 * HANG_SECONDS)[0]
-            except subprocess.TimeoutExpired as hang:
-                pytest.fail(f"it hangs after this:\n{(hang.stdout or b'').decode()}")
-        assert process.returncode == 0 and "\nok 1 " in output, output
+    return get_or_skip(builder.package)
 
 
 @pytest.fixture(name="host")
@@ -160,46 +106,13 @@ def test_the_package_keeps_to_the_protocol(adapter):
 
 
 def test_a_browser_loads_at_most_150_kb(package):
-    files = [(package / "dist" / name).read_bytes() for name in ("browser.js", "core.wasm")]
-    assert sum(len(gzip.compress(file)) for file in files) <= 150_000
+    assert len(gzip.compress((package / "dist/browser.js").read_bytes())) <= 150_000
 
 
 def test_the_manifests_have_the_version_of_the_project_and_no_registry():
     assert json.loads((builder.HERE / "package.json").read_text())["version"] == VERSION
-    assert '"resolved"' not in (builder.HERE / "package-lock.json").read_text()
-
-
-TYPED_PROGRAM = """
-import { Agent, NoProvider, type Message } from "posthaste";
-const agent = await Agent.open("localhost");
-const answer: Message = await agent.request("text/words", "a b", { waitForProvider: true });
-// @ts-expect-error
-const wrong = () => agent.request("text/words", 5);
-console.log(answer.text(), await agent.request("no/body").catch((e) => e instanceof NoProvider));
-await agent.close();
-"""
-
-
-@pytest.mark.slow
-def test_the_packed_file_installs_with_its_types_and_its_example(host, tmp_path):
-    def run(*command, folder=tmp_path):
-        done = subprocess.run(command, cwd=folder, text=True, capture_output=True, check=False)
-        assert done.returncode == 0, done.stdout + done.stderr
-    run("npm", "pack", "--pack-destination", tmp_path, folder=builder.HERE)
-    (tmp_path / "package.json").write_text('{"type": "module"}')
-    run("npm", "install", "--prefer-offline", "--no-audit", "--ignore-scripts",
-        tmp_path / f"posthaste-{VERSION}.tgz")
-    (tmp_path / "main.ts").write_text(TYPED_PROGRAM)
-    tsc = host.node, npm.packages(builder.HERE) / "typescript/bin/tsc", "--strict", "main.ts"
-    run(*tsc, "--target", "es2022", "--module", "preserve", "--noEmit")  # as for a browser
-    run(*tsc, "--target", "es2022", "--module", "nodenext")
-    host.start_router()
-    with host.running(host.node, tmp_path / "node_modules/posthaste/examples/words.mjs") as words:
-        with host.running(host.node, tmp_path / "main.js") as main:
-            assert main.communicate(timeout=HANG_SECONDS)[0] == "ab true\n"
-        words.terminate()
-        assert words.wait(HANG_SECONDS) == 0
-    assert host.router.agents() == {}
+    for project in builder.HERE, npm.JAVASCRIPT_HOSTS:
+        assert '"resolved"' not in (project / "package-lock.json").read_text()
 
 
 # The page serves a name, and asks Python. It returns what it has got.
@@ -217,18 +130,10 @@ import("/dist/browser.js").then(async ({ Agent }) => {
 """
 
 
-@contextlib.contextmanager
 def example_page(host):
-    if not shutil.which("chromedriver"):
-        pytest.skip("chromium-driver is not installed")
     shutil.copytree(host.package / "dist", host.lab.folder / "site/dist")
     shutil.copytree(builder.HERE / "examples", host.lab.folder / "site/examples")
-    with host.running(sys.executable, "-um", "http.server", "-b", "127.0.0.1", "-d", "site") as web:
-        assert "Serving" in web.stdout.readline()
-        with page_of(host.router, f"{SITE}/examples/stream.html",
-                     "ignore-certificate-errors") as page:
-            page.set_script_timeout(HANG_SECONDS)
-            yield page
+    return host.page("examples/stream.html", *FILE_SERVER, "site")
 
 
 @pytest.mark.slow

@@ -94,6 +94,7 @@ def run_pytest(report: Report, what: str, log: str, arguments: Sequence[str], *,
     if "--net" in prefix:  # no download works in there; the tests report one that fails here
         with contextlib.suppress(npm.MissingProgram, npm.InstallFailure):
             npm.packages(ROOT / "tools/client/javascript")
+            npm.packages(npm.JAVASCRIPT_HOSTS)
     # sudo drops the environment, and root has another cache of earlier releases.
     variables = {**PYTHON_VARIABLES, "POSTHASTE_BUILD": str(build),
                  "XDG_CACHE_HOME": str(earlier_release.cache_home())}
