@@ -431,6 +431,9 @@ class Tree:
         if not path.endswith((".cpp", ".c")):
             return
         folder, name = path.rsplit("/", 1)
+        cmake = f"{folder}/CMakeLists.txt"
+        if cmake in self.files and name in re.split(r"[\s()]", self.text(cmake)):
+            return
         for build in self.builds:
             base = build[: -len("meson.build")]
             if path.startswith(base):

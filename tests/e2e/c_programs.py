@@ -36,6 +36,22 @@ def output_of(*command):
     return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=60).stdout
 
 
+def install(build, folder):
+    """Runs `meson install` into a folder other than the configured one. Returns the prefix."""
+    output_of("meson", "install", "-C", build, "--no-rebuild", "--destdir", folder)
+    header, = folder.rglob("include/posthaste.h")
+    return header.parents[1]
+
+
+def build_hosts(prefix, folder):
+    """Builds the programs of c_hosts/ with CMake and an installed library."""
+    with TURNS.compiling():
+        subprocess.run(["cmake", "-GNinja", "-S", SOURCES.with_name("c_hosts"), "-B", folder,
+                        f"-DCMAKE_PREFIX_PATH={prefix}"], check=True)
+        subprocess.run(["cmake", "--build", folder, "-j1"], check=True)
+    return folder
+
+
 def program_of(name, build):
     return build.resolve() / f"tests/e2e/c_client/c-client-{name}"
 

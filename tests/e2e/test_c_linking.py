@@ -10,7 +10,8 @@ import pytest
 
 import releases
 from c_programs import (
-    CLIENT, SOURCES, MockRouter, compile_c, linked_with, output_of, run_scenario, suite)
+    CLIENT, SOURCES, MockRouter, build_hosts, compile_c, install, linked_with, output_of,
+    run_scenario, suite)
 from testing.builds import WARNINGS_ARE_ERRORS
 from testing.jobs import COMPILE_JOBS
 from testing.turns import TURNS
@@ -117,6 +118,8 @@ def test_a_project_links_the_static_subproject_without_other_packages(tmp_path):
     check_static_library(build / "subprojects/posthaste/tools/client/c/libposthaste.a")
     assert "posthaste" not in output_of("readelf", "-d", build / "program")
     output_of(build / "program")
+    hosts = build_hosts(install(build, tmp_path / "installed"), tmp_path / "hosts")
+    assert "ph_receive" in names(hosts / "epoll")
 
 
 def test_the_shared_library_needs_only_the_c_library(library):
