@@ -109,7 +109,7 @@ def test_a_child_of_a_handler_takes_its_signals_alone(hosts: TwoHosts, blocking:
 @pytest.mark.slow
 def test_run_gives_the_program_its_signal_handlers_back(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", """
-        signal.signal(signal.SIGINT, print)
+        signal.signal(signal.SIGINT, own := lambda *_: say('own'))
         agent = posthaste.blocking.Agent(ROUTER)
         agent.serve("end", lambda _: signal.raise_signal(signal.SIGINT))
         def ask():
@@ -118,8 +118,8 @@ def test_run_gives_the_program_its_signal_handlers_back(hosts: TwoHosts) -> None
                     pass
         threading.Thread(target=ask).start()
         agent.run()
-        say(signal.getsignal(signal.SIGINT) is print)
-        """).lines() == ["True"]
+        say(signal.getsignal(signal.SIGINT) is own)
+        """).lines() == ["own", "True"]
 
 
 def receiver_and_sender(hosts: TwoHosts, source: str) -> tuple[Provider, Program]:
