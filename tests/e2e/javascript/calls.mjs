@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The methods of an agent, by UDP or through a gate.
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { spawnSync } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
 import { test } from "node:test";
 
@@ -250,4 +252,64 @@ test("a second agent with the same key takes the id", async (t) => {
   await assert.rejects(first.receive(), { name: "Closed", message: /is taken/ });
   const { id } = await open(t);
   await assert.rejects(open(t, { id }), posthaste.IdInUse);
+});
+
+test("a message that is published after serve() reaches the subscriber", async (t) => {
+  const name = `${newName()}/topic`, publisher = await open(t);
+  for (const offer of [name, name, `${name}*`]) {
+    const subscriber = await open(t), received = event();
+    await subscriber.serve(offer, received.resolve, PATIENT);
+    await publisher.send(name, "", { toAll: true });
+    assert.equal((await received).capability, name);
+  }
+});
+
+test("a refused offer and a missing provider are named", async (t) => {
+  const agent = await open(t);
+  await Promise.all(Array.from({ length: 64 }, () => agent.serve(newName(), echo, PATIENT)));
+  await assert.rejects(agent.serve("one/more", echo, PATIENT), /\(for one\/more\)$/);
+  await assert.rejects(agent.request("no/body", "", PATIENT), /\(for no\/body\)$/);
+});
+
+test("ordered handlers overlap only across conversations", async (t) => {
+  const ended = [], other = event(), options = { ...PATIENT, conversation: "one" };
+  const { name, caller } = await pair(t, async (message) => {
+    if (message.text() === "0") await other;
+    ended.push(message.text());
+    if (message.text() === "other") other.resolve();
+  }, { ordered: true });
+  for (const text of "012") await caller.send(name, text, { ...options, acknowledge: true });
+  await caller.request(name, "other", PATIENT);
+  await caller.request(name, "3", options);
+  assert.deepEqual(ended, ["other", ..."0123"]);
+});
+
+test("a handler runs in a copy of the context of open()", async (t) => {
+  const user = new AsyncLocalStorage();
+  t.after(() => user.disable());
+  const { name, caller } = await user.run("opener", pair, t, () => {
+    const seen = user.getStore();
+    user.enterWith("another request");
+    return seen;
+  });
+  const answers = await Promise.all(
+    Array.from({ length: 200 }, () => caller.request(name, "", PATIENT)));
+  assert.deepEqual(new Set(answers.map((answer) => answer.text())), new Set(["opener"]));
+});
+
+test("close() and process.exit() report what they drop", async (t) => {
+  const begun = event();
+  const { name, caller, provider } = await pair(t, (message) => {
+    begun.resolve();
+    return aborted(message.signal);
+  });
+  await caller.send(name, "", { ...PATIENT, acknowledge: true });
+  await begun;
+  await provider.close();
+  assert.deepEqual(provider.warnings, ["cancelled the handlers of 1 accepted messages"]);
+  const { stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", `
+    const { Agent } = await import(process.env.PACKAGE + "/dist/node.js");
+    await (await Agent.open(process.env.ROUTER)).post("no/body", "");
+    process.exit();`], { encoding: "utf8" });
+  assert.match(stderr, /exiting without close\(\): 1 pending calls/);
 });

@@ -3,7 +3,9 @@
 import { bytesOf, callOf, milliseconds, ROUTER_MS, strategyOf } from "./arguments.js";
 import type { Connection, Done, Result } from "./connection.js";
 import { decoder, EMPTY, idText, Kind, Verb, type Call } from "./core.js";
-import { Closed, Code, Gone, NoAnswer, RateLimited, type PosthasteError } from "./errors.js";
+import {
+  Closed, Code, concerning, Gone, NoAnswer, RateLimited, type PosthasteError,
+} from "./errors.js";
 import type { Message } from "./message.js";
 import type { Session } from "./session.js";
 import type {
@@ -14,11 +16,10 @@ import type {
 const PROVIDER_BYTES = 256; // of a ph_provider
 const PROVIDER_STATES = [undefined, "running", "draining"] as const;
 
-/** Adds the destination and the time to the text of a timeout. */
+/** Adds the destination to the text of an error, and the time to that of a timeout. */
 function explained<T extends Result>(result: T, to: string, timeout: number | undefined): T {
-  if (result instanceof NoAnswer && !(result instanceof Gone)) {
-    result.message = `no answer from ${to} in ${timeout} ms: ${result.message}`;
-  }
+  if (!(result instanceof NoAnswer) || result instanceof Gone) return concerning(result, to);
+  result.message = `no answer from ${to} in ${timeout} ms: ${result.message}`;
   return result;
 }
 
@@ -124,7 +125,7 @@ export class AgentBase {
           wake();
         });
       }, { signal: options.signal });
-      if (failure instanceof Error) throw failure;
+      if (failure instanceof Error) throw concerning(failure, capability);
       for (let event; (event = core.nextResult(ticket)).kind === Kind.Answer;) {
         const provider = idText(event.key), result = connection.resultOf(event);
         if (result) results.set(provider, explained(result, provider, call.timeout));
@@ -211,7 +212,8 @@ export class AgentBase {
   // --- offers and queries ---
 
   /**
-   * Has `handler` take the messages to a capability, and resolves when the router knows.
+   * Has `handler` take the messages to a capability, and resolves when the router has applied the
+   * offer. Other routers of a cluster learn of it later. Rejects with Refused.
    * `capability` may be NAME@PRIORITY*WEIGHT, a pattern such as "tool/*", or the agent's id.
    * After NoAnswer the change is still made when a router answers.
    */
@@ -229,9 +231,11 @@ export class AgentBase {
     return capability === this.id ? "" : this.#connection.core.offerName(capability);
   }
 
-  async #query(verb: Verb, target: Uint8Array, options: WaitOptions): Promise<Uint8Array> {
+  async #query(verb: Verb, subject: string, target: Uint8Array, options: WaitOptions):
+    Promise<Uint8Array> {
     const call = { timeout: milliseconds(options.timeout, ROUTER_MS) };
-    const answer = await this.#ask(verb, "the router", target, EMPTY, call, options.signal);
+    const answer = await this.#ask(
+      verb, `the router's lookup of ${subject}`, target, EMPTY, call, options.signal);
     return answer?.data ?? EMPTY;
   }
 
@@ -242,7 +246,7 @@ export class AgentBase {
   async providers(capability: string, options: WaitOptions & { unavailable?: boolean } = {}):
     Promise<Provider[]> {
     const list = await this.#query(options.unavailable ? Verb.AllProviders : Verb.Providers,
-      this.#connection.core.address(capability, -1, "capability"), options);
+      capability, this.#connection.core.address(capability, -1, "capability"), options);
     return Array.from({ length: list.length / PROVIDER_BYTES }, (_, index) => {
       const bytes = list.subarray(index * PROVIDER_BYTES, (index + 1) * PROVIDER_BYTES);
       const view = new DataView(bytes.buffer, bytes.byteOffset);
@@ -260,7 +264,7 @@ export class AgentBase {
   /** The tenant of an agent, as the router knows it now. No sender can influence this. */
   async tenantOf(agent: string, options: WaitOptions = {}): Promise<string | undefined> {
     const id = this.#connection.core.address(agent, 0, "id");
-    return decoder.decode(await this.#query(Verb.Tenant, id, options)) || undefined;
+    return decoder.decode(await this.#query(Verb.Tenant, agent, id, options)) || undefined;
   }
 
   // --- the end ---

@@ -79,11 +79,17 @@ export class Connection {
     if (ticket >= 0n) return ticket;
     const error: Code = -Number(ticket);
     if (error === Code.Pending || error === Code.RateLimited) return ticket;
-    if (error === Code.Invalid) throw new TypeError(TRACEPARENT_FORM); // all else was checked
+    const cause = this.core.textAt(this.core.exports.ph_error_text(error));
+    if (error === Code.Invalid) throw new TypeError(call.texts?.[0] ? TRACEPARENT_FORM : cause);
     if (error === Code.TooLarge) {
       throw new TooLarge(error, "too long for one message; a long answer needs stream()");
     }
-    throw error === Code.NoMemory ? errorOf(error, "") : this.closedError(false);
+    throw error === Code.Closed ? this.closedError(false) : new PosthasteError(cause);
+  }
+
+  /** Requests and acknowledged messages that have not ended. */
+  get pendingCalls(): number {
+    return this.#waiting.size;
   }
 
   /** Waits no longer for a call, and tells its providers so. */

@@ -135,6 +135,14 @@ export function errorOf(error: Code, text: string, detail: Detail = {}): Posthas
   }
 }
 
+/** @internal Adds the capability or agent to the text. That of Failed is the handler's. */
+export function concerning<T>(error: T, subject: string): T {
+  if (error instanceof PosthasteError && !(error instanceof Failed || error instanceof Closed)) {
+    error.message += ` (for ${subject})`;
+  }
+  return error;
+}
+
 /** @internal */
 export const textOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);

@@ -4,9 +4,10 @@ import { milliseconds, ROUTER_MS } from "./arguments.js";
 import type { Connection } from "./connection.js";
 import { cText, EMPTY, Flag, Verb, type CoreEvent } from "./core.js";
 import {
-  Closed, Failed, NoAnswer, RateLimited, Refused, type PosthasteError,
+  Closed, concerning, Failed, NoAnswer, RateLimited, Refused, type PosthasteError,
 } from "./errors.js";
 import type { Message } from "./message.js";
+import type { Platform } from "./platform.js";
 import type { Answer, Data, Handler, WaitOptions } from "./types.js";
 
 const WITHDRAWN_MAX = 256;
@@ -15,6 +16,7 @@ interface Change {
   /** Of the event that answers it. */
   number: bigint;
   isOffer: boolean;
+  text: string;
   done: (error: PosthasteError | undefined) => void;
 }
 
@@ -45,10 +47,14 @@ export class Handlers {
   /** For messages that are still on their way. */
   readonly #withdrawn = new Map<string, Handler>();
   #changes: Change[] = [];
+  /** With `ordered`: by conversation whose handler runs, the messages behind it. */
+  readonly #queued = new Map<string, [Message, Handler][]>();
 
   constructor(
     private readonly connection: Connection,
     private readonly warn: (text: string, cause: unknown) => void,
+    private readonly inContext: Platform["inContext"],
+    private readonly isOrdered: boolean,
   ) {}
 
   // --- offers ---
@@ -80,7 +86,7 @@ export class Handlers {
     const number = this.connection.call(verb, cText(text));
     if (number === 0n) return;
     let failure: PosthasteError | undefined, wake = () => {};
-    this.#changes.push({ number, isOffer: verb === Verb.Offer, done: (error) => {
+    this.#changes.push({ number, isOffer: verb === Verb.Offer, text, done: (error) => {
       if ((failure = error) && !(error instanceof Closed)) refused?.();
       wake();
     } });
@@ -95,7 +101,9 @@ export class Handlers {
     const answered = this.#changes.filter((change) => change.number <= ticket);
     this.#changes = this.#changes.slice(answered.length);
     const cause = error ? this.connection.refusalOf(error, extra?.code) : undefined;
-    const isForOffers = !(cause instanceof Closed) && answered.some((change) => change.isOffer);
+    const offers = answered.filter((change) => change.isOffer).map((change) => change.text);
+    const isForOffers = !(cause instanceof Closed) && offers.length !== 0;
+    if (isForOffers) concerning(cause, offers.join(", "));
     answered.forEach((change) => change.done(isForOffers && !change.isOffer ? undefined : cause));
   }
 
@@ -114,16 +122,52 @@ export class Handlers {
   // --- handlers ---
 
   handle(message: Message, handler: Handler): void {
-    if (message.cancelled) return;
+    if (!this.isOrdered) return void this.#start(message, handler);
+    const conversation = `${message.source} ${message.conversation}`;
+    const queue = this.#queued.get(conversation);
+    message.hold(true);
+    if (queue) queue.push([message, handler]);
+    else void this.#handleInOrder(conversation, [[message, handler]]);
+  }
+
+  async #handleInOrder(conversation: string, queue: [Message, Handler][]): Promise<void> {
+    this.#queued.set(conversation, queue);
+    for (let next; !this.connection.hasEnded && (next = queue.shift());) {
+      next[0].hold(false);
+      const running = this.#start(...next);
+      if (running) await running;
+    }
+    this.#queued.delete(conversation);
+    this.connection.plan();
+  }
+
+  get isIdle(): boolean {
+    return this.running.size === 0 && this.#queued.size === 0;
+  }
+
+  /** Removes the messages that wait for their conversations. */
+  takeQueued(): Message[] {
+    return [...this.#queued.values()].flatMap((queue) => queue.splice(0)).map(([each]) => each);
+  }
+
+  /** Returns a promise if the handler has not finished yet. */
+  #start(message: Message, handler: Handler): Promise<void> | undefined {
+    return this.inContext ? this.inContext(() => this.#run(message, handler)) :
+      this.#run(message, handler);
+  }
+
+  #run(message: Message, handler: Handler): Promise<void> | undefined {
+    if (message.cancelled) return undefined;
     try {
       this.running.add(message); // the handler may close the agent
       const answer = handler(message);
-      if (!isWhole(answer)) return void this.#finish(message, answer);
+      if (!isWhole(answer)) return this.#finish(message, answer);
       settle(message, answer);
     } catch (error) {
       this.#failed(message, error);
     }
     this.running.delete(message);
+    return undefined;
   }
 
   async #finish(message: Message, begun: Answer | Promise<Answer>): Promise<void> {

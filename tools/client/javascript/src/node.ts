@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The package for Node.js.
+import { AsyncResource } from "node:async_hooks";
 import { gunzipSync } from "node:zlib";
 
 import { AgentBase } from "./agent.js";
@@ -32,10 +33,29 @@ export interface NodeOptions extends OpenOptions {
   tls?: TlsOptions;
 }
 
+function contextOfCaller() {
+  const opening = new AsyncResource("posthaste");
+  const copy = () => new AsyncResource("posthaste");
+  return <T>(handler: () => T): T => opening.runInAsyncScope(copy).runInAsyncScope(handler);
+}
+
+const exitTasks = new Set<() => void>();
+const runExitTasks = () => exitTasks.forEach((task) => task());
+
+/** All agents share one listener, since Node.js warns of more than ten. */
+function atExit(task: () => void): () => void {
+  if (exitTasks.add(task).size === 1) process.on("exit", runExitTasks);
+  return () => {
+    if (exitTasks.delete(task) && exitTasks.size === 0) process.off("exit", runExitTasks);
+  };
+}
+
 const platformOf = (tls: TlsOptions): Platform => ({
   decompress: async (base64) => gunzipSync(Buffer.from(base64, "base64")),
   cryptography,
   udp,
+  inContext: contextOfCaller(),
+  atExit,
   gate: (url) => gateOf(url, tls),
   copy(data) {
     const copy = Buffer.allocUnsafe(data.length);

@@ -44,6 +44,10 @@ export interface Platform {
   decompress(base64: string): Promise<BufferSource>;
   cryptography: Cryptography;
   udp?: Udp;
+  /** Calls a handler in a copy of the async context in which the agent was opened. */
+  inContext?: <T>(handler: () => T) => T;
+  /** Calls `task` if the process exits. Returns the function that cancels this. */
+  atExit?: (task: () => void) => () => void;
   /** Checks a gate's address. Returns the function that connects to it. */
   gate(url: URL): Promise<(listener: GateListener) => Socket>;
   copy(data: Uint8Array): Bytes;

@@ -39,10 +39,13 @@ export class Session implements Listener {
   /** While it opens at a single gate, the error of open() has the cause. */
   #failsAtRefusal = false;
   #closed: Promise<void> | undefined;
+  #cancelAtExit: (() => void) | undefined;
 
-  constructor(platform: Platform, credentials: Credentials, private readonly options: OpenOptions) {
+  constructor(private readonly platform: Platform, credentials: Credentials,
+    private readonly options: OpenOptions) {
     this.connection = new Connection(platform, credentials, this);
-    this.handlers = new Handlers(this.connection, (text, cause) => this.warn(text, cause));
+    this.handlers = new Handlers(this.connection, (text, cause) => this.warn(text, cause),
+      platform.inContext, options.ordered ?? false);
   }
 
   async open(given: Addresses, port = 0): Promise<this> {
@@ -77,6 +80,7 @@ export class Session implements Listener {
       throw error;
     }
     this.#failsAtRefusal = false;
+    this.#cancelAtExit = this.platform.atExit?.(() => this.#warnAtExit());
     network.lookupErrors.forEach((text) => this.warn(`a router is left out: ${text}`));
     return this;
   }
@@ -101,6 +105,15 @@ export class Session implements Listener {
     else console.warn(`posthaste: ${text}`, ...cause === undefined ? [] : [cause]);
   }
 
+  /** process.exit() stops the event loop, so nothing can be delivered or deferred any more. */
+  #warnAtExit(): void {
+    const { connection: { pendingCalls }, handlers, options: { onWarning } } = this;
+    const unfinished = handlers.running.size + handlers.takeQueued().length + this.#received.length;
+    if (pendingCalls + unfinished === 0) return;
+    (onWarning ?? this.warn.bind(this))(
+      `exiting without close(): ${pendingCalls} pending calls, ${unfinished} unfinished messages`);
+  }
+
   takesMessages(): boolean {
     return !this.isClosing && !this.connection.hasEnded;
   }
@@ -108,6 +121,7 @@ export class Session implements Listener {
   stateChanged(): void {
     const { state, cause, hasEnded } = this.connection, { onState } = this.options;
     if (hasEnded) this.handlers.running.forEach((message) => message.abort());
+    if (hasEnded) this.#cancelAtExit?.();
     if (onState) tell(() => onState(state, cause));
     else if (state === "taken" || (state === "lost" && cause instanceof Refused)) {
       this.warn(`the agent ${this.id} is ${state}: ${cause?.message}`);
@@ -202,7 +216,7 @@ export class Session implements Listener {
       throw error;
     }
     const isIdle = () => !this.takesMessages() ||
-      (handlers.running.size === 0 && !(connection.core.exports.news() & News.ForHandlers));
+      (handlers.isIdle && !(connection.core.exports.news() & News.ForHandlers));
     if (!await connection.until(isIdle, rest())) return false;
     while (!connection.hasEnded && connection.call(Verb.AllSent) !== 0n) {
       if (!await connection.wait((wake) => connection.whenRoom(wake), rest())) return false;
@@ -221,12 +235,14 @@ export class Session implements Listener {
     if (connection.hasEnded) return;
     this.isClosing = true;
     connection.call(Verb.BeginClosing);
+    this.handlers.takeQueued().forEach((message) => this.#turnAway(message));
     await Promise.resolve(); // a handler may have called this within a batch
     this.#received.splice(0).forEach((message) => this.#turnAway(message));
     for (let news; (news = connection.core.exports.news() & ~News.Events) ||
       connection.core.hasMore;) {
       connection.take(news & News.ForHandlers ? Take.ForHandlers : Take.ForReceive);
     }
+    const cancelled = [...this.handlers.running].filter((message) => !message.answered).length;
     this.handlers.running.forEach((message) => message.abort());
     connection.call(Verb.Finish, EMPTY, EMPTY, { timeout });
     await connection.until(() => connection.hasEnded, { timeout: timeout + DEREGISTER_MS, signal })
@@ -234,6 +250,7 @@ export class Session implements Listener {
     if (!connection.hasEnded) connection.call(Verb.Close);
     await connection.until(() => connection.hasEnded, {});
     if (this.#unhandled) this.warn(`closed with ${this.#unhandled} unhandled messages`);
+    if (cancelled) this.warn(`cancelled the handlers of ${cancelled} accepted messages`);
     if (this.#lostAnswers) {
       this.warn(`closed before ${this.#lostAnswers} answers were known to have arrived`);
     }

@@ -46,6 +46,8 @@ export interface OpenOptions extends WaitOptions {
   mtu?: number;
   /** Async handlers that run at a time; 10 000 by default. Further messages wait. */
   handlersMax?: number;
+  /** The handlers of one conversation run one at a time, in the order of its messages. */
+  ordered?: boolean;
   onState?: (state: State, cause?: PosthasteError) => void;
   /** Another process claims the id without the key. By default a warning. */
   onConflict?: (text: string) => void;
