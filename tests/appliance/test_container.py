@@ -115,7 +115,7 @@ def test_the_image_is_small_and_has_nothing_of_this_machine(image: pathlib.Path)
 
 def test_the_container_of_the_manual_serves_in_the_advised_memory(podman: Podman,
                                                                   image: pathlib.Path) -> None:
-    block, = code_blocks(MANUAL / "sockets.md", "A container")
+    block, = code_blocks(MANUAL / "sockets.md", "a-container")
     make, *start, show = block.splitlines()
     assert make == "sudo tools/container", "the fixture `image` runs it"
     (podman.folder / "build-container").mkdir()
@@ -182,7 +182,7 @@ def test_the_health_check_follows_the_router_and_sigterm_ends_it(
 def test_three_routers_of_the_compose_file(podman: Podman, measured: Measured) -> None:
     folder = shutil.copytree(EXAMPLES, podman.folder / "site",
                              ignore=shutil.ignore_patterns("secrets"))
-    block, = code_blocks(MANUAL / "sockets.md", "Compose")
+    block, = code_blocks(MANUAL / "sockets.md", "compose")
     assert re.search("result +equal", shell(podman, block, cwd=folder))
     routers = [f"site_router{number}_1" for number in (1, 2, 3)]
     await_cluster(podman, routers)
@@ -219,8 +219,8 @@ def test_the_gate_of_the_compose_file_follows_its_router(podman: Podman) -> None
                              ignore=shutil.ignore_patterns("secrets"))
     authority = Authority(folder)
     authority.issue("gate", "gate", "localhost")
-    routers, = code_blocks(MANUAL / "sockets.md", "Compose")
-    gate, _ = code_blocks(MANUAL / "sockets.md", "A gate in a container")
+    routers, = code_blocks(MANUAL / "sockets.md", "compose")
+    gate, _ = code_blocks(MANUAL / "sockets.md", "a-gate-in-a-container")
     shell(podman, routers + gate, cwd=folder)
     await_success(podman, "healthcheck", "run", "gated_gate_1")
     assert_confined(podman, "gated_gate_1", "posthaste-gate")
@@ -252,7 +252,7 @@ def probe(podman: Podman, router: str, container: dict[str, Any], kind: str) -> 
 
 @pytest.fixture(name="routers")
 def kubernetes_routers(podman: Podman) -> Iterator[list[str]]:
-    block, = code_blocks(MANUAL / "sockets.md", "Kubernetes")
+    block, = code_blocks(MANUAL / "sockets.md", "kubernetes")
     assert re.search("result +equal", shell(podman, block, cwd=ROOT))
     yield [f"posthaste-{number}-router" for number in range(3)]
     shutil.rmtree(podman.folder / "kubernetes")
@@ -279,7 +279,7 @@ def test_the_gates_of_the_kubernetes_manifest(podman: Podman, routers: list[str]
     podman.write("kubernetes-gate.yaml", text)
     authority = Authority(podman.folder)
     authority.issue("gate", "posthaste-gate")
-    shell(podman, code_blocks(MANUAL / "sockets.md", "A gate in a container")[1])
+    shell(podman, code_blocks(MANUAL / "sockets.md", "a-gate-in-a-container")[1])
     *_, deployment = yaml.safe_load_all(text)
     container, = deployment["spec"]["template"]["spec"]["containers"]
     assert_confined(podman, "posthaste-gate-0-gate", "posthaste-gate")

@@ -48,7 +48,7 @@ Measured = Callable[[str, float], None]
 
 @pytest.fixture(name="image", scope="module")
 def written_disk(lab: Laboratory, packages: pathlib.Path, measured: Measured) -> pathlib.Path:
-    block, = code_blocks(MANUAL / "appliance.md", "A disk image")
+    block, = code_blocks(MANUAL / "appliance.md", "a-disk-image")
     block = block.replace("/dev/DISK", "written.img")
     assert "/dev" not in block
     (lab.folder / "router.ini").write_text(CONFIGURATION)
@@ -153,7 +153,7 @@ class TestBios:
 
     def test_an_ordinary_debian_must_allow_cards_without_an_iommu(self,
                                                                   machine: BootedImage) -> None:
-        allow, = code_blocks(MANUAL / "appliance.md", "Cards")
+        allow, = code_blocks(MANUAL / "appliance.md", "cards")
         machine.shell("rm /etc/systemd/system-generators/posthaste-iommu && "
                       "systemctl daemon-reload && ! systemctl restart posthaste")
         assert "no IOMMU protects" in machine.shell(
@@ -226,7 +226,7 @@ class TestUefi:
                           "ip link delete veth0")
 
     def test_the_first_router_of_the_manual(self, lab: Laboratory, machine: BootedImage) -> None:
-        ini, start, agents = code_blocks(MANUAL / "appliance.md", "A first router")
+        ini, start, agents = code_blocks(MANUAL / "appliance.md", "a-first-router")
         machine.hosts.address(EDGE.name, "10.1.0.254/24")  # the file's gateway
         # As on a new machine, the kernel has the card, and no hugepages are reserved.
         machine.type("systemctl stop posthaste\nsysctl vm.nr_hugepages=0\n"
@@ -240,7 +240,7 @@ class TestUefi:
                 f"PYTHONPATH={ROOT}/tools/client", "bash", "-c"), agents)
 
     def test_two_new_cards_pass_the_selftest(self, machine: BootedImage) -> None:
-        block, = code_blocks(MANUAL / "appliance.md", "Test new hardware")
+        block, = code_blocks(MANUAL / "appliance.md", "test-new-hardware")
         ports = "".join(f"[port {card.name}]\ndevice = {card.device}\n"
                         f"addresses = {card.address(1)}/24\n" for card in LOOP)
         with configured(machine, CONFIGURATION.partition("[port")[0] + ports):

@@ -63,8 +63,8 @@ def later_packages(lab: Laboratory) -> pathlib.Path:
 
 @pytest.fixture(name="site", scope="class")
 def site_of_the_manual(lab: Laboratory, system: pathlib.Path) -> Iterator[list[Container]]:
-    install, = code_blocks(MANUAL / "appliance.md", "Install")
-    ini, make_secrets, configure, check, _ = code_blocks(MANUAL / "sockets.md", "Three machines")
+    install, = code_blocks(MANUAL / "appliance.md", "install")
+    ini, make_secrets, configure, check, _ = code_blocks(MANUAL / "sockets.md", "three-machines")
     machines = three_machines(lab, system)
     files = machines[0].root / "site"
     files.mkdir()
@@ -125,7 +125,7 @@ def service_of_the_page(debian: Container, links: LinkServices) -> Instance:
             shutil.copytree(npm.packages(), debian.root / "opt/mcp/node_modules", symlinks=True)
         except npm.MissingProgram as missing:
             pytest.skip(str(missing))
-    settings, commands, _ = code_blocks(MANUAL / "mcp.md", "As a service")
+    settings, commands, _ = code_blocks(MANUAL / "mcp.md", "as-a-service")
     server = links.configure("everything", settings)
     links.list_ids("callers.txt")
     links.list_ids("servers.txt", debian.output(commands))
@@ -156,7 +156,7 @@ def test_lintian_finds_no_error(packages: pathlib.Path) -> None:
 class TestThreeMachines:
     @staticmethod
     def await_answer(lab: Laboratory, site: list[Container]) -> None:
-        *_, agents = code_blocks(MANUAL / "sockets.md", "Three machines")
+        *_, agents = code_blocks(MANUAL / "sockets.md", "three-machines")
         await_hello(lab, site[0].command("env", "--chdir=/site", "bash", "-c"), agents)
 
     def test_one_tenant_calls_the_other(self, lab: Laboratory, site: list[Container]) -> None:
@@ -164,7 +164,7 @@ class TestThreeMachines:
 
     def test_they_are_upgraded_one_at_a_time(self, lab: Laboratory, site: list[Container],
                                              later: pathlib.Path) -> None:
-        upgrade, = code_blocks(MANUAL / "operating.md", "Upgrade")
+        upgrade, = code_blocks(MANUAL / "operating.md", "upgrade")
         for machine in site:
             pid = machine.service("MainPID")
             shutil.copytree(later, machine.root / "later")
@@ -307,7 +307,7 @@ def test_file_and_agents_survive_an_upgrade_and_going_back(
 def test_a_backup_brings_the_agents_back(lab: Laboratory, debian: Container) -> None:
     agent = lab.agent(lab.namespaces["agents"], "192.0.2.2", "192.0.2.1")
     agent.register(lease_ms=600_000)
-    back_up, restore = code_blocks(MANUAL / "operating.md", "Back up and restore")
+    back_up, restore = code_blocks(MANUAL / "operating.md", "back-up-and-restore")
     debian.shell(back_up)
     debian.shell(f"posthastectl agent remove {agent.id}")
     debian.shell(restore)
@@ -352,7 +352,7 @@ def test_the_gate_serves_once_it_has_a_certificate(lab: Laboratory, debian: Cont
                                                    gate: GateService) -> None:
     assert (gate.shown("UnitFileState"), gate.shown("ActiveState")) == ("disabled", "inactive")
     gate.issue()
-    debian.shell(code_blocks(MANUAL / "gate.md", "As a service")[0])
+    debian.shell(code_blocks(MANUAL / "gate.md", "as-a-service")[0])
     agent = "posthaste-agent --router wss://localhost:4748 --ca-file /authority.pem"
     await_hello(lab, debian.command("bash", "-c"),
                 f"{agent} serve text/upper -- tr a-z A-Z &\n{agent} request text/upper hello\n")
@@ -364,7 +364,7 @@ def test_the_gate_serves_once_it_has_a_certificate(lab: Laboratory, debian: Cont
 
 def test_a_reload_of_the_gate_takes_only_a_right_certificate(debian: Container,
                                                              gate: GateService) -> None:
-    start, reload = code_blocks(MANUAL / "gate.md", "As a service")
+    start, reload = code_blocks(MANUAL / "gate.md", "as-a-service")
     first = gate.issue()
     debian.shell(start)
     pid, renewed = gate.shown("MainPID"), gate.issue()
@@ -379,7 +379,7 @@ def test_a_reload_of_the_gate_takes_only_a_right_certificate(debian: Container,
 def test_the_gate_returns_after_a_crash_and_an_upgrade(debian: Container,
                                                        gate: GateService) -> None:
     certificate = gate.issue()
-    debian.shell(code_blocks(MANUAL / "gate.md", "As a service")[0])
+    debian.shell(code_blocks(MANUAL / "gate.md", "as-a-service")[0])
     for starts, cause in enumerate((f"kill -KILL {gate.shown('MainPID')}",
                                     f"{INSTALL} --reinstall {GATE}"), 2):
         debian.shell(cause)
@@ -466,7 +466,7 @@ def test_a_second_instance_with_the_key_serves_while_the_first_drains(
     successor = links.configure("next", "")
     with links.connection(3001) as session:
         assert call_echo(session, "before") == "Echo: before"
-        debian.shell(code_blocks(MANUAL / "mcp.md", "As a service")[2])
+        debian.shell(code_blocks(MANUAL / "mcp.md", "as-a-service")[2])
         assert successor.ids() == everything.ids()
         everything.await_line("draining 1 stream")
         with links.connection(3001) as stream:

@@ -3,7 +3,6 @@
 import contextlib
 import json
 import os
-import re
 import shutil
 import struct
 import subprocess
@@ -14,6 +13,7 @@ import pytest
 from c_programs import PatientBench, suite
 from lab.hosts import CLIENT, TwoHosts
 from lab.namespaces import wait_until
+from lab.page import code_blocks
 from lab.timing import HANG_SECONDS
 
 EXAMPLES = CLIENT / "examples"
@@ -83,8 +83,7 @@ def test_clients_keep_to_the_protocol(adapter):
 
 
 def test_the_examples_of_the_page_are_frames():
-    page = (CLIENT.parents[1] / "routing/agent-protocol.md").read_text(encoding="utf-8")
-    blocks = re.findall(r"(?:^ {4}[0-9a-f]{2}(?: [0-9a-f]{2})*\n)+", page, flags=re.M)
+    blocks = code_blocks(CLIENT.parents[1] / "routing/agent-protocol.md", "frames")
     plain, fragment, packed, report, ordered, taken = (
         suite.Frame.decode(bytes.fromhex(block)) for block in blocks)
     assert (ordered.flags, ordered.tlvs) == (0x1141, ((7, struct.pack("!III", 7, 5, 4)),))

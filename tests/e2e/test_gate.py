@@ -46,7 +46,7 @@ def assert_conserved(gate):
 def test_the_first_steps_of_the_page(lab):
     terminal = Terminal(lab, "laptop").install()
     terminal.type(f"PATH='{lab.build}/tools/gate':$PATH\nposthaste --listen 127.0.0.1:4747 &")
-    assert "HELLO" in terminal.type(*code_blocks(PAGE, "Try it"))
+    assert "HELLO" in terminal.type(*code_blocks(PAGE, "try-it"))
 
 
 @BOTH_KINDS

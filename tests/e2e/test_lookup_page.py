@@ -26,7 +26,7 @@ def is_like(printed: str, shown: str) -> bool:
 
 def test_each_command_shows_its_part_at_work(lab: Laboratory) -> None:
     space = lab.namespace("box")
-    ini, *blocks = code_blocks(ROOT / "routing/lookup/steps.md", "Each step at work")
+    ini, *blocks = code_blocks(ROOT / "routing/lookup/steps.md", "each-step-at-work")
     (lab.folder / "a.ini").write_text(ini.replace("[system]", f"[system]\nrun_dir = {lab.folder}"))
     session = "".join(blocks).replace("/run/posthaste", str(lab.folder))
     session = session.replace("posthaste-agent -", "python3 -m posthaste -")

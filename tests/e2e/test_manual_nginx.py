@@ -34,7 +34,7 @@ http {
 
 
 def test_agents_work_through_nginx_and_keep_their_address(lab):
-    start_gate, site, show = code_blocks(MANUAL / "gate.md", "Behind nginx")
+    start_gate, site, show = code_blocks(MANUAL / "gate.md", "behind-nginx")
     server, laptop = Terminal(lab, "server").install(), Terminal(lab, "laptop").install()
     link(server.space, "eth0", laptop.space, "eth0")
     server.space.address("eth0", "192.0.2.1/24")

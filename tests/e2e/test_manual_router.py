@@ -15,7 +15,7 @@ AGENTS = ROOT / "tools/client/README.md"
 
 @pytest.mark.timed
 def test_a_laptop_without_a_file_and_with_one(lab):
-    commands, ini = code_blocks(MANUAL / "sockets.md", "A laptop")
+    commands, ini = code_blocks(MANUAL / "sockets.md", "a-laptop")
     laptop = Terminal(lab, "laptop")
     assert re.search("HELLO.*1 of 1 agents", laptop.type(commands), re.S)
     laptop.type("kill %2 && wait %2 || true\nkill %1 && wait %1")
@@ -27,7 +27,7 @@ def test_a_laptop_without_a_file_and_with_one(lab):
 @pytest.mark.timed
 def test_a_first_router_on_a_kernel_interface(lab):
     """tests/appliance gives it a card, hugepages and cores of its own."""
-    ini, start, agents = code_blocks(MANUAL / "appliance.md", "A first router")
+    ini, start, agents = code_blocks(MANUAL / "appliance.md", "a-first-router")
     device = re.search("`(device = .*?)`", (MANUAL / "appliance.md").read_text())[1]
     router, host = Server(lab, "router"), Terminal(lab, "host").install()
     router.space.disable_ipv6()
@@ -41,11 +41,11 @@ def test_a_first_router_on_a_kernel_interface(lab):
 
 
 def test_the_files_with_cards_pass_the_check(build, tmp_path):
-    for blocks in (code_blocks(MANUAL / "appliance.md", "A first router"),
-                   code_blocks(MANUAL / "network.md", "Bonds and VLANs"),
-                   code_blocks(MANUAL / "network.md", "Routed uplinks"),
-                   code_blocks(MANUAL / "network.md", "A shared address, by VRRP"),
-                   code_blocks(MANUAL / "network.md", "A service address, by BGP")):
+    for blocks in (code_blocks(MANUAL / "appliance.md", "a-first-router"),
+                   code_blocks(MANUAL / "network.md", "bonds-and-vlans"),
+                   code_blocks(MANUAL / "network.md", "routed-uplinks"),
+                   code_blocks(MANUAL / "network.md", "a-shared-address-by-vrrp"),
+                   code_blocks(MANUAL / "network.md", "a-service-address-by-bgp")):
         (tmp_path / "router.ini").write_text(blocks[0])
         done = run(program(build, "posthaste"), "--check", tmp_path / "router.ini", "--elsewhere",
                    check=False)
@@ -55,17 +55,17 @@ def test_the_files_with_cards_pass_the_check(build, tmp_path):
 def test_the_commands_beside_the_example_files(lab):
     terminal = Terminal(lab, "box").install()
     terminal.run("tools/quickstart")
-    terminal.type(*code_blocks(ROOT / "configs/README.md", "Capture files"))
+    terminal.type(*code_blocks(ROOT / "configs/README.md", "capture-files"))
     assert (terminal.home / "out.pcap").stat().st_size > 1_000
-    printed = terminal.type(*code_blocks(ROOT / "configs/README.md", "Example files"))
+    printed = terminal.type(*code_blocks(ROOT / "configs/README.md", "example-files"))
     assert re.search(r"edge .* 127\.0\.0\.1 ", printed)
 
 
 @pytest.mark.timed
 def test_the_programs_of_the_chapter_on_agents(lab):
     terminal = Terminal(lab, "laptop").install()
-    router, greeter, hello, provider, caller = code_blocks(AGENTS, "Writing agents")
-    words, stream, ticks, on_tick = "\n".join(code_blocks(AGENTS, "Python")).split("\n\n")
+    router, greeter, hello, provider, caller = code_blocks(AGENTS, "writing-agents")
+    words, stream, ticks, on_tick = "\n".join(code_blocks(AGENTS, "python")).split("\n\n")
     head = "import asyncio, posthaste\n"
     (terminal.home / "provider.py").write_text(
         head + provider.replace("asyncio.run", f"{words}\n{on_tick}asyncio.run"))
@@ -88,7 +88,7 @@ def test_the_commands_of_the_chapter_on_agents(lab):
     terminal = Terminal(lab, "laptop").install()
     terminal.space.address("lo", "10.1.1.1/32")
     terminal.run("posthaste --listen 0.0.0.0:4747 &")
-    commands = "".join(code_blocks(AGENTS, "From a shell") + code_blocks(AGENTS, "Ids"))
+    commands = "".join(code_blocks(AGENTS, "from-a-shell") + code_blocks(AGENTS, "ids"))
     printed = terminal.type(re.sub(r" (serve|listen)\b.*", r"\g<0> &", commands))
     assert "HELLO" in printed and re.search('"registered": "5048', printed)
     wait_until(lambda: '"42"' in terminal.log.read_text(), what="the message to all")

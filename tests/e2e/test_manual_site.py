@@ -17,7 +17,7 @@ pytestmark = pytest.mark.timed
 class Machines:
     def __init__(self, lab):
         self.ini, make, install, self.gate, agents = code_blocks(MANUAL / "sockets.md",
-                                                                 "Three machines")
+                                                                 "three-machines")
         self.switch = Switch(lab, ["site"])
         self.all = [Server(lab, f"host{number}") for number in (1, 2, 3)]
         self.first = self.all[0]
@@ -74,7 +74,7 @@ def test_the_site_admits_only_its_tenants_and_survives_a_machine(lab):
 
 def test_a_new_tenant_and_its_rules(lab):
     site = Machines(lab)
-    secret, section, reload = code_blocks(MANUAL / "security.md", "Add a tenant")
+    secret, section, reload = code_blocks(MANUAL / "security.md", "add-a-tenant")
     make, install = secret.splitlines()
     site.first.run(make)
     site.copy("support.secret")
@@ -84,15 +84,15 @@ def test_a_new_tenant_and_its_rules(lab):
     as_support = site.request.replace("shop", "support")
     assert "forbidden" in site.first.run(as_support, status=1)
 
-    section, commands = code_blocks(MANUAL / "security.md", "Rules between tenants")
+    section, commands = code_blocks(MANUAL / "security.md", "rules-between-tenants")
     site.apply(section)
     assert "allowed" in site.first.type(commands)
     assert "HELLO" in site.first.run(as_support)
 
-    site.apply(*code_blocks(MANUAL / "security.md", "Rate limits"))
+    site.apply(*code_blocks(MANUAL / "security.md", "rate-limits"))
     assert "agent_messages_per_second" in site.first.run("posthastectl show rate-limits")
 
-    section, commands = code_blocks(MANUAL / "security.md", "Content policies")
+    section, commands = code_blocks(MANUAL / "security.md", "content-policies")
     site.apply(section)
     assert "drop" in site.first.type(commands)
     assert "unauthorised" in site.first.run(site.request.replace("hello", "password=1"), status=1)
@@ -104,14 +104,14 @@ def test_routers_rejoin_after_a_new_key_a_restart_and_a_restore(lab):
     site = Machines(lab)
     first = site.first
     assert "applied" in first.type(*code_blocks(MANUAL / "operating.md",
-                                                "Change the configuration"))
-    assert "OK" in first.type(*code_blocks(MANUAL / "operating.md", "Monitor"))
-    first.type(*code_blocks(MANUAL / "security.md", "Change the cluster's key"))
+                                                "change-the-configuration"))
+    assert "OK" in first.type(*code_blocks(MANUAL / "operating.md", "monitor"))
+    first.type(*code_blocks(MANUAL / "security.md", "change-the-clusters-key"))
     for machine in site.all:
         machine.run("grep -F -f keyring /var/lib/posthaste/keyring", status=1)
-        machine.type(*code_blocks(MANUAL / "operating.md", "Restart"))
+        machine.type(*code_blocks(MANUAL / "operating.md", "restart"))
         assert site.serves()
-    backup, restore = code_blocks(MANUAL / "operating.md", "Back up and restore")
+    backup, restore = code_blocks(MANUAL / "operating.md", "back-up-and-restore")
     first.type(f"{backup}rm /var/lib/posthaste/keyring\n{restore}{site.gate}")
     assert site.serves()
     site.stop()
@@ -120,9 +120,9 @@ def test_routers_rejoin_after_a_new_key_a_restart_and_a_restore(lab):
 def test_a_dead_link_is_found_and_a_frame_is_followed(lab):
     site = Machines(lab)
     first = site.first
-    first.type(*code_blocks(MANUAL / "troubleshooting.md", "Troubleshooting"))
+    first.type(*code_blocks(MANUAL / "troubleshooting.md", "troubleshooting"))
     check, paths, routers = code_blocks(MANUAL / "troubleshooting.md",
-                                        "A dead link")[0].splitlines()
+                                        "a-dead-link")[0].splitlines()
     cut = site.switch.add_filter(*(f'iifname "port{one}" oifname "port{other}" udp dport 4748'
                                    for one, other in ((1, 3), (3, 1))))
     wait_until(lambda: "(path_down)" in first.run("posthastectl check", status=None),
@@ -136,6 +136,6 @@ def test_a_dead_link_is_found_and_a_frame_is_followed(lab):
 
     first.run(f"while true; do {site.request}; echo; done &", ready="HELLO")
     assert "request from" in first.type(*code_blocks(MANUAL / "troubleshooting.md",
-                                                     "Follow a frame"))
+                                                     "follow-a-frame"))
     assert (first.home / "dropped.pcapng").read_bytes().startswith(b"\n\r\r\n")
     site.stop()

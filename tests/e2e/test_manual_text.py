@@ -7,7 +7,7 @@ import pytest
 
 from lab.laboratory import ROOT, program
 from lab.namespaces import run
-from lab.page import MANUAL, code_blocks, sections
+from lab.page import MANUAL, fenced_blocks
 
 # The release notes also name what is gone. The benchmarks have tests of their own.
 CHAPTERS = sorted({*MANUAL.glob("*.md")} - {MANUAL / "release-notes.md", MANUAL / "performance.md"})
@@ -19,12 +19,11 @@ def quoted(page):
 
 
 @each_chapter
-def test_a_test_takes_the_blocks_of_each_section(page):
+def test_a_test_runs_each_block_except_plain_text(page):
     tests = [file.read_text() for file in (ROOT / "tests").rglob("*.py")]
     tests = "".join(text for text in tests if f'MANUAL / "{page.name}"' in text)
     taken = re.findall(rf'code_blocks\(\s*(?:PAGE|MANUAL / "{page.name}"),\s+"(.*?)"', tests)
-    assert {heading for heading in sections(page) if code_blocks(page, heading)} <= {*taken}
-    assert "```" not in page.read_text()
+    assert {name for name, language, _ in fenced_blocks(page) if language != "text"} <= {*taken}
 
 
 @each_chapter

@@ -18,7 +18,7 @@ LAST_PACKET = b"the end of the capture"
 
 def join_sites(lab):
     """Two machines with a running tunnel. Each is the other's default gateway."""
-    make_key, settings, rules, start, _ = code_blocks(MANUAL / "network.md", "Between sites")
+    make_key, settings, rules, start, _ = code_blocks(MANUAL / "network.md", "between-sites")
     west, east = Server(lab, "west"), Server(lab, "east")
     link(west.space, "eth0", east.space, "eth0")
     keys = {}
@@ -36,7 +36,7 @@ def join_sites(lab):
 
 
 def start_routers(west, east):
-    ini, make_secrets, install, *_ = code_blocks(MANUAL / "sockets.md", "Three machines")
+    ini, make_secrets, install, *_ = code_blocks(MANUAL / "sockets.md", "three-machines")
     west.type(make_secrets)
     east.run(f"cp -p {west.home}/keyring {west.home}/*.secret .")
     for machine in (west, east):
@@ -62,7 +62,7 @@ def test_a_cluster_works_through_the_tunnel_and_shows_nothing_outside(lab):
     west, east = join_sites(lab)
     outside, inside = capture(west, "eth0"), capture(west, "wg0")
     start_routers(west, east)
-    west.type(code_blocks(MANUAL / "network.md", "Between sites")[-1])
+    west.type(code_blocks(MANUAL / "network.md", "between-sites")[-1])
     words = b"plain words " * ((1 << 20) // 12 + 1)
     (west.home / "request").write_bytes(words)
     east.run(f"posthaste-agent --secret-file billing.secret serve {CAPABILITY.decode()} "

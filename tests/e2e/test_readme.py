@@ -14,10 +14,8 @@ VARYING = r"\S{8}-\S{4}-4\S{3}-\S{4}-[0-9a-f]{12}|(\w\w:){5}\w\w|\b\d{5}\b|[\d.]
 
 
 def appliance_blocks():
-    """The ini file and the session. The diagram is fenced, but has indented lines, too."""
-    blocks = code_blocks(ROOT / "README.md", "The appliance")
-    first = next(number for number, block in enumerate(blocks) if block.startswith("["))
-    return blocks[first], "\n".join(blocks[first + 1:])
+    """The ini file and the session."""
+    return code_blocks(ROOT / "README.md", "the-appliance")
 
 
 def router_of_the_page(lab, namespace=None):

@@ -26,7 +26,7 @@ def test_the_pages_are_current(build):
 
 def test_every_finding_has_a_cause_and_a_cure(build):
     findings = json.loads(run(program(build, "posthaste"), "--print-findings").stdout)
-    cures = (ROOT / "tools/docs/troubleshooting.md").read_text().partition("\n## Findings\n")[2]
+    cures = (ROOT / "tools/docs/troubleshooting.md").read_text()
     assert findings
     for finding in findings:
         assert finding["cause"] and f"`{finding['code']}`" in cures, finding

@@ -46,7 +46,7 @@ def start_router(lab, number, switch):
 
 
 def check_as_the_manual_says(lab, router):
-    commands = code_blocks(MANUAL / "network.md", "A service address, by BGP")[1]
+    commands = code_blocks(MANUAL / "network.md", "a-service-address-by-bgp")[1]
     bird = lab.folder / f"bird-{router.namespace.name}.ctl"
     return run("sh", "-ec", commands.replace("birdc", f"birdc -s {bird}").replace(
         "posthastectl", f"'{program(lab.build, 'posthastectl')}' --socket {router.socket}")).stdout
