@@ -70,6 +70,9 @@ def test_the_programs_of_the_chapter_on_agents(lab):
     (terminal.home / "provider.py").write_text(
         head + provider.replace("asyncio.run", f"{words}\n{on_tick}asyncio.run"))
     body = caller + textwrap.indent(f"print(answer.data)\n{stream}\n{ticks}\n", "    ")
+    (publish,) = code_blocks(AGENTS, "subscribe-then-publish")
+    body += "async with posthaste.Agent('127.0.0.1') as subscriber, agent as publisher:\n"
+    body += textwrap.indent(f"{publish}await publisher.close()\nawait subscriber.drain()\n", "    ")
     (terminal.home / "caller.py").write_text(
         f"{head}async def main(ticks):\n{textwrap.indent(body, '    ')}"
         "asyncio.run(main([b'1', b'2']))\n")
@@ -81,6 +84,13 @@ def test_the_programs_of_the_chapter_on_agents(lab):
         printed = terminal.type(f"{call.strip()}\nkill $provider\nwait $provider")
         assert "hello Ada" in printed
     assert "b'one'\nb'two'\nb'three'" in printed
+    assert "first edition" in printed
+
+
+def test_the_fastapi_example_is_part_of_the_tested_file():
+    """test_python_hosts.py runs that file."""
+    (block,) = code_blocks(AGENTS, "fastapi")
+    assert block in (AGENTS.parent / "examples/fastapi_app.py").read_text()
 
 
 @pytest.mark.timed
