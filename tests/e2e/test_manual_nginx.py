@@ -47,7 +47,7 @@ def test_agents_work_through_nginx_and_keep_their_address(lab):
     server.run(start_gate.strip(), ready="listening on")
     server.run("/usr/sbin/nginx -e stderr -p $PWD -c nginx.conf &", ready="getrlimit")
 
-    url, = re.findall(r"Agents name `(.*?)`", (MANUAL / "gate.md").read_text())
+    url, = re.findall(r"`(wss://router.*?)`", (MANUAL / "gate.md").read_text())
     agent = f"posthaste-agent --router {url} --ca-file {authority.file} --timeout {HANG_SECONDS}"
     laptop.run("echo 192.0.2.1 router.example >hosts && mount --bind hosts /etc/hosts")
     registered = laptop.run(f"{agent} serve text/upper -- tr a-z A-Z &")
