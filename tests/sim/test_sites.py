@@ -11,10 +11,10 @@ from history.faults import KINDS, Kind, of_site
 from lab.laboratory import ROOT
 from lab.site_faults import Faults
 from sites.defects import DEFECTS, plant
+from sites.failover_limits import LIMITS, limit_of
 from sites.faults import kinds_for
 from sites.run import run, shortest
 from sites.scenario import Scenario
-from sites.stated_gaps import FAULTS_OF_ROWS, row_of, stated_limits
 
 PARTS = 6
 
@@ -66,12 +66,18 @@ def test_a_failure_is_shortened_and_has_a_timeline(build, monkeypatch):
         short.check()
 
 
-def test_each_row_of_the_manual_limits_the_gaps_of_its_faults(build, monkeypatch):
-    assert [*stated_limits()] == [*FAULTS_OF_ROWS]
-    assert {row_of(name) for name in KINDS} == {*FAULTS_OF_ROWS}
+def test_the_manual_states_the_failover_limits():
+    page = (ROOT / "tools/docs/performance.md").read_text()
+    stated = re.findall(r"(\d+(?:\.\d+)?)[^\d|<]*<!-- limit: (\S+) -->", page)
+    assert {(name, float(seconds)) for seconds, name in stated} == \
+        {(name, limit.seconds) for name, limit in LIMITS.items()}
+
+
+def test_the_failover_limits_apply_to_their_faults(build, monkeypatch):
+    assert {limit_of(name) for name in KINDS} == {*LIMITS.values()}
     play = partial(run, build, 1, ["pause r2"], scenario=Scenario(agents=8))
     assert re.search(r"a working way exists, s \| [12]\.\d", play().goals_table())
-    monkeypatch.setitem(stated_limits(), "a router is paused", 0.5)
+    monkeypatch.setitem(LIMITS, "pause", LIMITS["pause"]._replace(seconds=0.5))
     with pytest.raises(AssertionError, match="the goal is 0.5 s"):
         play().check()
 

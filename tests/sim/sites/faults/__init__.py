@@ -9,8 +9,8 @@ import pkgutil
 
 from history.faults import KINDS, Kind
 
+from ..failover_limits import with_failover_limit
 from ..scenario import Scenario
-from ..stated_gaps import with_stated_gap
 
 
 def kinds_for(scenario: Scenario) -> dict[str, Kind]:
@@ -19,4 +19,4 @@ def kinds_for(scenario: Scenario) -> dict[str, Kind]:
     for file in pkgutil.iter_modules(__path__):
         module = importlib.import_module(f"{__name__}.{file.name}")
         kinds |= {kind.name: kind for kind in module.kinds(scenario)}
-    return {name: with_stated_gap(kind) for name, kind in kinds.items()}
+    return {name: with_failover_limit(kind) for name, kind in kinds.items()}
