@@ -19,7 +19,7 @@ constexpr std::uint32_t kIdleMsMax = 3'600'000;
 
 constexpr const char* kDescription =
     "posthaste: a message router for agents, on DPDK.\n"
-    "Forwards frames to agents attached to this router, and through other routers to theirs.";
+    "Forwards frames to local agents directly, and to remote agents through their routers.";
 
 constexpr const char* kExamples =
     "Examples:\n"
@@ -45,10 +45,10 @@ constexpr PrintOption kPrintOptions[] = {
      "Print a configuration file with every key, its help and its default"},
     {"--print-commands", Action::print_commands, "Print the commands of posthastectl as JSON"},
     {"--print-metrics", Action::print_metrics, "Print the names and help of all metrics as JSON"},
-    {"--print-findings", Action::print_findings, "Print all health findings as JSON"},
+    {"--print-findings", Action::print_findings, "Print all health checks as JSON"},
     {"--print-reasons",
      Action::print_reasons,
-     "Print the reasons for refusals and drops, and the capacities, as JSON"},
+     "Print refusal reasons, drop reasons and capacities as JSON"},
 };
 
 std::string unknown_word(const std::string& word) {
@@ -203,44 +203,44 @@ void declare_options(CLI::App& app, Words& words, bool listens) {
     app.set_version_flag(
         "-V,--version", "posthaste " + std::string(version()), "Print the version");
     app.add_option("FILE", words.config_positional, "Configuration file to run")->type_name("");
-    app.add_option("-c,--config", words.config_option, "Configuration file, as an option")
+    app.add_option("-c,--config", words.config_option, "Configuration file (alternative to FILE)")
         ->type_name("FILE");
     app.add_option("--listen",
                    words.listen,
-                   "Run without a file, on a UDP socket: 127.0.0.1:4747, [::1]:4747, localhost, or "
-                   ":4747 for all addresses; the defaults are 127.0.0.1 and port 4747; port 0 "
-                   "takes a free one; may be repeated")
+                   "Run on a UDP socket without a configuration file: 127.0.0.1:4747, [::1]:4747, "
+                   "localhost, or :4747 for all addresses; defaults to 127.0.0.1 and port 4747; "
+                   "port 0 selects a free port; repeatable")
         ->allow_extra_args(false)
         ->delimiter(',')
         ->type_name("ADDRESS");
     add_reader("--check",
                words.check,
-               "Check that a router can start here with this file, or with --listen in its place, "
-               "and show the memory it needs; start nothing");
+               "Check that a router can start on this host with this file (or with --listen), "
+               "print its memory requirements and exit");
     app.add_flag("--elsewhere",
                  words.elsewhere,
-                 "With --check: the file is for another machine, so leave out everything that "
-                 "belongs to this one");
+                 "With --check: skip host-specific checks, to validate a file for another host");
     for (const PrintOption& print : kPrintOptions) {
         app.add_flag(print.name)->description(print.help);
     }
     add_reader("--print-plan",
                words.plan,
-               "Print as JSON the cores and the hugepages of each NUMA node that the file takes "
-               "on this machine");
+               "Print as JSON the cores and hugepages per NUMA node that the configuration needs "
+               "on this host");
     app.add_flag("--replace",
                  words.replace,
-                 "Prepare everything, then take over the ports and agents of the running router");
+                 "Initialize, then take over the ports and agents of the running router");
     app.add_option("--exit-when-idle",
                    words.exit_when_idle_ms,
                    "Drain and exit after MS milliseconds without a frame")
         ->type_name("MS");
-    app.add_option("--log-level",
-                   words.log_level,
-                   "error, warning, notice, info or debug; overrides log_level of the file")
+    app.add_option(
+           "--log-level",
+           words.log_level,
+           "error, warning, notice, info or debug; overrides log_level in the configuration file")
         ->type_name("LEVEL");
     app.add_flag("--selftest")
-        ->description("Try two ports with real frames; see posthaste --selftest --help");
+        ->description("Test two ports with real traffic; see posthaste --selftest --help");
 }
 
 }  // namespace

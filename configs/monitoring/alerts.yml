@@ -7,28 +7,28 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer scrapes"
+          summary: "{{ $labels.instance }} cannot be scraped"
           description: See systemctl status posthaste and journalctl -u posthaste.
       - alert: PosthasteWorkerHangs
         expr: posthaste_worker_stalled == 1
         for: 0m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has a worker that hangs"
-          description: Restart the router. Keep other programs off the cores of workers.
+          summary: "{{ $labels.instance }} has a stalled worker"
+          description: Restart the router. Keep other programs off the worker cores.
       - alert: PosthastePortDown
         expr: posthaste_port_up == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has lost port {{ $labels.port }}"
+          summary: "{{ $labels.instance }} port {{ $labels.port }} is down"
           description: Check the link. See posthastectl show log.
       - alert: PosthasteBondMemberDown
         expr: posthaste_bond_member_up == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has lost {{ $labels.member }} of bond {{ $labels.port }}"
+          summary: "{{ $labels.instance }} bond {{ $labels.port }}: {{ $labels.member }} is down"
           description: Check its cable and the switch. See posthastectl show bonds.
       - alert: PosthasteStoreFails
         expr: posthaste_store_failing == 1
@@ -42,21 +42,21 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} is short of memory"
+          summary: "{{ $labels.instance }} is low on memory"
           description: New agents are refused. See posthastectl show memory.
       - alert: PosthasteRestarts
         expr: resets(posthaste_uptime_seconds[30m]) > 2
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} starts again and again"
+          summary: "{{ $labels.instance }} is restarting repeatedly"
           description: See journalctl -u posthaste.
       - alert: PosthasteTableFills
         expr: posthaste_table_entries / posthaste_table_capacity >= 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has filled 80 % of table {{ $labels.table }}"
+          summary: "{{ $labels.instance }} table {{ $labels.table }} is at least 80% full"
           description: See posthastectl show memory, and raise the limit.
       - alert: PosthasteOverloaded
         expr: >-
@@ -65,7 +65,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} drops frames as {{ $labels.reason }}"
+          summary: "{{ $labels.instance }} is overloaded and dropping frames: {{ $labels.reason }}"
           description: See posthastectl top. Add workers or faster ports.
       - alert: PosthasteMissesFrames
         expr: >-
@@ -88,21 +88,21 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} sees a failed member"
+          summary: "{{ $labels.instance }} reports a failed cluster member"
           description: See posthastectl show peers.
       - alert: PosthasteReloadFailed
         expr: posthaste_reload_failed == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has refused its configuration file"
-          description: posthastectl reload names the reasons.
+          summary: "{{ $labels.instance }} failed to reload its configuration"
+          description: Run posthastectl reload to see the errors.
       - alert: PosthasteIdConflict
         expr: increase(posthaste_id_conflicts_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has refused an agent whose id another one holds"
-          description: posthastectl show log has the id and both endpoints.
+          summary: "{{ $labels.instance }} rejected an agent whose id is already in use"
+          description: posthastectl show log shows the id and both endpoints.
       # These two cover every finding of posthastectl check that has no rule above.
       - alert: PosthasteCriticalFinding
         expr: >-
@@ -111,8 +111,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} loses messages or refuses agents: {{ $labels.code }}"
-          description: posthastectl check names the cause and the cure.
+          summary: "{{ $labels.instance }} has a critical health check failure: {{ $labels.code }}"
+          description: Run posthastectl check for the cause and the fix.
       - alert: PosthasteWarningFinding
         expr: >-
           posthaste_health_findings{severity="warning",
@@ -122,5 +122,5 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} needs attention: {{ $labels.code }}"
-          description: posthastectl check names the cause and the cure.
+          summary: "{{ $labels.instance }} has a health check warning: {{ $labels.code }}"
+          description: Run posthastectl check for the cause and the fix.

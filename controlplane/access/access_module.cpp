@@ -25,7 +25,7 @@ constexpr std::array kAccessCommands{
             Access::monitor,
             {},
             {},
-            "Show whom each tenant accepts, and the frames that access rules have refused.",
+            "Show each tenant's access rules and the number of frames denied.",
             call<&AccessModule::show_access>()},
 };
 
@@ -35,18 +35,19 @@ constexpr MetricSource kOfWaysBack{"/access/ways_back"};
 // clang-format off
 constexpr Metric kAccessMetrics[] = {
     {"access_refused_to_frames", kCounter, kAccessByTenant, "refused_to",
-     "Frames to the tenant that its accept_from has refused."},
+     "Frames to the tenant denied by its accept_from rule."},
     {"access_refused_from_frames", kCounter, kAccessByTenant, "refused_from",
-     "Frames of the tenant that an access rule has refused."},
+     "Frames from the tenant denied by an access rule."},
     {"access_would_refuse_to_frames", kCounter, kAccessByTenant, "would_refuse_to",
-     "Frames to the tenant that have passed only because it has enforce = no."},
+     "Frames to the tenant allowed only because it has enforce = no."},
     {"access_would_refuse_from_frames", kCounter, kAccessByTenant, "would_refuse_from",
-     "Frames of the tenant that have passed only because their receiver has enforce = no."},
+     "Frames from the tenant allowed only because the receiver has enforce = no."},
     {"access_ways_back", kGauge, kOfWaysBack, "used",
-     "Ways that are open for answers through an access rule."},
-    {"access_ways_back_max", kGauge, kOfWaysBack, "capacity", "Size of the table of ways back."},
+     "Active reply permissions, which let replies pass an access rule."},
+    {"access_ways_back_max", kGauge, kOfWaysBack, "capacity",
+     "Capacity of the reply permission table."},
     {"access_ways_back_replaced", kCounter, kOfWaysBack, "replaced",
-     "Ways back that were closed early, to make room for others."},
+     "Reply permissions evicted early to make room for new ones."},
 };
 // clang-format on
 

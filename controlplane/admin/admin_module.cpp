@@ -41,7 +41,7 @@ constexpr std::array kAdminCommands{
             Access::change,
             {},
             {},
-            "End at once, for a new process that takes over (posthaste --replace).",
+            "Exit immediately so that a new process can take over (posthaste --replace).",
             call<&AdminModule::hand_over>()},
     Command{"help",
             Access::monitor,

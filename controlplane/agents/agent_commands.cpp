@@ -117,7 +117,7 @@ constexpr std::array kRemovalOptions{
 
 constexpr std::array kAdditionOptions{
     Parameter{"port", ValueKind::port, Need::required, "Port that the agent is attached to."},
-    Parameter{"address", ValueKind::endpoint, Need::required, "IP address, and UDP port."},
+    Parameter{"address", ValueKind::endpoint, Need::required, "IP address and optional UDP port."},
     Parameter{
         "mac", ValueKind::mac, Need::optional, "MAC address. Default: resolved by ARP or ND."},
     Parameter{"name", ValueKind::name, Need::optional, "Display name of the agent."},
@@ -128,10 +128,11 @@ constexpr std::array kAgentListOptions{
     kLimit,
     kAfter,
     kOfPort,
-    Parameter{"secret",
-              ValueKind::name,
-              Need::optional,
-              "Only agents with the secret of this id; none: those without a valid token."},
+    Parameter{
+        "secret",
+        ValueKind::name,
+        Need::optional,
+        "Only agents that use the secret with this id; none selects agents without a valid token."},
     Parameter{"name", ValueKind::name, Need::optional, "Only agents with this text in their name."},
 };
 
@@ -156,7 +157,7 @@ constexpr std::array kAgentCommands{
             Access::change,
             kAgentOrPort,
             kRemovalOptions,
-            "Remove an agent, or all of a port, registered or added by command.",
+            "Remove a registered or manually added agent, or all such agents on a port.",
             call<AgentCommands>([](AgentCommands& agents, const Arguments& a) {
                 return begin_agent_remove(agents, a);
             })},

@@ -95,7 +95,7 @@ constexpr Metric kRequestMetrics[] = {
     {"refused_requests", kCounter, kOfRequests, "refused",
      "Registrations, deregistrations and queries refused.", "error"},
     {"idle_heartbeat_seconds", kGauge, kOfRequests, "idle_heartbeat_seconds",
-     "The interval of heartbeats that idle agents are told."},
+     "Heartbeat interval advertised to idle agents."},
 };
 // clang-format on
 

@@ -89,11 +89,11 @@ Json state_of(const Patterns& patterns, std::uint32_t number) {
                                                     : "compiling";
 }
 
-constexpr std::array kCapabilityFindings{
-    FindingKind{"listeners_left_out",
-                Severity::warning,
-                Fails::check_only,
-                "A limit has kept a message to all from some listeners in the last minute."}};
+constexpr std::array kCapabilityFindings{FindingKind{
+    "listeners_left_out",
+    Severity::warning,
+    Fails::check_only,
+    "Some subscribers missed a pub/sub message in the last minute because a limit was reached."}};
 
 void judge_listeners(const Json& snapshot, HealthFindings& found) {
     for (const Json& drop : snapshot.at("rates").at("drops")) {
@@ -150,11 +150,11 @@ constexpr MetricSource kOfCapabilities{"/capabilities"};
 // clang-format off
 constexpr Metric kCapabilityMetrics[] = {
     {"anycast_messages", kCounter, kOfCapabilities, "chosen",
-     "Messages to one provider of a capability.", "strategy"},
+     "Messages load-balanced to one provider of a capability.", "strategy"},
     {"multicast_messages", kCounter, kOfCapabilities, "to_all",
-     "Messages to all providers of a capability."},
+     "Pub/sub messages, sent to all providers of a capability."},
     {"provider_failovers", kCounter, kOfCapabilities, "failovers",
-     "Messages whose chosen provider was gone, so that another one got them."},
+     "Messages that failed over to another provider because the selected one was gone."},
 };
 // clang-format on
 

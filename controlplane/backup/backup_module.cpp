@@ -24,7 +24,7 @@ constexpr std::array kBackupCommands{
             Access::change,
             kArchive,
             {},
-            "Copy the store and the keyring into a tar file, while the router runs.",
+            "Back up the store and keyring to a tar file while the router is running.",
             call<BackupModule>(
                 [](BackupModule& module, const Arguments& a) { return module.begin_backup(a); })},
 };

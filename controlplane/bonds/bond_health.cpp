@@ -12,12 +12,12 @@ namespace {
 constexpr FindingKind kBondMemberDown{"bond_member_down",
                                       Severity::warning,
                                       Fails::check_only,
-                                      "A member of a bond cannot carry frames."};
+                                      "A bond member cannot carry traffic."};
 constexpr FindingKind kBondSplit{
     "bond_split",
     Severity::critical,
     Fails::cluster_check,
-    "The members of an LACP bond lead to different switches or groups."};
+    "The members of an LACP bond are connected to different switches or aggregation groups."};
 
 }  // namespace
 

@@ -31,7 +31,7 @@ constexpr Metric kBondMetrics[] = {
     {"bond_member_active", kGauge, kByBond, "active", "1 if the member carries frames.", "member"},
     {"bond_member_link", kGauge, kByBond, "link", "1 if the member has a link.", "member"},
     {"bond_member_failures", kCounter, kByBond, "failures",
-     "Times that the member went down.", "member"},
+     "Number of times the bond member went down.", "member"},
     {"bond_member_received_frames", kCounter, kByBond, "received",
      "Frames that the member's device received.", "member"},
     {"bond_member_transmitted_frames", kCounter, kByBond, "transmitted",

@@ -10,43 +10,44 @@ namespace {
 constexpr FindingKind kNoFabricRoute{"no_fabric_route",
                                      Severity::critical,
                                      Fails::cluster_check,
-                                     "A member's fabric address is in no subnet of a fabric port, "
-                                     "and no gateway or route leads to it."};
-constexpr FindingKind kMemberFailed{"member_failed",
-                                    Severity::warning,
-                                    Fails::cluster_check,
-                                    "A member does not answer on the management network."};
+                                     "A member's fabric address is outside all fabric port "
+                                     "subnets, and there is no gateway or route to it."};
+constexpr FindingKind kMemberFailed{
+    "member_failed",
+    Severity::warning,
+    Fails::cluster_check,
+    "A cluster member is not responding on the management network."};
 constexpr FindingKind kRouterAlone{
     "router_alone",
     Severity::warning,
     Fails::cluster_check,
-    "The router has seeds but no living peer, or has left the cluster."};
+    "The router has seeds configured but no live peer, or has left the cluster."};
 // `cluster check` has the result "unanswered" for it.
 constexpr FindingKind kNoRouteSession{
     "no_route_session",
     Severity::warning,
     Fails::check_only,
-    "A living router has had no route connection with this one for 3 s."};
+    "A live peer has had no route exchange session with this router for 3 s."};
 constexpr FindingKind kClaimsRefused{"claims_refused",
                                      Severity::warning,
                                      Fails::check_only,
-                                     "Claims of other routers were refused for lack of room, "
+                                     "Claims from other routers were rejected for lack of capacity "
                                      "within the last ten intervals of [cluster] digest_ms."};
 constexpr FindingKind kCapabilitiesLeftOut{
     "capabilities_left_out",
     Severity::warning,
     Fails::check_only,
-    "Agents of other routers have used their share of providers_max, names_max or patterns_max."};
+    "Remote agents have exhausted their quota of providers_max, names_max or patterns_max."};
 constexpr FindingKind kNotJoined{"not_joined",
                                  Severity::warning,
                                  Fails::readiness,
-                                 "The router has joined nobody since its start. A seed serves "
-                                 "alone after 5 s, unless another seed refuses it."};
+                                 "The router has not joined a cluster since startup. A seed starts "
+                                 "serving on its own after 5 s, unless another seed rejects it."};
 constexpr FindingKind kNameConflict{
     "name_conflict",
     Severity::warning,
     Fails::check_only,
-    "Two members have had the same [cluster] node within the last 70 s."};
+    "Two members used the same [cluster] node within the last 70 s."};
 constexpr FindingKind kKeysUnsaved{
     "keys_unsaved",
     Severity::warning,

@@ -97,7 +97,7 @@ constexpr std::array kSeeds{
     Parameter{"seed",
               ValueKind::endpoint,
               Need::required,
-              "Address of a member. Default port: that of this router."},
+              "Address of a member. The port defaults to this router's cluster port."},
 };
 
 constexpr std::array kMemberOnly{
@@ -108,18 +108,18 @@ constexpr std::array kCheckOptions{
     Parameter{"expect",
               ValueKind::number,
               Need::optional,
-              "Routers that the cluster has, with this one. Default: not checked."},
+              "Expected number of routers, including this one. Default: not checked."},
     Parameter{"wait",
               ValueKind::count,
               Need::optional,
-              "Seconds to wait for a good result, also while this router starts. Default: 3."},
+              "Seconds to wait for the check to pass, including router startup. Default: 3."},
 };
 
 constexpr std::array kForceLeaveOptions{
     Parameter{"prune",
               ValueKind::flag,
               Need::optional,
-              "Remove the member from all member lists at once."},
+              "Remove the member from all member lists immediately."},
 };
 
 constexpr std::array kKeyOnly{
@@ -131,7 +131,7 @@ constexpr std::array kClusterCommands{
             Access::monitor,
             {},
             kCheckOptions,
-            "Check that all routers are there, are healthy, and have the same route data.",
+            "Check that all routers are present, healthy and have consistent routes.",
             call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
                 return run_check(module.commands(), a);
             })},
@@ -194,7 +194,7 @@ constexpr std::array kClusterCommands{
             Access::monitor,
             kAgentOnly,
             {},
-            "List the claims of all routers to an agent, and the one that is valid.",
+            "List all routers' claims to an agent, and show which one is in effect.",
             call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
                 return module.commands().show_claims(a.agent("agent"));
             })},
@@ -234,7 +234,7 @@ constexpr std::array kClusterCommands{
             Access::monitor,
             {},
             kPageOptions,
-            "Show how far each router's data is replicated.",
+            "Show the replication progress of each router's data.",
             call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
                 return module.commands().show_versions(page_of(a));
             })},

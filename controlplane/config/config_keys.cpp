@@ -44,9 +44,9 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = 600'000,
          .unit = "ms",
          .reloadable = true,
-         .help = "Longest time that the router goes on forwarding after SIGTERM, while agents and "
-                 "other routers move their messages elsewhere. It ends earlier if its agents know "
-                 "of it and no message comes."}),
+         .help = "Graceful shutdown timeout: how long the router keeps forwarding after SIGTERM "
+                 "while agents and other routers move their traffic elsewhere. It exits earlier "
+                 "once its agents have been notified and traffic has stopped."}),
 
     field<&EalConfig::hugepages>(
         {.name = "hugepages",
@@ -66,7 +66,8 @@ constexpr KeyRow kGeneralKeys[] = {
          .item_max = 1'023,
          .example = "0-1",
          .help = "CPU cores. The first runs the control thread, the others run one worker each. "
-                 "Not set: chosen from the cores that the process may use, near the cards."}),
+                 "Not set: chosen from the cores available to the process, preferring those local "
+                 "to the NICs."}),
     field<&EalConfig::share_cores>(
         {.name = "share_cores",
          .help = "Allow several threads on one core. An idle worker then yields to other programs. "
@@ -91,22 +92,21 @@ constexpr KeyRow kGeneralKeys[] = {
         {.name = "mbufs",
          .min = 0,
          .max = 16'777'216,
-         .help = "Mbufs in the frame pool of each NUMA node. 0: computed."}),
+         .help = "Number of mbufs in each NUMA node's frame pool. 0: computed automatically."}),
     field<&DataplaneConfig::rx_descriptors>({.name = "rx_descriptors",
                                              .min = 32,
                                              .max = 32'768,
-                                             .help = "Descriptors of each receive queue."}),
+                                             .help = "Descriptors per receive queue."}),
     field<&DataplaneConfig::tx_descriptors>({.name = "tx_descriptors",
                                              .min = 32,
                                              .max = 32'768,
-                                             .help = "Descriptors of each transmit queue."}),
+                                             .help = "Descriptors per transmit queue."}),
     field<&DataplaneConfig::burst>(
         {.name = "burst",
          .min = 1,
          .max = dataplane::kBurstMax,
-         .help = "Frames that a worker takes from a receive queue at once. With less, frames leave "
-                 "sooner under load, but each one costs more time. PCI cards need a multiple of "
-                 "8."}),
+         .help = "Receive burst size in frames. Smaller bursts reduce latency under load but cost "
+                 "more CPU time per frame. PCI NICs require a multiple of 8."}),
     field<&DataplaneConfig::tx_backlog>(
         {.name = "tx_backlog",
          .min = 64,
@@ -130,82 +130,82 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 0,
          .max = 10'000,
          .unit = "us",
-         .help = "Pause of an idle worker between two polls. A worker whose ports are all "
-                 "af_packet or sockets sleeps until a frame arrives. 0: polls without pause.",
+         .help = "Time that an idle worker sleeps between polls. A worker whose ports are all "
+                 "af_packet or sockets sleeps until a frame arrives. 0: busy polling.",
          .socket_default = "50"}),
-    field<&DataplaneConfig::shed>(
-        {.name = "shed",
-         .help = "While a receive ring is more than half full, drop messages of low priority "
-                 "first."}),
+    field<&DataplaneConfig::shed>({.name = "shed",
+                                   .help = "Load shedding: drop low-priority messages first while "
+                                           "a receive ring is more than half full."}),
 
     field<&AgentsConfig::agents_max>(
         {.name = "agents_max",
          .min = 1,
          .max = 16'000'000,
-         .help = "Capacity of the route table: local agents plus agents behind other routers. "
-                 "Static agents and routes count too. Other tables follow it, unless their keys "
-                 "are set.",
+         .help = "Capacity of the route table: local and remote agents, including static agents "
+                 "and routes. Other tables are sized from this value unless configured explicitly.",
          .socket_default = "10000"}),
     field<&AgentsConfig::local_agents_max>(
         {.name = "local_agents_max",
          .min = 0,
          .max = 16'000'000,
-         .help = "Agents at this router. They take more memory than those of other routers. 0: as "
-                 "many as agents_max."}),
+         .help = "Maximum number of local agents, which use more memory than remote agents. 0: "
+                 "same as agents_max."}),
     field<&AgentsConfig::agents_per_port_max>(
         {.name = "agents_per_port_max",
          .min = 0,
          .max = 16'000'000,
          .reloadable = true,
-         .help = "Agents that may register on one port. 0: same as agents_max."}),
+         .help = "Maximum number of registered agents per port. 0: same as agents_max."}),
     field<&AgentsConfig::reserve_percent>(
         {.name = "reserve_percent",
          .min = 0,
          .max = 100,
          .unit = "%",
          .reloadable = true,
-         .help = "Part of each shared table and rate that is divided evenly among the edge ports, "
-                 "and once more among the tenants. Each may use more, but not what is left for the "
-                 "others. The agents of other routers count as one port."}),
+         .help =
+             "Percentage of each shared table and rate that is reserved in equal fair shares for "
+             "the edge ports, and again for the tenants. Each may exceed its own reservation but "
+             "cannot use another's. Remote agents together count as one port."}),
     field<&AgentsConfig::capabilities_max>({.name = "capabilities_max",
                                             .min = 0,
                                             .max = 64,
                                             .reloadable = true,
-                                            .help = "Capabilities that one agent may offer."}),
+                                            .help = "Maximum number of capabilities per agent."}),
     field<&AgentsConfig::lease_default_ms>(
         {.name = "lease_default_ms",
          .min = 100,
          .max = kDayMs,
          .unit = "ms",
          .reloadable = true,
-         .help = "Lease of an agent that requests none. Heartbeats renew the lease. The agent is "
-                 "removed when it expires."}),
+         .help = "Lease duration for agents that do not request one. Heartbeats renew the lease; "
+                 "the agent is removed when it expires."}),
     field<&AgentsConfig::lease_min_ms>(
         {.name = "lease_min_ms",
          .min = 100,
          .max = kDayMs,
          .unit = "ms",
          .reloadable = true,
-         .help = "Shortest lease. Shorter requests are raised to it."}),
+         .help = "Minimum lease duration. Shorter requested leases are raised to this value."}),
     field<&AgentsConfig::lease_max_ms>(
         {.name = "lease_max_ms",
          .min = 100,
          .max = kDayMs,
          .unit = "ms",
          .reloadable = true,
-         .help = "Longest lease. Longer requests are reduced to it."}),
+         .help = "Maximum lease duration. Longer requested leases are reduced to this value."}),
     field<&AgentsConfig::registrations_per_second>(
         {.name = "registrations_per_second",
          .min = 1,
          .max = 10'000'000,
          .reloadable = true,
-         .help = "Registrations accepted per second. Further ones are answered with an error."}),
+         .help = "Maximum registration rate. Excess registrations are rejected with an error."}),
     field<&AgentsConfig::heartbeats_per_second>(
         {.name = "heartbeats_per_second",
          .min = 1,
          .max = 100'000'000,
          .reloadable = true,
-         .help = "With more agents than this, idle ones are told to send fewer heartbeats.",
+         .help = "Target heartbeat rate. When there are more agents than this, idle agents are "
+                 "told to use a longer heartbeat interval.",
          .socket_default = "1000"}),
     field<&AgentsConfig::owner_hold_ms>(
         {.name = "owner_hold_ms",
@@ -213,31 +213,30 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = kDayMs,
          .unit = "ms",
          .reloadable = true,
-         .help = "Time after the end of another router in which the ids of its agents stay bound "
-                 "to their keys."}),
+         .help = "How long the ids of another router's agents stay bound to their keys after that "
+                 "router goes down."}),
 
-    field<&LookupConfig::table>({.name = "table",
-                                 .help = "Keep every route in the route cache, in front of DPDK's "
-                                         "rte_hash. That takes 128 bytes a route. no: the cache "
-                                         "has the size of cache_kb, and holds the routes in use."}),
+    field<&LookupConfig::table>(
+        {.name = "table",
+         .help = "Keep every route in the route cache, in front of DPDK's rte_hash, at 128 bytes "
+                 "per route. no: the cache is sized by cache_kb and holds only routes in use."}),
     field<&LookupConfig::cache_kb>(
         {.name = "cache_kb",
          .min = 0,
          .max = kCacheKbMax,
          .unit = "KiB",
-         .help =
-             "With table = no: what each worker adds to the shared route cache, rounded down to a "
-             "power of two. A route takes 32 bytes. 0: no cache. auto: the memory that memory_mb "
-             "leaves is divided 60:25:15 among routes, unknown ids and conversations."}),
+         .help = "With table = no: size of the shared route cache per worker, rounded down to a "
+                 "power of two. Each route uses 32 bytes. 0: no cache. auto: the unused part of "
+                 "memory_mb is divided 60:25:15 among routes, unknown ids and conversations."}),
     field<&LookupConfig::local_ttl_ms>(
         {.name = "local_ttl_ms",
          .min = 0,
          .max = kTtlMaxMs,
          .unit = "ms",
          .reloadable = true,
-         .help = "With table = no: time for which an unused route to a local agent stays cached. "
-                 "It is doubled for agents that seldom move and halved for agents that often move. "
-                 "0: not cached."}),
+         .help =
+             "With table = no: how long an unused route to a local agent stays cached. Doubled for "
+             "agents that rarely move and halved for agents that move often. 0: not cached."}),
     field<&LookupConfig::remote_ttl_ms>(
         {.name = "remote_ttl_ms",
          .min = 0,
@@ -245,42 +244,43 @@ constexpr KeyRow kGeneralKeys[] = {
          .unit = "ms",
          .reloadable = true,
          .help =
-             "The same for an agent behind another router, and for a capability. 0: not cached."}),
+             "Like local_ttl_ms, for routes to remote agents and capabilities. 0: not cached."}),
     field<&LookupConfig::negative_ttl_ms>(
         {.name = "negative_ttl_ms",
          .min = 0,
          .max = 2 * kTtlMaxMs,
          .unit = "ms",
          .reloadable = true,
-         .help = "Time for which messages to an agent that no router has are refused at once. Then "
-                 "other routers are asked again. The router waits 1000 ms at most, so only a value "
-                 "below that changes anything."}),
+         .help = "Negative cache TTL: how long messages to an agent unknown to all routers are "
+                 "rejected before other routers are queried again. Values above 1,000 ms have the "
+                 "same effect as 1,000 ms."}),
 
     field<&CapabilitiesConfig::names_max>(
         {.name = "names_max",
          .min = 1,
          .max = 16'000'000,
-         .help = "Distinct capability names that agents may offer. The last quarter is reserved "
-                 "for local agents. The default grows to a tenth of agents_max."}),
+         .help = "Maximum number of distinct capability names. The last 25% is reserved for local "
+                 "agents. The default scales up to 10% of agents_max."}),
     field<&CapabilitiesConfig::providers_max>(
         {.name = "providers_max",
          .min = 1,
          .max = 1'000'000'000,
          .reloadable = true,
-         .help = "Sum of the capabilities and patterns that all agents offer. The last quarter is "
-                 "reserved for local agents. The default grows to 5 times agents_max."}),
+         .help =
+             "Maximum total number of capabilities and patterns offered by all agents. The last "
+             "25% is reserved for local agents. The default scales up to 5 times agents_max."}),
     field<&CapabilitiesConfig::patterns_max>(
         {.name = "patterns_max",
          .min = 0,
          .max = 100'000,
-         .help = "Distinct capability patterns that agents may offer. The last quarter is reserved "
-                 "for local agents. 0: no patterns."}),
+         .help = "Maximum number of distinct capability patterns. The last 25% is reserved for "
+                 "local agents. 0: patterns are disabled."}),
     field<&CapabilitiesConfig::name_cache>(
         {.name = "name_cache",
          .min = 64,
          .max = 16'000'000,
-         .help = "Cached names that match a pattern. The same number of names that match none is "
-                 "cached too."}),
+         .help = "Cache size for names that match a pattern. The same number of non-matching names "
+                 "is also cached."}),
     field<&CapabilitiesConfig::negative_ttl_ms>(
         {.name = "negative_ttl_ms",
          .min = 1,
@@ -295,13 +295,13 @@ constexpr KeyRow kGeneralKeys[] = {
          .unit = "MiB",
          .reloadable = true,
          .help = "Memory for the compiled patterns. Patterns that do not fit are refused."}),
-    field<&CapabilitiesConfig::publish_ms>({.name = "publish_ms",
-                                            .min = 0,
-                                            .max = 1'000,
-                                            .unit = "ms",
-                                            .reloadable = true,
-                                            .help = "Time during which changes of a capability are "
-                                                    "collected. Workers then see them together."}),
+    field<&CapabilitiesConfig::publish_ms>(
+        {.name = "publish_ms",
+         .min = 0,
+         .max = 1'000,
+         .unit = "ms",
+         .reloadable = true,
+         .help = "Interval over which capability changes are batched before workers see them."}),
     field<&CapabilitiesConfig::local_first>(
         {.name = "local_first",
          .reloadable = true,
@@ -312,8 +312,9 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 1,
          .max = dataplane::ForwardingState::kFanOutMax,
          .reloadable = true,
-         .help = "Local agents that get one message to all. If more listen, their tenants share "
-                 "this number, and the sender gets an error."}),
+         .help = "Maximum number of local subscribers that receive one pub/sub message. If there "
+                 "are more, the limit is divided among their tenants and the publisher receives an "
+                 "error."}),
     field<&CapabilitiesConfig::conversations>(
         {.name = "conversations",
          .min = 1'024,
@@ -328,43 +329,44 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = 4'096,
          .unit = "MiB",
          .reloadable = true,
-         .help = "Memory for the compiled expressions of all policies. Policies that do not fit "
-                 "are refused. Their copies for long messages take about as much again."}),
+         .help =
+             "Memory for the compiled expressions of all policies. Policies that do not fit are "
+             "rejected. A second copy, for scanning long messages, uses about the same amount."}),
     field<&PoliciesConfig::messages_mb>(
         {.name = "messages_mb",
          .min = 1,
          .max = 4'096,
          .unit = "MiB",
          .reloadable = true,
-         .help = "Memory of each worker for the search of messages in fragments. It is taken only "
-                 "if there is a policy."}),
+         .help = "Memory per worker for scanning fragmented messages. Allocated only if a policy "
+                 "is configured."}),
 
     field<&NeighboursConfig::neighbours_max>(
         {.name = "neighbours_max",
          .min = 16,
          .max = 65'000,
          .reloadable = true,
-         .help = "Entries in the neighbour table (ARP and ND). The default grows to a hundredth of "
-                 "the agents at this router."}),
+         .help = "Capacity of the neighbour table (ARP and ND). The default scales up to 1% of the "
+                 "local agent limit."}),
     field<&NeighboursConfig::held_per_neighbour>(
         {.name = "held_per_neighbour",
          .min = 1,
          .max = 1'024,
          .reloadable = true,
-         .help = "Frames that may wait for the MAC address of one neighbour."}),
+         .help = "Maximum number of frames queued for address resolution per neighbour."}),
     field<&NeighboursConfig::held_max>(
         {.name = "held_max",
          .min = 1,
          .max = 65'536,
          .reloadable = true,
-         .help = "Frames that may wait for MAC addresses in total."}),
+         .help = "Maximum total number of frames queued for address resolution."}),
     field<&NeighboursConfig::hold_ms>(
         {.name = "hold_ms",
          .min = 10,
          .max = 60'000,
          .unit = "ms",
          .reloadable = true,
-         .help = "Longest time that a frame waits for a MAC address. It is then dropped."}),
+         .help = "Maximum time that a frame waits for address resolution before it is dropped."}),
     field<&NeighboursConfig::retry_ms>(
         {.name = "retry_ms",
          .min = 10,
@@ -377,21 +379,21 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 1,
          .max = 20,
          .reloadable = true,
-         .help = "Unanswered requests after which a neighbour counts as unreachable."}),
+         .help = "Number of unanswered requests before a neighbour is considered unreachable."}),
     field<&NeighboursConfig::reachable_ms>(
         {.name = "reachable_ms",
          .min = 1'000,
          .max = kDayMs,
          .unit = "ms",
          .reloadable = true,
-         .help = "Time after a neighbour's last answer until it is probed again."}),
+         .help = "Time from a neighbour's last reply until it is probed again."}),
     field<&NeighboursConfig::stale_ms>(
         {.name = "stale_ms",
          .min = 1'000,
          .max = kDayMs,
          .unit = "ms",
          .reloadable = true,
-         .help = "Time without use after which a neighbour is removed from the table."}),
+         .help = "Idle time after which a neighbour is removed from the table."}),
 
     field<&AdminConfig::socket>(
         {.name = "socket",
@@ -406,21 +408,22 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = kSocketBytesMax,
          .rule = TextRule::path,
          .example = "/run/posthaste-monitor/posthaste.sock",
-         .help = "Path of a second socket, for monitoring. It takes only commands that change "
-                 "nothing and show neither keys nor payloads. Every user who can enter its folder "
-                 "may use it."}),
-    field<&AdminConfig::connections_max>({.name = "connections_max",
-                                          .min = 1,
-                                          .max = 256,
-                                          .help = "Concurrent connections to each socket."}),
+         .help = "Path of a second socket, for monitoring. It accepts only read-only commands that "
+                 "reveal neither keys nor payloads. Any user with access to its directory can use "
+                 "it."}),
+    field<&AdminConfig::connections_max>(
+        {.name = "connections_max",
+         .min = 1,
+         .max = 256,
+         .help = "Maximum number of concurrent connections per socket."}),
 
     field<&HttpConfig::listen>(
         {.name = "listen",
          .min = 2,
          .max = 64,
          .rule = TextRule::listen,
-         .help = "Kernel address and TCP port of the server. It has neither passwords nor TLS, so "
-                 "everybody who reaches it can read what the show commands answer."}),
+         .help = "Listen address (on a kernel interface) and TCP port. There is no authentication "
+                 "or TLS, so anyone who can connect can read the output of the show commands."}),
 };
 
 static_assert(std::ranges::is_sorted(kGeneralKeys, std::less{}, &KeyRow::section));

@@ -12,14 +12,13 @@ namespace {
 constexpr std::int64_t kPathBytesMax = 512;
 
 constexpr KeyRow kClusterKeys[] = {
-    field<&ClusterConfig::address>({.name = "address",
-                                    .rule = TextRule::own_address,
-                                    .example = "10.9.0.1",
-                                    .help =
-                                        "Management address of this router, on a kernel "
-                                        "interface. A network stands for this machine's "
-                                        "address in it. auto prefers IPv4 and the interface of the "
-                                        "default route. Not set: the router joins no cluster."}),
+    field<&ClusterConfig::address>(
+        {.name = "address",
+         .rule = TextRule::own_address,
+         .example = "10.9.0.1",
+         .help = "Management address of this router, on a kernel interface. A subnet selects this "
+                 "host's address in that subnet. auto prefers IPv4 and the interface of the "
+                 "default route. Not set: clustering is disabled."}),
     field<&ClusterConfig::name>(
         {.name = "name",
          .min = 1,
@@ -32,9 +31,9 @@ constexpr KeyRow kClusterKeys[] = {
          .max = 128,
          .rule = TextRule::node,
          .example = "west-1",
-         .help = "Name of this router in the cluster. It must be unique "
-                 "and must never change. Not set: [system] name. If that is not set either: the "
-                 "name under which the store has run, or else the host name."}),
+         .help = "Name of this router in the cluster. It must be unique and must never change. Not "
+                 "set: [system] name if set, otherwise the name recorded in the store, otherwise "
+                 "the host name."}),
     field<&ClusterConfig::port>(
         {.name = "port",
          .min = 1,
@@ -52,10 +51,10 @@ constexpr KeyRow kClusterKeys[] = {
          .rule = TextRule::seed,
          .reloadable = true,
          .example = "10.9.0.2, 10.9.0.3:7946",
-         .help =
-             "Members to join, routers or Serf agents. They are tried until one answers, and "
-             "again whenever this router is alone. A host name stands for all its addresses, "
-             "and need not resolve at the start. An IPv6 address with a port is [ADDRESS]:PORT."}),
+         .help = "Seed members (routers or Serf agents) used to join the cluster. They are tried "
+                 "until one responds, and again whenever this router has no peers. A host name "
+                 "expands to all its addresses and need not resolve at startup. Write an IPv6 "
+                 "address with a port as [ADDRESS]:PORT."}),
     field<&ClusterConfig::profile>(
         {.name = "profile",
          .words = "lan, wan, local, fast",
@@ -68,16 +67,16 @@ constexpr KeyRow kClusterKeys[] = {
          .rule = TextRule::path,
          .example = "/var/lib/posthaste/keyring",
          .help =
-             "File of encryption keys in base64 (16, 24 or 32 bytes), one per line. The first key "
-             "encrypts. Only the file's owner may have access. The router saves changed keys "
-             "there, so it must be able to write to the folder. Not set: nothing is encrypted."}),
+             "File of base64 encryption keys (16, 24 or 32 bytes), one per line. The first key is "
+             "used to encrypt. The file must be accessible only to its owner. The router saves key "
+             "changes to it, so its directory must be writable. Not set: no encryption."}),
     field<&ClusterConfig::label>(
         {.name = "label",
          .min = 1,
          .max = 255,
          .example = "production",
          .help = "Label of membership packets, sent in clear text. All members need the same "
-                 "label. Serf before 0.10 supports none."}),
+                 "label. Serf before 0.10 does not support labels."}),
     field<&ClusterConfig::fabric_address>(
         {.name = "fabric_address",
          .rule = TextRule::host,
@@ -90,24 +89,28 @@ constexpr KeyRow kClusterKeys[] = {
          .max = 64,
          .rule = TextRule::endpoint,
          .example = "203.0.113.1:7946",
-         .help = "Address at which other members reach this router behind NAT or a published port. "
-                 "Without a port, it has the local one. Not set: the local address."}),
+         .help =
+             "Address advertised to other members when this router is behind NAT or a published "
+             "port. The port defaults to the local port. Not set: the local address."}),
     field<&ClusterConfig::announce_route_port>(
         {.name = "announce_route_port",
          .min = 0,
          .max = 65'535,
-         .help = "Port at which other routers reach route_port behind NAT. 0: the same number."}),
+         .help =
+             "Port advertised to other routers for route_port behind NAT. 0: same as route_port."}),
     field<&ClusterConfig::announce_fabric>(
         {.name = "announce_fabric",
          .min = 2,
          .max = 64,
          .rule = TextRule::endpoint,
          .example = "203.0.113.1:4748",
-         .help = "Address at which other routers reach the fabric port behind NAT. Without a port, "
-                 "it has the local one. Not set: the announced address if cluster and fabric share "
-                 "their local one."}),
-    field<&ClusterConfig::routers_max>(
-        {.name = "routers_max", .min = 2, .max = 1'000, .help = "Routers in the cluster."}),
+         .help = "Fabric address advertised to other routers when this router is behind NAT. The "
+                 "port defaults to the local port. Not set: the announce address, if cluster and "
+                 "fabric use the same local address."}),
+    field<&ClusterConfig::routers_max>({.name = "routers_max",
+                                        .min = 2,
+                                        .max = 1'000,
+                                        .help = "Maximum number of routers in the cluster."}),
     field<&ClusterConfig::claims_max>(
         {.name = "claims_max",
          .min = 1'024,
@@ -122,16 +125,15 @@ constexpr KeyRow kClusterKeys[] = {
          .max = 1'000'000'000,
          .reloadable = true,
          .help =
-             "Changes that this router may miss from another one before it requests them at once. "
-             "A smaller gap is usually closed by changes that are already on their way."}),
-    field<&ClusterConfig::push_ms>(
-        {.name = "push_ms",
-         .min = 1,
-         .max = 1'000,
-         .unit = "ms",
-         .reloadable = true,
-         .help = "Time during which changes of local agents are collected. They are then sent to "
-                 "other routers together."}),
+             "Number of updates that this router may lag behind another before it requests them "
+             "immediately. A smaller lag is usually resolved by updates already in flight."}),
+    field<&ClusterConfig::push_ms>({.name = "push_ms",
+                                    .min = 1,
+                                    .max = 1'000,
+                                    .unit = "ms",
+                                    .reloadable = true,
+                                    .help = "Interval over which changes to local agents are "
+                                            "batched before they are sent to other routers."}),
     field<&ClusterConfig::digest_ms>(
         {.name = "digest_ms",
          .min = 100,
@@ -144,8 +146,8 @@ constexpr KeyRow kClusterKeys[] = {
         {.name = "discovery_rate",
          .min = 0,
          .max = 10'000,
-         .help =
-             "Unknown agents and capabilities for which other routers are queried per second."}),
+         .help = "Maximum number of unknown agents and capabilities looked up at other routers per "
+                 "second."}),
     field<&ClusterConfig::forget_ms>({.name = "forget_ms",
                                       .min = 60'000,
                                       .max = 30 * kDayMs,
@@ -160,15 +162,14 @@ constexpr KeyRow kClusterKeys[] = {
          .max = kPathBytesMax,
          .rule = TextRule::path,
          .example = "/var/lib/posthaste/posthaste.db",
-         .help = "SQLite file for registered agents and the generation number of this router. Not "
-                 "set: agents survive only a restart within a minute."}),
-    field<&StoreConfig::commit_ms>(
-        {.name = "commit_ms",
-         .min = 0,
-         .max = 1'000,
-         .unit = "ms",
-         .help = "Time during which registrations are collected. They are then written together, "
-                 "and acknowledged after the write."}),
+         .help = "SQLite file for registrations and this router's generation number. Not set: "
+                 "registrations survive only if the router restarts within one minute."}),
+    field<&StoreConfig::commit_ms>({.name = "commit_ms",
+                                    .min = 0,
+                                    .max = 1'000,
+                                    .unit = "ms",
+                                    .help = "Group commit interval. Registrations are written in "
+                                            "one batch and acknowledged after the write."}),
 };
 
 static_assert(std::ranges::is_sorted(kClusterKeys, std::less{}, &KeyRow::section));

@@ -15,7 +15,7 @@ constexpr KeyRow kRateLimitKeys[] = {
          .min = 0,
          .max = kLimitedMessagesMax,
          .reloadable = true,
-         .help = "Messages that each agent of this edge port may send. More are refused as "
+         .help = "Message rate limit per agent on this edge port. Excess messages are rejected as "
                  "rate-limited. 0: no limit."}),
     field<&PortConfig::agent_bytes_per_second>(
         {.name = "agent_bytes_per_second",
@@ -23,42 +23,43 @@ constexpr KeyRow kRateLimitKeys[] = {
          .max = kLimitedBytesMax,
          .unit = "bytes",
          .reloadable = true,
-         .help = "Bytes that each agent of this edge port may send, with the Posthaste headers. 0: "
-                 "no limit."}),
+         .help = "Bandwidth limit per agent on this edge port, including Posthaste headers. 0: no "
+                 "limit."}),
     field<&PortConfig::enforce>(
         {.name = "enforce",
          .reloadable = true,
-         .help = "no: messages that the rate limits of this port would refuse are only counted."}),
+         .help = "Enforce this port's rate limits. no: only count violations."}),
 
     field<&TenantConfig::agent_messages_per_second>(
         {.name = "agent_messages_per_second",
          .min = 0,
          .max = kLimitedMessagesMax,
          .reloadable = true,
-         .help = "Messages that each of its agents may send. The limit of the agent's port holds, "
-                 "too. 0: no limit."}),
+         .help = "Message rate limit per agent of this tenant. The port's limit also applies. 0: "
+                 "no limit."}),
     field<&TenantConfig::agent_bytes_per_second>(
         {.name = "agent_bytes_per_second",
          .min = 0,
          .max = kLimitedBytesMax,
          .unit = "bytes",
          .reloadable = true,
-         .help = "Bytes that each of its agents may send, with the Posthaste headers. 0: no "
+         .help = "Bandwidth limit per agent of this tenant, including Posthaste headers. 0: no "
                  "limit."}),
     field<&TenantConfig::messages_per_second>(
         {.name = "messages_per_second",
          .min = 0,
          .max = kLimitedMessagesMax,
          .reloadable = true,
-         .help = "Messages that its agents at this router may send together. 0: no limit."}),
+         .help =
+             "Aggregate message rate limit for the tenant's agents on this router. 0: no limit."}),
     field<&TenantConfig::bytes_per_second>(
         {.name = "bytes_per_second",
          .min = 0,
          .max = kLimitedBytesMax,
          .unit = "bytes",
          .reloadable = true,
-         .help = "Bytes that its agents at this router may send together, with the Posthaste "
-                 "headers. 0: no limit."}),
+         .help = "Aggregate bandwidth limit for the tenant's agents on this router, including "
+                 "Posthaste headers. 0: no limit."}),
 };
 
 }  // namespace

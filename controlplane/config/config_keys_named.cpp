@@ -27,34 +27,34 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .rule = TextRule::device,
          .required = true,
          .example = "net_af_packet0,iface=eth1",
-         .help = "PCI address, or DPDK vdev with its arguments, or socket for an ordinary UDP "
-                 "socket. A bond has members instead, and a further VLAN has parent."}),
+         .help = "PCI address of a NIC, DPDK vdev with its arguments, or socket for a kernel UDP "
+                 "socket. For a bond, set members instead; for an additional VLAN, set parent."}),
     field<&PortConfig::bond>(
         {.name = "bond",
          .words = "none, lacp, active-backup",
-         .help =
-             "Joins the members to one link. lacp: all members carry frames, and the switch must "
-             "speak LACP. active-backup: one member carries frames, and the others wait."}),
-    field<&PortConfig::members>({.name = "members",
-                                 .max = 8,
-                                 .item_max = 900,
-                                 .rule = TextRule::device,
-                                 .example = "0000:03:00.0, 0000:03:00.1",
-                                 .help = "Devices of the bond, instead of device. An item with '=' "
-                                         "is an argument of the device before it."}),
+         .help = "Bonding mode. lacp: all members carry traffic, and the switch must run LACP. "
+                 "active-backup: one member carries traffic, and the others are on standby."}),
+    field<&PortConfig::members>(
+        {.name = "members",
+         .max = 8,
+         .item_max = 900,
+         .rule = TextRule::device,
+         .example = "0000:03:00.0, 0000:03:00.1",
+         .help = "Member devices of the bond, used instead of device. An item containing '=' is an "
+                 "argument of the preceding device."}),
     field<&PortConfig::lacp_rate>(
         {.name = "lacp_rate",
          .words = "fast, slow",
-         .help = "How often the switch is asked to send LACP frames. fast: each second, and a "
-                 "silent member is out after 3 s. slow: every 30 s, and it is out after 90 s."}),
+         .help = "LACP rate requested from the switch. fast: every second, with a 3 s timeout. "
+                 "slow: every 30 s, with a 90 s timeout."}),
     field<&PortConfig::parent>(
         {.name = "parent",
          .min = 1,
          .max = 32,
          .rule = TextRule::name,
          .example = "edge0",
-         .help = "Another port, instead of device. This port is then a further VLAN on the device "
-                 "or bond of that port, and shares its queues, workers and MAC address."}),
+         .help = "Parent port, used instead of device. This port becomes an additional VLAN on the "
+                 "parent's device or bond, and shares its queues, workers and MAC address."}),
     field<&PortConfig::role>({.name = "role",
                               .words = "edge, fabric",
                               .help = "edge: the port faces agents, which are not trusted. fabric: "
@@ -66,17 +66,17 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .required = true,
          .reloadable = true,
          .example = "192.0.2.1/24, 2001:db8::1/64",
-         .help = "IP addresses of the port with prefix length, separated by commas. A /32 or /128 "
-                 "on an edge port is a service address, which other ports and routers may have "
-                 "too. A socket port has addresses of this machine without a length, or 0.0.0.0 "
-                 "and :: for all; changing them needs a restart. An agent gets all frames from the "
-                 "address that it sends to."}),
+         .help = "Comma-separated IP addresses with prefix length. A /32 or /128 on an edge port "
+                 "is an anycast address, which other ports and routers may also use. A socket port "
+                 "takes local addresses without a prefix length, or 0.0.0.0 and :: for all; "
+                 "changing them requires a restart. An agent receives all frames from the address "
+                 "that it sends to."}),
     field<&PortConfig::udp_port>(
         {.name = "udp_port",
          .min = 0,
          .max = 65'535,
          .help = "UDP port of a socket port. 0: [dataplane] udp_port. An edge port and a fabric "
-                 "port on one address need different ones."}),
+                 "port on the same address need different UDP ports."}),
     field<&PortConfig::gateway>({.name = "gateway",
                                  .rule = TextRule::ipv4,
                                  .reloadable = true,
@@ -94,25 +94,26 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .rule = TextRule::ip_route,
          .reloadable = true,
          .example = "198.18.0.0/15 via 192.0.2.253 192.0.2.254",
-         .help = "Static IP routes of this port, each with up to 8 gateways. The longest prefix "
-                 "decides. Each gateway is a path of its own to another router."}),
+         .help = "Static IP routes of this port, each with up to 8 gateways. The longest matching "
+                 "prefix wins. Each gateway is a separate path to another router."}),
     field<&PortConfig::mtu>(
         {.name = "mtu",
          .min = 576,
          .max = 9'000,
          .unit = "bytes",
-         .help = "Longest IP packet. A port with IPv6 addresses needs at least 1280."}),
-    field<&PortConfig::queues>({.name = "queues",
-                                .min = 1,
-                                .max = 128,
-                                .help = "Receive queues. They are distributed over the workers."}),
+         .help = "Maximum IP packet size. A port with IPv6 addresses needs at least 1280."}),
+    field<&PortConfig::queues>(
+        {.name = "queues",
+         .min = 1,
+         .max = 128,
+         .help = "Number of receive queues, distributed across the workers."}),
     field<&PortConfig::workers>(
         {.name = "workers",
          .max = 128,
          .item_max = 127,
          .example = "0",
-         .help = "Workers that poll this port, numbered from 0. Not set: those on the NUMA node of "
-                 "its card, or else all."}),
+         .help = "Workers that poll this port, numbered from 0. Not set: the workers on the NIC's "
+                 "NUMA node, or all workers if there are none."}),
     field<&PortConfig::vlan>({.name = "vlan",
                               .min = 0,
                               .max = 4'094,
@@ -125,38 +126,38 @@ constexpr KeyRow kNamedSectionKeys[] = {
         {.name = "promiscuous", .help = "Receive frames for any MAC address."}),
     field<&PortConfig::verify_checksum>({.name = "verify_checksum",
                                          .reloadable = true,
-                                         .help = "Drop frames with a wrong UDP checksum."}),
+                                         .help = "Drop frames with an invalid UDP checksum."}),
     field<&PortConfig::source_check>(
         {.name = "source_check",
          .words = "strict, port, off, tag",
          .reloadable = true,
-         .help = "Check of senders against their registration. strict: port, MAC and IP address "
-                 "must match. port: only the port must match. off: no check. tag: as strict, and "
-                 "each message needs the tag of its sender's session key; for agents that share a "
-                 "host or an address."}),
+         .help = "Source validation (anti-spoofing) against the sender's registration. strict: "
+                 "port, MAC and IP address must match. port: only the port must match. off: no "
+                 "check. tag: like strict, and each message must be authenticated with the "
+                 "sender's session key; use it when agents share a host or an address."}),
     field<&PortConfig::identity>(
         {.name = "identity",
          .words = "open, token, key",
          .reloadable = true,
-         .help = "What a registration must show. open: nothing; an id stays with its first holder "
-                 "while that lives. token: the secret of a tenant. key: a signature of the key "
-                 "from which its id follows."}),
-    field<&PortConfig::require_cookie>(
-        {.name = "require_cookie",
-         .reloadable = true,
-         .help =
-             "Refuse clients that return no cookie and have no key, also with identity = open."}),
+         .help = "Authentication required to register. open: none; an id belongs to its first "
+                 "holder while that agent is alive. token: a tenant's secret. key: a signature by "
+                 "the key from which the agent's id is derived."}),
+    field<&PortConfig::require_cookie>({.name = "require_cookie",
+                                        .reloadable = true,
+                                        .help = "Reject clients that neither return a cookie nor "
+                                                "have a key, even with identity = open."}),
     field<&PortConfig::keyless_moves>(
         {.name = "keyless_moves",
          .reloadable = true,
-         .help = "An agent of this port that has no key moves by registering elsewhere, also while "
-                 "its old socket is open. So any host, at any port or router, can take its id. No "
-                 "effect on a port that demands keys."}),
-    field<&PortConfig::error_rate>({.name = "error_rate",
-                                    .min = 0,
-                                    .max = 10'000'000,
-                                    .reloadable = true,
-                                    .help = "Error replies sent per second. 0: none."}),
+         .help = "Allow an agent without a key to move from this port by registering elsewhere, "
+                 "even while its old socket is open. Any host, on any port or router, can then "
+                 "take over its id. No effect on a port that requires keys."}),
+    field<&PortConfig::error_rate>(
+        {.name = "error_rate",
+         .min = 0,
+         .max = 10'000'000,
+         .reloadable = true,
+         .help = "Maximum number of error replies per second. 0: none are sent."}),
     field<&PortConfig::regex_patterns>(
         {.name = "regex_patterns",
          .reloadable = true,
@@ -167,8 +168,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .min = 0,
          .max = 60'000,
          .unit = "ms",
-         .help =
-             "Longest wait for a link at start. The port is then used as soon as it has a link."}),
+         .help = "Maximum time to wait for link-up at startup. If the link comes up later, the "
+                 "port is used from then on."}),
     field<&PortConfig::reconnect>(
         {.name = "reconnect",
          .help = "For memif and virtio-user: restart the port when its peer returns."}),
@@ -176,51 +177,52 @@ constexpr KeyRow kNamedSectionKeys[] = {
         {.name = "shared_address",
          .max = 2,
          .example = "192.0.2.100",
-         .help = "Address that this edge port shares with ports of other routers, by VRRP version "
-                 "3. One of the routers serves it at a time."}),
+         .help = "Virtual IP (VRRP version 3) that this edge port shares with other routers for "
+                 "high availability. One router serves it at a time."}),
     field<&PortConfig::shared_address_id>(
         {.name = "shared_address_id",
          .min = 0,
          .max = 255,
-         .help = "Virtual router id (VRID) of shared_address. It must be the same on all routers "
-                 "that share the address, and other VRRP routers of the network must not have it. "
-                 "0: the last byte of the address; of the IPv4 one if there are two."}),
+         .help = "Virtual router id (VRID) of shared_address. It must match on all routers that "
+                 "share the virtual IP, and differ from other VRRP groups on the network. 0: the "
+                 "last byte of the address (the IPv4 address if there are two)."}),
     field<&PortConfig::shared_address_priority>(
         {.name = "shared_address_priority",
          .min = 1,
          .max = 255,
          .reloadable = true,
-         .help =
-             "The router with the highest priority serves shared_address. 255 is for the "
-             "router that also has the address in `addresses`; it needs no other value there."}),
+         .help = "VRRP priority. The router with the highest priority serves shared_address. 255 "
+                 "is reserved for the address owner, which also lists the virtual IP in addresses "
+                 "and need not set this key."}),
     field<&PortConfig::shared_address_interval_ms>(
         {.name = "shared_address_interval_ms",
          .min = 50,
          .max = 40'950,
          .unit = "ms",
          .reloadable = true,
-         .help = "Time between advertisements, in steps of 10 ms. Another router takes "
-                 "shared_address over after three to four intervals without one."}),
+         .help = "VRRP advertisement interval, in steps of 10 ms. The virtual IP fails over after "
+                 "three to four intervals without an advertisement."}),
     field<&PortConfig::shared_address_preempt>(
         {.name = "shared_address_preempt",
          .reloadable = true,
-         .help = "Take shared_address over from a running router with a lower priority."}),
+         .help = "VRRP preemption: take over the virtual IP from a running router with a lower "
+                 "priority."}),
     field<&PortConfig::shared_address_pseudo_header>(
         {.name = "shared_address_pseudo_header",
          .reloadable = true,
-         .help = "The checksum of VRRP advertisements over IPv4 covers a pseudo header, as "
-                 "keepalived expects. no: it does not, as in RFC 9568. "
-                 "Advertisements of both kinds are accepted."}),
+         .help =
+             "Include a pseudo header in the checksum of IPv4 VRRP advertisements, as keepalived "
+             "expects. no: omit it, as in RFC 9568. Both forms are accepted on receipt."}),
     field<&PortConfig::kernel_interface>(
         {.name = "kernel_interface",
          .min = 1,
          .max = 32,
          .rule = TextRule::name,
          .example = "bgp0",
-         .help = "Name of a kernel interface that the router makes, of at most 15 characters. A "
-                 "routing daemon such as BIRD speaks BGP and BFD through it with the port's "
-                 "neighbours. While the router is ready, the kernel's table 4747 has a route to "
-                 "each service address of the port."}),
+         .help = "Name of a kernel interface to create (at most 15 characters). A routing daemon "
+                 "such as BIRD uses it for BGP and BFD sessions with the port's neighbours. While "
+                 "the router is ready, kernel routing table 4747 has a route to each anycast "
+                 "address of the port."}),
 
     field<&PortConfig::path_timeout_ms>(
         {.name = "path_timeout_ms",
@@ -228,9 +230,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .max = 60'000,
          .unit = "ms",
          .reloadable = true,
-         .help =
-             "For fabric ports: a router that does not answer test frames for this time gets no "
-             "more messages, until it answers. 0: no tests."}),
+         .help = "Path probe timeout on fabric ports. No messages are sent to a router that has "
+                 "not answered probes for this long, until it responds again. 0: no probes."}),
 
     field<&RouterConfig::address>({.name = "address",
                                    .rule = TextRule::host,
@@ -245,8 +246,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .rule = TextRule::name,
          .reloadable = true,
          .example = "fabric0",
-         .help = "Fabric port that leads to `address`. Not set: the port whose prefix contains "
-                 "the address, or all ports with the longest route to it."}),
+         .help = "Fabric port used to reach address. Not set: the port whose subnet contains the "
+                 "address, or all ports with the longest matching route."}),
     field<&RouterConfig::udp_port>(
         {.name = "udp_port",
          .min = 0,
@@ -257,8 +258,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
         {.name = "second_address",
          .reloadable = true,
          .example = "203.0.113.2",
-         .help = "IP address of the router's second fabric port. Conversations are spread over the "
-                 "paths to all addresses that answer."}),
+         .help = "IP address of the router's second fabric port. Conversations are load-balanced "
+                 "across the paths to all responding addresses."}),
     field<&RouterConfig::more_addresses>(
         {.name = "more_addresses",
          .max = 2,
@@ -314,15 +315,14 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .reloadable = true,
          .example = "planner",
          .help = "Display name of the agent. It has no effect on forwarding."}),
-    field<&AgentConfig::capabilities>(
-        {.name = "capabilities",
-         .max = 64,
-         .item_max = 110,
-         .rule = TextRule::offer,
-         .reloadable = true,
-         .example = "vision/ocr, vision/faces@800*20",
-         .help =
-             "Capabilities of the agent. Without a number the priority is 50 and the weight 100."}),
+    field<&AgentConfig::capabilities>({.name = "capabilities",
+                                       .max = 64,
+                                       .item_max = 110,
+                                       .rule = TextRule::offer,
+                                       .reloadable = true,
+                                       .example = "vision/ocr, vision/faces@800*20",
+                                       .help = "Capabilities of the agent. The default priority is "
+                                               "50 and the default weight is 100."}),
 
     field<&PolicyConfig::expression>(
         {.name = "expression",
@@ -339,14 +339,14 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .rule = TextRule::path,
          .reloadable = true,
          .example = "/etc/posthaste/secrets.rules",
-         .help = "File of further expressions, one per line. Lines that begin with '#' are "
-                 "comments. A reload reads the file again."}),
+         .help = "File of additional expressions, one per line. Lines that begin with '#' are "
+                 "comments. The file is re-read on reload."}),
     field<&PolicyConfig::flags>({.name = "flags",
                                  .words = "caseless, multiline, dotall, utf8",
                                  .reloadable = true,
                                  .example = "caseless",
-                                 .help = "Flags of all expressions of this policy. With utf8 each "
-                                         "byte that is not UTF-8 counts as U+FFFD."}),
+                                 .help = "Flags for all expressions of this policy. With utf8, "
+                                         "each invalid byte is treated as U+FFFD."}),
     field<&PolicyConfig::ports>({.name = "ports",
                                  .max = kPortsMax,
                                  .item_max = 32,
@@ -354,37 +354,35 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                  .example = "edge0",
                                  .help = "Names of the ports where the policy applies. Not set: "
                                          "all ports except mirror_port."}),
-    field<&PolicyConfig::capability>({.name = "capability",
-                                      .min = 1,
-                                      .max = routing::kCapabilityNameMax,
-                                      .rule = TextRule::capability,
-                                      .reloadable = true,
-                                      .example = "vision/ocr",
-                                      .help = "The policy applies only to messages addressed to "
-                                              "this capability, or to an agent with its name in "
-                                              "the header. Not set: to all messages."}),
+    field<&PolicyConfig::capability>(
+        {.name = "capability",
+         .min = 1,
+         .max = routing::kCapabilityNameMax,
+         .rule = TextRule::capability,
+         .reloadable = true,
+         .example = "vision/ocr",
+         .help = "Apply the policy only to messages addressed to this capability, or to an agent "
+                 "with this capability in the header. Not set: all messages."}),
     field<&PolicyConfig::direction>(
         {.name = "direction",
          .words = "in, out",
          .reloadable = true,
          .help = "in: messages received on these ports. out: messages sent on these ports."}),
-    field<&PolicyConfig::depth>(
-        {.name = "depth",
-         .min = 1,
-         .max = routing::kPolicyDepthMax,
-         .unit = "bytes",
-         .reloadable = true,
-         .help =
-             "Bytes that are searched from the start of a message, and from the start of each of "
-             "its fragments. 9000: all."}),
+    field<&PolicyConfig::depth>({.name = "depth",
+                                 .min = 1,
+                                 .max = routing::kPolicyDepthMax,
+                                 .unit = "bytes",
+                                 .reloadable = true,
+                                 .help = "Number of bytes scanned from the start of a message and "
+                                         "of each of its fragments. 9000: all."}),
     field<&PolicyConfig::message_depth>(
         {.name = "message_depth",
          .min = 1,
          .max = routing::kPolicyMessageDepthMax,
          .unit = "bytes",
          .reloadable = true,
-         .help = "The search ends so many bytes after the start of a message, however that is "
-                 "divided. 10485760: at its end."}),
+         .help = "Maximum scan depth from the start of a message, regardless of fragmentation. "
+                 "10485760: the entire message."}),
     field<&PolicyConfig::action>(
         {.name = "action",
          .words = "count, drop, mirror, redirect",
@@ -406,73 +404,75 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                     .reloadable = true,
                                     .example = "scanner/virus",
                                     .help = "Capability to which messages are redirected."}),
-    field<&PolicyConfig::priority>(
-        {.name = "priority",
-         .min = 0,
-         .max = routing::kPolicyPriorityMax,
-         .reloadable = true,
-         .help = "If several policies match, the one with the highest priority decides. Among "
-                 "equals it is the first in the file."}),
+    field<&PolicyConfig::priority>({.name = "priority",
+                                    .min = 0,
+                                    .max = routing::kPolicyPriorityMax,
+                                    .reloadable = true,
+                                    .help = "If several policies match, the highest priority wins. "
+                                            "Ties go to the first policy in the file."}),
     field<&PolicyConfig::enforce>(
         {.name = "enforce",
          .reloadable = true,
-         .help = "no: the policy only counts the messages on which it would act."}),
+         .help = "Enforce this policy. no: only count the messages that it would act on."}),
 
-    field<&TenantConfig::secret_file>({.name = "secret_file",
-                                       .min = 2,
-                                       .max = 900,
-                                       .rule = TextRule::path,
-                                       .required = true,
-                                       .reloadable = true,
-                                       .example = "/etc/posthaste/billing.secret",
-                                       .help = "File with up to four secrets, one a line, with "
-                                               "mode 0600 or 0400. A reload reads it again."}),
+    field<&TenantConfig::secret_file>(
+        {.name = "secret_file",
+         .min = 2,
+         .max = 900,
+         .rule = TextRule::path,
+         .required = true,
+         .reloadable = true,
+         .example = "/etc/posthaste/billing.secret",
+         .help = "File with up to four secrets (for secret rotation), one per line, with mode 0600 "
+                 "or 0400. The file is re-read on reload."}),
     field<&TenantConfig::ids>(
         {.name = "ids",
          .max = 64,
          .item_max = 36,
          .reloadable = true,
          .example = "b111*",
-         .help = "UUIDs, or their beginnings with a star. The tenant may use only these, and "
-                 "nobody else may, on any port. It may also use key ids, unless the list has one. "
-                 "Not set: all ids that no tenant lists."}),
+         .help = "UUIDs, or UUID prefixes ending in '*', reserved for this tenant on all ports. "
+                 "The tenant may use only these ids, plus any key id if the list contains no key "
+                 "id. Not set: all ids that no tenant lists."}),
     field<&TenantConfig::capabilities>(
         {.name = "capabilities",
          .max = 64,
          .item_max = routing::kCapabilityNameMax,
          .reloadable = true,
          .example = "billing/*",
-         .help = "Capabilities that its agents may offer, or their beginnings with a star. Not "
-                 "set: all, and regular expressions too."}),
-    field<&TenantConfig::ports>({.name = "ports",
-                                 .max = kPortsMax,
-                                 .item_max = 32,
-                                 .reloadable = true,
-                                 .example = "edge0",
-                                 .help = "Edge ports on which the secret is good. Not set: all."}),
-    field<&TenantConfig::agents_max>({.name = "agents_max",
-                                      .min = 0,
-                                      .max = 16'000'000,
-                                      .reloadable = true,
-                                      .help = "Agents of the tenant at this router. 0: no limit."}),
+         .help = "Capabilities that the tenant's agents may offer: names, or prefixes ending in "
+                 "'*'. Not set: all, including regular expressions."}),
+    field<&TenantConfig::ports>(
+        {.name = "ports",
+         .max = kPortsMax,
+         .item_max = 32,
+         .reloadable = true,
+         .example = "edge0",
+         .help = "Edge ports on which the tenant's secret is valid. Not set: all."}),
+    field<&TenantConfig::agents_max>(
+        {.name = "agents_max",
+         .min = 0,
+         .max = 16'000'000,
+         .reloadable = true,
+         .help = "Quota for the tenant's agents on this router. 0: no limit."}),
     field<&TenantConfig::accept_from>(
         {.name = "accept_from",
          .max = kTenantsMax + 2,
          .item_max = 32,
          .reloadable = true,
          .example = "billing",
-         .help = "Tenants that may send to its agents and capabilities. Its own agents always may, "
-                 "so its own name alone admits no others. @tenants stands for all tenants, "
-                 "@anonymous for agents without one. Not set: everyone."}),
-    field<&TenantConfig::exclusive>(
-        {.name = "exclusive",
-         .reloadable = true,
-         .help = "No other agent may offer what capabilities lists, by name or by pattern."}),
-    field<&TenantConfig::enforce>(
-        {.name = "enforce",
-         .reloadable = true,
          .help =
-             "no: what its accept_from, exclusive or rate limits would refuse is only counted."}),
+             "Tenants authorized to send to this tenant's agents and capabilities. Its own agents "
+             "are always allowed, so list only its own name to deny all others. @tenants matches "
+             "all tenants, and @anonymous matches agents without a tenant. Not set: everyone."}),
+    field<&TenantConfig::exclusive>({.name = "exclusive",
+                                     .reloadable = true,
+                                     .help = "Reserve the listed capabilities for this tenant. No "
+                                             "other agent may offer them, by name or by pattern."}),
+    field<&TenantConfig::enforce>({.name = "enforce",
+                                   .reloadable = true,
+                                   .help = "Enforce the tenant's accept_from, exclusive and rate "
+                                           "limits. no: only count violations."}),
 };
 
 static_assert(std::ranges::is_sorted(kNamedSectionKeys, std::less{}, &KeyRow::section));

@@ -117,13 +117,12 @@ std::string single_texts(const Config& config) {
 
 std::string print_defaults() {
     std::string text =
-        "# A configuration of posthaste with every key. Lines with '#' explain; lines with ';' "
-        "are\n"
-        "# settings one may add. Everything but [port NAME] may be left out: what is not there "
-        "has\n"
-        "# its default. Values with ';', '#' or a quote in them stand in quotes. Check a file "
-        "with\n"
-        "# posthaste --check FILE. A line that begins with ';;' is set in place of device.\n\n";
+        "# Posthaste configuration with every key. Lines that begin with '#' are descriptions;\n"
+        "# lines that begin with ';' are optional settings. Only [port NAME] is required; omitted\n"
+        "# keys use their defaults. Quote values that contain ';', '#' or a quote. Validate a "
+        "file\n"
+        "# with posthaste --check FILE. A line that begins with ';;' is an alternative to "
+        "device.\n\n";
     text += single_texts(Config{});
     const auto port = with_examples<PortConfig>(SectionKind::port);
     const auto router = with_examples<RouterConfig>(SectionKind::router);

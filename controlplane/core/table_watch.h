@@ -21,22 +21,22 @@ inline constexpr TableKind kRoutesKind{
     .name = "routes",
     .key = "[agents] agents_max",
     .entries =
-        "Local agents and those behind other routers, each once. The router with most routes gives "
-        "way first, and its agents without a route are unreachable from here.",
+        "One per local or remote agent. Routes are evicted first from the router that has the "
+        "most; its agents without a route are unreachable from this router.",
     .when_full =
         "routes of other routers wait or are removed for local agents, and new "
         "agents are refused once no such route is left"};
 inline constexpr TableKind kProvidersKind{.name = "providers",
                                           .key = "[capabilities] providers_max",
-                                          .entries = "Each capability and pattern of each agent.",
+                                          .entries = "One per capability or pattern of each agent.",
                                           .when_full = "agents with capabilities are refused"};
 inline constexpr TableKind kNamesKind{.name = "capability names",
                                       .key = "[capabilities] names_max",
-                                      .entries = "Different names that agents offer.",
+                                      .entries = "Distinct capability names offered by agents.",
                                       .when_full = "agents that offer new ones are refused"};
 inline constexpr TableKind kPatternsKind{.name = "patterns",
                                          .key = "[capabilities] patterns_max",
-                                         .entries = "Different patterns that agents offer.",
+                                         .entries = "Distinct patterns offered by agents.",
                                          .when_full = "agents that offer new ones are refused"};
 inline constexpr TableKind kNeighboursKind{
     .name = "neighbours",
@@ -49,13 +49,13 @@ inline constexpr TableKind kClaimsKind{
     .name = "claims",
     .key = "[cluster] claims_max",
     .entries =
-        "One for each agent, each different list of capabilities at a router, and each withdrawn "
-        "claim. So an agent with a list of its own takes two.",
+        "One per agent, per distinct capability list on a router, and per withdrawn claim. An "
+        "agent with a unique list therefore uses two.",
     .when_full = "new agents are refused, except at routers with few agents"};
 inline constexpr TableKind kListsKind{
     .name = "capability lists",
     .key = "follows from [cluster] claims_max",
-    .entries = "Different lists of capabilities that agents offer.",
+    .entries = "Distinct capability lists offered by agents.",
     .when_full = "agents with a list that no other agent has are refused"};
 inline constexpr std::array kTableKinds{kRoutesKind,
                                         kProvidersKind,

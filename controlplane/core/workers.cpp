@@ -47,8 +47,8 @@ Json worker_values(const Workers& workers,
 constexpr FindingKind kWorkerHangs{"worker_hangs",
                                    Severity::critical,
                                    Fails::readiness,
-                                   "A worker has not polled for 1.5 s. The log names it, and the "
-                                   "router triggers systemd's watchdog."};
+                                   "A worker has not polled for 1.5 s. The router logs which "
+                                   "worker has stalled and triggers the systemd watchdog."};
 constexpr FindingKind kNoFastPath{
     "no_fast_path",
     Severity::warning,
@@ -80,9 +80,9 @@ constexpr Metric kMessageMetrics[] = {
 
 // clang-format off
 constexpr Metric kWorkerMetrics[] = {
-    {"worker_stalled", kGauge, kByWorker, "stalled", "1 if the worker hangs."},
+    {"worker_stalled", kGauge, kByWorker, "stalled", "1 if the worker is stalled."},
     {"worker_busy_seconds", kCounter, kByWorker, "busy_seconds",
-     "Time in which the worker moved frames. Its rate is the worker's load."},
+     "Time the worker spent processing frames. Its rate is the worker's utilization."},
     {"lookups", kCounter, kByWorker, "lookups",
      "Ids looked up: found in the route cache, found in rte_hash (table), or unknown.", "result"},
 };

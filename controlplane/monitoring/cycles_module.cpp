@@ -12,7 +12,7 @@ namespace posthaste::controlplane {
 namespace {
 
 constexpr std::array kCycleOptions{
-    Parameter{"reset", ValueKind::flag, Need::optional, "Begin anew after this answer."},
+    Parameter{"reset", ValueKind::flag, Need::optional, "Reset the statistics after showing them."},
 };
 
 constexpr std::array kCycleCommands{
@@ -20,7 +20,7 @@ constexpr std::array kCycleCommands{
             Access::monitor,
             {},
             kCycleOptions,
-            "Show the longest cycles of the control thread, and the modules that took them.",
+            "Show the longest control thread cycles and the modules responsible.",
             call<CyclesModule>([](CyclesModule& module, const Arguments& a) -> Outcome {
                 if (a.has("reset") && a.caller.read_only) {
                     return refuse(code::refused, "--reset needs the admin socket");
@@ -32,8 +32,8 @@ constexpr std::array kCycleCommands{
 // clang-format off
 constexpr Metric kCycleMetrics[] = {
     {"longest_cycle_seconds", kGauge, kOfRouter, "longest_cycle_seconds",
-     "Processor time of the control thread's longest cycle in the last one to two minutes, by "
-     "the module that took most of it.", "module"},
+     "CPU time of the longest control thread cycle in the last one to two minutes, "
+     "labelled with the module that used most of it.", "module"},
 };
 // clang-format on
 

@@ -30,7 +30,7 @@ using LimitRows = std::vector<LimitRow>;
 constexpr LimitKind remote_offers_kind(std::string_view name, const TableKind& table) {
     return {.name = name,
             .key = table.key,
-            .note = "Three quarters of it. Local agents count too.",
+            .note = "75% of the configured value. Local agents count towards it.",
             .effect =
                 "further agents of other routers are reached by their id only; show gossip counts "
                 "them as without_offers",
@@ -41,31 +41,31 @@ constexpr LimitKind kOpenFilesLimit{
     .name = "open files",
     .key = "ulimit -n, or LimitNOFILE of the service",
     .note =
-        "The service has 65536. A cluster needs twice routers_max plus 1280. The router raises its "
-        "soft limit to that, and warns if the hard one is lower.",
+        "The systemd service sets 65,536. A cluster needs twice routers_max plus 1,280. The router "
+        "raises its soft limit accordingly and warns if the hard limit is lower.",
     .effect = "connections of other routers and of operators fail"};
 constexpr LimitKind kPuntRingLimit{
     .name = "punt ring",
     .key = "[dataplane] punt_ring",
     .note =
-        "At least that many for each worker and kind of frame, 511 by default. Drops count as "
-        "punt_full. Agents that register are told when to come back.",
+        "Minimum size per worker and frame type; 511 by default. Drops are counted as punt_full. "
+        "Registering agents are told when to retry.",
     .effect = "requests for the control thread are dropped, and their senders repeat them"};
 constexpr LimitKind kConversationsLimit{
     .name = "conversations",
     .key = "[capabilities] conversations",
-    .note = "For each worker.",
+    .note = "Per worker.",
     .effect = "an older conversation is forgotten, and its provider is chosen anew",
     .logged = false};
 constexpr LimitKind kErrorAnswersLimit{
     .name = "error answers per second",
     .key = "[port] error_rate",
-    .note = "For each port. Tenants and their agents have shares.",
+    .note = "Per port. Each tenant and agent gets a fair share.",
     .effect = "senders are not told why their frames were dropped"};
 constexpr LimitKind kNotHereReportsLimit{
     .name = "not-here reports per second",
     .fixed = dataplane::MisroutedReports::kPerSecond,
-    .note = "For each worker.",
+    .note = "Per worker.",
     .effect = "other routers correct their routes later, by the claims"};
 constexpr LimitKind kKnownHostsLimit{
     .name = "known hosts",
@@ -77,15 +77,15 @@ constexpr LimitKind kNextHopsLimit{
 constexpr LimitKind kArpAndNdRepliesLimit{
     .name = "ARP and ND replies per second",
     .key = kNeighboursKind.key,
-    .note = "For each port, and at least 1000.",
+    .note = "Per port; at least 1,000.",
     .effect = "hosts must ask again for the MAC address of the router"};
 constexpr LimitKind kPingRepliesLimit{.name = "ping replies per second",
                                       .fixed = Neighbours::kReplyRate,
-                                      .note = "For each port.",
+                                      .note = "Per port.",
                                       .effect = "pings get no answer"};
 constexpr LimitKind kRouterSlotsLimit{.name = "router slots",
                                       .fixed = routing::RouterMask::kRoutersMax,
-                                      .note = "For [router] sections and the cluster together.",
+                                      .note = "Shared by [router] sections and cluster members.",
                                       .effect = "no message reaches further routers"};
 constexpr LimitKind kChangesForStoreLimit{
     .name = "changes that wait for the store",
@@ -99,14 +99,15 @@ constexpr LimitKind kPatternTrialsLimit{
     .name = "pattern trials",
     .fixed = Patterns::kWaitingMax,
     .effect = "registrations with new regular expressions are refused"};
-constexpr LimitKind kReleasedIdsLimit{.name = "released ids",
-                                      .fixed = Ownership::kIdsKept,
-                                      .note = "Each agent release counts for 10 minutes.",
-                                      .effect = "a further release cancels the oldest"};
+constexpr LimitKind kReleasedIdsLimit{
+    .name = "released ids",
+    .fixed = Ownership::kIdsKept,
+    .note = "Each agent release occupies an entry for 10 minutes.",
+    .effect = "a further release cancels the oldest"};
 constexpr LimitKind kTracesLimit{
     .name = "traces",
     .fixed = Tracing::kOwnMax,
-    .note = "Captures count too. Other routers may run 4 further traces here.",
+    .note = "Includes captures. Other routers may run 4 additional traces on this router.",
     .effect = "a further trace is refused",
     .logged = false};
 constexpr LimitKind kRoutersOfTheClusterLimit{.name = "routers of the cluster",
@@ -115,12 +116,12 @@ constexpr LimitKind kRoutersOfTheClusterLimit{.name = "routers of the cluster",
                                               .logged = false};
 constexpr LimitKind kMembersLimit{.name = "members",
                                   .fixed = gossip::membership::MembershipLimits{}.members_max,
-                                  .note = "Serf agents count too.",
+                                  .note = "Includes Serf agents.",
                                   .effect = "further members are ignored"};
 constexpr LimitKind kMembershipConnectionsLimit{
     .name = "membership connections",
     .fixed = gossip::membership::MembershipLimits{}.accepted_max(),
-    .note = "Only those that other members have opened count.",
+    .note = "Inbound connections only.",
     .effect = "other members must try again to join or to compare their lists"};
 constexpr LimitKind kClusterKeysLimit{.name = "cluster keys",
                                       .fixed = gossip::seal::kKeysMax,
@@ -128,7 +129,7 @@ constexpr LimitKind kClusterKeysLimit{.name = "cluster keys",
                                       .logged = false};
 constexpr LimitKind kBytesOfCapabilityListsLimit{.name = "bytes of capability lists",
                                                  .key = kClaimsKind.key,
-                                                 .note = "The capacity follows from it.",
+                                                 .note = "The capacity is derived from this key.",
                                                  .effect = kListsKind.when_full};
 constexpr LimitKind kWithdrawnClaimsLimit{
     .name = "withdrawn claims",
@@ -139,7 +140,7 @@ constexpr LimitKind kWithdrawnClaimsLimit{
 constexpr LimitKind kProvisionalClaimsLimit{
     .name = "provisional claims",
     .fixed = gossip::claims::StoreLimits{}.provisional_max,
-    .note = "These are answers of other routers to questions for an agent.",
+    .note = "Replies from other routers to discovery queries.",
     .effect = "new agents of other routers are reached only when their claims arrive"};
 constexpr LimitKind kProvidersForOtherRoutersLimit =
     remote_offers_kind("providers for other routers", kProvidersKind);

@@ -26,7 +26,7 @@ constexpr std::array kLimitCommands{
             Access::monitor,
             {},
             {},
-            "Show the limits of queues and rates, and how much of each is used.",
+            "Show queue and rate limits with their current usage.",
             call<&LimitsModule::show_limits>()},
 };
 
@@ -34,9 +34,12 @@ constexpr MetricSource kOfLimits{"/limits"};
 
 // clang-format off
 constexpr Metric kLimitMetrics[] = {
-    {"limit_used", kGauge, kOfLimits, "used", "Use of a limit of show limits.", "limit"},
-    {"limit_capacity", kGauge, kOfLimits, "capacity", "Value of that limit.", "limit"},
-    {"limit_refusals", kCounter, kOfLimits, "refused", "What that limit has refused.", "limit"},
+    {"limit_used", kGauge, kOfLimits, "used",
+     "Current usage of a resource listed by show limits.", "limit"},
+    {"limit_capacity", kGauge, kOfLimits, "capacity",
+     "Capacity of a resource listed by show limits.", "limit"},
+    {"limit_refusals", kCounter, kOfLimits, "refused",
+     "Rejections caused by a limit listed by show limits.", "limit"},
 };
 // clang-format on
 

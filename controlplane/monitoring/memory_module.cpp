@@ -276,11 +276,13 @@ Json limited_tables(const Json& memory) {
 constexpr FindingKind kMemoryShort{"memory_low",
                                    Severity::critical,
                                    Fails::cluster_check,
-                                   "Memory is short, so new agents are refused."};
-constexpr FindingKind kTableFull{
-    "table_full", Severity::critical, Fails::cluster_check, "A table refuses new entries."};
+                                   "Memory is low, so new agents are rejected."};
+constexpr FindingKind kTableFull{"table_full",
+                                 Severity::critical,
+                                 Fails::cluster_check,
+                                 "A table is full and rejects new entries."};
 constexpr FindingKind kTableFills{
-    "table_fills", Severity::warning, Fails::check_only, "A table is 80 % full."};
+    "table_fills", Severity::warning, Fails::check_only, "A table is at least 80% full."};
 constexpr std::array kMemoryFindings{kMemoryShort, kTableFull, kTableFills};
 
 void judge_memory(const Json& snapshot, HealthFindings& found) {
@@ -324,13 +326,14 @@ constexpr Metric kProcessMetrics[] = {
 
 // clang-format off
 constexpr Metric kTableMetrics[] = {
-    {"table_entries", kGauge, kByTable, "used", "Entries of a table."},
-    {"table_capacity", kGauge, kByTable, "capacity", "Entries at which a table refuses new ones."},
+    {"table_entries", kGauge, kByTable, "used", "Current number of entries in the table."},
+    {"table_capacity", kGauge, kByTable, "capacity", "Maximum number of entries in the table."},
     {"pool_buffers_in_use", kGauge, kByPool, "in_use", "Frame buffers in use."},
-    {"pool_buffers", kGauge, kByPool, "size", "Frame buffers of a pool."},
+    {"pool_buffers", kGauge, kByPool, "size", "Total frame buffers in the pool."},
     {"ring_entries", kGauge, kByRing, "used",
-     "Entries of the rings between the workers and the control thread."},
-    {"ring_capacity", kGauge, kByRing, "capacity", "Capacity of those rings."},
+     "Entries in the rings between the workers and the control thread."},
+    {"ring_capacity", kGauge, kByRing, "capacity",
+     "Capacity of the rings between the workers and the control thread."},
 };
 // clang-format on
 

@@ -18,7 +18,10 @@ constexpr std::size_t kMetricBytesPerSlice = 64 * 1'024;
 constexpr std::size_t kSnapshotKeysReserved = 64;
 
 constexpr FindingKind kShuttingDown{
-    "shutting_down", Severity::warning, Fails::readiness, "The router has received SIGTERM."};
+    "shutting_down",
+    Severity::warning,
+    Fails::readiness,
+    "The router has received SIGTERM and is shutting down gracefully."};
 constexpr std::array kDrainFindings{kShuttingDown};
 
 void judge_drain(const Json& snapshot, HealthFindings& found) {
@@ -32,24 +35,24 @@ constexpr std::array kMonitoringCommands{
             Access::monitor,
             {},
             {},
-            "Judge the health of this router, as a plugin of Nagios does.",
+            "Run health checks (Nagios-compatible).",
             call<&MonitoringModule::check_health>()},
     Command{"show metrics",
             Access::monitor,
             {},
             {},
-            "Show all metrics, as /metrics does.",
+            "Show all metrics, as served at /metrics.",
             call<&MonitoringModule::show_metrics>()},
 };
 
 // clang-format off
 constexpr Metric kRouterMetrics[] = {
     {"version", kGauge, kOfRouter, "version",
-     "Always 1. The label has the router's version and commit.", "version"},
-    {"uptime_seconds", kGauge, kOfRouter, "uptime_seconds", "Time since the start."},
-    {"ready", kGauge, kOfRouter, "ready", "1 if /readyz answers with status 200."},
+     "Always 1. The label contains the router's version and commit.", "version"},
+    {"uptime_seconds", kGauge, kOfRouter, "uptime_seconds", "Time since the router started."},
+    {"ready", kGauge, kOfRouter, "ready", "1 if /readyz returns status 200."},
     {"health_findings", kGauge, {"/findings", "code", "code"}, "count",
-     "Findings of posthastectl check.", "severity"},
+     "Failing health checks, as reported by posthastectl check.", "severity"},
 };
 // clang-format on
 

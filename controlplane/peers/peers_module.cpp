@@ -17,22 +17,23 @@ constexpr FindingKind kTenantsDiffer{
     "tenants_differ",
     Severity::warning,
     Fails::cluster_check,
-    "Another router has other tenants, or another value of a tenant's ids, capabilities, "
+    "Another router has different tenants, or different values for a tenant's ids, capabilities, "
     "accept_from, exclusive or enforce."};
 constexpr FindingKind kSecretsDiffer{"secrets_differ",
                                      Severity::warning,
                                      Fails::cluster_check,
-                                     "Another router has other secrets for a tenant."};
-constexpr FindingKind kTwoMasters{"two_masters",
-                                  Severity::warning,
-                                  Fails::cluster_check,
-                                  "This router and another one both serve a shared address."};
+                                     "Another router has different secrets for a tenant."};
+constexpr FindingKind kTwoMasters{
+    "two_masters",
+    Severity::warning,
+    Fails::cluster_check,
+    "This router and another are both VRRP master for a virtual IP (split brain)."};
 // An upgrade is the cure, so this must not stop one.
 constexpr FindingKind kRouterTooOld{
     "router_too_old",
     Severity::warning,
     Fails::check_only,
-    "A living member is too old to enforce a rule that this router has."};
+    "A live member runs a version too old to enforce a rule configured on this router."};
 constexpr FindingKind kPeerFindings[] = {
     kTenantsDiffer, kSecretsDiffer, kTwoMasters, kRouterTooOld};
 

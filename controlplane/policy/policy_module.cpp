@@ -92,7 +92,8 @@ Json decisions(const PolicySet* set,
 }
 
 constexpr std::array kPolicyOnly{
-    Parameter{"policy", ValueKind::policy, Need::required, "A policy of the configuration file."},
+    Parameter{
+        "policy", ValueKind::policy, Need::required, "A policy defined in the configuration file."},
 };
 
 constexpr std::array kPayloadOnly{
@@ -101,10 +102,11 @@ constexpr std::array kPayloadOnly{
 
 constexpr std::array kPolicyTestOptions{
     Parameter{"port", ValueKind::port, Need::optional, "Show only the decision for this port."},
-    Parameter{"capability",
-              ValueKind::capability,
-              Need::optional,
-              "Capability that the message is addressed to, or names. Default: none."},
+    Parameter{
+        "capability",
+        ValueKind::capability,
+        Need::optional,
+        "Capability that the message is addressed to or carries in its header. Default: none."},
 };
 
 constexpr std::array kPolicyCommands{
@@ -122,13 +124,13 @@ constexpr std::array kPolicyCommands{
             Access::monitor,
             {},
             {},
-            "Show the content policies, their matches and their compilation.",
+            "Show the content policies with match counts and compilation status.",
             call<&PolicyModule::show_policies>()},
     Command{"show policy",
             Access::monitor,
             kPolicyOnly,
             kPageOptions,
-            "List the rules of a policy, with the matches of each.",
+            "List the rules of a policy with their match counts.",
             call<PolicyModule>([](PolicyModule& module, const Arguments& a) {
                 return module.show_policy(a.text("policy"), page_of(a));
             })},
@@ -141,13 +143,13 @@ constexpr MetricSource kOfLongMessages{"/long_messages"};
 constexpr Metric kPolicyMetrics[] = {
     {"policy_matches", kCounter, kByPolicy, "matched", "Messages that matched a content policy."},
     {"policy_open_messages", kGauge, kOfLongMessages, "open",
-     "Messages in fragments that policies are searching."},
+     "Fragmented messages currently being scanned by policies."},
     {"policy_message_bytes", kGauge, kOfLongMessages, "bytes",
-     "Memory in use for messages in fragments."},
+     "Memory in use for scanning fragmented messages."},
     {"policy_evicted_messages", kCounter, kOfLongMessages, "evicted",
-     "Messages in fragments that were forgotten early, for lack of room."},
+     "Fragmented messages whose scan state was evicted early for lack of space."},
     {"policy_unexamined_fragments", kCounter, kOfLongMessages, "unexamined",
-     "Fragments that count and mirror policies could not search with their message."},
+     "Fragments that count and mirror policies could not scan as part of their message."},
 };
 // clang-format on
 

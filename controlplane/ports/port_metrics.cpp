@@ -25,10 +25,10 @@ constexpr Metric kPortMetrics[] = {
     {"port_fast_path_frames", kCounter, kByPort, "fast_path",
      "Messages and heartbeats received on the port that the fast path handled."},
     {"port_slow_path_frames", kCounter, kByPort, "slow_path",
-     "Frames received on the port that the fast path left to the stages.", "reason"},
+     "Frames received on the port that took the slow path.", "reason"},
     {"port_fast_path_share", kGauge, kByPort, "fast_path_share",
-     "The fast path's share of the port's messages and heartbeats since the start; 1 before the "
-     "first."},
+     "Fraction of the port's messages and heartbeats handled by the fast path since "
+     "startup; 1 if there were none."},
     {"port_missed_frames", kCounter, kByPort, "missed",
      "Frames that the device lost because its receive queue was full."},
     {"port_discarded_frames", kCounter, kByPort, "tx_discarded",
@@ -36,10 +36,11 @@ constexpr Metric kPortMetrics[] = {
     {"port_receive_errors", kCounter, kByPort, "rx_errors", "Receive errors of the device."},
     {"port_transmit_errors", kCounter, kByPort, "tx_errors", "Transmit errors of the device."},
     {"port_stuck_frames", kCounter, kByPort, "tx_stuck",
-     "Frames that a socket port dropped because their host has vanished or its link is too slow."},
+     "Frames dropped by a socket port because the destination host is unreachable or "
+     "its link is too slow."},
     {"port_buffer_failures", kCounter, kByPort, "no_mbuf",
-     "Times that the device got no buffer to receive into."},
-    {"port_backlog_frames", kGauge, kByPort, "tx_backlog", "Frames that wait for transmission."},
+     "Receive buffer allocation failures on the device."},
+    {"port_backlog_frames", kGauge, kByPort, "tx_backlog", "Frames queued for transmission."},
     {"port_reconnects", kCounter, kByPort, "reconnects", "Restarts of the port."},
 };
 
@@ -62,7 +63,7 @@ constexpr FindingKind kHostStuck{
     "host_stuck",
     Severity::warning,
     Fails::check_only,
-    "A socket port dropped frames for a vanished or slow host in the last minute."};
+    "A socket port dropped frames for an unreachable or slow host in the last minute."};
 
 void judge_hosts(const Json& port, const Json& rates, HealthFindings& found) {
     for (const Json& drop : rates.at("drops")) {

@@ -39,15 +39,15 @@ constexpr MetricSource kOfLimitedTenants{"/limited_tenants", "tenant", "name"};
 // clang-format off
 constexpr Metric kRateLimitMetrics[] = {
     {"port_rate_refused", kCounter, kOfLimitedPorts, "refused",
-     "Frames that a rate limit of the port has refused.", "key"},
+     "Frames rejected by a port rate limit.", "key"},
     {"port_rate_counted", kCounter, kOfLimitedPorts, "counted",
-     "Frames over a rate limit of the port that is not enforced.", "key"},
+     "Frames that exceeded an unenforced port rate limit.", "key"},
     {"tenant_rate_refused", kCounter, kOfLimitedTenants, "refused",
-     "Frames that a rate limit of the tenant has refused.", "key"},
+     "Frames rejected by a tenant rate limit.", "key"},
     {"tenant_rate_counted", kCounter, kOfLimitedTenants, "counted",
-     "Frames over a rate limit of the tenant that is not enforced.", "key"},
+     "Frames that exceeded an unenforced tenant rate limit.", "key"},
     {"rate_limited_agents", kGauge, kOfRouter, "rate_limited_agents",
-     "Agents over a rate limit within the last 10 s, at most 1000."},
+     "Agents that exceeded a rate limit in the last 10 s, capped at 1,000."},
 };
 // clang-format on
 

@@ -65,14 +65,14 @@ constexpr FindingKind kConfigInvalid{
     "config_invalid",
     Severity::warning,
     Fails::cluster_check,
-    "The last reload found errors in the files, so a start would fail."};
+    "The last reload found configuration errors, so a restart would fail."};
 // A restart is often the cure, so this must not stop a rolling restart.
 constexpr FindingKind kReloadRefused{
     "reload_refused",
     Severity::warning,
     Fails::check_only,
-    "The last reload was refused although the files are valid, as when a key needs a restart. The "
-    "next applied reload ends this finding."};
+    "The last reload was rejected although the configuration is valid, for example because a "
+    "change requires a restart. Cleared by the next successful reload."};
 constexpr std::array kReloadFindings{kConfigInvalid, kReloadRefused};
 
 void judge_reload(const Json& snapshot, HealthFindings& found) {
@@ -93,7 +93,7 @@ constexpr std::array kReloadCommands{
             Access::change,
             {},
             {},
-            "Read the configuration file again, and apply all changes or none.",
+            "Reload the configuration file, applying either all changes or none.",
             call<ReloadModule>([](ReloadModule& module, const Arguments& a) {
                 return module.reload(a.caller.answer_within_ms());
             })},

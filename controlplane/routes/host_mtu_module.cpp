@@ -15,9 +15,10 @@ constexpr MetricSource kOfHostMtus{"/host_mtus"};
 // clang-format off
 constexpr Metric kHostMtuMetrics[] = {
     {"hosts_with_smaller_mtu", kGauge, kOfHostMtus, "hosts",
-     "Hosts of agents to which ICMP has reported a smaller MTU than that of the port."},
+     "Agent hosts whose path MTU, as reported by ICMP, is below the port's MTU."},
     {"mtu_reports_ignored", kCounter, kOfHostMtus, "ignored",
-     "ICMP reports of a smaller MTU that fit no frame to an agent, or name too small an MTU."},
+     "ICMP path MTU messages ignored because they match no frame sent to an agent or "
+     "report too small an MTU."},
 };
 // clang-format on
 

@@ -84,13 +84,13 @@ constexpr std::array kLookupCommands{
             Access::change,
             {},
             {},
-            "Replace the secret hash key of the route table.",
+            "Rotate the secret hash key of the route table.",
             call<&LookupModule::rekey>()},
     Command{"show discovery",
             Access::monitor,
             {},
             {},
-            "Show counters of the queries for unknown agents.",
+            "Show discovery query counters for unknown agents.",
             call<&LookupModule::show_discovery>()},
     Command{"show lookup",
             Access::monitor,
@@ -102,13 +102,13 @@ constexpr std::array kLookupCommands{
             Access::monitor,
             {},
             {},
-            "Show the last replacement of the hash key, and the triggers of the next.",
+            "Show the last hash key rotation and what triggers the next one.",
             call<&LookupModule::show_rekey>()},
     Command{"show top",
             Access::monitor,
             {},
             kTopOptions,
-            "Show the most used routes, and what top shows.",
+            "Show the most used routes and the top senders and receivers.",
             call<LookupModule>([](LookupModule& module, const Arguments& a) {
                 return module.show_top(a.number("limit", 20));
             })},
@@ -116,7 +116,7 @@ constexpr std::array kLookupCommands{
             Access::monitor,
             {},
             kTopOptions,
-            "Show the agents that send and receive most frames now (sampled, no multicast).",
+            "Show the current top senders and receivers (sampled, excluding pub/sub).",
             call<LookupModule>([](LookupModule& module, const Arguments& a) {
                 return module.top(a.number("limit", 20));
             })},
@@ -130,21 +130,21 @@ constexpr MetricSource kByLookupStep{"/lookup_steps", "step", "step"};
 // clang-format off
 constexpr Metric kLookupMetrics[] = {
     {"lookup_duration_seconds", MetricType::histogram, kByAnswer, "seconds",
-     "Time of a single lookup, by its answer: cache (only with table = no), local, remote, unknown "
-     "or capability. Each worker times at most one lookup a millisecond."},
+     "Lookup latency by result: cache (only with table = no), local, remote, unknown "
+     "or capability. Each worker samples at most one lookup per millisecond."},
     {"lookup_step_ids", kCounter, kByLookupStep, "asked",
-     "Ids that reached a step: route_cache, rte_hash, negative_cache or other_routers."},
-    {"lookup_step_hits", kCounter, kByLookupStep, "hits", "Ids that a step of the lookup had."},
+     "Ids that reached each lookup step: route_cache, rte_hash, negative_cache or other_routers."},
+    {"lookup_step_hits", kCounter, kByLookupStep, "hits", "Hits in each lookup step."},
     {"lookup_step_duration_seconds", MetricType::histogram, kByLookupStep, "seconds",
-     "Time of a step of the lookup for a single id, from samples."},
+     "Sampled latency of each lookup step for a single id."},
     {"route_cache_entries", kGauge, kOfRouteCache, "routes", "Routes in the route cache."},
     {"route_cache_capacity", kGauge, kOfRouteCache, "capacity",
-     "Routes that fit into the route cache."},
+     "Capacity of the route cache, in routes."},
 };
 
 constexpr Metric kDiscoveryMetrics[] = {
     {"discovery_requests", kCounter, kOfDiscovery, "requested",
-     "Questions to other routers about unknown agents."},
+     "Discovery queries sent to other routers for unknown agents."},
 };
 // clang-format on
 

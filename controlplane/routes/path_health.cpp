@@ -11,12 +11,12 @@ constexpr FindingKind kRouterUnreachable{
     "router_unreachable",
     Severity::critical,
     Fails::cluster_check,
-    "No path and no detour leads to another router, or none leads back."};
-constexpr FindingKind kPathDown{
-    "path_down",
-    Severity::warning,
-    Fails::cluster_check,
-    "A fabric path that should work is down; messages take the other paths or a detour."};
+    "There is no direct path or detour to another router, or no return path."};
+constexpr FindingKind kPathDown{"path_down",
+                                Severity::warning,
+                                Fails::cluster_check,
+                                "A fabric path is unexpectedly down; traffic uses the remaining "
+                                "paths or a detour through another router."};
 constexpr FindingKind kPathPartial{"path_partial",
                                    Severity::warning,
                                    Fails::check_only,
@@ -25,7 +25,7 @@ constexpr FindingKind kPathPartial{"path_partial",
 constexpr FindingKind kPathUntested{"path_untested",
                                     Severity::warning,
                                     Fails::cluster_check,
-                                    "Another router has not answered on the fabric yet."};
+                                    "Another router has not yet responded to fabric path probes."};
 // The operator may have withdrawn it for the upgrade.
 constexpr FindingKind kRouterWithdrawn{"router_withdrawn",
                                        Severity::warning,
@@ -34,8 +34,8 @@ constexpr FindingKind kRouterWithdrawn{"router_withdrawn",
 constexpr FindingKind kPathNarrow{"path_narrow",
                                   Severity::warning,
                                   Fails::check_only,
-                                  "A fabric path has an MTU below 1260 bytes. Clients that do not "
-                                  "adapt their fragments cannot send long messages over it."};
+                                  "A fabric path has an MTU below 1,260 bytes. Clients that do not "
+                                  "adapt their fragment size cannot send large messages over it."};
 constexpr FindingKind kPathKinds[] = {
     kRouterUnreachable, kPathDown, kPathPartial, kPathUntested, kPathNarrow, kRouterWithdrawn};
 

@@ -206,13 +206,17 @@ constexpr std::array kRouteTarget{
 };
 
 constexpr std::array kRouteOptions{
-    Parameter{
-        "seconds", ValueKind::number, Need::optional, "Lifetime. Default: until the next start."},
+    Parameter{"seconds",
+              ValueKind::number,
+              Need::optional,
+              "Route lifetime. Default: until the router restarts."},
 };
 
 constexpr std::array kRouterOnly{
-    Parameter{
-        "router", ValueKind::router, Need::required, "A router of the file, or of the cluster."},
+    Parameter{"router",
+              ValueKind::router,
+              Need::required,
+              "A statically configured router or a cluster member."},
 };
 
 constexpr std::array kRoutePageOptions{
@@ -251,7 +255,7 @@ constexpr std::array kRouteCommands{
             Access::change,
             kRouterOnly,
             {},
-            "Enable the routes through a router again.",
+            "Re-enable the routes through a withdrawn router.",
             call<RouteCommands>([](RouteCommands& routes, const Arguments& a) {
                 return routes.withdraw_router(a.text("router"), false);
             })},
@@ -259,7 +263,7 @@ constexpr std::array kRouteCommands{
             Access::change,
             kRouterOnly,
             {},
-            "Disable all routes through a router at once, until router restore.",
+            "Immediately disable all routes through a router, until router restore.",
             call<RouteCommands>([](RouteCommands& routes, const Arguments& a) {
                 return routes.withdraw_router(a.text("router"), true);
             })},
@@ -292,23 +296,23 @@ constexpr MetricSource kByPeer{"/routers", "peer", "router"};
 // clang-format off
 constexpr Metric kPeerMetrics[] = {
     {"peer_path_down", kGauge, kByPeer, "path_down",
-     "1 if another router does not answer on one of its fabric paths."},
+     "1 if the peer is not responding on one of its fabric paths."},
     {"peer_detour", kGauge, kByPeer, "by_detour",
-     "1 if messages to another router go through a third one."},
+     "1 if messages to the peer are relayed through a third router."},
     {"peer_path_mtu_bytes", kGauge, kByPeer, "path_mtu_bytes",
-     "Least MTU of the direct fabric paths in use to another router; 0 while none is up."},
+     "Smallest MTU of the direct fabric paths in use to the peer; 0 if none is up."},
     {"peer_paths_in_use", kGauge, kByPeer, "paths_in_use",
-     "Direct fabric paths over which messages to another router are spread."},
+     "Direct fabric paths across which traffic to the peer is load-balanced."},
     {"path_up", kGauge, kByPeer, "up_by_path",
-     "1 if another router answers on this fabric path.", "path"},
+     "1 if the peer responds on this fabric path.", "path"},
     {"path_in_use", kGauge, kByPeer, "in_use_by_path",
      "1 if this fabric path carries messages.", "path"},
     {"path_partial", kGauge, kByPeer, "partial_by_path",
      "1 if this fabric path loses all frames from some UDP source ports.", "path"},
     {"path_tests", kCounter, kByPeer, "tests_by_path",
-     "Tests of this fabric path, since its port last came up.", "path"},
+     "Probes sent on this fabric path since its port last came up.", "path"},
     {"path_answers", kCounter, kByPeer, "answers_by_path",
-     "Answers to the tests of this fabric path.", "path"},
+     "Probe replies received on this fabric path.", "path"},
 };
 // clang-format on
 

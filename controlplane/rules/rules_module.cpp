@@ -20,22 +20,24 @@ namespace {
 constexpr std::size_t kExplainedProvidersMax = 20'000;
 
 constexpr std::array kExplainParameters{
-    Parameter{"from", ValueKind::name, Need::required, "UUID of an agent, tenant, or @anonymous."},
+    Parameter{
+        "from", ValueKind::name, Need::required, "Sender: an agent UUID, a tenant, or @anonymous."},
     Parameter{"to",
               ValueKind::name,
               Need::required,
-              "The same, or a capability. @NAME is always a tenant."},
+              "Receiver: an agent UUID, a tenant, @anonymous, or a capability. @NAME is always a "
+              "tenant."},
     Parameter{"payload",
               ValueKind::payload,
               Need::optional,
-              "Payload of the message. Default: an empty one, which no policy searches."},
+              "Message payload. Default: empty, which no policy scans."},
 };
 
 constexpr std::array kExplainOptions{
     Parameter{"capability",
               ValueKind::capability,
               Need::optional,
-              "Capability that a message to an agent or a tenant names. Default: none."},
+              "Capability in the header of a message to an agent or tenant. Default: none."},
     Parameter{"from-port", ValueKind::port, Need::optional, "Only senders on this port."},
     Parameter{"to-port", ValueKind::port, Need::optional, "Only receivers on this port."},
 };
@@ -45,7 +47,7 @@ constexpr std::array kRulesCommands{
             Access::read,
             kExplainParameters,
             kExplainOptions,
-            "Show whether FROM may send a payload to TO, and which line decides.",
+            "Show whether FROM may send a payload to TO, and which rule decides.",
             call<RulesModule>([](RulesModule& module, const Arguments& a) {
                 return module.explain({.from = a.text("from"),
                                        .to = a.text("to"),

@@ -13,18 +13,17 @@ namespace {
 constexpr std::string_view kHelp =
     R"(Usage: posthastectl selftest [OPTIONS] [PORT PORT]
 
-Tries two ports of this machine against each other, with real frames in both directions: each
-queue, VLAN and MTU, the card's filters, checksums and loss counter, and the rate without loss.
-Prints a report without secrets, which you can send with a question. Connect the two ports by
-a cable or a switch, and stop the router first. The ports must be named if the file has more
-than two devices. PORT/1 is the first member of a bond. The measurement of the rate fills the
-link.
+Tests two local ports against each other with real traffic in both directions: every queue,
+VLAN and MTU, the NIC's filters, checksums and drop counter, and zero-loss throughput.
+The report contains no secrets and can be attached to a bug report. Connect the two ports with
+a cable or a switch, and stop the router first. Specify the ports if the configuration has more
+than two devices. PORT/1 is the first member of a bond. The throughput test saturates the link.
 
 Options:
-  --config FILE  The router's file (default: /etc/posthaste/posthaste.ini)
-  --vlan ID      Try this VLAN in place of those of the file; 0 is untagged; up to 32 times
-  --mtu BYTES    Try this MTU in place of those of the file
-  --seconds N    Longest time for measuring all rates together; 0 sends no load (default: 20)
+  --config FILE  Configuration file (default: /etc/posthaste/posthaste.ini)
+  --vlan ID      Test this VLAN instead of the configured ones; 0 is untagged; up to 32 times
+  --mtu BYTES    Test this MTU instead of the configured ones
+  --seconds N    Total time limit for the throughput tests; 0 skips them (default: 20)
   --wait N       Seconds to wait for the links, and then for the first frame (default: 40)
   -j,--json      Print the report and errors as JSON
 
@@ -33,7 +32,7 @@ Examples:
   posthastectl selftest --config new.ini --vlan 0 --mtu 9000 agents routers
 
 Exit status: 0 no check failed (there may be warnings), 1 a check failed, or a driver crashed
-or hung, 2 wrong usage, or the file is unreadable or invalid, 3 the test could not run or was
+or hung, 2 usage error, or the file is unreadable or invalid, 3 the test could not run or was
 interrupted.
 )";
 

@@ -31,12 +31,12 @@ constexpr FindingKind kCutOff{
     "cut_off",
     Severity::critical,
     Fails::readiness,
-    "The router hands its agents over, since it cannot deliver and another one can."};
+    "The router cannot deliver messages and is failing its agents over to a router that can."};
 constexpr FindingKind kRefusesAgents{
     "refuses_agents",
     Severity::warning,
     Fails::readiness,
-    "The router refuses all new agents, and another member takes them."};
+    "The router is rejecting all new agents while another member accepts them."};
 constexpr FindingKind kServiceFindings[] = {kCutOff, kRefusesAgents};
 
 std::string cut_off_text(bool in_cluster) {

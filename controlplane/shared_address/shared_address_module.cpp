@@ -21,7 +21,7 @@ constexpr std::array kSharedAddressCommands{
             Access::monitor,
             {},
             {},
-            "Show the addresses shared with other routers, and which router serves them.",
+            "Show the virtual IPs (VRRP) and which router is master for each.",
             call<&SharedAddressModule::show_shared_addresses>()},
 };
 
@@ -29,11 +29,12 @@ constexpr FindingKind kPortDeaf{
     "port_deaf",
     Severity::critical,
     Fails::cluster_check,
-    "The port of a VRRP master receives nothing, so it has given the address up."};
-constexpr FindingKind kForeignVrrpGroup{"foreign_vrrp_group",
-                                        Severity::warning,
-                                        Fails::check_only,
-                                        "Routers with another shared address use the same VRID."};
+    "The port of a VRRP master receives no traffic, so the router has released the virtual IP."};
+constexpr FindingKind kForeignVrrpGroup{
+    "foreign_vrrp_group",
+    Severity::warning,
+    Fails::check_only,
+    "A VRRP group with a different virtual IP uses the same VRID."};
 constexpr FindingKind kSharedAddressFindings[] = {kPortDeaf, kForeignVrrpGroup};
 
 void judge_shared_addresses(const Json& snapshot, HealthFindings& found) {
@@ -60,7 +61,7 @@ constexpr Metric kSharedAddressMetrics[] = {
     {"shared_address_state", kGauge, kOfSharedAddress, "states",
      "1 for this router's VRRP state: initialize, backup or master.", "state"},
     {"shared_address_takeovers", kCounter, kOfSharedAddress, "times_served",
-     "Times that this router has become master."},
+     "Number of transitions to VRRP master."},
     {"shared_address_advertisements_refused", kCounter, kOfSharedAddress, "advertisements_refused",
      "Malformed VRRP advertisements, and those of another version with the same VRID."},
 };

@@ -23,7 +23,7 @@ constexpr std::array kSiteAddressCommands{
             Access::monitor,
             {},
             {},
-            "Show the service addresses, and whether they are offered to the routing daemon.",
+            "Show the anycast addresses and whether they are offered to the routing daemon.",
             call<&SiteAddressModule::show_service_addresses>()},
 };
 
@@ -31,12 +31,12 @@ constexpr FindingKind kKernelInterfaceFails{
     "kernel_interface_fails",
     Severity::critical,
     Fails::cluster_check,
-    "The kernel refuses an address or route of a port's kernel interface."};
+    "The kernel rejected an address or route on a port's kernel interface."};
 constexpr FindingKind kBgpSilent{
     "bgp_silent",
     Severity::warning,
     Fails::cluster_check,
-    "A port offers a service address, but has no established BGP session."};
+    "A port offers an anycast address but has no established BGP session."};
 constexpr FindingKind kSiteAddressFindings[] = {kKernelInterfaceFails, kBgpSilent};
 
 void judge_kernel_interfaces(const Json& snapshot, HealthFindings& found) {
@@ -58,9 +58,10 @@ constexpr MetricSource kOfKernelInterface{"/kernel_interfaces", "port", "port"};
 // clang-format off
 constexpr Metric kKernelInterfaceMetrics[] = {
     {"service_route", kGauge, kOfKernelInterface, "routes",
-     "1 for the route that the routing daemon gets: offered, last-resort or withdrawn.", "route"},
+     "1 for the state of the anycast route given to the routing daemon: offered, "
+     "last-resort or withdrawn.", "route"},
     {"kernel_packets", kCounter, kOfKernelInterface, "packets",
-     "Packets of BGP and BFD between a port and its kernel interface.", "direction"},
+     "BGP and BFD packets relayed between a port and its kernel interface.", "direction"},
 };
 // clang-format on
 

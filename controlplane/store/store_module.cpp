@@ -66,7 +66,7 @@ constexpr std::array kStoreCommands{
             Access::monitor,
             {},
             {},
-            "Show saved registrations, and those that wait to be written.",
+            "Show persisted registrations and pending writes.",
             call<&StoreModule::show_store>()},
 };
 
@@ -76,7 +76,7 @@ constexpr MetricSource kOfStore{"/store"};
 constexpr Metric kStoreMetrics[] = {
     {"store_failing", kGauge, kOfStore, "failing", "1 while the store cannot be written."},
     {"store_waiting_answers", kGauge, kOfStore, "answers_held",
-     "Acknowledgements that wait for the store."},
+     "ACKs waiting for a store commit."},
 };
 // clang-format on
 

@@ -19,20 +19,20 @@ constexpr auto frame_options(const Own&... own) {
                   Need::optional,
                   "Only frames from or to this id. A message to a capability does not name its "
                   "provider."},
-        Parameter{
-            "capability",
-            ValueKind::name,
-            Need::optional,
-            "Only messages to this capability, or to an id with its name. Answers name none."},
-        Parameter{
-            "port",
-            ValueKind::port,
-            Need::optional,
-            "Only frames that arrive on this port; with capture --sent also those that leave."},
+        Parameter{"capability",
+                  ValueKind::name,
+                  Need::optional,
+                  "Only messages addressed to this capability, or to an id with this capability in "
+                  "the header. Replies carry no capability."},
+        Parameter{"port",
+                  ValueKind::port,
+                  Need::optional,
+                  "Only frames received on this port; with capture --sent, also frames transmitted "
+                  "on it."},
         Parameter{"drop",
                   ValueKind::reason,
                   Need::optional,
-                  "Only frames dropped for this reason, with this error, or for any."},
+                  "Only frames dropped with this reason or error; any matches all drops."},
         Parameter{"flagged",
                   ValueKind::flag,
                   Need::optional,
@@ -58,11 +58,14 @@ inline constexpr std::array kTraceOptions =
 
 inline constexpr std::array kCaptureOptions = frame_options(
     Parameter{"count", ValueKind::count, Need::optional, "Frames to capture. Default: no limit."},
-    Parameter{"bytes", ValueKind::count, Need::optional, "Bytes to keep of a frame. Default: all."},
+    Parameter{"bytes",
+              ValueKind::count,
+              Need::optional,
+              "Bytes to capture per frame (snapshot length). Default: all."},
     Parameter{"sent",
               ValueKind::flag,
               Need::optional,
-              "Also capture frames as they leave, except the copies of mirror policies."});
+              "Also capture transmitted frames, except copies made by mirror policies."});
 
 // full: too many traces and captures run.
 [[nodiscard]] Reply begin_trace(Tracing& tracing, const Arguments& arguments);

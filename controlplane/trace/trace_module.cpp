@@ -116,7 +116,7 @@ constexpr std::array kTraceCommands{
             Access::change,
             {},
             kCaptureOptions,
-            "Capture frames as pcapng, dropped ones with their reason.",
+            "Capture frames in pcapng format, including drop reasons.",
             call<TraceModule>([](TraceModule& module, const Arguments& a) {
                 return begin_capture(module.tracing(), a);
             })},

@@ -26,7 +26,8 @@ inline constexpr routing::Term kBondMemberStates[] = {
     {"active", "The member carries frames."},
     {"standby", "The member has a link, and takes over when the active one fails."},
     {"negotiating",
-     "The switch speaks LACP, but does not use this link. Check its group and the speed."},
+     "The switch runs LACP but does not use this link. Check its aggregation group and the link "
+     "speed."},
     {"no_partner", "The member has a link, but no LACP frames arrive."},
     {"no_link", "The member has no link."},
     {"failed", "The member's device is being reset, or is gone."},

@@ -31,33 +31,33 @@ inline constexpr unsigned kSlowReasonCount = static_cast<unsigned>(SlowReason::c
 
 // In the order of the enum.
 inline constexpr routing::Term kSlowReasons[] = {
-    {"control", "Registrations, queries, ARP, VRRP, BGP and path tests."},
+    {"control", "Registrations, queries, ARP, VRRP, BGP and path probes."},
     {"invalid", "Frames that are malformed, or not for this port."},
     {"headers",
      "Frames with IP options, padding, several segments or a VLAN tag of 0. Errors from other "
-     "routers. Frames to IPv6 without a UDP checksum. Packs for a capability."},
+     "routers. Frames to IPv6 without a UDP checksum. Batches addressed to a capability."},
     {"sender",
-     "Frames from an agent that is not registered there, or with a wrong tag. All messages of a "
-     "port with rate limits and source_check = off."},
+     "Frames from an agent not registered at that endpoint, or with an invalid tag. All messages "
+     "on a port with rate limits and source_check = off."},
     {"destination",
      "Frames to an agent that is unknown, stopped or has moved, or whose next hop is not resolved. "
      "A worker's first frame with a capability's name."},
-    {"multicast", "Messages to all providers."},
+    {"multicast", "Pub/sub messages."},
     {"policy",
-     "Frames whose ingress port has a policy for received frames, or whose egress port has one for "
-     "sent frames. A policy without [policy] ports concerns all ports."},
+     "Frames subject to an inbound policy on the ingress port or an outbound policy on the egress "
+     "port. A policy without [policy] ports applies to all ports."},
     {"egress",
      "Frames to a port that is down or full, or that has too small an MTU or no source address. "
      "Frames on a partial path."},
     {"shed", "Frames that are dropped under overload."},
-    {"traced", "Frames that a trace follows."},
+    {"traced", "Frames being traced."},
     {"unavailable",
-     "All frames, on a CPU without AVX2 and AES. Heartbeats while the router shuts down, is cut "
-     "off or has no route connection."},
+     "All frames on a CPU without AVX2 and AES. Heartbeats while the router is shutting down, is "
+     "isolated or has no route exchange session."},
     {"access",
-     "Frames that an access rule refuses or counts, or whose first provider refuses the sender. "
-     "With access rules, also frames of senders that are not registered."},
-    {"over_limit", "Frames that a rate limit refuses."},
+     "Frames denied or counted by an access rule, or whose first provider denies the sender. With "
+     "access rules, also frames from unregistered senders."},
+    {"over_limit", "Frames rejected by a rate limit."},
 };
 
 inline constexpr std::array<std::string_view, kSlowReasonCount> kSlowReasonNames =

@@ -26,13 +26,13 @@ constexpr const char* kDescription =
     "posthastectl: inspect and control a running Posthaste router.";
 
 constexpr const char* kFooter =
-    "Without COMMAND: an interactive shell on a terminal, with history and completion;\n"
-    "from a pipe, one command per line up to the first error.\n"
-    "Without --socket: the router at the default socket, or else the one that this user has\n"
-    "started on socket ports, as with posthaste --listen.\n"
+    "Without COMMAND, starts an interactive shell with history and completion, or reads one\n"
+    "command per line from a pipe and stops at the first error.\n"
+    "Without --socket, connects to the default socket, or else to the router that this user\n"
+    "started on socket ports, for example with posthaste --listen.\n"
     "Options may also follow the command. To list the commands: posthastectl help\n"
-    "To examine this machine, also before the first start: posthastectl doctor [--help]\n"
-    "To try two ports of new hardware with real frames: posthastectl selftest [--help]\n"
+    "To check this host's prerequisites: posthastectl doctor [--help]\n"
+    "To test two NIC ports with real traffic: posthastectl selftest [--help]\n"
     "\n"
     "Examples:\n"
     "  posthastectl show ports\n"
@@ -40,11 +40,11 @@ constexpr const char* kFooter =
     "  posthastectl --json show drops | jq '.drops[] | select(.port == \"edge0\")'\n"
     "  posthastectl events --topic members\n"
     "\n"
-    "Exit status: 0 success, 1 refused by the router, 2 wrong usage, 3 router not reachable.\n"
-    "check: 0 ok, 1 warning, 2 critical or router not reachable, 3 unknown: wrong usage, or no\n"
+    "Exit status: 0 success, 1 refused by the router, 2 usage error, 3 router not reachable.\n"
+    "check: 0 ok, 1 warning, 2 critical or router not reachable, 3 unknown: usage error, or no\n"
     "permission for the socket.\n"
-    "cluster check: 0 all is well, 1 routers differ, are missing or are not healthy, 2 not all\n"
-    "answered, or this router is in no cluster.\n"
+    "cluster check: 0 healthy, 1 routers are inconsistent, missing or unhealthy, 2 some routers\n"
+    "did not respond, or this router is not in a cluster.\n"
     "cluster keys: 1 if a member has failed.\n"
     "policy explain: 0 allowed, 1 refused or redirected, or the result depends on the port.";
 
@@ -65,15 +65,16 @@ void declare(CLI::App& app, Line& line) {
         ->envname(std::string(controlplane::kSocketVariable))
         ->default_str(std::string(controlplane::kDefaultSocket))
         ->type_name("PATH");
-    app.add_option("-t,--timeout",
-                   line.timeout_s,
-                   "Timeout for an answer; reload gets at least two minutes")
+    app.add_option(
+           "-t,--timeout", line.timeout_s, "Response timeout; at least two minutes for reload")
         ->check(CLI::Range(0.001, 3'600.0))
         ->default_str("5")
         ->type_name("SECONDS");
     app.add_flag("-j,--json", line.settings.json, "Print data and errors as JSON on stdout");
     app.add_flag("-w,--wide", line.settings.wide, "Show all columns of tables");
-    app.add_flag("-k,--keep-going", line.settings.keep_going, "In a pipe: continue after an error");
+    app.add_flag("-k,--keep-going",
+                 line.settings.keep_going,
+                 "When reading commands from a pipe, continue after an error");
     app.allow_extras();
     app.footer(kFooter);
 }

@@ -17,24 +17,24 @@ namespace {
 constexpr const char* kDoctorHelp =
     R"(Usage: posthastectl doctor [--config FILE | --all | --ini] [--json]
 
-Examines whether this machine is ready for a router: CPU, clock, cores, hugepages, NUMA nodes,
-IOMMU, network cards with their drivers and firmware, and interfaces of the kernel. Prints the
-commands that mend what it finds. It changes nothing, and needs no running router.
+Checks whether this host is ready to run a router: CPU, clock, cores, hugepages, NUMA nodes,
+IOMMU, NICs with their drivers and firmware, and kernel interfaces. Lists missing prerequisites
+and the commands to fix them. It makes no changes and does not need a running router.
 
 Options:
-  --config FILE  Examine the ports, cores and memory of this file only
+  --config FILE  Check only the ports, cores and memory that this file uses
                  (default: those of a running router whose ports are all sockets,
                  or else /etc/posthaste/posthaste.ini, if it exists)
-  --all          Examine all cards and interfaces, and read no file
-  --ini          Print a configuration for the spare cards of this machine
-  -j,--json      Print findings and errors as JSON
+  --all          Check all NICs and interfaces without reading a configuration file
+  --ini          Print a configuration for this host's unused NICs
+  -j,--json      Print results and errors as JSON
 
 Examples:
   posthastectl doctor --ini > posthaste.ini
   posthastectl doctor --config posthaste.ini
 
 Exit status: 0 no problem (there may be warnings), 1 problems, or --ini finds no port,
-2 wrong usage, or the file is unreadable or invalid.
+2 usage error, or the file is unreadable or invalid.
 )";
 
 constexpr std::array<const char*, 4> kLevelNames = {"ok", "note", "warning", "problem"};

@@ -17,10 +17,10 @@ constexpr const char* kFooter =
     "  posthaste-gate --listen :4748 --cert gate.pem --key gate.key --router 127.0.0.1:4747\n"
     "  posthaste-gate --listen 127.0.0.1:4748 --behind-proxy 127.0.0.1\n"
     "\n"
-    "Agents then name wss://HOST:4748 as their router. Without --cert the gate speaks plain "
-    "ws://,\n"
-    "and only on loopback or behind a proxy. SIGHUP reads the certificates again. SIGTERM drains.\n"
-    "The exit status is 2 for wrong options or files, and 1 if it cannot start otherwise.";
+    "Agents use wss://HOST:4748 as their router address. Without --cert, the gate serves\n"
+    "unencrypted ws://, which is allowed only on loopback or behind a proxy.\n"
+    "SIGHUP reloads the certificates. SIGTERM starts a graceful shutdown.\n"
+    "The exit status is 2 for invalid options or files, and 1 for other startup failures.";
 
 struct Line {
     Options options;
@@ -41,45 +41,56 @@ void declare(CLI::App& app, Line& line) {
     add("--listen",
         line.listen,
         "ADDRESS",
-        "HOST:PORT, or :PORT for all addresses (:4748; without --cert 127.0.0.1:4748)");
-    add("--router", line.router, "ADDRESS", "HOST or HOST:PORT of its edge port (127.0.0.1:4747)");
-    CLI::Option* const cert = add(
-        "--cert", options.cert_file, "FILE", "The gate's certificate, and then its chain, in PEM");
-    add("--key", options.key_file, "FILE", "Its key, without a password (the file of --cert)")
+        "Listen on HOST:PORT, or :PORT for all addresses (default: :4748, or 127.0.0.1:4748 "
+        "without --cert)");
+    add("--router",
+        line.router,
+        "ADDRESS",
+        "HOST or HOST:PORT of the router's edge port (default: 127.0.0.1:4747)");
+    CLI::Option* const cert = add("--cert",
+                                  options.cert_file,
+                                  "FILE",
+                                  "Server certificate followed by its chain, in PEM format");
+    add("--key", options.key_file, "FILE", "Unencrypted private key (default: the --cert file)")
         ->needs(cert);
     add("--client-ca",
         options.client_ca_file,
         "FILE",
-        "Admit only clients with a certificate of these authorities")
+        "Require a client certificate signed by one of these CAs (mTLS)")
         ->needs(cert);
     add("--origin",
         options.origins,
         "URL",
-        "Admit web pages from this origin, or * for all; repeat it for others (none)")
+        "Allow browser clients from this origin, or * for all; repeatable (default: none)")
         ->allow_extra_args(false);
     add("--behind-proxy",
         line.proxies,
         "NETWORK",
-        "Admit only these addresses, and believe their X-Forwarded-For; repeat it for others")
+        "Accept connections only from these proxies and trust their X-Forwarded-For header; "
+        "repeatable")
         ->allow_extra_args(false);
     add("--http",
         line.http,
         "ADDRESS",
-        "Serve /metrics, /readyz, /livez and /connections here (127.0.0.1, the port of --listen "
-        "plus 5000)");
-    add("--max-connections", options.connections_max, "N", "Connections at a time (10000)")
+        "Address for /metrics, /readyz, /livez and /connections (default: 127.0.0.1, on the "
+        "--listen port plus 5000)");
+    add("--max-connections",
+        options.connections_max,
+        "N",
+        "Maximum concurrent connections (default: 10000)")
         ->check(CLI::Range(1, 500'000).description(""));
     add("--max-per-address",
         options.per_address_max,
         "N",
-        "Of one address, or one /64 of IPv6 (as many as others leave)")
+        "Maximum connections per IP address or IPv6 /64 (default: any unused capacity)")
         ->check(CLI::Range(1, 500'000).description(""));
     add("--drain-timeout",
         line.drain_timeout_s,
         "SECONDS",
-        "How long SIGTERM waits for the messages to cease (5)")
+        "Maximum time to wait for traffic to stop after SIGTERM (default: 5)")
         ->check(CLI::Range(0.0, 1e6).description(""));
-    app.add_flag("--check", options.only_checks, "Only check the options and the certificates");
+    app.add_flag(
+        "--check", options.only_checks, "Validate the options and certificates, then exit");
 }
 
 // Unlike for the link, :PORT means all addresses.
@@ -151,7 +162,7 @@ tl::expected<Options, std::string> complete(Line line) {
 
 tl::expected<Options, int> parse_options(int count, char** words) {
     Line line;
-    CLI::App app("posthaste-gate: let agents reach a router by WebSocket and TLS.",
+    CLI::App app("posthaste-gate: connect agents to a router over WebSocket and TLS.",
                  "posthaste-gate");
     app.set_version_flag("-V,--version",
                          "posthaste-gate " + std::string(controlplane::version()),

@@ -28,14 +28,16 @@ std::string frame_metrics(const Counters& all) {
                        {R"(to="client")", all.to_client.*count}};
     };
     return family("received_frames_total",
-                  "Frames that the gate has received.",
+                  "Frames received by the gate.",
                   both(&Counters::Direction::received)) +
-           family("received_bytes_total", "Their bytes.", both(&Counters::Direction::bytes)) +
+           family("received_bytes_total",
+                  "Bytes in frames received by the gate.",
+                  both(&Counters::Direction::bytes)) +
            family("sent_frames_total",
-                  "Frames that it has passed on.",
+                  "Frames forwarded by the gate.",
                   both(&Counters::Direction::sent)) +
            family("dropped_frames_total",
-                  "Frames that it has dropped.",
+                  "Frames dropped by the gate.",
                   {{R"(to="router",reason="source")", all.dropped_source},
                    {R"(to="router",reason="socket")", all.dropped_socket},
                    {R"(to="client",reason="queue")", all.dropped_queue},
@@ -61,20 +63,22 @@ std::string metrics_text(const Common& common, bool is_ready, std::time_t expire
                              common.counters.refused[i]);
     }
     const std::string expiry = single("certificate_expiry_timestamp_seconds",
-                                      "When the gate's certificate ends.",
+                                      "Certificate expiry time.",
                                       static_cast<std::uint64_t>(expires_at));
-    return single("ready", "1 while the router answers and the gate does not drain.", is_ready) +
+    return single("ready", "1 if the router responds and the gate is not draining.", is_ready) +
            single("connections", "Open connections.", common.open.taken()) +
-           single("connections_max", "Their limit.", common.open.places()) +
-           single("handshakes", "Connections that open or close.", common.handshakes.taken()) +
-           single("handshakes_max", "Their limit.", common.handshakes.places()) +
-           single("agents", "Ids that open connections have registered.", common.owners.size()) +
-           single("queued_bytes", "Bytes that wait for clients.", common.queues.bytes()) +
-           single("queued_bytes_max", "Their limit.", Queues::kAllBytes) +
-           single("opened_total", "Connections that were opened.", common.counters.opened) +
-           family("refused_total", "Connections that the gate has refused or ended.", refused) +
+           single("connections_max", "Connection limit.", common.open.places()) +
+           single("handshakes",
+                  "Connections in an opening or closing handshake.",
+                  common.handshakes.taken()) +
+           single("handshakes_max", "Handshake limit.", common.handshakes.places()) +
+           single("agents", "Agent ids registered on open connections.", common.owners.size()) +
+           single("queued_bytes", "Bytes queued for clients.", common.queues.bytes()) +
+           single("queued_bytes_max", "Limit on bytes queued for clients.", Queues::kAllBytes) +
+           single("opened_total", "Connections opened.", common.counters.opened) +
+           family("refused_total", "Connections rejected or closed by the gate.", refused) +
            single("failed_reloads_total",
-                  "Reloads that have kept the former certificates.",
+                  "Failed reloads; the previous certificates remained in use.",
                   common.counters.failed_reloads) +
            (expires_at != 0 ? expiry : "") + frame_metrics(common.counters);
 }

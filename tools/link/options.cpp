@@ -27,24 +27,24 @@ constexpr const char* kFooter =
     "  posthaste-link connect mcp/files\n"
     "  posthaste-link connect a2a/planner --listen 127.0.0.1:3003\n"
     "\n"
-    "Options may also follow the verb. An ADDRESS is PORT (on 127.0.0.1), HOST:PORT or "
-    "[IPv6]:PORT.\n"
-    "The files of --allow and --trust have an id a line, and its comment. SIGHUP reads them "
-    "again.\n"
-    "SIGTERM and SIGINT wait for open streams; a second signal resets them.\n"
+    "Options may also follow the subcommand.\n"
+    "An ADDRESS is PORT (on 127.0.0.1), HOST:PORT or [IPv6]:PORT.\n"
+    "The --allow and --trust files list one id per line, with an optional comment.\n"
+    "SIGHUP reloads these files.\n"
+    "SIGTERM and SIGINT wait for open streams to finish; a second signal resets them.\n"
     "\n"
-    "Exit status: 0 success, 1 failure, 2 wrong usage.";
+    "Exit status: 0 success, 1 failure, 2 usage error.";
 
 constexpr const char* kExposeFooter =
-    "After -- comes a command instead of ADDRESS. It is started for each stream, which is its\n"
-    "standard input and output. The variable POSTHASTE_CALLER has the caller's id.\n"
-    "A caller may get at the files and variables of that command: use --env, and confine it.\n"
-    "Several processes may use one key file. SIGUSR1 lists the present callers.\n"
-    "NAME@PRIORITY*WEIGHT ranks this provider among those of the name.";
+    "To expose a command, give it after -- instead of ADDRESS. It runs once per stream, with the\n"
+    "stream as its standard input and output and the caller's id in POSTHASTE_CALLER.\n"
+    "Callers may be able to access the command's files and environment: use --env and a sandbox.\n"
+    "Several processes may share one key file. SIGUSR1 lists the connected callers.\n"
+    "NAME@PRIORITY*WEIGHT sets this provider's load balancing priority and weight.";
 
 constexpr const char* kConnectFooter =
-    "Without --listen, standard input and output are the one stream. So this is a \"command\" for\n"
-    "any MCP client. Several such processes may use one key file at the same time.";
+    "Without --listen, standard input and output form a single stream, so any MCP client can run\n"
+    "this as its \"command\". Several such processes may share one key file.";
 
 // What the parser fills in besides Options.
 struct Line {
@@ -79,24 +79,25 @@ const CLI::Validator kVariable(
 void declare_agent(CLI::App& app, AgentOptions& agent) {
     app.add_option("--router",
                    agent.routers,
-                   "HOST or HOST:PORT of a router, or wss://HOST:PORT of a gate; repeat it for "
-                   "others (127.0.0.1)")
+                   "HOST or HOST:PORT of a router, or wss://HOST:PORT of a gate; repeatable "
+                   "(default: 127.0.0.1)")
         ->type_name("ADDRESS")
         ->allow_extra_args(false)
         ->check(kNotEmpty);
-    app.add_option("--port", agent.port, "UDP port of the routers (4747)")
+    app.add_option("--port", agent.port, "UDP port of the routers (default: 4747)")
         ->type_name("N")
         ->check(CLI::Range(1, 65535).description(""));
-    app.add_option("--name", agent.name, "Name of this agent, for operators (the verb and NAME)")
+    app.add_option(
+           "--name", agent.name, "Display name of this agent (default: the subcommand and NAME)")
         ->type_name("TEXT");
     app.add_option("--key-file",
                    agent.key_file,
-                   "This agent's key; created if missing (a new key in memory)")
+                   "This agent's private key; created if missing (default: an ephemeral key)")
         ->type_name("FILE")
         ->check(kNotEmpty);
     app.add_option("--secret-file",
                    agent.secret_file,
-                   "The tenant's secret, for ports that ask for a token")
+                   "Tenant secret, for ports that require token authentication")
         ->type_name("FILE")
         ->check(kNotEmpty);
     const auto add_file = [&](const char* name, std::string& file, const char* help) {
@@ -104,56 +105,60 @@ void declare_agent(CLI::App& app, AgentOptions& agent) {
     };
     add_file("--ca-file",
              agent.ca_file,
-             "The authorities that sign a gate's certificate (the system's)");
-    add_file("--cert-file", agent.cert_file, "A certificate, for a gate that asks for one");
-    add_file("--cert-key-file", agent.cert_key_file, "Its key (--cert-file)");
+             "CA certificates for verifying a gate (default: the system trust store)");
+    add_file("--cert-file", agent.cert_file, "Client certificate, for a gate that requires mTLS");
+    add_file("--cert-key-file",
+             agent.cert_key_file,
+             "Private key of the client certificate (default: the --cert-file file)");
 }
 
 void declare_limits(CLI::App& verb,
                     Line& line,
                     const std::string& streams,
                     const std::string& drain) {
-    verb.add_option(
-            "--max-streams", line.options.streams_max, "Streams at a time (" + streams + ")")
+    verb.add_option("--max-streams",
+                    line.options.streams_max,
+                    "Maximum concurrent streams (default: " + streams + ")")
         ->type_name("N")
         ->check(CLI::Range(1, 100'000).description(""));
     verb.add_option("--drain-timeout",
                     line.drain_timeout_s,
-                    "How long SIGTERM waits for open streams (" + drain + ")")
+                    "Maximum time to wait for open streams after SIGTERM (default: " + drain + ")")
         ->type_name("SECONDS")
         ->check(kSeconds);
     verb.add_option("--silence-timeout",
                     line.silence_timeout_s,
-                    "How long streams outlive a lost network; give it to both ends (600)")
+                    "How long streams survive a network outage; set it on both ends (default: 600)")
         ->type_name("SECONDS")
         ->check(kSeconds);
 }
 
 void declare_expose(CLI::App& app, Line& line) {
-    CLI::App& verb = *app.add_subcommand("expose", "Offer a server or a command under a name");
+    CLI::App& verb = *app.add_subcommand("expose", "Expose a server or command as a capability");
     verb.footer(kExposeFooter);
-    verb.add_option("NAME", line.options.name, "The capability that callers ask for")
+    verb.add_option("NAME", line.options.name, "Capability name to offer")
         ->required()
         ->type_name("");
-    verb.add_option(
-            "ADDRESS", line.address, "Where the server listens; unix:PATH for a Unix socket")
+    verb.add_option("ADDRESS", line.address, "Server address; unix:PATH for a Unix socket")
         ->type_name("");
     CLI::Option* const allow =
-        verb.add_option("--allow", line.options.list_file, "The ids of those who may call")
+        verb.add_option("--allow", line.options.list_file, "File of authorized caller ids")
             ->type_name("FILE")
             ->check(kNotEmpty);
-    verb.add_flag("--allow-anyone", line.anyone, "Let every agent call that reaches this one")
+    verb.add_flag(
+            "--allow-anyone", line.anyone, "Allow calls from any agent that can reach this one")
         ->excludes(allow);
-    verb.add_option("--env",
-                    line.options.variables,
-                    "Give the command this variable, and none that is not named; repeat it for "
-                    "others (all)")
+    verb.add_option(
+            "--env",
+            line.options.variables,
+            "Pass only the named environment variables to the command; repeatable (default: all)")
         ->type_name("NAME[=VALUE]")
         ->allow_extra_args(false)
         ->check(kVariable);
     verb.add_option("--probe-interval",
                     line.probe_interval_s,
-                    "Check an idle server with an empty connection this often (never)")
+                    "Interval between health checks of an idle server, using an empty connection "
+                    "(default: off)")
         ->type_name("SECONDS")
         ->check(kSeconds);
     declare_limits(verb, line, "1000; 64 with a command", "30");
@@ -161,24 +166,27 @@ void declare_expose(CLI::App& app, Line& line) {
 
 void declare_connect(CLI::App& app, Line& line) {
     CLI::App& verb = *app.add_subcommand(
-        "connect", "Carry standard input and output, or TCP connections, to a name");
+        "connect", "Tunnel standard input and output, or TCP connections, to a capability");
     verb.footer(kConnectFooter);
-    verb.add_option("NAME", line.options.name, "The capability that providers expose")
+    verb.add_option("NAME", line.options.name, "Capability name to connect to")
         ->required()
         ->type_name("");
-    verb.add_option(
-            "--listen", line.address, "Accept TCP connections here; port 0 takes a free one")
+    verb.add_option("--listen",
+                    line.address,
+                    "Accept TCP connections on this address; port 0 selects a free port")
         ->type_name("ADDRESS")
         ->check(kNotEmpty);
-    verb.add_option("--trust", line.options.list_file, "The ids of those who may answer (anyone)")
+    verb.add_option("--trust",
+                    line.options.list_file,
+                    "File of trusted provider ids (default: trust any provider)")
         ->type_name("FILE")
         ->check(kNotEmpty);
     verb.add_flag("--spread",
                   line.options.spread,
-                  "Choose a provider for each connection; for servers without state");
+                  "Load-balance connections across providers; for stateless servers");
     verb.add_option("--timeout",
                     line.timeout_s,
-                    "How long a stream waits while the name has no provider (5)")
+                    "How long a stream waits for a provider to become available (default: 5)")
         ->type_name("SECONDS")
         ->check(kSeconds);
     declare_limits(verb, line, "1000", "30; 1 without --listen");
@@ -295,18 +303,19 @@ tl::expected<Options, int> parse_options(std::vector<std::string> words) {
         words.erase(dashes, words.end());
     }
     CLI::App app(
-        "posthaste-link: carry TCP connections and standard input between agents, by name and "
-        "encrypted.",
+        "posthaste-link: encrypted tunnels for TCP and standard I/O, addressed by capability name.",
         "posthaste-link");
     app.set_version_flag("-V,--version",
                          "posthaste-link " + std::string(controlplane::version()),
                          "Print the version");
     app.fallthrough()->require_subcommand(0, 1)->footer(kFooter);
     declare_agent(app, line.options.agent);
-    app.add_flag("--check", line.options.only_checks, "Only check the options and the file of ids");
+    app.add_flag(
+        "--check", line.options.only_checks, "Validate the options and the id file, then exit");
     declare_expose(app, line);
     declare_connect(app, line);
-    app.add_subcommand("id", "Print the id of --key-file, for the lists of others")->footer("");
+    app.add_subcommand("id", "Print the id of --key-file, for use in --allow and --trust files")
+        ->footer("");
     try {
         std::ranges::reverse(words);
         app.parse(words);

@@ -87,7 +87,7 @@ function fill(id, children) {
   }
 }
 
-/** The style sheet cuts a long name off, unless "Whole names" is checked. */
+/** The style sheet cuts a long name off, unless "Full names" is checked. */
 function nameBox(name, content = name) {
   return Object.assign(element("div", "name", content), { title: escapeBidi(name) });
 }
@@ -233,7 +233,7 @@ function showCapabilities({ capabilities, next }) {
     ({ ...row, note: row.available === 0 ? "no provider is available" : "" }));
   showTable("capabilities", rows, [
     ["Capability", "capability", "text"], ["Providers", "providers", "number"],
-    ["Available", "available", "number"], ["Here", "available_here", "number"],
+    ["Available", "available", "number"], ["Local", "available_here", "number"],
     ["", "note", "note"],
   ], (row) => row.note && "critical");
   showPages("capabilities", next);
@@ -248,7 +248,7 @@ async function findByName(text) {
     search.soFar.push(...page.agents);
     search.after = page.next;
     if (!page.next || search.soFar.length >= FOUND_MAX) {
-      const note = page.next ? "There may be more; type more of the name." : "";
+      const note = page.next ? "There may be more results; refine the search." : "";
       search = { text, after: "", soFar: [], last: { rows: search.soFar, note } };
       break;
     }
@@ -340,7 +340,7 @@ async function refresh() {
   } catch (error) {
     main.className = "stale";
     inCluster = true; // it may start with another configuration
-    const text = `The router does not answer, so the values below are old: ${error.message}`;
+    const text = `The router is not responding; the values below are stale: ${error.message}`;
     showStatus("unreachable", "critical", [{ status: "critical", text }]);
   }
   clearTimeout(timer);
