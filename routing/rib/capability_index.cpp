@@ -17,6 +17,11 @@ constexpr std::size_t kPromptChangesMax = 16;
 constexpr std::size_t kNamesDissolvedPerTurn = 1'024;
 constexpr std::size_t kNamesReviewedPerTurn = 512;
 
+bool leads_to_set(const Fib& fib, const AgentId& id, std::uint32_t set) {
+    const FibEntry* const entry = fib.find(capability_key(id));
+    return entry != nullptr && entry->provider_set() == set;
+}
+
 }  // namespace
 
 CapabilityIndex::CapabilityIndex(OfferNames& names,
@@ -40,14 +45,13 @@ const ProviderSet* CapabilityIndex::providers_of(std::uint32_t offer) const noex
     return sets_.read(set_of(offer));
 }
 
-bool CapabilityIndex::has_published(std::uint32_t offer, std::uint64_t changed_ms) const noexcept {
+bool CapabilityIndex::has_published(std::uint32_t offer, std::uint64_t until_ms) const noexcept {
     if (offer == 0 || offer > places_.size()) {
         return true;
     }
-    const Place& at = places_[offer - 1];
+    const auto& [feed, in_fib, own_match, unions] = places_[offer - 1];
     const auto waits = [this](std::uint32_t match) { return matches_[match - 1].feed.waits; };
-    return (!at.feed.waits || at.feed.changed_at_ms > changed_ms) &&
-           std::ranges::none_of(at.matches, waits);
+    return (!feed.waits || feed.changed_at_ms > until_ms) && std::ranges::none_of(unions, waits);
 }
 
 CapabilityIndex::Feed& CapabilityIndex::feed_of(std::uint32_t queued) noexcept {
@@ -231,16 +235,11 @@ CapabilityIndex::Cost CapabilityIndex::step_offer(std::uint32_t offer,
     return cost;
 }
 
-bool CapabilityIndex::is_shown(const AgentId& id, std::uint32_t set) const {
-    const FibEntry* const entry = fib_.find(capability_key(id));
-    return entry != nullptr && entry->provider_set() == set;
-}
-
 // False: the Fib has no room at present. Reads the entry in the Fib instead of relying on `in_fib`,
 // so that an error there lasts until the next change at most.
 bool CapabilityIndex::show(std::uint32_t offer, Place& at, std::uint32_t version) {
     const OfferNames::Name& name = names_.at(offer);
-    if (name.kind != OfferKind::name || (at.in_fib && is_shown(name.id, at.feed.set))) {
+    if (name.kind != OfferKind::name || (at.in_fib && leads_to_set(fib_, name.id, at.feed.set))) {
         return true;
     }
     const auto matched = matched_.find(name.id);

@@ -87,7 +87,7 @@ class CapabilityIndex {
     }
 
     // Whether lcores see the offer's changes up to this time, also in the unions that contain it.
-    [[nodiscard]] bool has_published(std::uint32_t offer, std::uint64_t changed_ms) const noexcept;
+    [[nodiscard]] bool has_published(std::uint32_t offer, std::uint64_t until_ms) const noexcept;
 
     // Whether the offer has providers, or will have. False for 0, and if only agents that may not
     // offer it do so. Patterns apply to such a name.
@@ -201,7 +201,6 @@ class CapabilityIndex {
                     std::uint64_t now_ms);
     void tell_unions(const Place& place, std::vector<ProviderChange> changes, std::uint64_t now_ms);
     [[nodiscard]] bool show(std::uint32_t offer, Place& place, std::uint32_t version);
-    [[nodiscard]] bool is_shown(const AgentId& id, std::uint32_t set) const;
     [[nodiscard]] bool put_entry(const AgentId& id,
                                  std::uint32_t set,
                                  std::uint32_t until_ms,
