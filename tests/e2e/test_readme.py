@@ -8,6 +8,7 @@ from lab.namespaces import wait_until
 from lab.page import code_blocks
 from lab.router import Router
 from lab.timing import HANG_SECONDS
+from terminal import Terminal
 
 # Random ids, the MAC address, the agent's UDP port and the rest of its lease.
 VARYING = r"\S{8}-\S{4}-4\S{3}-\S{4}-[0-9a-f]{12}|(\w\w:){5}\w\w|\b\d{5}\b|[\d.]+ s\b"
@@ -58,3 +59,11 @@ def test_the_session_prints_what_the_page_shows(lab):
         else:
             printed = space.run(*shell, command, timeout=HANG_SECONDS).stdout
         assert constant_words(printed) == constant_words(shown), printed
+
+
+def test_the_example_prints_its_reply(lab):
+    terminal = Terminal(lab, "laptop").install()
+    (terminal.home / "example.py").write_text(*code_blocks(ROOT / "README.md", "greeting"))
+    terminal.run("posthaste --listen 127.0.0.1:4747 &")
+    wait_until(lambda: "ready" in terminal.log.read_text(), what="the router's start")
+    assert "b'hello Ada'" in terminal.run("python3 example.py")
