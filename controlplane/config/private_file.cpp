@@ -3,19 +3,30 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 
 #include "controlplane/files/descriptor.h"
-#include "tools/client/c/host/secret_access.h"
 
 namespace posthaste::controlplane {
 
 namespace {
 
 constexpr std::size_t kKeyringBytesMax = 16 * 1'024;
+constexpr std::size_t kSecretFileBytesMax = 64 * 1'024;
+
+// Container runtimes mount secrets read-only, with a mode that the container cannot choose. The
+// client library, which must build alone, has the same rule in host/secret_access.h.
+bool is_container_secret(int fd, const std::string& path) {
+    struct statvfs mount {};
+
+    return (path.starts_with("/run/secrets/") || path.starts_with("/var/run/secrets/")) &&
+           path.find("/../") == std::string::npos && ::fstatvfs(fd, &mount) == 0 &&
+           (mount.f_flag & ST_RDONLY) != 0;
+}
 
 tl::unexpected<std::string> unreadable_file() {
     const int error = errno;
@@ -34,10 +45,9 @@ tl::expected<std::string, std::string> read_if_private(int fd,
         return tl::unexpected(std::string("not a regular file."));
     }
     const bool is_keyring = kind == PrivateFile::keyring;
-    const std::size_t bytes_max =
-        is_keyring ? kKeyringBytesMax : std::size_t{SECRET_FILE_BYTES_MAX};
-    if (!may_hold_secret(fd, path.c_str(), about.st_mode) ||
-        (is_keyring && (about.st_mode & S_IRWXG) != 0 && !is_mounted_secret(fd, path.c_str()))) {
+    const std::size_t bytes_max = is_keyring ? kKeyringBytesMax : kSecretFileBytesMax;
+    const mode_t forbidden = is_keyring ? S_IRWXG | S_IRWXO : S_IRWXO;
+    if ((about.st_mode & forbidden) != 0 && !is_container_secret(fd, path)) {
         return tl::unexpected(
             std::string("other users have access to the file; allowed: mode 0600 or 0400."));
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Which files may hold a secret. The router, the clients and the link all use this rule. */
+/* Which files may hold a secret. The router has the same rule in its private_file.cpp. */
 #pragma once
 
 #include <stdbool.h>
