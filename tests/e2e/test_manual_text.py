@@ -15,7 +15,8 @@ each_chapter = pytest.mark.parametrize("page", CHAPTERS, ids=lambda page: page.n
 
 
 def quoted(page):
-    return [" ".join(text.split()) for text in re.findall("`([^`]+)`", page.read_text())]
+    prose = re.sub(r"^```.*?^```", "", page.read_text(), flags=re.M | re.S)
+    return [" ".join(text.split()) for text in re.findall("`([^`]+)`", prose)]
 
 
 @each_chapter
