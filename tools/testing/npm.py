@@ -21,6 +21,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 CACHE = ROOT / ".cache/node"
 SDK = ROOT / "tools/lab/sdk"
 JAVASCRIPT_HOSTS = ROOT / "tests/e2e/javascript_hosts"
+TYPEDOC = ROOT / "tools/docsite/typedoc"
 MANIFESTS = ("package.json", "package-lock.json")
 CONDA_MAJOR = 22  # the conformance suite of MCP needs it
 CONDA_NODE = f"{CONDA_MAJOR}.22.3"

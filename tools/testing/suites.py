@@ -95,6 +95,7 @@ def run_pytest(report: Report, what: str, log: str, arguments: Sequence[str], *,
         with contextlib.suppress(npm.MissingProgram, npm.InstallFailure):
             npm.packages(ROOT / "tools/client/javascript")
             npm.packages(npm.JAVASCRIPT_HOSTS)
+            npm.packages(npm.TYPEDOC)
     # sudo drops the environment, and root has another cache of earlier releases.
     variables = {**PYTHON_VARIABLES, "POSTHASTE_BUILD": str(build),
                  "XDG_CACHE_HOME": str(earlier_release.cache_home())}
