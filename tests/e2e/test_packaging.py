@@ -53,7 +53,7 @@ def test_the_manuals_have_every_command(generated: pathlib.Path, build: pathlib.
     for command in tree["commands"]:
         assert f"{command['usage']} {command['help']}" in text
     assert "posthastectl doctor [" in text and "posthastectl selftest [" in text
-    assert "Prints each message as a line of JSON." in rendered(generated / "posthaste-agent.1")
+    assert "a line of JSON" in rendered(generated / "posthaste-agent.1")
 
 
 @pytest.mark.parametrize("name", ["posthaste", "posthastectl", "posthaste-gate"])

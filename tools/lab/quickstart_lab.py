@@ -332,23 +332,25 @@ def interrupted(number: int, _: object) -> None:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="tools/quickstart",
-        description="Builds the router, forwards a capture with configs/pcap.ini, and measures the "
-        "rate of one worker. Then it joins two routers in network namespaces, sends messages "
-        "between four agents on kernel sockets, prints a table, and leaves nothing behind. Without "
-        "namespaces it starts one router with posthaste --listen in place of the two.",
-        epilog="status: 0 all arrived, 1 something did not, 3 root must install packages")
+        description="Build the router, forward a packet capture with configs/pcap.ini, and measure "
+        "the throughput of one worker. Then connect two routers in network namespaces, send "
+        "messages between four agents on kernel sockets, print the results, and clean up. If "
+        "namespaces are unavailable, a single router runs with posthaste --listen instead.",
+        epilog="Exit status: 0 all messages delivered, 1 failure, 3 root must install packages.")
     parser.add_argument("--build", type=pathlib.Path, metavar="FOLDER",
                         default=ROOT / "build-release",
-                        help="use the programs of this build folder; install and compile nothing")
+                        help="use the binaries in this directory; skip installing and compiling")
     parser.add_argument("--probe", action="store_true", help=argparse.SUPPRESS)
-    parser.add_argument("--count", type=int, default=1000, help="messages a flow (%(default)s)")
+    parser.add_argument("--count", type=int, default=1000,
+                        help="messages per flow (default: %(default)s)")
     parser.add_argument("--seconds", type=float, default=2.0,
-                        help="time to measure the rate of one worker (%(default)s)")
+                        help="duration of the throughput measurement (default: %(default)s)")
     parser.add_argument("--listen", action="store_true",
-                        help="run as without root; also build posthastectl, the link and the gate")
+                        help="run one unprivileged router on loopback; also build "
+                        "posthastectl, the link and the gate")
     parser.add_argument("--keep", action="store_true",
-                        help="leave it running and print how to look at it")
-    parser.add_argument("--stop", action="store_true", help="stop what --keep left running")
+                        help="leave the routers running and print how to inspect them")
+    parser.add_argument("--stop", action="store_true", help="stop the routers left by --keep")
     options = parser.parse_args()
     if not 0 < options.seconds < math.inf:
         parser.error("--seconds must be a number above 0")

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes the Debian packages: the router, posthastectl, posthaste-gate, posthaste-link, the clients
-and the Wireshark dissector. Also makes the Python wheel and sdist, and the npm tarball. The tarball
-is skipped, with a message, if it cannot be built, for example without Node.js or clang."""
+"""Build the Debian packages (router, posthastectl, posthaste-gate, posthaste-link, client libraries
+and Wireshark dissector), the Python wheel and sdist, and the npm tarball. The tarball is skipped
+with a notice if it cannot be built, for example without Node.js or clang."""
 from __future__ import annotations
 
 import argparse
@@ -133,17 +133,17 @@ def set_aside(output: pathlib.Path, pattern: str) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="tools/package", description=__doc__,
-                                     epilog="How to install them: tools/docs/appliance.md")
+                                     epilog="Installation guide: tools/docs/appliance.md")
     parser.add_argument("--output", type=pathlib.Path, default=OUTPUT, metavar="FOLDER",
-                        help="for the packages (build-packages); those that are there already "
-                        "move to its subfolder 'earlier'")
+                        help="output directory (default: build-packages); existing packages "
+                        "are moved to its subdirectory 'earlier'")
     parser.add_argument("--build", type=pathlib.Path, metavar="FOLDER",
-                        help="take the programs of this build folder, instead of compiling them")
+                        help="package the binaries in this build directory instead of compiling")
     parser.add_argument("--version",
-                        help="of the Debian packages (the release, the last commit's time, the "
-                        "commit, the release of Debian)")
+                        help="Debian package version (default: derived from the release, the "
+                        "time and hash of the last commit, and the Debian release)")
     parser.add_argument("--debian-only", action="store_true",
-                        help="do not make the Python and npm packages")
+                        help="skip the Python and npm packages")
     options = parser.parse_args()
     packages = make_packages(options.output, options.build, options.version)
     if not options.debian_only:

@@ -17,37 +17,38 @@ from typing import Any
 from build_steps import HERE, ROOT, exit_status, run
 
 Row = dict[str, Any]  # of a table that the router prints as JSON
-PAGES = {"posthaste.1": "message router for agents",
+PAGES = {"posthaste.1": "kernel-bypass message router for agents",
          "posthastectl.1": "inspect and control a Posthaste router",
-         "posthaste-agent.1": "send and receive Posthaste messages in a shell",
-         "posthaste-gate.1": "let agents reach a router by TLS and WebSocket",
-         "posthaste-link.1": "carry encrypted streams between programs, by name",
-         "posthaste.ini.5": "configuration of the Posthaste router",
-         "posthaste-metrics.7": "metrics of the Posthaste router"}
-FILES = {"/etc/posthaste/posthaste.ini": "The configuration of posthaste.service.",
-         "/run/posthaste/posthaste.sock": "The admin socket, for the group posthaste.",
-         "$XDG_RUNTIME_DIR/posthaste/, /tmp/posthaste-UID/": "Lock and admin socket of --listen.",
-         "/var/lib/posthaste/": "The store and the keyring.",
+         "posthaste-agent.1": "send and receive Posthaste messages from the command line",
+         "posthaste-gate.1": "TLS and WebSocket gateway for a Posthaste router",
+         "posthaste-link.1": "end-to-end encrypted tunnels to named services",
+         "posthaste.ini.5": "Posthaste router configuration file",
+         "posthaste-metrics.7": "Prometheus metrics of the Posthaste router"}
+FILES = {"/etc/posthaste/posthaste.ini": "Configuration file for posthaste.service.",
+         "/run/posthaste/posthaste.sock": "Admin socket, accessible to the posthaste group.",
+         "$XDG_RUNTIME_DIR/posthaste/, /tmp/posthaste-UID/": "Lock and admin socket for --listen.",
+         "/var/lib/posthaste/": "Persistent state and the cluster keyring.",
          "/usr/share/doc/posthaste/configs/": "Example configurations."}
 GATE_FILES = {
-    "/etc/posthaste-gate/gate.conf": "The settings of posthaste-gate.service.",
+    "/etc/posthaste-gate/gate.conf": "Settings for posthaste-gate.service.",
     "/run/posthaste-gate/": "The service's copies of the certificate and the key.",
-    "/usr/share/doc/posthaste-gate/": "A guide, and the reference."}
+    "/usr/share/doc/posthaste-gate/": "User guide and reference."}
 LINK_FILES = {
-    "/etc/posthaste-link/INSTANCE.conf": "The settings of posthaste-link@INSTANCE.service.",
-    "/etc/posthaste-link/INSTANCE.secret": "The tenant's secret, if the router asks for a token. "
+    "/etc/posthaste-link/INSTANCE.conf": "Settings for posthaste-link@INSTANCE.service.",
+    "/etc/posthaste-link/INSTANCE.secret": "Tenant secret for token authentication. "
     "Only root needs to read it.",
-    "/etc/posthaste-link/INSTANCE.key": "A key that replicas share, with the mode 600.",
-    "/var/lib/posthaste-link/INSTANCE/key.pem": "The key of the instance, made at its first start.",
-    "/var/lib/posthaste-link/INSTANCE/home/": "The home and working folder of its commands.",
-    "/usr/share/doc/posthaste-link/": "A guide for MCP and A2A servers, and the reference."}
+    "/etc/posthaste-link/INSTANCE.key": "Private key shared by replicas (mode 600).",
+    "/var/lib/posthaste-link/INSTANCE/key.pem": "Instance key, generated on first start.",
+    "/var/lib/posthaste-link/INSTANCE/home/": "Home and working directory of exposed commands.",
+    "/usr/share/doc/posthaste-link/": "MCP and A2A guide, and reference."}
 LINK_VERBS = ("expose", "connect", "id")
 LOCAL_COMMANDS = ("doctor", "selftest")  # posthastectl runs them without a router
 MANUAL = "/usr/share/doc/posthaste/tools/docs/README.md"
 INI_SYNTAX = (
-    "The file has sections in brackets, and lines of the form KEY = VALUE. Lines that begin with "
-    "'#' or ';' are comments. Values with ';', '#' or a quote in them stand in quotes. Only one "
-    "[port NAME] is required. posthaste --check FILE checks a file.")
+    "The configuration file consists of section headers in brackets and KEY = VALUE lines. Lines "
+    "that start with '#' or ';' are comments. Quote any value that contains ';', '#' or a "
+    "quotation mark. The only required section is one [port NAME]. Run posthaste --check FILE to "
+    "validate a file.")
 # CLI11 2.4 prints "--port N [5] " where 2.1 prints "--port N=5". A range follows the word "in".
 BRACKETED_DEFAULT = re.compile(r"^(  -\S+(?: \S+)*?)(?<! in) \[(\S*)\](?: (?= \(Env:| \.\.\.))?",
                                flags=re.M)
@@ -172,8 +173,8 @@ def configuration_sections(router: pathlib.Path) -> Iterator[str]:
 
 
 def metric_sections(metrics: Iterable[Row]) -> Iterator[str]:
-    yield from (".SH DESCRIPTION", "The router serves these metrics as OpenMetrics at /metrics, "
-                "on the address of the key listen in [http]. Labels are shown in braces.",
+    yield from (".SH DESCRIPTION", "The router exposes these metrics in OpenMetrics format at "
+                "/metrics, on the address set by [http] listen. Labels are shown in braces.",
                 ".SH METRICS")
     for metric in metrics:
         labels = "{" + ", ".join(metric["labels"]) + "}" if metric["labels"] else ""
@@ -195,7 +196,7 @@ def page(file: str, version: str, body: Iterable[str]) -> str:
     return "\n".join([f'.TH {name.upper()} {section} {day} "Posthaste {version}"', ".nh", ".ad l",
                       ".SH NAME", roff(f"{name} - {PAGES[file]}"), *body,
                       ".SH SEE ALSO", ", ".join(others), ".PP",
-                      roff(f"The manual, in the package posthaste: {MANUAL}"), ""])
+                      roff(f"Full manual (in the posthaste package): {MANUAL}"), ""])
 
 
 def completion(program: str, options: Mapping[str, Mapping[str, str]],

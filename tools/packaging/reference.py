@@ -8,11 +8,12 @@ import json
 import pathlib
 import re
 import sys
+import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 
 from build_steps import ROOT, Failed, exit_status, run
-from manuals import (INI_SYNTAX, LOCAL_COMMANDS, Help, Row, command_help, read_commands,
-                     read_defaults, read_help)
+from manuals import (INI_SYNTAX, LINK_VERBS, LOCAL_COMMANDS, Help, Row, command_help,
+                     read_commands, read_defaults, read_help)
 
 FOLDER = ROOT / "tools/docs/reference"
 REWRITE = "python3 tools/packaging/reference.py"
@@ -29,6 +30,10 @@ LITERAL = re.compile(r"""(?<![^\s(])(
 
 def code(text: str) -> str:
     return f"`{text}`"
+
+
+def code_block(text: str) -> str:
+    return f"```text\n{textwrap.dedent(text)}\n```"
 
 
 def markdown(text: str) -> str:
@@ -64,7 +69,7 @@ def key_row(setting: str, comment: str) -> list[str]:
         default = "required" if key["required"] else "not set"
         meaning += f" Example: {code(value)}"
     if key["sockets"]:
-        default += f"; with only sockets: {markdown(key['sockets'])}"
+        default += f"; if all ports are sockets: {markdown(key['sockets'])}"
     return [code(name), meaning, markdown(key["allowed"].removeprefix("a whole number, ")),
             default, "reload" if key["reload"] else "restart"]
 
@@ -82,26 +87,27 @@ def keys_page(router: pathlib.Path) -> Iterator[str]:
     yield "Sections: " + ", ".join(link(name) for name, _, _ in sections) + "."
     for name, text, rows in sections:
         yield from (f"## {name}", text,
-                    table(("Key", "Meaning", "Allowed", "Default", "Changed by"), rows))
+                    table(("Key", "Description", "Allowed", "Default", "Applied on"), rows))
 
 
 def argument_row(term: str, text: str) -> tuple[str, str]:
-    """CLI11 appends the range, the default and the variable to the name of an option."""
-    for pattern, words in ((r" \(Env:(\w+)\)", "Environment"), (r"=(\S+)", "Default"),
-                           (r":\w+ in \[(.*)\]", "Allowed")):
+    """CLI11 appends the range, default, variable and constraints to the name of an option."""
+    for pattern, words in ((r" \(Env:(\w+)\)", "Environment"), (r"(?<!\[)=(\S+)", "Default"),
+                           (r":\w+ in \[(.*)\]", "Allowed"), (r" Excludes: (.*)", "Conflicts with"),
+                           (r" Needs: (.*)", "Requires")):
         if found := re.search(pattern, term):
             term, text = term.replace(found[0], ""), f"{text}. {words}: {found[1]}"
-    return code(term), markdown(text)
+    return code(term.removesuffix(" REQUIRED")), markdown(text)
 
 
 def help_blocks(told: Help) -> Iterator[str]:
-    yield from (f"    {told.usage}", markdown(told.description))
+    yield from (code_block(told.usage), markdown(told.description))
     if told.arguments:
-        yield table(("Argument", "Meaning"),
+        yield table(("Argument", "Description"),
                     itertools.starmap(argument_row, told.arguments.items()))
     for note in told.notes:
         if note.startswith("Examples:"):
-            yield note.replace("\n", "\n\n", 1).replace("\n  ", "\n    ")
+            yield from ("Examples:", code_block(note.partition("\n")[2]))
         elif note.startswith("Exit status:"):
             yield from status_tables(note)
         else:
@@ -112,21 +118,25 @@ def status_tables(note: str) -> Iterator[str]:
     """The first sentence has the program's statuses, and each further one those of a command."""
     for at, line in enumerate(note.removesuffix(".").split(".\n")):
         name, _, statuses = line.partition(": ")
-        yield table((f"Exit status of {code(name)}" if at else name, "Meaning"),
+        yield table((f"Exit status of {code(name)}" if at else name, "Description"),
                     (markdown(each).split(" ", 1) for each in re.split(r",\s(?=\d\s)", statuses)))
 
 
-def commands_page(router: pathlib.Path, ctl: pathlib.Path) -> Iterator[str]:
+def commands_page(router: pathlib.Path, build: pathlib.Path) -> Iterator[str]:
+    ctl, tunnel = build / "tools/posthastectl", build / "tools/link/posthaste-link"
     commands = read_commands(router)
     programs = {"posthastectl": read_help(ctl),
                 **{name: read_help(ctl, name) for name in LOCAL_COMMANDS},
-                "posthaste": read_help(router)}
+                "posthaste": read_help(router),
+                "posthaste-gate": read_help(build / "tools/gate/posthaste-gate"),
+                "posthaste-link": read_help(tunnel),
+                **{f"posthaste-link {verb}": read_help(tunnel, verb) for verb in LINK_VERBS}}
     detailed = {name: told for name, each in commands.items()
                 if (told := command_help(each)).arguments}
     yield "Options and exit statuses: " + ", ".join(map(link, programs)) + "."
     yield "## Commands for a running router"
-    yield "A command with arguments links to them. The last column marks the commands that " \
-          "`[admin] monitor_socket` takes."
+    yield "Run these commands with `posthastectl`. Commands that take arguments link to their " \
+          "details. The Monitor column marks those also available on `[admin] monitor_socket`."
     yield table(("Command", "Purpose", "Monitor"),
                 ((link(name) if name in detailed else name, markdown(each["help"]),
                   "yes" if each["monitor"] else "") for name, each in commands.items()))
@@ -136,17 +146,18 @@ def commands_page(router: pathlib.Path, ctl: pathlib.Path) -> Iterator[str]:
 
 
 def metrics_page(metrics: Iterable[Row]) -> Iterator[str]:
-    yield "[Operating](../operating.md#monitor) says how to collect them."
-    yield table(("Metric", "Type", "Labels", "Meaning"),
+    yield "The router exposes these Prometheus metrics at `/metrics`. See the " \
+          "[operations guide](../operating.md) for how to scrape them."
+    yield table(("Metric", "Type", "Labels", "Description"),
                 ((code(each["name"]), each["type"], ", ".join(map(code, each["labels"])),
                   markdown(each["help"])) for each in metrics))
 
 
 def findings_page(findings: Iterable[Row]) -> Iterator[str]:
-    yield "`posthastectl check` lists the findings of a router. *Critical* means that messages " \
-          "are lost or agents are refused. [Troubleshooting](../troubleshooting.md#findings) " \
-          "has the cures."
-    yield table(("Code", "Severity", "Cause", "Fails"),
+    yield "`posthastectl check` runs these [health checks](../operating.md#health-checks) and " \
+          "lists the ones that fail. *Critical* means that messages are being lost or agents " \
+          "are being refused. [Troubleshooting](../troubleshooting.md) gives the fix for each code."
+    yield table(("Code", "Severity", "Cause", "Reported as a failure by"),
                 ((code(each["code"]), each["severity"], markdown(each["cause"]),
                   ", ".join(map(code, each["fails"])))
                  for each in sorted(findings, key=lambda each: each["code"])))
@@ -159,41 +170,41 @@ def reasons_page(reasons: dict[str, list[Row]]) -> Iterator[str]:
 
     sections = {
         "Refusals": ("show refusals", table(
-            ("Cause", "Meaning"), (term for term, _ in terms("refusals")))),
+            ("Cause", "Description"), (term for term, _ in terms("refusals")))),
         "Drops": ("show drops", table(
-            ("Reason", "Meaning", "Error, if the sender asks for one"),
+            ("Reason", "Description", "Error returned (if requested)"),
             ((*term, code(each["error"]) if each["error"] else "")
              for term, each in terms("drops")))),
-        "Leaving the fast path": ("show fast-path", table(
-            ("Reason", "Frames", "Lowers the fast path's share"),
+        "Slow path reasons": ("show fast-path", table(
+            ("Reason", "Frames", "Lowers the fast path ratio"),
             ((*term, "yes" if each["counts_for_share"] else "no")
              for term, each in terms("slow_path")))),
-        "Members of bonds": ("show bonds", table(
-            ("State", "Meaning"), (term for term, _ in terms("bond_members")))),
-        "Tables": ("show memory", table(
-            ("Table", "Capacity", "Entries", "When it is full"),
+        "Bond member states": ("show bonds", table(
+            ("State", "Description"), (term for term, _ in terms("bond_members")))),
+        "Table capacities": ("show memory", table(
+            ("Table", "Capacity", "Entries", "When full"),
             ((f"*{each['name']}*", markdown(each["key"]), markdown(each["entries"]),
               sentence(each["effect"])) for each in reasons["tables"]))),
-        "Queues and rates": ("show limits", table(
+        "Queue and rate limits": ("show limits", table(
             ("Limit", "Capacity", "Note", "At the limit"),
             ((f"*{each['name']}*", markdown(each["key"] or str(each["capacity"])),
               markdown(each["note"]), sentence(each["effect"])) for each in reasons["limits"])))}
     yield ", ".join(map(link, sections)) + "."
     for heading, (command, rows) in sections.items():
-        yield from (f"## {heading}", f"`posthastectl {command}` shows them.", rows)
+        yield from (f"## {heading}", f"Reported by `posthastectl {command}`.", rows)
 
 
 def pages(build: pathlib.Path) -> dict[str, str]:
     """The text of each page, by the name of its file."""
-    router, ctl = build / "controlplane/posthaste", build / "tools/posthastectl"
+    router = build / "controlplane/posthaste"
     metrics, findings, reasons = (json.loads(run(router, f"--print-{kind}"))
                                   for kind in ("metrics", "findings", "reasons"))
     bodies = {"keys.md": ("Configuration keys", keys_page(router)),
-              "commands.md": ("Commands", commands_page(router, ctl)),
+              "commands.md": ("Command reference", commands_page(router, build)),
               "metrics.md": ("Metrics", metrics_page(metrics)),
-              "findings.md": ("Findings", findings_page(findings)),
-              "reasons.md": ("Reasons and capacities", reasons_page(reasons))}
-    notice = f"This page is generated from the program. Do not edit it: `{REWRITE}` rewrites it."
+              "findings.md": ("Health checks", findings_page(findings)),
+              "reasons.md": ("Reason codes and capacity limits", reasons_page(reasons))}
+    notice = f"<!-- Generated from the programs. Do not edit; run `{REWRITE}` to update. -->"
     return {file: "\n\n".join([f"# {title}", notice, *blocks]) + "\n"
             for file, (title, blocks) in bodies.items()}
 

@@ -36,7 +36,7 @@ EPILOG = """examples:
   posthaste-agent --router 192.0.2.1 --key-file agent.pem listen
   posthaste-agent --key-file agent.pem id
 
-status: 0 done, 1 refused, failed or interrupted, 2 usage, 3 no answer"""
+exit status: 0 success, 1 refused, failed or interrupted, 2 usage error, 3 no reply"""
 
 
 def number(kind: type, least: float, most: float) -> Callable[[str], Any]:
@@ -76,7 +76,7 @@ def as_json(message: Message) -> str:
 
 
 async def request(agent: Agent, options: argparse.Namespace) -> None:
-    """Asks, and writes the answer to standard output."""
+    """Send a request and write the reply to standard output."""
     answer = await agent.request(options.to, read_data(options), timeout=options.timeout,
                                  traceparent=options.traceparent)
     data = answer.data
@@ -88,13 +88,13 @@ async def request(agent: Agent, options: argparse.Namespace) -> None:
 
 
 async def send(agent: Agent, options: argparse.Namespace) -> None:
-    """Sends a message, and ends when it has arrived."""
+    """Send a one-way message and wait until it is delivered."""
     await agent.send(options.to, read_data(options), acknowledge=not options.all,
                      to_all=options.all, timeout=options.timeout, traceparent=options.traceparent)
 
 
 async def listen(agent: Agent, options: argparse.Namespace) -> None:
-    """Prints each message as a line of JSON. Tells how many messages to all it has missed."""
+    """Print each received message as a line of JSON, and report missed pub/sub messages."""
     untold: collections.Counter[tuple[uuid.UUID, str]] = collections.Counter()
     enough, count = asyncio.Event(), 0
 
@@ -142,7 +142,7 @@ def offer_command(agent: Agent, options: argparse.Namespace) -> None:
 
 
 async def serve(agent: Agent, options: argparse.Namespace) -> None:
-    """Answers each request with the output of a command that gets the message as its input."""
+    """Run a command for each request: the request is its input, and its output is the reply."""
     print(json.dumps({"registered": str(agent.id)}), flush=True)
     with contextlib.suppress(Closed):  # run() tells the cause
         async for message in agent:  # to its id; a handler would wait behind the commands
@@ -151,7 +151,7 @@ async def serve(agent: Agent, options: argparse.Namespace) -> None:
 
 
 async def bench(agent: Agent, options: argparse.Namespace) -> None:
-    """Measures requests: one after the other, then many at a time."""
+    """Measure the latency of sequential requests, then the throughput of concurrent requests."""
     data = bytes(options.bytes)
     times = []
     until = time.monotonic() + options.seconds
@@ -179,27 +179,29 @@ Command = Callable[[Agent, argparse.Namespace], Awaitable[None]]
 
 def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        prog="posthaste-agent", description="An agent for shells.", epilog=EPILOG,
+        prog="posthaste-agent", epilog=EPILOG,
+        description="Send, receive and serve Posthaste messages from the command line.",
         formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--router", action="append", metavar="ADDRESS",
                         help="HOST or HOST:PORT of a router, or wss://HOST:PORT of a gate; repeat "
-                             "it for others (127.0.0.1)")
+                             "the option for failover (default: 127.0.0.1)")
     parser.add_argument("--port", type=number(int, 1, 65_535), default=0,
-                        help="UDP port of the routers (4747)")
-    parser.add_argument("--name", default="", help="of this agent, for operators")
+                        help="UDP port of the routers (default: 4747)")
+    parser.add_argument("--name", default="", help="agent name shown to operators")
     parser.add_argument("--key-file", metavar="FILE",
-                        help="this agent's key; created if missing (a new key in memory)")
+                        help="private key, created if missing (default: a new in-memory key)")
     parser.add_argument("--id", type=uuid.UUID, metavar="UUID",
-                        help="of this agent (that of --key-file, or a new one)")
+                        help="agent ID (default: derived from --key-file, or a new ID)")
     parser.add_argument("--secret-file", metavar="FILE",
-                        help="the tenant's secret, for ports that ask for a token")
+                        help="tenant secret, for ports that require token authentication")
     parser.add_argument("--ca-file", metavar="FILE",
-                        help="the authorities that sign a gate's certificate (the system's)")
+                        help="CA certificates for verifying a gate (default: the system CAs)")
     parser.add_argument("--cert-file", metavar="FILE",
-                        help="a certificate, for a gate that asks for one")
-    parser.add_argument("--cert-key-file", metavar="FILE", help="its key (--cert-file)")
+                        help="client certificate, for a gate that requires mTLS")
+    parser.add_argument("--cert-key-file", metavar="FILE",
+                        help="key of the client certificate (default: read from --cert-file)")
     parser.add_argument("--timeout", type=number(float, 0, 1e6), default=5.0,
-                        help="seconds (%(default)s)")
+                        help="timeout in seconds (default: %(default)s)")
     commands = parser.add_subparsers(dest="command", required=True)
 
     def add(command: Command) -> argparse.ArgumentParser:
@@ -209,34 +211,34 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
         return sub
 
     for sub in (add(request), add(send)):
-        sub.add_argument("to", help="UUID of an agent, or name of a capability")
-        sub.add_argument("data", nargs="?", help="the message (standard input)")
+        sub.add_argument("to", help="destination: an agent UUID or a capability name")
+        sub.add_argument("data", nargs="?", help="message payload (default: standard input)")
         sub.add_argument("--traceparent", help="W3C trace context of the message")
         sub.add_argument("--trace", dest="traceparent", action="store_const",
-                         const=new_traceparent(), help="begin a trace, which routers can follow")
+                         const=new_traceparent(), help="start a new trace that routers can follow")
         if sub.get_default("run") is send:
             sub.add_argument("--all", action="store_true",
-                             help="to all that have the capability")
+                             help="publish to all subscribers of the capability (pub/sub)")
     sub = add(listen)
-    sub.add_argument("capability", nargs="*", help="names or patterns that it offers")
+    sub.add_argument("capability", nargs="*", help="capability names or patterns to subscribe to")
     sub.add_argument("--count", type=number(int, 1, 1e9), default=0,
-                     help="messages to wait for (no end)")
+                     help="exit after this many messages (default: unlimited)")
     sub = add(serve)
     sub.add_argument("--parallel", type=number(int, 1, 10_000), default=4,
-                     help="commands at a time (%(default)s)")
+                     help="maximum number of concurrent commands (default: %(default)s)")
     sub.add_argument("capability", help="NAME, NAME@PRIORITY*WEIGHT, or a pattern")
-    sub.add_argument("shell", nargs="+", metavar="COMMAND", help="with its arguments, after --")
+    sub.add_argument("shell", nargs="+", metavar="COMMAND", help="command and arguments, after --")
     sub = add(bench)
-    sub.add_argument("to", help="UUID of an agent, or name of a capability that answers")
+    sub.add_argument("to", help="destination: an agent UUID or a capability name")
     sub.add_argument("--bytes", type=number(int, 0, MESSAGE_BYTES_MAX), default=100,
-                     help="of a request (%(default)s)")
+                     help="request size in bytes (default: %(default)s)")
     sub.add_argument("--seconds", type=number(float, 0.1, 1e6), default=3.0,
-                     help="for each part (%(default)s)")
+                     help="duration of each phase in seconds (default: %(default)s)")
     sub.add_argument("--parallel", type=number(int, 1, 10_000), default=100,
-                     help="requests (%(default)s)")
-    about = "Prints the id of the key in --key-file, which is created if it is missing."
+                     help="number of concurrent requests (default: %(default)s)")
+    about = "Print the agent ID derived from --key-file, creating the key if it is missing."
     sub = commands.add_parser("id", help=about, description=about)
-    sub.add_argument("--key-file", metavar="FILE", default=argparse.SUPPRESS, help="the key")
+    sub.add_argument("--key-file", metavar="FILE", default=argparse.SUPPRESS, help="private key")
     options = parser.parse_args(arguments)
     if options.command == "id" and options.key_file is None:
         parser.error("id needs --key-file")
