@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "routing/base/address.h"
-#include "tools/link/base/address.h"
+#include "tools/daemon/address.h"
 
 namespace posthaste::gate {
 

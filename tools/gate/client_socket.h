@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "controlplane/files/descriptor.h"
+#include "tools/daemon/events.h"
 #include "tools/gate/websocket.h"
-#include "tools/link/base/events.h"
 
 namespace posthaste::gate {
 

@@ -4,8 +4,8 @@
 #include <netinet/tcp.h>
 
 #include "routing/frame/answer_flags.h"
+#include "tools/daemon/log.h"
 #include "tools/gate/certificates.h"
-#include "tools/link/base/log.h"
 
 namespace posthaste::gate {
 

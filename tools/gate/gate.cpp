@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <csignal>
 
+#include "tools/daemon/log.h"
 #include "tools/gate/reports.h"
-#include "tools/link/base/log.h"
 
 namespace posthaste::gate {
 

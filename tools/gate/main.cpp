@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // posthaste-gate: lets agents reach a router by WebSocket and TLS. It needs no DPDK.
+#include "tools/daemon/log.h"
+#include "tools/daemon/process.h"
 #include "tools/gate/gate.h"
-#include "tools/link/base/log.h"
-#include "tools/link/base/process.h"
 
 namespace posthaste::gate {
 namespace {

@@ -2,7 +2,7 @@
 gate_needs = [
   dependency('libssl', version: '>=3.0', include_type: 'system'),
   crypto,
-  link_base,
+  daemon_base,
   client_dependencies,
 ]
 gate_parts = declare_dependency(

@@ -5,8 +5,8 @@
 #include <list>
 #include <string>
 
+#include "tools/daemon/listener.h"
 #include "tools/gate/client_socket.h"
-#include "tools/link/base/listener.h"
 
 namespace posthaste::gate {
 

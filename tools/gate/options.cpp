@@ -4,9 +4,9 @@
 #include <CLI/CLI.hpp>
 
 #include "controlplane/process/version.h"
+#include "tools/daemon/log.h"
 #include "tools/gate/addresses.h"
 #include "tools/gate/upgrade.h"
-#include "tools/link/base/log.h"
 
 namespace posthaste::gate {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "routing/base/address.h"
-#include "tools/link/base/address.h"
-#include "tools/link/base/events.h"
+#include "tools/daemon/address.h"
+#include "tools/daemon/events.h"
 
 namespace posthaste::gate {
 

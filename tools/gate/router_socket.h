@@ -8,9 +8,9 @@
 #include <span>
 
 #include "controlplane/files/descriptor.h"
+#include "tools/daemon/address.h"
+#include "tools/daemon/events.h"
 #include "tools/gate/counters.h"
-#include "tools/link/base/address.h"
-#include "tools/link/base/events.h"
 
 namespace posthaste::gate {
 

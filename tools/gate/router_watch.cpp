@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "routing/frame/message.h"
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 namespace posthaste::gate {
 

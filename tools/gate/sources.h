@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "routing/frame/message.h"
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 
 namespace posthaste::gate {
 

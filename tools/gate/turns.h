@@ -5,8 +5,8 @@
 
 #include <map>
 
+#include "tools/daemon/events.h"
 #include "tools/gate/addresses.h"
-#include "tools/link/base/events.h"
 
 namespace posthaste::gate {
 

@@ -5,7 +5,7 @@
 
 #include <filesystem>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 namespace posthaste::link {
 

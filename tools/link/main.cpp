@@ -4,9 +4,9 @@
 
 #include <iostream>
 
+#include "tools/daemon/log.h"
+#include "tools/daemon/process.h"
 #include "tools/link/base/id_list.h"
-#include "tools/link/base/log.h"
-#include "tools/link/base/process.h"
 #include "tools/link/keys.h"
 #include "tools/link/options.h"
 #include "tools/link/program.h"

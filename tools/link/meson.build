@@ -1,33 +1,9 @@
-# The libraries of the router need DPDK, so the link compiles the few files that it shares with it.
-# The gate has this part too.
-link_base_needs = [compiler.find_library('ev', has_headers: 'ev.h'), threads]
-link_base = declare_dependency(
-  link_with: [
-    static_library(
-      'link-base',
-      [
-        '../../controlplane/process/service_notifier.cpp',
-        '../../routing/base/agent_id.cpp',
-        'base/address.cpp',
-        'base/events.cpp',
-        'base/listener.cpp',
-        'base/log.cpp',
-      ],
-      include_directories: root,
-      dependencies: link_base_needs,
-      cpp_args: '-Wno-free-nonheap-object',
-      override_options: usual_optimization + 'unity_size=20',
-    ),
-    files_lib,
-  ],
-  dependencies: link_base_needs,
-)
 link_needs = [
   client,
   dependency('gnutls', include_type: 'system'),
   dependency('libngtcp2', version: '>=0.12', include_type: 'system'),
   dependency('libngtcp2_crypto_gnutls', include_type: 'system'),
-  link_base,
+  daemon_base,
 ]
 link_parts = declare_dependency(
   link_with: [

@@ -9,7 +9,7 @@
 #include <memory>
 
 #include "controlplane/process/version.h"
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 namespace posthaste::link {
 

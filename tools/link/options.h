@@ -9,9 +9,9 @@
 #include <tl/expected.hpp>
 #include <vector>
 
-#include "tools/link/base/address.h"
+#include "tools/daemon/address.h"
+#include "tools/daemon/events.h"
 #include "tools/link/base/agent.h"
-#include "tools/link/base/events.h"
 
 namespace posthaste::link {
 

@@ -3,7 +3,7 @@
 
 #include <csignal>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 #include "tools/link/connect/connector.h"
 #include "tools/link/expose/command_server.h"
 #include "tools/link/expose/exposer.h"

@@ -4,7 +4,7 @@
 #include <list>
 #include <string>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 #include "tools/link/keys.h"
 #include "tools/link/quic/connections.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "controlplane/files/descriptor.h"
-#include "tools/link/base/address.h"
+#include "tools/daemon/address.h"
 #include "tools/link/expose/listening.h"
 
 namespace posthaste::link {

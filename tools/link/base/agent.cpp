@@ -5,7 +5,7 @@
 #include <cstring>
 #include <sstream>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 #include "tools/link/base/protocol.h"
 
 namespace posthaste::link {

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 #include "tools/link/base/id.h"
 
 namespace posthaste::link {

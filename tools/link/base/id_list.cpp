@@ -12,7 +12,7 @@
 #include "controlplane/config/saved_text.h"
 #include "controlplane/files/descriptor.h"
 #include "routing/identity/credentials.h"
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 namespace posthaste::link {
 

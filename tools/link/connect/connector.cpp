@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 namespace posthaste::link {
 

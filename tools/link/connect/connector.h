@@ -10,7 +10,7 @@
 #include <string>
 #include <tl/expected.hpp>
 
-#include "tools/link/base/listener.h"
+#include "tools/daemon/listener.h"
 #include "tools/link/connect/opening.h"
 #include "tools/link/connect/providers.h"
 #include "tools/link/relay/relay.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/link/connect/providers.h"
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 #include "tools/link/quic/introduction.h"
 
 namespace posthaste::link {

@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <sstream>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 namespace posthaste::link {
 

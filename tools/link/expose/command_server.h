@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 #include "tools/link/expose/process.h"
 #include "tools/link/expose/server.h"
 

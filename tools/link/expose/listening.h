@@ -3,7 +3,7 @@
 // it for a test, and others log it or serve only one.
 #pragma once
 
-#include "tools/link/base/address.h"
+#include "tools/daemon/address.h"
 
 namespace posthaste::link {
 

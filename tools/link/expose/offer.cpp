@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 #include "tools/link/quic/introduction.h"
 
 namespace posthaste::link {

@@ -9,7 +9,7 @@
 #include <fstream>
 #include <string>
 
-#include "tools/link/base/address.h"
+#include "tools/daemon/address.h"
 
 namespace posthaste::link {
 

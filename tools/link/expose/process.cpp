@@ -15,7 +15,7 @@
 #include <string_view>
 #include <utility>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 namespace posthaste::link {
 

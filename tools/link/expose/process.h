@@ -11,7 +11,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 #include "tools/link/base/id.h"
 #include "tools/link/expose/starts.h"
 #include "tools/link/relay/endpoint.h"

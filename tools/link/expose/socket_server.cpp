@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 #include "tools/link/expose/dial.h"
 #include "tools/link/expose/listening.h"
 

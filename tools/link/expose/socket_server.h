@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/link/base/address.h"
-#include "tools/link/base/events.h"
+#include "tools/daemon/address.h"
+#include "tools/daemon/events.h"
 #include "tools/link/expose/server.h"
 
 namespace posthaste::link {

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 #include "tools/link/base/id.h"
 
 namespace posthaste::link {

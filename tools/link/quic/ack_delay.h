@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 
 namespace posthaste::link {
 

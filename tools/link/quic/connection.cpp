@@ -3,7 +3,7 @@
 
 #include <algorithm>
 #include <array>
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 namespace posthaste::link {
 

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "tools/daemon/events.h"
 #include "tools/link/base/agent.h"
-#include "tools/link/base/events.h"
 #include "tools/link/quic/ack_delay.h"
 #include "tools/link/quic/ending.h"
 #include "tools/link/quic/liveness.h"

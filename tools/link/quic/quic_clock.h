@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 
 namespace posthaste::link {
 

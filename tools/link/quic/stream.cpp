@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <array>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 #include "tools/link/quic/ngtcp2_versions.h"
 
 namespace posthaste::link {

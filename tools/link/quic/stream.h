@@ -16,8 +16,8 @@
 #include <utility>
 #include <vector>
 
+#include "tools/daemon/events.h"
 #include "tools/link/base/byte_queue.h"
-#include "tools/link/base/events.h"
 #include "tools/link/base/protocol.h"
 #include "tools/link/quic/gap_limit.h"
 #include "tools/link/quic/memory.h"

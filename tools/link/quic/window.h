@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 #include "tools/link/quic/memory.h"
 
 namespace posthaste::link {

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "controlplane/files/descriptor.h"
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 #include "tools/link/base/protocol.h"
 
 namespace posthaste::link {

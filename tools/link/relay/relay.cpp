@@ -7,7 +7,7 @@
 
 #include <array>
 #include <cerrno>
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 namespace posthaste::link {
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <optional>
 
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 #include "tools/link/quic/stream.h"
 #include "tools/link/relay/endpoint.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 #include <poll.h>
 #include <unistd.h>
@@ -11,7 +11,7 @@
 
 #include "controlplane/files/write.h"
 #include "routing/base/characters.h"
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 
 namespace posthaste::link {
 

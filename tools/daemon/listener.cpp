@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tools/link/base/listener.h"
+#include "tools/daemon/listener.h"
 
 #include <cerrno>
 
-#include "tools/link/base/log.h"
+#include "tools/daemon/log.h"
 
 namespace posthaste::link {
 

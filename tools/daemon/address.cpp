@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tools/link/base/address.h"
+#include "tools/daemon/address.h"
 
 #include <arpa/inet.h>
 #include <netdb.h>

@@ -8,8 +8,8 @@
 #include <tl/expected.hpp>
 
 #include "controlplane/files/descriptor.h"
-#include "tools/link/base/address.h"
-#include "tools/link/base/events.h"
+#include "tools/daemon/address.h"
+#include "tools/daemon/events.h"
 
 namespace posthaste::link {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tools/link/base/events.h"
+#include "tools/daemon/events.h"
 
 #include <algorithm>
 
