@@ -117,7 +117,7 @@ WAITS_BY_DESIGN = (
     "tests/history/",  # its agents pace their messages, and its faults last for a time
     "tests/sim/simulator/calls/time_and_threads.cpp",  # it defines them for virtual time
     "tools/benchmark/shares/callers.py",  # they pace their calls
-    "tools/benchmark/client_agents.cpp",  # a provider's work takes time, but no processor
+    "tools/benchmark/clients/client_agents.cpp",  # a provider's work takes time, but no processor
     "tools/benchmark/clients/agents.py",  # the same
     "tools/client/posthaste/subprocesses.py",  # no event tells that more cancellations follow
     "tools/ctl/cluster_check.cpp",  # no event tells that a starting router listens

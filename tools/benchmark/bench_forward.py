@@ -6,7 +6,7 @@ requests`, it then runs the program posthaste itself: on a capture, on memif and
 One worker runs between two net_null ports (rig.h), in turn with its rivals (slices.h, l3fwd.h,
 testpmd.h, plain_loops.h). Each slice follows 10 ms of untimed forwarding, which refills the caches.
 The generator's time is part of each row (generator.h). A lost frame fails the run. The methods for
-the program itself are in tools/lab: replay_bench.py, ports_bench.py and heartbeat_bench.py.
+the program itself are in forward/: replay_bench.py, ports_bench.py and heartbeat_bench.py.
 
 l3fwd is compiled from the unchanged sources in Debian's dpdk-doc, with -O3 -march=native. It has
 bursts of 32, and a flow for each agent, at most 2 097 152. Compare with it on --hugepages: by
@@ -41,13 +41,13 @@ import sys
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark import rival_builds  # noqa: E402
-from lab.findings import Findings  # noqa: E402
-from lab.heartbeat_bench import measure_heartbeats  # noqa: E402
+from benchmark.forward import rival_builds  # noqa: E402
+from benchmark.forward.findings import Findings  # noqa: E402
+from benchmark.forward.heartbeat_bench import measure_heartbeats  # noqa: E402
 from lab.laboratory import Laboratory  # noqa: E402
 from lab.namespaces import run  # noqa: E402
-from lab.ports_bench import KINDS, measure_ports  # noqa: E402
-from lab.replay_bench import ReplayOptions, measure_replay  # noqa: E402
+from benchmark.forward.ports_bench import KINDS, measure_ports  # noqa: E402
+from benchmark.forward.replay_bench import ReplayOptions, measure_replay  # noqa: E402
 from testing import earlier_release  # noqa: E402
 
 

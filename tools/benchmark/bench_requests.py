@@ -6,7 +6,7 @@
           -- veth -- nats-server, kernel addresses -- veth --
 
 Both servers run in one namespace. The clients are one program with kernel sockets
-(tools/benchmark/request_timer.cpp); only the bytes they send differ. Needs root for the namespaces.
+(messages/request_timer.cpp); only the bytes they send differ. Needs root for the namespaces.
 The router has the keys of configs/af_packet.ini, and small tables.
 """
 import argparse

@@ -5,10 +5,10 @@
 #include <string>
 
 #include "controlplane/process/version.h"
-#include "tools/benchmark/forward.h"
-#include "tools/benchmark/lookup_bench.h"
-#include "tools/benchmark/pages.h"
-#include "tools/benchmark/policy_bench.h"
+#include "tools/benchmark/common/pages.h"
+#include "tools/benchmark/forward/forward.h"
+#include "tools/benchmark/lookup/lookup_bench.h"
+#include "tools/benchmark/policy/policy_bench.h"
 
 int main(int argc, char** argv) {
     using namespace posthaste::tools;

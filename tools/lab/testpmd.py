@@ -9,7 +9,7 @@ import subprocess
 from collections.abc import Iterator
 
 from lab import clock
-from lab.findings import WARM_UP_SHARE
+from benchmark.forward.findings import WARM_UP_SHARE
 from lab.laboratory import Laboratory
 from lab.namespaces import Namespace, wait_until
 from lab.timing import HANG_SECONDS

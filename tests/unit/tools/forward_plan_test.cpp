@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // From the options of the forwarding benchmark to its scenarios and their settings.
-#include "tools/benchmark/forward_plan.h"
+#include "tools/benchmark/forward/forward_plan.h"
 
 #include <gtest/gtest.h>
 
@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "tools/benchmark/clocked_ring.h"
-#include "tools/benchmark/forward_json.h"
-#include "tools/benchmark/slices.h"
-#include "tools/benchmark/variants.h"
+#include "tools/benchmark/forward/clocked_ring.h"
+#include "tools/benchmark/forward/forward_json.h"
+#include "tools/benchmark/forward/slices.h"
+#include "tools/benchmark/forward/variants.h"
 
 namespace posthaste::tools {
 namespace {

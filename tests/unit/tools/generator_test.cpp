@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The frames that the benchmark sends are valid for the router's parser, and are what they claim.
-#include "tools/benchmark/generator.h"
+#include "tools/benchmark/forward/generator.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rival's words, read: the last figures of each of its ports.
-#include "tools/benchmark/testpmd.h"
+#include "tools/benchmark/forward/testpmd.h"
 
 #include <gtest/gtest.h>
 

@@ -14,8 +14,8 @@
 #include <optional>
 #include <string>
 
+#include "tools/benchmark/common/eal.h"
 #include "tools/benchmark/crowd/crowd.h"
-#include "tools/benchmark/eal.h"
 
 namespace posthaste::tools::crowd {
 namespace {

@@ -110,7 +110,7 @@ class Runner(NamedTuple):
     def clients(self, row: Row, role: str, **keys: object) -> Iterator[Clients]:
         server = self.server
         program = (node_clients() if row.node else
-                   [sys.executable, "-B", str(TOOLS / "benchmark/asyncio_requests.py")]
+                   [sys.executable, "-B", str(TOOLS / "benchmark/messages/asyncio_requests.py")]
                    if row.python else [str(self.load)])
         keys |= {"host": server.host, "to": row.to, "bytes": row.size,
                  "least_bytes": row.least_size,

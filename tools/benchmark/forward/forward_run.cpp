@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/benchmark/forward/forward_run.h"
+
+#include <rte_cycles.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <functional>
+#include <iterator>
+#include <vector>
+
+#include "tools/benchmark/forward/forward_json.h"
+#include "tools/benchmark/forward/overload.h"
+#include "tools/benchmark/forward/rivals.h"
+#include "tools/benchmark/forward/slices.h"
+#include "tools/benchmark/forward/variants.h"
+
+namespace posthaste::tools {
+
+namespace {
+
+constexpr double kFanOutRate = 29;   // Mframes/s to 16 receivers each: the same, as published
+constexpr double kRivalRate = 12.5;  // Mframes/s: a hardware message router, as published
+
+// Measures one scenario after the other. Each alternates with the rows that it is compared with.
+class ForwardRun {
+  public:
+    ForwardRun(const ForwardPlan& plan, unsigned other_core, Rig& rig)
+        : plan_(plan), options_(plan.options), other_core_(other_core), rig_(rig) {}
+
+    tl::expected<Report, std::string> run();
+
+  private:
+    // Rows that alternate, and the ratios between them.
+    struct Group {
+        std::vector<Contestant> contestants;
+        std::vector<Comparison> comparisons;
+    };
+
+    tl::expected<void, std::string> start_reference();
+    tl::expected<Group, std::string> load_group(std::size_t scenario);
+    tl::expected<void, std::string> add_reference(const Scenario& scenario, Group& group);
+    tl::expected<Report, std::string> measure(const Group& group, const Schedule& schedule);
+    tl::expected<void, std::string> measure_scenario(std::size_t scenario);
+    tl::expected<void, std::string> measure_overload(std::size_t first);
+    void add_gains(const Report& slices);
+    void add_counters(std::size_t scenario);
+    void add_absolute_figures();
+    void add_stages(std::size_t scenario);
+    void add_settings();
+
+    const ForwardPlan& plan_;
+    const ForwardOptions& options_;
+    unsigned other_core_;
+    Rig& rig_;
+    std::unique_ptr<Dialogue> reference_;  // null: none
+    Report report_;
+};
+
+tl::expected<Report, std::string> ForwardRun::run() {
+    if (options_.ingress == "edge" && options_.senders == "one") {
+        report_.notes.emplace_back(
+            "All frames come from one agent, which a router looks up once for those in a row.");
+    }
+    const std::size_t overloads = !options_.overload ? 0 : options_.one_priority ? 2 : 3;
+    const std::size_t sliced = rig_.scenarios().size() - overloads;
+    auto done = start_reference();
+    for (std::size_t i = 0; done.has_value() && i < sliced; ++i) {
+        done = measure_scenario(i);
+    }
+    if (done.has_value() && options_.overload) {
+        done = measure_overload(sliced);
+    }
+    if (done.has_value() && reference_ != nullptr) {
+        done = reference_->ask("close").map([](const std::string&) {});
+    }
+    if (!done.has_value()) {
+        return tl::unexpected(done.error());
+    }
+    add_absolute_figures();
+    add_settings();
+    return report_;
+}
+
+tl::expected<void, std::string> ForwardRun::start_reference() {
+    if (options_.reference_worker.empty()) {
+        return {};
+    }
+    report_.notes.push_back("the reference is " + options_.reference_worker);
+    return Dialogue::start({options_.reference_worker, options_of(options_).dump()}, kSlicePrompt)
+        .map([this](std::unique_ptr<Dialogue> started) { reference_ = std::move(started); });
+}
+
+// The scenario, the earlier one that it is compared with, and the same scenario in the reference.
+tl::expected<ForwardRun::Group, std::string> ForwardRun::load_group(std::size_t scenario) {
+    const std::vector<Scenario>& all = rig_.scenarios();
+    Group group;
+    std::vector<std::size_t> loaded = {scenario};
+    for (std::size_t other = 0; other < scenario; ++other) {
+        for (const Comparison& each : plan_.comparisons) {
+            if (std::minmax(each.upper, each.lower) ==
+                std::minmax(all[scenario].key, all[other].key)) {
+                loaded.push_back(other);
+                group.comparisons.push_back(each);
+            }
+        }
+    }
+    for (const std::size_t i : loaded) {
+        group.contestants.push_back(
+            {all[i].key, all[i].title, std::bind_front(&Rig::slice, &rig_, i)});
+    }
+    return rig_.load(loaded)
+        .and_then([&] { return add_reference(all[scenario], group); })
+        .map([&group] { return group; });
+}
+
+tl::expected<void, std::string> ForwardRun::add_reference(const Scenario& scenario, Group& group) {
+    if (reference_ == nullptr || scenario.config.dataplane.workers > 1) {
+        return {};
+    }
+    const std::string key = "reference_" + scenario.key;
+    group.contestants.push_back({key, "  the same in the reference", [this](double seconds) {
+                                     return ask_for_slice(*reference_, seconds);
+                                 }});
+    group.comparisons.push_back({scenario.key + "_to_reference",
+                                 scenario.title + ": rate to the reference",
+                                 key,
+                                 scenario.key,
+                                 options_.has_requests() ? goal_to_reference(scenario) : 0});
+    return reference_->ask("load " + scenario.key).map([](const std::string&) {});
+}
+
+// Adds the ratios to the report, and the rows that it lacks. Returns the rows with all slices.
+tl::expected<Report, std::string> ForwardRun::measure(const Group& group,
+                                                      const Schedule& schedule) {
+    const auto rows = measure_in_turn(group.contestants, schedule);
+    if (!rows.has_value()) {
+        return tl::unexpected(rows.error());
+    }
+    Report slices{.rows = *rows};
+    for (const Row& row : slices.rows) {
+        if (report_.row(row.key) == nullptr) {
+            report_.rows.push_back(by_repetition(row, schedule));
+        }
+    }
+    for (const Comparison& each : group.comparisons) {
+        report_.ratios.push_back({each.key,
+                                  each.title,
+                                  median_ratio(*slices.row(each.upper), *slices.row(each.lower)),
+                                  each.goal,
+                                  each.at_most});
+    }
+    return slices;
+}
+
+tl::expected<void, std::string> ForwardRun::measure_scenario(std::size_t scenario) {
+    auto group = load_group(scenario);
+    if (!group.has_value()) {
+        return tl::unexpected(group.error());
+    }
+    Rivals rivals(plan_, other_core_, rig_);
+    if (scenario == 0 || rig_.scenarios()[scenario].config.dataplane.workers == 2) {
+        auto started =
+            scenario == 0 ? rivals.start_for_one_worker() : rivals.start_for_two_workers();
+        if (!started.has_value()) {
+            return started;
+        }
+    }
+    std::ranges::move(rivals.contestants, std::back_inserter(group->contestants));
+    std::ranges::move(rivals.comparisons, std::back_inserter(group->comparisons));
+    std::ranges::move(rivals.notes, std::back_inserter(report_.notes));
+    return measure(*group, Schedule::sliced(options_.repeat, *options_.seconds))
+        .map([this, scenario](const Report& slices) {
+            add_gains(slices);
+            add_counters(scenario);
+        });
+}
+
+// Shedding needs time to settle, so these repetitions are not divided into slices.
+tl::expected<void, std::string> ForwardRun::measure_overload(std::size_t first) {
+    OverloadRun overload(rig_, first, cycles_in(*options_.seconds), !options_.one_priority);
+    constexpr std::array kRepetitions = {&OverloadRun::highest,
+                                         &OverloadRun::overloaded,
+                                         &OverloadRun::overloaded_with_one_priority};
+    Group group;
+    std::vector<std::size_t> loaded;
+    for (std::size_t i = first; i < rig_.scenarios().size(); ++i) {
+        const auto repetition = [&overload, member = kRepetitions.at(i - first)](double) {
+            return (overload.*member)();
+        };
+        group.contestants.push_back(
+            {rig_.scenarios()[i].key, rig_.scenarios()[i].title, repetition});
+        loaded.push_back(i);
+    }
+    return rig_.load(loaded)
+        .and_then([&] { return measure(group, {.repetitions = options_.repeat}); })
+        .map([&](const Report&) {
+            std::ranges::for_each(loaded, std::bind_front(&ForwardRun::add_counters, this));
+            overload.add_results(report_);
+        });
+}
+
+void ForwardRun::add_gains(const Report& slices) {
+    const Row* const two = slices.row("testpmd_csum_two_cores");
+    if (two == nullptr) {
+        return;
+    }
+    const double gain = median_ratio(*slices.row("testpmd_csum"), *two);
+    const double own =
+        median_ratio(*slices.row(std::string(kPlainKey)), *slices.row("two_workers"));
+    report_.ratios.push_back({"testpmd_gain", "testpmd on two cores: gain over one", gain});
+    report_.ratios.push_back(
+        {"gain_to_testpmd", "two workers: gain, to testpmd's gain", own / gain, 0.9});
+}
+
+void ForwardRun::add_counters(std::size_t scenario) {
+    const Scenario& of = rig_.scenarios()[scenario];
+    const double share = fast_path_share(rig_.counters(scenario));
+    std::ranges::find(report_.rows, of.key, &Row::key)->fast_path = share;
+    if (of.key == kHashAloneKey) {
+        report_.ratios.push_back(
+            {of.key + "_fast_path", of.title + ": the fast path's share", share, 0.99});
+    }
+    if (of.has_partial_table()) {
+        const routing::LookupCounters& lookups = rig_.lookups(scenario);
+        report_.ratios.push_back({of.key + "_hits",
+                                  of.title + ": hits in the table, since it was empty",
+                                  static_cast<double>(lookups.hit_positive.read()) /
+                                      static_cast<double>(lookups.lookups.read())});
+    }
+    add_stages(scenario);
+}
+
+void ForwardRun::add_absolute_figures() {
+    const bool has_goals = !options_.has_requests();
+    report_.ratios.push_back({"rate_to_hardware",
+                              "rate to 12.5 Mframes/s, a hardware message router's",
+                              report_.rows[0].millions_per_s() / kRivalRate,
+                              has_goals ? 2.0 : 0});
+    if (options_.address == "all") {
+        report_.ratios.push_back({"copies_rate",
+                                  "frames sent to all who have a capability, to 29 Mframes/s",
+                                  report_.row("capability")->millions_per_s() / kFanOutRate,
+                                  1});
+    }
+    if (options_.counted_frames > 0) {
+        rig_.select(0);
+        report_.ratios.push_back(
+            {"own_instructions",
+             "instructions for a frame beside receiving, writing and sending it",
+             rig_.own_instructions(options_.counted_frames),
+             has_goals ? 220.0 : 0,
+             true});
+    }
+}
+
+// The table has the stages only if there are few scenarios.
+void ForwardRun::add_stages(std::size_t scenario) {
+    constexpr std::size_t kFewScenarios = 6;
+    const Scenario& of = rig_.scenarios()[scenario];
+    const dataplane::WorkerCounters& counters = rig_.counters(scenario);
+    const std::string prefix = scenario == 0 ? "" : of.key + "_";
+    const double ns = 1e9 / static_cast<double>(rte_get_tsc_hz());
+    const auto received = static_cast<double>(
+        counters.stage[static_cast<std::size_t>(dataplane::Stage::receive)].frames.read());
+    std::string stages =
+        "stages of \"" + of.title + "\", ns per frame received (means of timed bursts):";
+    for (unsigned i = 0; i < dataplane::kStageCount; ++i) {
+        const double cost = static_cast<double>(counters.stage[i].cycles.read()) * ns / received;
+        std::array<char, 64> text;
+        std::snprintf(text.data(), text.size(), " %s %.1f", dataplane::kStageNames[i].data(), cost);
+        stages += text.data();
+        report_.more[prefix + "stages_ns"][std::string(dataplane::kStageNames[i])] = cost;
+    }
+    if (scenario == 0 || rig_.scenarios().size() <= kFewScenarios) {
+        report_.notes.push_back(stages);
+    }
+    if (of.traffic.has(Purpose::request)) {
+        report_.more["flow_cache_hits_per_frame"][of.key] =
+            static_cast<double>(counters.capability.remembered.read()) /
+            static_cast<double>(counters.port[kIngressPort].received.read());
+    }
+}
+
+// Those of the plain scenario, and what each other one adds to them. The table does not list the
+// keys of 32 ports.
+void ForwardRun::add_settings() {
+    const std::vector<Scenario>& scenarios = rig_.scenarios();
+    const std::vector<std::string> plain = settings_of(scenarios[0].config);
+    report_.more["settings"] = plain;
+    report_.notes.emplace_back("settings that differ from the defaults:");
+    for (const std::string& setting : plain) {
+        report_.notes.push_back("  " + setting);
+    }
+    const auto is_plain = [&plain](const std::string& setting) {
+        return std::ranges::find(plain, setting) != plain.end();
+    };
+    for (const Scenario& scenario : scenarios) {
+        std::vector<std::string> added = settings_of(scenario.config);
+        std::erase_if(added, is_plain);
+        if (added.empty()) {
+            continue;
+        }
+        report_.more["added_settings"][scenario.key] = added;
+        controlplane::Config others = scenario.config;
+        std::string line = "  " + scenario.key + ":";
+        if (others.ports.size() == controlplane::kPortsMax) {
+            others.ports.resize(scenarios[0].config.ports.size());
+            line += " " + std::to_string(controlplane::kPortsMax) + " ports;";
+        }
+        for (const std::string& setting : settings_of(others)) {
+            line += is_plain(setting) ? "" : " " + setting + ";";
+        }
+        line.pop_back();
+        report_.notes.push_back(line);
+    }
+}
+
+}  // namespace
+
+tl::expected<Report, std::string> run_plan(const ForwardPlan& plan, unsigned other_core, Rig& rig) {
+    return ForwardRun(plan, other_core, rig).run();
+}
+
+}  // namespace posthaste::tools

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// forward-worker: runs the scenarios of `posthaste-bench forward` in slices for that program, so
+// that two builds of the router can be compared. rival_builds.py links it with the libraries of
+// release 0.2.0; see release_calls.h.
+//
+// Its argument has the options as JSON. It speaks slice_protocol.h, with two more commands:
+// "load KEY" chooses the scenario, and "close" checks that no frame was lost.
+#include <algorithm>
+#include <iostream>
+#include <stdexcept>
+#include <string>
+
+#include "tools/benchmark/common/eal.h"
+#include "tools/benchmark/forward/forward_json.h"
+#include "tools/benchmark/forward/forward_plan.h"
+#include "tools/benchmark/forward/slice_protocol.h"
+
+namespace posthaste::tools {
+namespace {
+
+template <typename Result>
+Result succeeded(Result result) {
+    if (!result.has_value()) {
+        throw std::runtime_error(result.error());
+    }
+    return result;
+}
+
+std::size_t load_scenario(Rig& rig, const std::string& key) {
+    const auto found = std::ranges::find(rig.scenarios(), key, &Scenario::key);
+    if (found == rig.scenarios().end()) {
+        throw std::runtime_error("this build has no scenario " + key);
+    }
+    const auto index = static_cast<std::size_t>(found - rig.scenarios().begin());
+    succeeded(rig.load({index}));
+    return index;
+}
+
+void serve_slices(ForwardOptions options) {
+    options.workers = 1;
+    options.overload = false;
+    const ForwardPlan plan = *succeeded(plan_forward(options));
+    succeeded(start_eal(options.core, options.hugepages, plan.rig.eal_bytes()));
+    const std::unique_ptr<Rig> rig = *succeeded(Rig::open(plan.rig));
+    std::optional<std::size_t> loaded;
+    std::string command;
+    std::string argument;
+    while (std::cout << kSlicePrompt << std::flush && std::cin >> command) {
+        if (command == "load" && std::cin >> argument) {
+            loaded = load_scenario(*rig, argument);
+        } else if (command == "run" && loaded && std::cin >> argument) {
+            const double ns = rig->slice(*loaded, std::stod(argument));
+            std::cout << kSliceAnswer << ' ' << ns << '\n';
+        } else if (command == "close") {
+            succeeded(rig->close());
+            std::cout << kSlicePrompt << std::flush;
+            return;
+        } else {
+            throw std::runtime_error("unexpected command: " + command);
+        }
+    }
+}
+
+}  // namespace
+}  // namespace posthaste::tools
+
+int main(int argc, char** argv) {
+    using namespace posthaste::tools;
+    if (argc != 2 || argv[1][0] != '{') {
+        std::cerr << "Usage: posthaste-bench forward --reference-worker " << argv[0] << '\n';
+        return 2;
+    }
+    try {
+        serve_slices(options_from(nlohmann::ordered_json::parse(argv[1])));
+    } catch (const std::exception& error) {
+        std::cerr << error.what() << '\n';
+        return 1;
+    }
+    return 0;
+}

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Runs DPDK's example l3fwd between two net_null ports, on the same core as the router. The program
+// is linked with l3fwd_ports.cpp, and so speaks slice_protocol.h.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "tools/benchmark/forward/dialogue.h"
+
+namespace posthaste::tools {
+
+inline constexpr std::uint32_t kL3fwdFlowsMax = 1U << 21;  // half of its hash table
+
+struct L3fwdOptions {
+    std::string program;
+    bool exact_match = true;  // of five-tuples; else its FIB, with a /24 network for each flow
+    std::uint32_t flows = 0;
+    unsigned frame_bytes = 0;
+    unsigned core = 0;
+    bool hugepages = false;
+};
+
+[[nodiscard]] tl::expected<std::unique_ptr<Dialogue>, std::string> start_l3fwd(
+    const L3fwdOptions& options);
+
+}  // namespace posthaste::tools

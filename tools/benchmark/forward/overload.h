@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Measures a worker that is offered twice the frames that it can take.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <vector>
+
+#include "tools/benchmark/common/report.h"
+#include "tools/benchmark/forward/rig.h"
+#include "tools/benchmark/forward/scenario.h"
+
+namespace posthaste::tools {
+
+// The frames of `base` from the clocked ring; if `mixed`, with low, normal and high priority. In
+// the first scenario the ring is always full, and nothing is shed. The second has twice that load.
+// If `mixed`, a third has that load with one priority.
+[[nodiscard]] std::vector<Scenario> overload_scenarios(const Scenario& base, bool mixed);
+
+class OverloadRun {
+  public:
+    // `first`: the place of overload_scenarios() among those of the rig.
+    OverloadRun(Rig& rig, std::size_t first, std::uint64_t cycles, bool mixed) noexcept
+        : rig_(rig), first_(first), cycles_(cycles), mixed_(mixed) {}
+
+    // One repetition each; nanoseconds per delivered frame. The last two offer twice the rate of
+    // the last highest().
+    [[nodiscard]] double highest();
+    [[nodiscard]] double overloaded();
+    [[nodiscard]] double overloaded_with_one_priority();  // only if `mixed`
+
+    // The ratios, and the fate of the offered frames. The report must have all rows.
+    void add_results(Report& report) const;
+
+  private:
+    using ByPriority = std::array<std::uint64_t, 16>;
+
+    void begin_flood(std::size_t scenario);
+    void end_flood();
+    Rig::Turned forward_counting(ByPriority& delivered);
+
+    Rig& rig_;
+    std::size_t first_;
+    std::uint64_t cycles_;
+    bool mixed_;
+    double highest_per_cycle_ = 0;
+    std::vector<double> offered_;  // frames, for each repetition
+    // Shares of the offered frames, for each repetition.
+    std::array<std::vector<double>, 3> delivered_;  // low, normal, high
+    std::vector<double> missed_;
+};
+
+}  // namespace posthaste::tools

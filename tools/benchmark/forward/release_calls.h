@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The calls into the router that differ between this tree and the reference release, 0.2.0.
+// rival_builds.py defines POSTHASTE_REFERENCE_RELEASE when it compiles for that one.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <utility>
+
+#include "controlplane/workers/worker_options.h"
+#include "dataplane/worker.h"
+#include "tools/benchmark/forward/scenario.h"
+
+#ifndef POSTHASTE_REFERENCE_RELEASE
+#include "dataplane/burst/fabric_sources.h"
+#include "dataplane/stages/cache_samples.h"
+#include "routing/lookup/cache_admission.h"
+#endif
+
+namespace posthaste::tools {
+
+// What a worker reads.
+struct WorkerTables {
+    routing::Published<dataplane::ForwardingState>& forwarding;
+    routing::Fib& fib;
+    const routing::ProviderSets& sets;
+    routing::QsbrDomain& qsbr;
+};
+
+#ifndef POSTHASTE_REFERENCE_RELEASE
+
+[[nodiscard]] inline std::unique_ptr<dataplane::Worker> make_worker(
+    const Scenario& scenario, dataplane::WorkerOptions options, const WorkerTables& tables) {
+    options.vector_lanes = scenario.vector_lanes;
+    return std::make_unique<dataplane::Worker>(
+        options, tables.forwarding, tables.fib, tables.sets, tables.qsbr);
+}
+
+// Fabric ports then take frames only from this address, as in a cluster.
+inline void admit_only(const routing::IpAddress& router, dataplane::ForwardingState& state) {
+    const auto sources =
+        std::make_shared<dataplane::FabricSources>(routing::RouterMask::kRoutersMax, 1);
+    sources->add(sources->key_of(router));
+    state.fabric_sources = sources;
+}
+
+// Fills a partial route table from a worker's samples, as the control thread does.
+class SampledAdmission {
+  public:
+    explicit SampledAdmission(routing::Fib& fib) : admission_(fib) {}
+
+    void turn(dataplane::Worker& worker,
+              const controlplane::LookupConfig& config,
+              std::uint64_t now_ms) {
+        admission_.set_lifetimes(
+            {.local_ms = config.local_ttl_ms, .remote_ms = config.remote_ttl_ms});
+        std::array<dataplane::RouteUse, 256> uses;
+        while (const unsigned count = worker.sample_ring().pop(uses)) {
+            dataplane::pass_cache_samples(std::span(uses).first(count), admission_, now_ms);
+        }
+        admission_.turn(now_ms);
+    }
+
+  private:
+    routing::CacheAdmission admission_;
+};
+
+#else
+
+// Null if there is no memory for its route cache.
+[[nodiscard]] inline std::unique_ptr<dataplane::Worker> make_worker(
+    const Scenario& scenario, const dataplane::WorkerOptions& options, const WorkerTables& tables) {
+    const controlplane::MemoryPlan plan = controlplane::plan_memory(scenario.config);
+    auto resolver = routing::Resolver::create(
+        tables.fib, controlplane::resolver_options(scenario.config, plan));
+    if (resolver == nullptr) {
+        return nullptr;
+    }
+    return std::make_unique<dataplane::Worker>(
+        options, tables.forwarding, tables.fib, tables.sets, tables.qsbr, std::move(resolver));
+}
+
+// Its fabric ports take all frames.
+inline void admit_only(const routing::IpAddress&, dataplane::ForwardingState&) {}
+
+// The workers of that release fill their own caches.
+struct SampledAdmission {
+    explicit SampledAdmission(routing::Fib&) {}
+
+    void turn(dataplane::Worker&, const controlplane::LookupConfig&, std::uint64_t) {}
+};
+
+#endif
+
+}  // namespace posthaste::tools

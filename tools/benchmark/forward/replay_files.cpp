@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/benchmark/forward/replay_files.h"
+
+#include <algorithm>
+#include <array>
+#include <fstream>
+#include <thread>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "controlplane/config/config.h"
+#include "controlplane/store/store.h"
+#include "tools/benchmark/forward/generator.h"
+
+namespace posthaste::tools {
+
+namespace {
+
+// In the classic format of libpcap.
+tl::expected<void, std::string> write_capture(const std::string& path, Generator generator) {
+    std::ofstream file(path, std::ios::binary);
+    const auto put = [&file](const auto& items) {
+        file.write(reinterpret_cast<const char*>(items.data()),
+                   static_cast<std::streamsize>(items.size() * sizeof items[0]));
+    };
+    put(std::array<std::uint32_t, 6>{0xa1b2c3d4, 2 | 4 << 16, 0, 0, 65'535, 1});
+    while (generator.frames_left() > 0) {
+        const std::vector<std::uint8_t> frame = generator.next_frame();
+        const auto bytes = static_cast<std::uint32_t>(frame.size());
+        put(std::array<std::uint32_t, 4>{0, 0, bytes, bytes});
+        put(frame);
+    }
+    file.close();
+    if (!file) {
+        return tl::unexpected("cannot write " + path);
+    }
+    return {};
+}
+
+controlplane::StoredAgent stored_agent(const Population& population, std::uint32_t number) {
+    const routing::FibEntry route = route_of(population, {}, number);
+    return {.agent = route.agent,
+            .port = "port" + std::to_string(route.endpoint.port),
+            .ip = route.endpoint.ip,
+            .mac = route.endpoint.mac,
+            .udp_port = route.endpoint.udp_port,
+            .lease_ms = controlplane::AgentsConfig{}.lease_max_ms};
+}
+
+tl::expected<void, std::string> fill_store(controlplane::Store& store,
+                                           const Population& population) {
+    std::unordered_map<std::uint32_t, std::vector<routing::Offer>> offers;  // by agent
+    for (std::uint32_t capability = 0; capability < population.capabilities; ++capability) {
+        for (std::uint32_t i = 0; i < population.providers; ++i) {
+            offers[population.provider(capability, i)].push_back(
+                {.text = capability_name(capability)});
+        }
+    }
+    // SQLite is several times as fast if the keys come in order.
+    std::vector<std::pair<std::uint32_t, std::uint32_t>> numbers;
+    for (std::uint32_t number = 0; number <= population.agents; ++number) {
+        numbers.emplace_back(__builtin_bswap32(agent_seed(number)), number);
+    }
+    std::ranges::sort(numbers);
+    const auto await = [&store](const auto& condition) {
+        while (!condition() && !store.failing()) {
+            std::this_thread::yield();
+        }
+    };
+    std::uint64_t last = 0;
+    for (const auto& [order, number] : numbers) {
+        controlplane::StoredAgent agent = stored_agent(population, number);
+        if (const auto found = offers.find(number); found != offers.end()) {
+            agent.offers = std::move(found->second);
+        }
+        await([&store] { return store.has_room(); });
+        last = std::max(last, store.put(std::move(agent)));
+    }
+    await([&store, last] { return store.durable() >= last; });
+    if (last != numbers.size() || store.failing() || !store.close()) {
+        return tl::unexpected("cannot write the store: " + store.failure());
+    }
+    return {};
+}
+
+}  // namespace
+
+tl::expected<void, std::string> write_replay_files(const std::string& folder,
+                                                   const Population& population,
+                                                   const Traffic& traffic,
+                                                   std::uint32_t frames) {
+    const GeneratorOptions options{.population = population, .traffic = traffic, .frames = frames};
+    if (auto written = write_capture(folder + "/frames.pcap", Generator(options));
+        !written.has_value()) {
+        return written;
+    }
+    auto store = controlplane::Store::open(
+        {.path = folder + "/agents.db", .cluster = "bench", .node = "bench"});
+    if (!store.has_value()) {
+        return tl::unexpected(store.error());
+    }
+    return (*store)->load([](std::span<controlplane::StoredAgent>) {}).and_then([&] {
+        return fill_store(**store, population);
+    });
+}
+
+}  // namespace posthaste::tools

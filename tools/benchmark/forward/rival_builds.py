@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Compiles the programs that `tools/bench forward` compares the router with. They are kept beside
+the builds of tools/testing/earlier_release.py."""
+import fcntl
+import hashlib
+import pathlib
+import re
+import shlex
+import sys
+import tempfile
+
+from lab.namespaces import run
+from testing import earlier_release
+
+HERE = pathlib.Path(__file__).resolve().parent
+REFERENCE_RELEASE = "0.2.0"
+REFERENCE = earlier_release.RELEASES[REFERENCE_RELEASE]
+WORKER = "tools/benchmark/forward-worker"
+WORKER_SOURCES = [f"common/{name}.cpp" for name in ("eal", "machine", "report")] + [
+    f"forward/{name}.cpp" for name in (
+        "clocked_ring", "forward_plan", "forward_worker", "generator", "instructions",
+        "matched_names", "overload", "population", "rig", "scenario", "tables", "tenants",
+        "traffic", "variants")]
+WORKER_TARGET = f"""
+executable(
+  'forward-worker',
+  {WORKER_SOURCES},
+  cpp_args: '-DPOSTHASTE_REFERENCE_RELEASE',
+  dependencies: benchmark_needs,
+  override_options: lcore_optimization,
+)
+"""
+L3FWD_SOURCES = pathlib.Path("/usr/share/dpdk/examples/l3fwd")
+
+
+def update(path: pathlib.Path, text: str) -> None:
+    """An unchanged file keeps its time, so that ninja does not compile it again."""
+    if not path.exists() or path.read_text("utf-8") != text:
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(text, "utf-8")
+
+
+def reference_worker() -> pathlib.Path:
+    """forward-worker with this tree's benchmark, and the router's libraries of the reference
+    release. These have the sources and the compiler options of that release."""
+    name = earlier_release.full_name(REFERENCE)
+    folder = earlier_release.cache_home() / "posthaste" / f"{name}-worker"
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    with open(folder.with_suffix(".lock"), "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        tree = earlier_release.SourceTree(folder, name, lock.fileno())
+        if not (folder / "build-release/build.ninja").exists():
+            tree.unpack()
+        benchmark = folder / "tools/benchmark"
+        for source in (*HERE.parent.glob("*/*.h"), *(HERE.parent / it for it in WORKER_SOURCES)):
+            update(benchmark / source.relative_to(HERE.parent), source.read_text("utf-8"))
+        targets = run("git", "-C", HERE, "show", f"{name}:tools/benchmark/meson.build").stdout
+        update(benchmark / "meson.build", targets + WORKER_TARGET)
+        tree.run("bash", "tools/build_release", WORKER)
+    return folder / "build-release" / WORKER
+
+
+def l3fwd() -> pathlib.Path | None:
+    """DPDK's example, unchanged and optimised for this processor, with l3fwd_ports.cpp. None if its
+    sources are not installed."""
+    sources = sorted(L3FWD_SOURCES.glob("*.c"))
+    if not sources:
+        return None
+    ports = HERE / "l3fwd_ports.cpp"
+    text = "".join(path.read_text("utf-8") for path in (*sources, ports, HERE / "slice_protocol.h"))
+    included = re.findall(r'#include "(\w+\.c)"', text)
+    flags = [*shlex.split(run("pkg-config", "--cflags", "--libs", "libdpdk").stdout),
+             "-O3", "-march=native", "-w", "-DALLOW_EXPERIMENTAL_API", "-lstdc++",
+             f"-I{L3FWD_SOURCES.parent / 'common'}",
+             *(f"-Wl,--wrap={each}" for each in re.findall(r"__wrap_(\w+)", text))]
+    # The macros name the processor's features, and the versions of the compiler and of DPDK.
+    macros = sorted(run("gcc", *flags, "-dM", "-E", "-xc", "/dev/null").stdout.splitlines())
+    digest = hashlib.sha256(repr((text, flags, macros)).encode()).hexdigest()
+    program = earlier_release.cache_home() / "posthaste" / f"l3fwd-{digest[:16]}"
+    if not program.exists():
+        print(f"forward: compiling {L3FWD_SOURCES}", file=sys.stderr)
+        program.parent.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=program.parent) as scratch:
+            made = pathlib.Path(scratch) / "l3fwd"
+            run("gcc", "-o", made, f"-I{earlier_release.ROOT}", ports,
+                *(each for each in sources if each.name not in included), *flags)
+            made.replace(program)
+    return program

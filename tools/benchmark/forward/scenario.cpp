@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/benchmark/forward/scenario.h"
+
+#include <algorithm>
+#include <fstream>
+#include <sstream>
+
+#include "controlplane/config/config_table.h"
+#include "controlplane/config/ini_scan.h"
+
+namespace posthaste::tools {
+
+namespace {
+
+using controlplane::Config;
+using controlplane::PortConfig;
+using controlplane::SectionKind;
+
+tl::expected<Config, std::string> read_settings(const std::string& path) {
+    std::ifstream file(path);
+    if (!file) {
+        return tl::unexpected("cannot read " + path);
+    }
+    std::ostringstream content;
+    content << file.rdbuf();
+    std::string text = content.str();
+    const bool has_ports =
+        std::ranges::any_of(controlplane::scan_ini(text).sections,
+                            [](const auto& section) { return section.name.starts_with("port "); });
+    if (!has_ports) {  // a router refuses such a file
+        text += "\n[port port0]\ndevice = net_null0\nrole = edge\naddresses = 10.0.0.1/24\n";
+    }
+    return controlplane::parse_config(text, path).map_error([](const auto& error) {
+        return error.text.substr(0, error.text.size() - 1);
+    });
+}
+
+// Replaces the keys that connect a port to its surroundings.
+void connect_port(PortConfig& port, std::size_t index) {
+    const auto network = static_cast<unsigned>(index);
+    port.device = null_device(index);
+    port.members.clear();
+    port.parent.clear();
+    port.bond = controlplane::BondMode::none;
+    port.mac = host_mac(kOwnHost);
+    port.addresses = {{host_ip(routing::Family::ipv4, network, kOwnHost), 24},
+                      {host_ip(routing::Family::ipv6, network, kOwnHost), 64}};
+    port.gateway = port.gateway6 = port.shared_address = port.shared_address6 = std::nullopt;
+    port.routes.clear();
+    port.queues = 1;
+    port.workers.clear();
+}
+
+void add_changed_keys(std::vector<std::string>& settings,
+                      SectionKind kind,
+                      const std::string& name,
+                      controlplane::Source section) {
+    const std::string header = "[" + std::string(controlplane::section_row(kind).word) +
+                               (name.empty() ? "" : " " + name) + "] ";
+    for (const controlplane::KeyRow& key : controlplane::config_keys(kind)) {
+        if (const std::string value = key.write(section); value != key.initial()) {
+            settings.push_back(header + std::string(key.name) + " = " + value);
+        }
+    }
+}
+
+}  // namespace
+
+std::string null_device(std::size_t port) {
+    return "net_null" + std::to_string(port) + (port == kIngressPort ? "" : ",no-rx=1");
+}
+
+PortConfig& add_idle_port(Config& config) {
+    const std::size_t index = config.ports.size();
+    PortConfig& port = config.ports.emplace_back();
+    port.name = "port" + std::to_string(index);
+    connect_port(port, index);
+    return port;
+}
+
+tl::expected<Config, std::string> bench_config(const std::string& ini_path,
+                                               const Population& population) {
+    auto config = ini_path.empty() ? Config{} : read_settings(ini_path);
+    if (!config.has_value()) {
+        return config;
+    }
+    for (std::size_t i = 0; i < config->ports.size(); ++i) {
+        connect_port(config->ports[i], i);
+    }
+    while (config->ports.size() < 2) {
+        add_idle_port(*config);
+    }
+    config->dataplane.workers = 1;
+    config->agents.agents_max = std::max(config->agents.agents_max, population.agents + 1);
+    config->capabilities.names_max = std::max(config->capabilities.names_max, population.names());
+    return config;
+}
+
+std::vector<std::string> settings_of(const Config& config) {
+    std::vector<std::string> settings;
+    const auto singles = controlplane::single_sections(config);
+    for (std::size_t i = 0; i < singles.size(); ++i) {
+        add_changed_keys(settings, static_cast<SectionKind>(i), "", singles[i]);
+    }
+    for (const PortConfig& port : config.ports) {
+        add_changed_keys(settings, SectionKind::port, port.name, &port);
+    }
+    for (const controlplane::PolicyConfig& policy : config.content_policies) {
+        add_changed_keys(settings, SectionKind::policy, policy.name, &policy);
+    }
+    return settings;
+}
+
+Population population_in(const Scenario& scenario, const Population& plain) noexcept {
+    Population population = plain;
+    if (scenario.has_large_sets) {
+        population.capabilities = (plain.capabilities + 9) / 10;
+        population.providers = std::min(plain.providers * 10, plain.receivers());
+    }
+    return population;
+}
+
+GeneratorOptions generator_options(const Scenario& scenario, const Population& population) {
+    const PortConfig& ingress = scenario.config.ports[kIngressPort];
+    const bool edge = ingress.role == dataplane::Role::edge;
+    GeneratorOptions options{.population = population_in(scenario, population),
+                             .traffic = scenario.traffic,
+                             .link = {.family = scenario.layout.family,
+                                      .vlan = ingress.vlan,
+                                      .udp_port = scenario.config.dataplane.udp_port,
+                                      .relayed = !edge,
+                                      .tags = edge && ingress.wants_tags(),
+                                      .partial_checksums = scenario.partial_checksums},
+                             .frames = tape_frames_for(population.agents)};
+    if (scenario.traffic.zipf) {
+        // A short tape lacks most of the rare ids, and so flatters a cache.
+        options.frames = tape_frames_for(4 * population.agents);
+    }
+    if (options.link.tags && scenario.traffic.has(Purpose::request)) {
+        // A tag covers the conversation id, so every lap has the same ones. The requests of a lap
+        // must fill the flow cache several times: then it has forgotten each when it comes again.
+        constexpr std::uint64_t kFramesPerEntry = 16;
+        options.frames = static_cast<std::uint32_t>(
+            std::clamp<std::uint64_t>(kFramesPerEntry * scenario.config.capabilities.conversations,
+                                      options.frames,
+                                      1U << 26));
+    }
+    return options;
+}
+
+}  // namespace posthaste::tools

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Scenario: one row of the forwarding benchmark. It has the Config of a router, the places of the
+// agents, and the frames that they send.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "controlplane/config/config.h"
+#include "tools/benchmark/forward/generator.h"
+#include "tools/benchmark/forward/population.h"
+#include "tools/benchmark/forward/traffic.h"
+
+namespace posthaste::tools {
+
+struct Scenario {
+    std::string key;
+    std::string title;
+    controlplane::Config config;
+    Layout layout;
+    Traffic traffic;
+    bool partial_checksums = false;  // the ingress is like a veth
+    bool has_tenants = false;        // those of add_tenants()
+    bool has_cold_frames = false;    // they pass ColdFrames
+    bool has_large_sets = false;     // a tenth of the capabilities, with ten times the providers
+    bool has_changes = false;        // routes and providers change while frames are forwarded
+    unsigned vector_lanes = 0;       // as in WorkerOptions
+    // The ports of the paths to the other router, if there are several. A port may have more than
+    // one.
+    std::vector<std::uint16_t> path_ports{};
+
+    [[nodiscard]] bool has_partial_table() const noexcept {
+        return !config.lookup.table && config.lookup.cache_kb != 0U;
+    }
+};
+
+// The defaults, or the settings of an ini file, which need not have ports. Its first port becomes
+// the ingress and its second the egress; missing ones are added. Every port gets the device and the
+// addresses of the benchmark. Tables grow if the population needs it.
+[[nodiscard]] tl::expected<controlplane::Config, std::string> bench_config(
+    const std::string& ini_path, const Population& population);
+
+// Adds a port that receives nothing.
+controlplane::PortConfig& add_idle_port(controlplane::Config& config);
+
+// The device of a port. Only that of the ingress receives frames.
+[[nodiscard]] std::string null_device(std::size_t port);
+
+// Each key that differs from its default, as "[section] key = value".
+[[nodiscard]] std::vector<std::string> settings_of(const controlplane::Config& config);
+
+// The agents and capabilities in its tables. `plain`: those of the plain scenario.
+[[nodiscard]] Population population_in(const Scenario& scenario, const Population& plain) noexcept;
+
+// For frames that the ingress port of the scenario accepts.
+[[nodiscard]] GeneratorOptions generator_options(const Scenario& scenario,
+                                                 const Population& population);
+
+}  // namespace posthaste::tools

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/benchmark/forward/slices.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+
+namespace posthaste::tools {
+
+Schedule Schedule::sliced(unsigned repetitions, double length) noexcept {
+    const double count = std::max(1.0, std::round(length / kSliceSeconds));
+    return {repetitions, static_cast<unsigned>(count), length / count};
+}
+
+tl::expected<std::vector<Row>, std::string> measure_in_turn(
+    const std::vector<Contestant>& contestants, const Schedule& schedule) {
+    std::vector<Row> rows;
+    for (const Contestant& contestant : contestants) {
+        rows.push_back({contestant.key, contestant.title, {}});
+    }
+    for (unsigned repetition = 1; repetition <= schedule.repetitions; ++repetition) {
+        for (std::size_t turn = 0; turn < schedule.slices * rows.size(); ++turn) {
+            const auto ns = contestants[turn % rows.size()].slice(schedule.seconds);
+            if (!ns.has_value()) {
+                return tl::unexpected(ns.error());
+            }
+            rows[turn % rows.size()].ns.push_back(*ns);
+        }
+        std::fprintf(stderr,
+                     "forward: %s, repetition %u of %u\n",
+                     rows[0].key.c_str(),
+                     repetition,
+                     schedule.repetitions);
+    }
+    return rows;
+}
+
+Row by_repetition(const Row& slices, const Schedule& schedule) {
+    Row row{slices.key, slices.title, {}};
+    for (auto first = slices.ns.begin(); first != slices.ns.end(); first += schedule.slices) {
+        row.ns.push_back(median({first, first + schedule.slices}));
+    }
+    return row;
+}
+
+tl::expected<double, std::string> ask_for_slice(Dialogue& process, double seconds) {
+    const auto answer = process.ask("run " + std::to_string(seconds));
+    if (!answer.has_value()) {
+        return tl::unexpected(answer.error());
+    }
+    const std::size_t at = answer->rfind(kSliceAnswer);
+    if (at == std::string::npos) {
+        return tl::unexpected("a slice has no time: " + *answer);
+    }
+    return std::strtod(answer->c_str() + at + std::strlen(kSliceAnswer), nullptr);
+}
+
+}  // namespace posthaste::tools

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Measures rows in alternating slices. A core may change its speed within seconds, but neighbouring
+// slices have nearly the same speed. So their ratios repeat much better than their times.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "tools/benchmark/common/report.h"
+#include "tools/benchmark/forward/dialogue.h"
+#include "tools/benchmark/forward/slice_protocol.h"
+
+namespace posthaste::tools {
+
+inline constexpr double kSliceSeconds = 0.02;
+
+struct Contestant {
+    std::string key;
+    std::string title;
+    // Warms up, and then runs for so many seconds. Returns nanoseconds per frame.
+    std::function<tl::expected<double, std::string>(double)> slice;
+};
+
+struct Schedule {
+    unsigned repetitions = 1;
+    unsigned slices = 1;  // in a repetition
+    double seconds = 0;   // of a slice
+
+    // Divides repetitions of that length into slices of about kSliceSeconds.
+    [[nodiscard]] static Schedule sliced(unsigned repetitions, double length) noexcept;
+};
+
+// A row for each contestant, with the time of each slice. Prints its progress to stderr.
+[[nodiscard]] tl::expected<std::vector<Row>, std::string> measure_in_turn(
+    const std::vector<Contestant>& contestants, const Schedule& schedule);
+
+// The same row with the median slice of each repetition.
+[[nodiscard]] Row by_repetition(const Row& slices, const Schedule& schedule);
+
+// One slice of a process that speaks slice_protocol.h.
+[[nodiscard]] tl::expected<double, std::string> ask_for_slice(Dialogue& process, double seconds);
+
+}  // namespace posthaste::tools

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/benchmark/forward/variants.h"
+
+#include <array>
+
+#include "controlplane/config/memory_plan.h"
+#include "tools/benchmark/forward/cold_frames.h"
+#include "tools/benchmark/forward/tenants.h"
+
+namespace posthaste::tools {
+
+namespace {
+
+constexpr unsigned kFragmentBytes = 1'356;  // as the client libraries divide a message
+constexpr double kLikePlain = 0.85;
+
+void with_trace_context(Scenario& scenario) {
+    for (FrameKind& kind : scenario.traffic.kinds) {
+        kind.extension =
+            kind.purpose == Purpose::report ? Extension::none : Extension::trace_context;
+    }
+}
+
+void requests_alone(Scenario& scenario) {
+    std::erase_if(scenario.traffic.kinds,
+                  [](const FrameKind& kind) { return kind.purpose != Purpose::request; });
+}
+
+void requests_with_names(Scenario& scenario) {
+    requests_alone(scenario);
+    scenario.traffic.kinds[0].extension = Extension::capability_name;
+}
+
+void long_messages(Scenario& scenario) {
+    scenario.traffic.kinds = {{Purpose::reply, kFragmentBytes}};
+}
+
+void long_fragments(Scenario& scenario) {
+    scenario.traffic.kinds = {{Purpose::reply, kFragmentBytes, Extension::fragment}};
+}
+
+// The last port, which is added if the router has only ingress and egress.
+controlplane::PortConfig& idle_port(Scenario& scenario) {
+    auto& ports = scenario.config.ports;
+    return ports.size() > 2 ? ports.back() : add_idle_port(scenario.config);
+}
+
+void small_mtu_elsewhere(Scenario& scenario) {
+    long_messages(scenario);
+    idle_port(scenario).mtu = 1'280;
+}
+
+void policy_elsewhere(Scenario& scenario) {
+    controlplane::PolicyConfig policy;
+    policy.name = "elsewhere";
+    policy.expression = "password *[:=]";
+    policy.ports = {idle_port(scenario).name};
+    scenario.config.content_policies.push_back(policy);
+}
+
+void over_ipv6(Scenario& scenario) {
+    scenario.layout.family = routing::Family::ipv6;
+}
+
+void two_addresses(Scenario& scenario) {
+    constexpr unsigned kOtherNetwork = 99;
+    const routing::Family family = scenario.layout.family;
+    scenario.config.ports[scenario.layout.egress].addresses.push_back(
+        {host_ip(family, kOtherNetwork, kOwnHost),
+         static_cast<std::uint8_t>(family == routing::Family::ipv4 ? 24 : 64)});
+}
+
+void in_vlans(Scenario& scenario) {
+    scenario.config.ports[kIngressPort].vlan = 5;
+    scenario.config.ports[scenario.layout.egress].vlan = 6;
+}
+
+// The worker sorts all frames by their tags, and they leave by the device that they came from.
+void on_one_device(Scenario& scenario) {
+    in_vlans(scenario);
+    const controlplane::PortConfig& ingress = scenario.config.ports[kIngressPort];
+    controlplane::PortConfig& egress = scenario.config.ports[scenario.layout.egress];
+    egress.parent = ingress.name;
+    egress.device.clear();
+}
+
+void to_other_router(Scenario& scenario) {
+    scenario.layout.remote = true;
+    scenario.config.ports[kIngressPort].role = dataplane::Role::edge;
+    scenario.config.ports[scenario.layout.egress].role = dataplane::Role::fabric;
+}
+
+// Two uplinks, and the other router has two addresses.
+void over_four_paths(Scenario& scenario) {
+    to_other_router(scenario);
+    idle_port(scenario).role = dataplane::Role::fabric;
+    const auto second = static_cast<std::uint16_t>(scenario.config.ports.size() - 1);
+    scenario.path_ports = {scenario.layout.egress, second, scenario.layout.egress, second};
+}
+
+void like_veth(Scenario& scenario) {
+    scenario.partial_checksums = true;
+}
+
+void all_ports(Scenario& scenario) {
+    while (scenario.config.ports.size() < controlplane::kPortsMax) {
+        add_idle_port(scenario.config);
+    }
+}
+
+void egress_on_last_port(Scenario& scenario) {
+    all_ports(scenario);
+    scenario.config.ports.back().role = scenario.config.ports[scenario.layout.egress].role;
+    scenario.layout.egress = controlplane::kPortsMax - 1;
+}
+
+void with_tags(Scenario& scenario) {
+    scenario.config.ports[kIngressPort].source_check = dataplane::SourceCheck::tag;
+}
+
+void with_access_rules(Scenario& scenario) {
+    scenario.has_tenants = true;
+    add_tenants(scenario.config, false);
+}
+
+void between_partners(Scenario& scenario) {
+    scenario.traffic.between_partners = true;
+}
+
+// Each request opens a way back, and replies and reports need one.
+void with_one_way_rules(Scenario& scenario) {
+    between_partners(scenario);
+    scenario.has_tenants = true;
+    add_tenants(scenario.config, scenario.traffic.has(Purpose::request));
+}
+
+void some_heartbeats(Scenario& scenario) {
+    for (FrameKind& kind : scenario.traffic.kinds) {
+        kind.weight = 11;  // one frame in 34 is a heartbeat
+    }
+    scenario.traffic.kinds.push_back(kHeartbeatKind);
+}
+
+void heartbeats_alone(Scenario& scenario) {
+    scenario.traffic.kinds = {kHeartbeatKind};
+}
+
+void bursts_of_one(Scenario& scenario) {
+    scenario.config.dataplane.burst = 1;
+}
+
+void from_other_router(Scenario& scenario) {
+    scenario.layout.remote = false;
+    scenario.config.ports[kIngressPort].role = dataplane::Role::fabric;
+    scenario.config.ports[scenario.layout.egress].role = dataplane::Role::edge;
+}
+
+void with_avx2(Scenario& scenario) {
+    scenario.vector_lanes = std::min(scenario.vector_lanes, 8U);
+}
+
+void with_cold_frames(Scenario& scenario) {
+    scenario.has_cold_frames = true;
+    scenario.config.dataplane.mbufs =
+        controlplane::plan_memory(scenario.config).frame_mbufs + ColdFrames::kFrames;
+}
+
+// The router gives layers only to sets of more than ProviderUpdates::kWithoutLayerMax providers.
+void with_large_sets(Scenario& scenario) {
+    scenario.has_large_sets = true;
+}
+
+void with_changes(Scenario& scenario) {
+    with_large_sets(scenario);
+    scenario.has_changes = true;
+}
+
+void by_zipfs_law(Scenario& scenario) {
+    scenario.traffic.zipf = true;
+}
+
+void with_small_table(Scenario& scenario) {
+    constexpr std::uint32_t kRoutesPerKb = 8;  // in the full table
+    by_zipfs_law(scenario);
+    scenario.config.lookup.table = false;
+    scenario.config.lookup.cache_kb = scenario.config.agents.agents_max / 10 / kRoutesPerKb + 1;
+}
+
+void rte_hash_alone(Scenario& scenario) {
+    scenario.config.lookup.table = false;
+    scenario.config.lookup.cache_kb = 0;
+}
+
+constexpr std::array<Variant, 31> kVariants = {{
+    {"trace", "with trace context", with_trace_context, kPlainKey, kLikePlain},
+    {"requests", "requests alone", requests_alone, ""},
+    {"names", "requests with names", requests_with_names, "requests", kLikePlain},
+    {"long", "messages of 1356 bytes", long_messages, ""},
+    {"fragments", "fragments of 1356 bytes", long_fragments, "long", kLikePlain},
+    {"small_mtu", "1356 bytes, MTU 1280 on idle port", small_mtu_elsewhere, "long"},
+    {"ipv6", "IPv6", over_ipv6, kPlainKey, kLikePlain},
+    {"two_addresses", "egress with two addresses", two_addresses, kPlainKey, kLikePlain},
+    {"vlans", "VLANs", in_vlans, kPlainKey, 0.9},
+    {"trunk", "two VLANs on one device", on_one_device, kPlainKey, 0.9},
+    {"partial_checksums", "partial checksums", like_veth},
+    {"policy", "a policy on another port", policy_elsewhere, kPlainKey, kLikePlain},
+    {"ports", "32 ports", all_ports},
+    {"last_port", "egress on the 32nd port", egress_on_last_port, "ports"},
+    {"one_path", "to another router, one path", to_other_router},
+    {"paths", "to another router, four paths", over_four_paths, "one_path", 0.9},
+    {"from_router", "from another router", from_other_router},
+    {"tags", "tags", with_tags, kPlainKey, 0.65},
+    {"access", "access rules for 256 tenants", with_access_rules, kPlainKey, 0.9},
+    {"partners", "replies between fixed partners", between_partners, ""},
+    {"ways_back", "the same through one-way rules", with_one_way_rules, "partners"},
+    {"some_heartbeats", "3 % heartbeats", some_heartbeats},
+    {"heartbeats", "heartbeats with a tag, alone", heartbeats_alone, kPlainKey, 0, true},
+    {"burst_1", "bursts of 1", bursts_of_one, kPlainKey, 0, true},
+    {"avx2", "vectors of AVX2", with_avx2},
+    {"cold", "frames outside the CPU's cache", with_cold_frames},
+    {"large_sets", "sets of ten times the providers", with_large_sets},
+    {"changes", "routes and providers that change", with_changes, "large_sets"},
+    {"zipf", "ids by Zipf's law", by_zipfs_law},
+    {"small_table", "Zipf, table for a tenth", with_small_table, "zipf", 0.75},
+    {kHashAloneKey, "rte_hash alone", rte_hash_alone, kPlainKey, 0.5},
+}};
+
+}  // namespace
+
+std::span<const Variant> all_variants() {
+    return kVariants;
+}
+
+double goal_to_reference(const Scenario& scenario) {
+    const bool has_avx512 = scenario.vector_lanes == 16;
+    if (scenario.config.dataplane.burst == 1) {
+        return 1;
+    }
+    if (scenario.key == kPlainKey || scenario.key == "avx2") {
+        return has_avx512 ? 1.5 : 1.35;
+    }
+    if (scenario.key == "tags" && has_avx512) {
+        return 1.55;
+    }
+    return scenario.key == "some_heartbeats" ? 1.4 : 1.2;
+}
+
+Scenario scenario_of(const Variant& variant, const Scenario& plain) {
+    Scenario scenario = plain;
+    scenario.key = variant.name;
+    scenario.title = variant.title;
+    variant.change(scenario);
+    return scenario;
+}
+
+}  // namespace posthaste::tools
