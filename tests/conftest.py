@@ -5,19 +5,16 @@ import os
 import pathlib
 import re
 import shutil
-import sys
 
 import pytest
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / "tools"))
-sys.path.append(str(ROOT / "tests/sim"))
-from lab import timing  # noqa: E402
-from lab.namespaces import CommandFailed, NeedsRoot, why_no_namespaces  # noqa: E402
-from lab.users import is_restricted_root  # noqa: E402
-from testing.skips import NOT_QUICK  # noqa: E402
-from testing.turns import TURNS  # noqa: E402
+from lab import timing
+from lab.namespaces import CommandFailed, NeedsRoot, why_no_namespaces
+from runner.skips import NOT_QUICK
+from runner.turns import TURNS
+from testkit.users import is_restricted_root
 
+ROOT = pathlib.Path(__file__).resolve().parents[1]
 BUILD = pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"))
 MARKERS = ("timed: judges real time, or needs every process to run without a pause",
            "slow: takes long, or needs a program that tools/test does not install or build",

@@ -64,7 +64,7 @@ subdir('threads/routing')
 subdir('sim')
 subdir('fuzz')
 subdir('e2e/c_client')
-subdir('e2e/link_crowd')
+subdir('e2e/link/link_crowd')
 subdir('history')
 
 # The Python tests that judge no real time. tools/test compiles what this test depends on.

@@ -26,11 +26,14 @@ import zlib
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
+if __name__ == "__main__":
+    sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tests"))
+
+from runner.builds import DEVELOPMENT
+from runner.report import ROOT, Report
 from testing import npm
-from testing.builds import DEVELOPMENT
 from testing.earlier_release import cache_home
 from testing.jobs import COMPILE_JOBS
-from testing.report import ROOT, Report
 from testing.sources import NO_CHECKOUT, is_checkout, source_files
 
 # Names the last commit that clang-tidy has passed. Only --record writes it.

@@ -129,6 +129,7 @@ REAL_CLOCK = re.compile(r"time\.(clock_gettime|monotonic|perf_counter|time)(_ns)
 READS_REAL_CLOCK = (
     "tests/history/python_agent.py",  # a separate process without a laboratory
     "tests/history/stall_meter.py",  # the same
+    "tests/runner/report.py",  # it times the steps of tools/test
     "tests/sim/test_clock.py",  # it mixes the clocks on purpose
     "tools/lab/clock.py",
     "tools/lab/quickstart_lab.py",  # it measures real latencies for the user

@@ -6,11 +6,11 @@ import pathlib
 import socket
 import subprocess
 
-from cards import Card
+from appliance.messages import await_forwarding
 from lab import clock
 from lab.namespaces import Namespace, wait_until
-from machine import Console
-from messages import await_forwarding
+from vm.cards import Card
+from vm.machine import Console
 
 LIFETIME_SECONDS = 1800
 BOOT_SECONDS = 600

@@ -5,17 +5,15 @@ from __future__ import annotations
 import os
 import pathlib
 import signal
-import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / folder) for folder in ("tools", "tools/packaging", "tests/vm")]
-from lab.laboratory import Laboratory  # noqa: E402
-from lab.namespaces import run  # noqa: E402
+from lab.laboratory import Laboratory
+from lab.namespaces import run
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 MEASURED: list[str] = []
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import socket
 import ssl
 
-from container import Container
+from appliance.container import Container
+from appliance.link_services import Unit
 from lab.gate import Authority
 from lab.laboratory import Laboratory
 from lab.socket_routers import socket_port
-from link_services import Unit
 
 
 class GateService(Unit):

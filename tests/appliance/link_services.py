@@ -9,7 +9,7 @@ import re
 import socket
 from collections.abc import Iterator
 
-from container import Container
+from appliance.container import Container
 from lab.laboratory import Laboratory
 from lab.link import ID
 from lab.namespaces import wait_until

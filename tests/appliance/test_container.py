@@ -16,15 +16,15 @@ from typing import Any
 import pytest
 import yaml
 
+from appliance.kubectl import PROBES
+from appliance.podman import Podman
 from debian_system import machine_mirrors
-from kubectl import PROBES
 from lab import clock
 from lab.gate import Authority
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import run, wait_until
-from lab.page import MANUAL, code_blocks
 from make_container import NAME, USER_ID
-from podman import Podman
+from testkit.page import MANUAL, code_blocks
 
 EXAMPLES = ROOT / "configs/containers"
 CONFINED = ("--read-only", "--read-only-tmpfs=false", "--cap-drop=all",

@@ -13,15 +13,16 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from booted_image import (ANSWER_SECONDS, BOOT_SECONDS, EDGE, IOMMU, LOOP, LOOP_OPTIONS,
-                          MANAGEMENT_CARD, SSH_PORT, UEFI, BootedImage)
+from appliance.booted_image import (
+    ANSWER_SECONDS, BOOT_SECONDS, EDGE, IOMMU, LOOP, LOOP_OPTIONS, MANAGEMENT_CARD, SSH_PORT, UEFI,
+    BootedImage)
+from appliance.messages import await_hello
 from debian_system import machine_mirrors
 from disk import DISK_MIB, EFI_START, MIB
 from lab import clock
 from lab.laboratory import ROOT, Laboratory
 from lab.namespaces import run, wait_until
-from lab.page import MANUAL, code_blocks
-from messages import await_hello
+from testkit.page import MANUAL, code_blocks
 
 CONFIGURATION = f"""\
 [eal]

@@ -16,18 +16,18 @@ import pytest
 from scapy.layers.inet import IP, UDP
 from scapy.utils import wrpcap
 
-from container import Container, three_machines
+from appliance.container import Container, three_machines
+from appliance.gate_service import GateService
+from appliance.link_services import FOLDER, Instance, LinkServices, call_echo
+from appliance.messages import await_forwarding, await_hello
 from debian_system import install_debian, proxy_variables
-from gate_service import GateService
 from lab import clock
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import link, run, wait_until
-from lab.page import MANUAL, code_blocks
-from lab.tshark import read_fields
-from link_services import FOLDER, Instance, LinkServices, call_echo
 from make_package import RELEASE
-from messages import await_forwarding, await_hello
 from testing import npm
+from testkit.page import MANUAL, code_blocks
+from testkit.tshark import read_fields
 
 INSTALL = "apt-get install --yes"
 ROUTER = "/packages/posthaste_*.deb /packages/posthastectl_*.deb"

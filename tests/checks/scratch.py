@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import sys
 
-from testing.report import ROOT
+from runner.report import ROOT
 
 TOOLS = ("tools/lint.py", "tools/tidy.py", "tools/testing", ".clang-tidy")
 

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from testing.report import ROOT
+from runner.report import ROOT
 
 
 def lacking(package):

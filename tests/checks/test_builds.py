@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from scratch import Repository
-from testing.report import ROOT
+from checks.scratch import Repository
+from runner.report import ROOT
 
 pytestmark = pytest.mark.slow
 
@@ -16,7 +16,7 @@ PROJECT = {"meson_options.txt": (ROOT / "meson_options.txt").read_text(),
            "meson.build": "project('p', 'cpp', default_options: 'unity=on')\n"
                           "executable('p', 'a.cpp')\n",
            "a.cpp": "int main() { int unused; }\n"}
-COMPILE = ("from testing.builds import OPTIMIZED; from testing.report import Report; "
+COMPILE = ("from runner.builds import OPTIMIZED; from runner.report import Report; "
            "exit(not OPTIMIZED.compile(Report(), files=['p']))")
 
 

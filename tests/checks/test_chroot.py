@@ -7,9 +7,9 @@ import sys
 
 import pytest
 
-from scratch import Repository
-from testing import chroot
-from testing.report import Cases, Failure, Report, Skip, counts
+from checks.scratch import Repository
+from runner import chroot
+from runner.report import Cases, Failure, Report, Skip, counts
 
 
 def test_the_copy_follows_the_working_tree_and_keeps_its_builds(tmp_path: pathlib.Path) -> None:

@@ -9,8 +9,8 @@ import subprocess
 import pytest
 
 from docsite.links import SEARCH_INDEX
+from runner.report import ROOT
 from testing import npm
-from testing.report import ROOT
 
 CLIENT = ROOT / "tools/client"
 KEY_TERMS = ("at-least-once", "idempotent", "load balancing", "pub/sub", "authentication",

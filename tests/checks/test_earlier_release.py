@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from scratch import Repository
+from checks.scratch import Repository
 from testing.earlier_release import RELEASES
 
 BUILD = """

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The seeded runs of tools/testing/fuzzing.py."""
-from testing.fuzzing import RUNS
-from testing.report import ROOT
+"""The seeded runs of tests/runner/fuzzing.py."""
+from runner.fuzzing import RUNS
+from runner.report import ROOT
 
 
 def test_each_target_gets_more_inputs_than_its_corpus_has():

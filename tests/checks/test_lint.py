@@ -8,8 +8,8 @@ import sys
 
 import pytest
 
+from checks.scratch import Repository
 from lint import CHANGED_MAX, ESLINT, PASSED_MAX, RECORD, ROOT
-from scratch import Repository
 from testing import npm
 
 GOOD = "int one(void) { return 1; }\n"

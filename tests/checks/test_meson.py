@@ -8,8 +8,8 @@ import subprocess
 
 import pytest
 
+from runner.report import ROOT
 from testing.jobs import COMPILE_JOBS
-from testing.report import ROOT
 
 HEADERS = {"posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h"}
 VERSION, = re.findall(r"^  version: '(.+)',", (ROOT / "meson.build").read_text(), flags=re.M)

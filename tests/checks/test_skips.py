@@ -5,9 +5,9 @@ import sys
 
 import pytest
 
-from testing import test_steps
-from testing.report import ROOT, Report, junit
-from testing.suites import PYTEST, repeat_in_pytest
+from runner import main
+from runner.report import ROOT, Report, junit
+from runner.suites import PYTEST, repeat_in_pytest
 
 TESTS = """
 import subprocess, pytest
@@ -40,8 +40,8 @@ def test_the_summary_separates_the_full_suite_from_what_cannot_run_here(tmp_path
     (["--ci"], "this CPU has no AVX-512", 0),
     (["--ci", "--rest"], "go is not installed", 0)])
 def test_only_listed_reasons_pass_in_ci(monkeypatch, options, reason, status):
-    monkeypatch.setattr(test_steps.Plan, "run", lambda plan: plan.report.skip("a test", reason))
-    monkeypatch.setattr(test_steps.signal, "signal", lambda *_: None)
-    monkeypatch.setattr(test_steps, "low_uptime", lambda _: [])
+    monkeypatch.setattr(main.Plan, "run", lambda plan: plan.report.skip("a test", reason))
+    monkeypatch.setattr(main.signal, "signal", lambda *_: None)
+    monkeypatch.setattr(main, "low_uptime", lambda _: [])
     monkeypatch.setattr(sys, "argv", ["tools/test", *options])
-    assert test_steps.main() == status
+    assert main.main() == status

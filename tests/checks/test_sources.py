@@ -2,8 +2,8 @@
 """The source checks work without Git and without optional linters."""
 import shutil
 
-from scratch import TOOLS, Repository
-from testing.report import ROOT
+from checks.scratch import TOOLS, Repository
+from runner.report import ROOT
 from testing.sources import NO_CHECKOUT, source_files
 
 

@@ -10,10 +10,10 @@ import pytest
 
 from lab.namespaces import wait_until
 from lab.timing import assert_in_time
-from testing import meson_suites, test_steps
-from testing.builds import ADDRESS, DEVELOPMENT, OPTIMIZED, SLOW_SUITES, THREAD, Build
-from testing.report import ROOT, Report, junit
-from testing.suites import PYTEST, repeat_in_pytest
+from runner import meson_suites, main
+from runner.builds import ADDRESS, DEVELOPMENT, OPTIMIZED, SLOW_SUITES, THREAD, Build
+from runner.report import ROOT, Report, junit
+from runner.suites import PYTEST, repeat_in_pytest
 
 SKIPPING_GTEST = """
 #include <gtest/gtest.h>
@@ -164,16 +164,16 @@ def test_no_step_of_the_rest_runs_beside_a_timed_one_and_no_compiler_beside_a_te
             return True
         return run
 
-    class Plan(test_steps.Plan):
+    class Plan(main.Plan):
         def finish(self):
             awaited.set()
             super().finish()
             awaited.clear()
     for name in ("install", "check_record", "build_earlier_releases", "run_pytest", "run_suites",
                  "run_part", "run_fuzzer", "run_timed_cases", "run_history"):
-        monkeypatch.setattr(test_steps, name, step(name))
+        monkeypatch.setattr(main, name, step(name))
     monkeypatch.setattr(Build, "compile", step("compile"))
-    plan = Plan(Report(), set(test_steps.REST), argparse.Namespace(fuzz_seconds=0))
+    plan = Plan(Report(), set(main.REST), argparse.Namespace(fuzz_seconds=0))
     plan.run()
     awaited.set()
     plan.pool.shutdown()

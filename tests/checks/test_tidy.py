@@ -4,7 +4,7 @@ import pathlib
 
 import pytest
 
-from scratch import Repository
+from checks.scratch import Repository
 
 
 @pytest.mark.parametrize("name", ["tools/client/c/bad.c", "tools/client/c/bad.cpp"])

@@ -4,7 +4,7 @@ import pathlib
 import threading
 
 from lab.namespaces import wait_until
-from testing.turns import Turns
+from runner.turns import Turns
 
 
 def is_awaited(path):

@@ -3,18 +3,15 @@
 import os
 import pathlib
 import signal
-import sys
 
 import pytest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "scapy"))
-from lab.laboratory import Laboratory, TwoRouters  # noqa: E402
-from lab.site import Site  # noqa: E402
-from link_ends import laptop_of  # noqa: E402
-from site_echoes import Echoes  # noqa: E402
-from sites.in_tests import virtual_laboratory  # noqa: E402
-from testing import earlier_release  # noqa: E402
+from lab.laboratory import Laboratory, TwoRouters
+from lab.site import Site
+from sim.sites.in_tests import virtual_laboratory
+from testing import earlier_release
+from testkit.link_ends import laptop_of
+from testkit.site_echoes import Echoes
 
 OF_A_FILE = {"shared", "tiny"}  # fixtures that the tests of a file have together
 IDLE_SLEEP_US = 1_000  # many routers run at once, and few of them have a frame to forward

@@ -13,10 +13,10 @@ import sys
 from collections.abc import Iterable, Mapping
 
 from lab import clock
-from lab.hosts import CLIENT
 from lab.namespaces import Namespace, run
 from lab.site import R1, R2, R3, SHARED, Site
 from testing import earlier_release
+from testkit.hosts import CLIENT
 
 HERE = pathlib.Path(__file__).resolve().parent
 NAT = 0  # instead of the number of a host

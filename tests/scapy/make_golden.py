@@ -12,20 +12,18 @@ import argparse
 import json
 import pathlib
 import struct
-import sys
 import uuid
 
 from scapy.compat import raw
 from scapy.layers.inet import ICMP, IP, UDP, IPOption
-from scapy.layers.inet6 import (ICMPv6EchoRequest, ICMPv6ND_NA, ICMPv6ND_NS, ICMPv6ND_RA,
-                                ICMPv6NDOptSrcLLAddr, IPv6, IPv6ExtHdrDestOpt,
-                                IPv6ExtHdrFragment, IPv6ExtHdrHopByHop)
+from scapy.layers.inet6 import (
+    ICMPv6EchoRequest, ICMPv6ND_NA, ICMPv6ND_NS, ICMPv6ND_RA, ICMPv6NDOptSrcLLAddr, IPv6,
+    IPv6ExtHdrDestOpt, IPv6ExtHdrFragment, IPv6ExtHdrHopByHop)
 from scapy.layers.l2 import ARP, Dot1Q, Ether
 from scapy.packet import Raw
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import posthaste_layer as layer  # noqa: E402
-from posthaste_layer import Posthaste, PosthasteTlv  # noqa: E402
+import posthaste_layer as layer
+from posthaste_layer import Posthaste, PosthasteTlv
 
 BOX_MAC, AGENT_MAC = "02:00:00:00:00:01", "02:00:00:00:00:09"
 BOX4, BOX6, AGENT4, AGENT6 = "10.0.0.1", "fd00::1", "10.0.0.9", "fd00::9"

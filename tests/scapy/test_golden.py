@@ -3,7 +3,6 @@
 import json
 import pathlib
 import struct
-import sys
 
 import pytest
 from scapy.layers.inet import IP, UDP
@@ -11,15 +10,14 @@ from scapy.layers.inet6 import IPv6
 from scapy.layers.l2 import Ether
 from scapy.utils import wrpcap
 
+import make_golden
+import posthaste_layer as layer
+from testkit.tshark import DISSECTOR, read_fields
+
 HERE = pathlib.Path(__file__).resolve().parent
 GOLDEN = HERE.parent / "golden" / "frames"
 SEEDS = HERE.parent / "fuzz" / "corpus" / "frame"
 TSHARK_CHECKS = ["-o", "ip.check_checksum:TRUE", "-o", "udp.check_checksum:TRUE"]
-
-sys.path[:0] = [str(HERE), str(HERE.parents[1] / "tools")]
-import make_golden  # noqa: E402
-import posthaste_layer as layer  # noqa: E402
-from lab.tshark import DISSECTOR, read_fields  # noqa: E402
 
 
 def tshark(capture, *fields, dissector=None):

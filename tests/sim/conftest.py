@@ -1,14 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The cores that the simulations of clients run. See tests/README.md."""
-import sys
 
 import pytest
 
-from lab.hosts import CLIENT
+from sim.clients import c_core, released_core, routers
 from testing import earlier_release
-
-sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance")]
-from clients import c_core, released_core, routers  # noqa: E402
 
 
 @pytest.fixture(name="core", scope="session")

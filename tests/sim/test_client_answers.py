@@ -4,8 +4,8 @@ import collections
 
 import pytest
 
-from clients.wire import PROBE, REPORT, flags_of
-from test_client_simulation import Scene
+from sim.clients.wire import PROBE, REPORT, flags_of
+from sim.test_client_simulation import Scene
 
 INFORM, REQUEST = 0x08, 0x13
 

@@ -4,10 +4,10 @@ import types
 
 import pytest
 
-from clients.calls import data_of
-from clients.network import Link
-from clients.wire import DRAINING
-from test_client_simulation import Scene
+from sim.clients.calls import data_of
+from sim.clients.network import Link
+from sim.clients.wire import DRAINING
+from sim.test_client_simulation import Scene
 
 
 @pytest.fixture(name="scene")

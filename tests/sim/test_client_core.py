@@ -7,8 +7,8 @@ import time
 
 import pytest
 
-from clients.calls import Call
-from clients.wire import EXTENDED, HEADER, MESSAGE
+from sim.clients.calls import Call
+from sim.clients.wire import EXTENDED, HEADER, MESSAGE
 
 RECEIVER = bytes(15) + b"r"
 MIB = 2**20

@@ -5,12 +5,12 @@ import struct
 import uuid
 
 import pytest
-from harness import NAMESPACE
 
-from clients.c_core import ANSWER, Event
-from clients.wire import (
-    ACK, ERROR, EXTENDED, HEADER, MESSAGE, QUERY, QUERY_REPLY, REGISTER, ROUTER,
-    UNAUTHORISED, UNKNOWN_CAPABILITY, read_tlvs)
+from harness import NAMESPACE
+from sim.clients.c_core import ANSWER, Event
+from sim.clients.wire import (
+    ACK, ERROR, EXTENDED, HEADER, MESSAGE, QUERY, QUERY_REPLY, REGISTER, ROUTER, UNAUTHORISED,
+    UNKNOWN_CAPABILITY, read_tlvs)
 
 AGENT, OTHER = bytes(15) + b"a", bytes(15) + b"o"
 ACKNOWLEDGE, PROBE, ATTEMPT_1, INFORM = 64, 1024, 0x1000, 8

@@ -4,10 +4,10 @@ import collections
 
 import pytest
 
-from clients.calls import Call
-from clients.processes import World
-from clients.routers import SETTLE_SECONDS
-from clients.wire import DEREGISTER, HEARTBEAT, HELLO, REGISTER
+from sim.clients.calls import Call
+from sim.clients.processes import World
+from sim.clients.routers import SETTLE_SECONDS
+from sim.clients.wire import DEREGISTER, HEARTBEAT, HELLO, REGISTER
 
 TLV_LOAD, TLV_SESSION = 35, 41
 

@@ -4,10 +4,10 @@ import collections
 
 import pytest
 
-from clients.history import History
-from clients.mixes import HISTORIES, PAIRS, seeds_in_parts
-from clients.wire import PACKED, flags_of
-from test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
+from sim.clients.history import History
+from sim.clients.mixes import HISTORIES, PAIRS, seeds_in_parts
+from sim.clients.wire import PACKED, flags_of
+from sim.test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
 
 
 def stream(scene, count, pause=0.000_02, **options):

@@ -4,10 +4,10 @@ import struct
 
 import pytest
 
-from clients.calls import INBOX_BYTES, Call
 from fields import TLV_ORDER
 from frames import HEADER
-from test_client_simulation import MIB, Scene
+from sim.clients.calls import INBOX_BYTES, Call
+from sim.test_client_simulation import MIB, Scene
 
 
 @pytest.fixture(name="scene")

@@ -7,14 +7,14 @@ import math
 
 import pytest
 
-from clients.calls import INBOX_BYTES, Call, data_of
-from clients.changing import ChangingHistory
-from clients.damage import run_damaged
-from clients.gates import GatedHistory
-from clients.history import History
-from clients.mixes import ALONE_AND_MIXED, HISTORIES, PAIRS, cores_for, seeds_in_parts
-from clients.processes import World
-from clients.routers import SETTLE_SECONDS
+from sim.clients.calls import INBOX_BYTES, Call, data_of
+from sim.clients.changing import ChangingHistory
+from sim.clients.damage import run_damaged
+from sim.clients.gates import GatedHistory
+from sim.clients.history import History
+from sim.clients.mixes import ALONE_AND_MIXED, HISTORIES, PAIRS, cores_for, seeds_in_parts
+from sim.clients.processes import World
+from sim.clients.routers import SETTLE_SECONDS
 
 MIB = 2**20
 

@@ -2,9 +2,9 @@
 """Cores find the size of datagrams that a path takes, in virtual time."""
 import pytest
 
-from clients.history import History
-from clients.mixes import HISTORIES, seeds_in_parts
-from test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
+from sim.clients.history import History
+from sim.clients.mixes import HISTORIES, seeds_in_parts
+from sim.test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
 
 
 def narrow(process, size, ways=("up", "down")):

@@ -5,7 +5,7 @@ import time
 import pytest
 
 from lab import clock
-from sites.in_tests import virtual_laboratory
+from sim.sites.in_tests import virtual_laboratory
 
 
 def test_the_clock_follows_the_simulator_while_its_laboratory_is_open(build):

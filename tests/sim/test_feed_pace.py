@@ -2,9 +2,9 @@
 """The slowest listener sets the pace of a feed only when the sender's history is full."""
 import pytest
 
-from clients.c_core import CCore
-from clients.feeds import Audience
-from clients.mixes import KINDS, PAIRS, cores_for
+from sim.clients.c_core import CCore
+from sim.clients.feeds import Audience
+from sim.clients.mixes import KINDS, PAIRS, cores_for
 
 MIB = 2**20
 WAIT_MAX = 0.05

@@ -4,8 +4,8 @@ import struct
 
 import pytest
 
-from clients.feeds import NAME, Audience, number_of
-from clients.wire import (
+from sim.clients.feeds import NAME, Audience, number_of
+from sim.clients.wire import (
     EXTENDED, FRAGMENT, HEADER, MESSAGE, PROBE, REPORT, TO_ALL, TO_PROVIDER, payload_of)
 
 PART, OTHER = 32768, b"o" * 16

@@ -4,11 +4,11 @@ import struct
 
 import pytest
 
-from clients.c_core import CCore
-from clients.feeds import Audience, number_of, run_history
-from clients.mixes import HISTORIES, KINDS, PAIRS, cores_for, seeds_in_parts
-from clients.wire import FRAGMENT, HEADER, PACKED, REPORT, payload_of
-from lab.tshark import DISSECTOR, read_fields
+from sim.clients.c_core import CCore
+from sim.clients.feeds import Audience, number_of, run_history
+from sim.clients.mixes import HISTORIES, KINDS, PAIRS, cores_for, seeds_in_parts
+from sim.clients.wire import FRAGMENT, HEADER, PACKED, REPORT, payload_of
+from testkit.tshark import DISSECTOR, read_fields
 
 
 @pytest.fixture(name="world", params=PAIRS)

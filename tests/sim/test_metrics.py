@@ -11,11 +11,11 @@ import pytest
 from lab.laboratory import client
 from lab.metrics import FALLS, RISES, moving
 from lab.site import FORBIDDEN, R1, R2, new_id
-from sites.agents import Traffic
-from sites.in_tests import virtual_laboratory
-from sites.run import opened
-from sites.scenario import Scenario
-from sites.virtual_site import VirtualSite
+from sim.sites.agents import Traffic
+from sim.sites.in_tests import virtual_laboratory
+from sim.sites.run import opened
+from sim.sites.scenario import Scenario
+from sim.sites.virtual_site import VirtualSite
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 OPEN = {"port edge": {"identity": None, "source_check": None, "shared_address": None,
@@ -24,7 +24,7 @@ ETHERNET_IP_UDP = 42
 
 
 def test_each_metric_has_a_test():
-    texts = [path.read_text() for path in TESTS.glob("*/test_*.py")]
+    texts = [path.read_text() for path in TESTS.rglob("test_*.py")]
     moved = {keyword.arg for text in texts if "moving(" in text
              for call in ast.walk(ast.parse(text))
              if isinstance(call, ast.Call) and ast.unparse(call.func) == "moving"

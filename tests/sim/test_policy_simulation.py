@@ -5,13 +5,13 @@ import struct
 
 import pytest
 
-from clients.damage import run_damaged
-from clients.feeds import NAME, Audience, Malformed
-from clients.mixes import HISTORIES, KINDS, PAIRS, cores_for, seeds_in_parts
-from clients.policies import DIVERTED, DROPPED, SCAN, PolicedHistory, Policies
-from clients.wire import FRAGMENT, OVERLOADED, PROBE, UNAUTHORISED, flags_of, read_tlvs
-from test_client_packs import frames_to
-from test_client_simulation import MIB, maker_of_scenes  # noqa: F401  (a fixture)
+from sim.clients.damage import run_damaged
+from sim.clients.feeds import NAME, Audience, Malformed
+from sim.clients.mixes import HISTORIES, KINDS, PAIRS, cores_for, seeds_in_parts
+from sim.clients.policies import DIVERTED, DROPPED, SCAN, PolicedHistory, Policies
+from sim.clients.wire import FRAGMENT, OVERLOADED, PROBE, UNAUTHORISED, flags_of, read_tlvs
+from sim.test_client_packs import frames_to
+from sim.test_client_simulation import MIB, maker_of_scenes  # noqa: F401  (a fixture)
 
 
 @pytest.fixture(name="scene")

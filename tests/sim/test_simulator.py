@@ -3,7 +3,7 @@
 import re
 
 from lab.namespaces import run
-from sites.simulator import PROGRAM
+from sim.sites.simulator import PROGRAM
 
 
 def functions_of(binary):

@@ -3,10 +3,10 @@
 import pytest
 
 from lab.site import R1, R2, R3, SHARED
-from sites.agents import Traffic
-from sites.rounds import rows_of
-from sites.run import opened, run
-from sites.scenario import Scenario
+from sim.sites.agents import Traffic
+from sim.sites.rounds import rows_of
+from sim.sites.run import opened, run
+from sim.sites.scenario import Scenario
 
 # Faults and seeds, for the default site.
 FINDINGS = {

@@ -3,9 +3,9 @@
 import pytest
 
 from lab.site import R1, R2
-from sites.agents import Traffic
-from sites.run import opened
-from sites.scenario import Scenario
+from sim.sites.agents import Traffic
+from sim.sites.run import opened
+from sim.sites.scenario import Scenario
 
 SILENT = "gets no new work"
 

@@ -10,11 +10,11 @@ import pytest
 from history.faults import KINDS, Kind, of_site
 from lab.laboratory import ROOT
 from lab.site_faults import Faults
-from sites.defects import DEFECTS, plant
-from sites.failover_limits import LIMITS, limit_of
-from sites.faults import kinds_for
-from sites.run import run, shortest
-from sites.scenario import Scenario
+from sim.sites.defects import DEFECTS, plant
+from sim.sites.failover_limits import LIMITS, limit_of
+from sim.sites.faults import kinds_for
+from sim.sites.run import run, shortest
+from sim.sites.scenario import Scenario
 
 PARTS = 6
 

@@ -6,18 +6,17 @@ import os
 import pathlib
 import shutil
 import signal
-import sys
 from collections.abc import Iterator
 
 import pytest
 
+from lab.laboratory import Laboratory
+from lab.namespaces import why_no_namespaces
+from vm.cards import CARDS
+from vm.kernel import NoKernel
+from vm.virtual_router import VirtualRouter
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tools"))
-from cards import CARDS  # noqa: E402
-from kernel import NoKernel  # noqa: E402
-from lab.laboratory import Laboratory  # noqa: E402
-from lab.namespaces import why_no_namespaces  # noqa: E402
-from virtual_router import VirtualRouter  # noqa: E402
 
 
 def pytest_configure() -> None:

@@ -12,8 +12,8 @@ import threading
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from cards import Card
 from lab.namespaces import Namespace
+from vm.cards import Card
 
 LIFETIME_SECONDS = 600.0  # then it is killed, whatever the test does
 MEMORY_MB = 1200

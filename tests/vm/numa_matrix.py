@@ -7,7 +7,7 @@ import itertools
 
 import pytest
 
-from numa_server import NO_NODE, Case, Server, assert_started
+from vm.numa_server import NO_NODE, Case, Server, assert_started
 
 AGENTS = (10_000, 50_000, 1_000_000, 1_000, 100_000, 20_000, 500_000, 200_000)
 

@@ -17,10 +17,10 @@ from typing import Any
 
 import pytest
 
-from initramfs import make_initramfs
-from kernel import IMAGE, MODULES, NoKernel, kernel_folder
 from lab.laboratory import ROOT, program
 from lab.namespaces import run
+from vm.initramfs import make_initramfs
+from vm.kernel import IMAGE, MODULES, NoKernel, kernel_folder
 
 PYTHON = pathlib.Path("/usr/bin/python3")
 GUEST_SOURCES = (ROOT / "tests/vm/numa_guest.py", ROOT / "tools/packaging/service_steps.py",

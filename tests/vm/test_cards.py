@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from cards import CARDS, MANY_QUEUES, Card
 from lab.laboratory import Laboratory, PatientAgent
-from virtual_router import VirtualRouter
+from vm.cards import CARDS, MANY_QUEUES, Card
+from vm.virtual_router import VirtualRouter
 
 AGENTS = 40  # each has a UDP port of its own, so that the card spreads them over all its queues
 STEPS = (1, 3, 7)  # from an agent to the one it writes to; each goes through all agents

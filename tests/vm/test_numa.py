@@ -2,7 +2,7 @@
 """A server with two NUMA nodes. numa_matrix.py has many more servers and starts."""
 from __future__ import annotations
 
-from numa_server import Case, Server, assert_started
+from vm.numa_server import Case, Server, assert_started
 
 
 def test_a_server_with_two_nodes_starts_what_the_check_passes() -> None:

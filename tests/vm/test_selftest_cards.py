@@ -5,12 +5,12 @@ import pathlib
 
 import pytest
 
-from cards import CARDS
-from initramfs import make_initramfs
-from kernel import IMAGE, NoKernel, kernel_folder
 from lab.laboratory import program
 from lab.namespaces import run
-from machine import Machine
+from vm.cards import CARDS
+from vm.initramfs import make_initramfs
+from vm.kernel import IMAGE, NoKernel, kernel_folder
+from vm.machine import Machine
 
 PAIRS = (("virtio2", "e1000e"), ("vmxnet3", "virtio2"))
 USED = [card for card in CARDS if any(card.name in pair for pair in PAIRS)]

@@ -6,13 +6,13 @@ import signal
 from collections.abc import Sequence
 from typing import Any
 
-from cards import Card
-from initramfs import make_initramfs
-from kernel import IMAGE, kernel_folder
 from lab.laboratory import Laboratory, program
 from lab.namespaces import Namespace
 from lab.router import AdminError, Router
-from machine import Machine
+from vm.cards import Card
+from vm.initramfs import make_initramfs
+from vm.kernel import IMAGE, kernel_folder
+from vm.machine import Machine
 
 BOOT_SECONDS = 240.0
 END_SECONDS = 60.0

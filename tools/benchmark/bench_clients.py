@@ -35,12 +35,12 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.common import row_command  # noqa: E402
 from benchmark.clients import local_rows, long_rows, path_rows, small_rows  # noqa: E402
 from benchmark.clients.figures import Figure  # noqa: E402
 from benchmark.clients.network import Network  # noqa: E402
 from benchmark.clients.plan import QUICK, Plan  # noqa: E402
 from benchmark.clients.programs import Libraries, earlier_libraries  # noqa: E402
+from benchmark.common import row_command  # noqa: E402
 from lab.laboratory import ROOT, Laboratory  # noqa: E402
 from lab.router import AdminError  # noqa: E402
 from testing import earlier_release  # noqa: E402

@@ -44,10 +44,10 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from benchmark.forward import rival_builds  # noqa: E402
 from benchmark.forward.findings import Findings  # noqa: E402
 from benchmark.forward.heartbeat_bench import measure_heartbeats  # noqa: E402
-from lab.laboratory import Laboratory  # noqa: E402
-from lab.namespaces import run  # noqa: E402
 from benchmark.forward.ports_bench import KINDS, measure_ports  # noqa: E402
 from benchmark.forward.replay_bench import ReplayOptions, measure_replay  # noqa: E402
+from lab.laboratory import Laboratory  # noqa: E402
+from lab.namespaces import run  # noqa: E402
 from testing import earlier_release  # noqa: E402
 
 

@@ -24,8 +24,8 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.common import row_command  # noqa: E402
 from benchmark.clients.figures import Figure  # noqa: E402
+from benchmark.common import row_command  # noqa: E402
 from benchmark.link import rows  # noqa: E402
 from lab.laboratory import Laboratory  # noqa: E402
 from lab.link_site import LinkSite  # noqa: E402

@@ -27,9 +27,9 @@ import sys
 from collections.abc import Iterator
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.common import row_command  # noqa: E402
 from benchmark.clients.figures import Figure, at_most, details  # noqa: E402
 from benchmark.clients.programs import CLIENTS  # noqa: E402
+from benchmark.common import row_command  # noqa: E402
 from benchmark.shares.callers import KINDS  # noqa: E402
 from benchmark.shares.scene import Calls, Scene  # noqa: E402
 from lab.laboratory import Laboratory  # noqa: E402

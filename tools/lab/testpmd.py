@@ -8,8 +8,8 @@ import select
 import subprocess
 from collections.abc import Iterator
 
-from lab import clock
 from benchmark.forward.findings import WARM_UP_SHARE
+from lab import clock
 from lab.laboratory import Laboratory
 from lab.namespaces import Namespace, wait_until
 from lab.timing import HANG_SECONDS

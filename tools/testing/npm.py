@@ -20,7 +20,7 @@ from collections.abc import Callable
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CACHE = ROOT / ".cache/node"
 SDK = ROOT / "tools/lab/sdk"
-JAVASCRIPT_HOSTS = ROOT / "tests/e2e/javascript_hosts"
+JAVASCRIPT_HOSTS = ROOT / "tests/e2e/javascript/javascript_hosts"
 TYPEDOC = ROOT / "tools/docsite/typedoc"
 MANIFESTS = ("package.json", "package-lock.json")
 CONDA_MAJOR = 22  # the conformance suite of MCP needs it

@@ -8,8 +8,8 @@ from functools import partial
 from typing import NamedTuple
 
 from lab.site import R1, R2, R3
-from sites.laboratory import VirtualLaboratory
-from sites.virtual_site import VirtualSite
+from sim.sites.laboratory import VirtualLaboratory
+from sim.sites.virtual_site import VirtualSite
 
 from .network import LOOKAHEAD
 from .script import TLV_STATE, Script

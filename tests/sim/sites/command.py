@@ -14,9 +14,9 @@ import sys
 from functools import partial
 
 from history.schedule import plan_of
-from testing.builds import OPTIMIZED
+from runner.builds import OPTIMIZED
+from runner.report import ROOT, Report
 from testing.jobs import TEST_JOBS
-from testing.report import ROOT, Report
 
 from .defects import find_all
 from .faults import kinds_for

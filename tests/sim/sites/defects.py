@@ -12,8 +12,8 @@ from functools import partial
 from typing import NamedTuple
 
 from lab import clock
-from testing.builds import OPTIMIZED
-from testing.report import ROOT
+from runner.builds import OPTIMIZED
+from runner.report import ROOT
 
 from .run import SECONDS
 from .search import tries, try_seed

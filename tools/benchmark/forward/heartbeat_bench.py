@@ -16,10 +16,10 @@ import sys
 import uuid
 
 from benchmark.forward.findings import Findings, Ratio, median_ratio
+from benchmark.forward.replay_bench import MeasuredRouter, ReplayOptions, worker_settings
 from lab.keyed import HELLO, Prover
 from lab.laboratory import Laboratory, client
 from lab.namespaces import link, wait_until
-from benchmark.forward.replay_bench import MeasuredRouter, ReplayOptions, worker_settings
 from lab.router import af_packet
 
 BATCH = 128  # requests on their way; they fit the rings of the router

@@ -14,11 +14,11 @@ import socket
 import sys
 
 from benchmark.forward.findings import Findings, Ratio, Row, Slice, median_ratio
+from benchmark.forward.replay_bench import (
+    SINK, SPARE_MBUFS, MeasuredRouter, ReplayOptions, capture_device, stored_settings)
 from lab.laboratory import Laboratory
 from lab.namespaces import NeedsRoot, link
 from lab.replay import BOX_MAC
-from benchmark.forward.replay_bench import (SINK, SPARE_MBUFS, MeasuredRouter, ReplayOptions, capture_device,
-                              stored_settings)
 from lab.testpmd import Testpmd
 
 KINDS = {"memif": "memif", "af_xdp": "AF_XDP"}

@@ -21,8 +21,8 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-from lab import clock
 from benchmark.forward.findings import WARM_UP_SHARE, Findings, Ratio, Row, Slice, median_ratio
+from lab import clock
 from lab.laboratory import Laboratory, program
 from lab.namespaces import Namespace, wait_until
 from lab.replay import BOX_MAC

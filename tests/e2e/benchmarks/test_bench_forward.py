@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""`tools/bench forward --traffic requests` runs the program itself, here with tiny numbers."""
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+SCRIPT = pathlib.Path(__file__).resolve().parents[3] / "tools/benchmark/bench_forward.py"
+TINY = ("--agents", "2000", "--capabilities", "10", "--replay-frames", "2048", "--repeat", "1",
+        "--seconds", "0.05", "--counted-frames", "0")
+
+
+def forward(build, *words):
+    return subprocess.run([sys.executable, SCRIPT, "--build", build, *TINY, *words],
+                          capture_output=True, text=True, timeout=240, check=False)
+
+
+def test_the_program_forwards_the_capture_beside_another_build_and_testpmd(build):
+    """The benchmark itself fails if a router drops a frame or refuses a heartbeat."""
+    done = forward(build, "--traffic", "requests", "--json", "--earlier", build,
+                   "--heartbeat-agents", "1024", "--ports", "pcap", "--l3fwd", "off")
+    assert done.returncode == 0, done.stderr
+    report = json.loads(done.stdout)
+    assert {"router", "replay_posthaste", "replay_earlier"} <= set(report["rows"])
+    assert 0 <= report["rows"]["replay_posthaste"]["fast_path"] <= 1
+    assert report["ratios"]["rate_to_earlier"]["value"] > 0
+    assert report["ratios"]["heartbeat_time_to_earlier"]["goal_is"] == "at most"
+    assert ("replay_rate_to_io" in report["ratios"]) == bool(shutil.which("dpdk-testpmd"))
+    assert any("runs with shed = no" in note for note in report["notes"])
+
+
+@pytest.mark.parametrize("port", ["memif", pytest.param("af_xdp", marks=pytest.mark.real_root)])
+def test_variants_and_real_ports_are_compared_with_a_reference(build, port):
+    done = forward(build, "--traffic", "requests", "--json", "--reference", build, "--l3fwd", "off",
+                   "--variants", "some_heartbeats", "--ports", port)
+    assert done.returncode == 0, done.stderr
+    report = json.loads(done.stdout)
+    for note in report["notes"]:
+        if "is left out" in note:
+            pytest.skip(note)
+    ratios = report["ratios"]
+    for row in ("router", "some_heartbeats", port):
+        assert ratios[f"{row}_to_reference"]["value"] > 0
+        assert ratios[f"{row}_to_reference"]["goal_is"] == "at least"
+
+
+@pytest.mark.skipif(not os.path.exists("/usr/share/dpdk/examples/l3fwd/main.c"),
+                    reason="needs the sources of l3fwd (Debian: dpdk-doc)")
+def test_l3fwd_is_compiled_and_routes_every_flow(build):
+    """The benchmark itself fails if l3fwd has no route for a frame."""
+    done = forward(build, "--traffic", "requests", "--json", "--no-replay", "--testpmd", "off")
+    assert done.returncode == 0, done.stderr
+    report = json.loads(done.stdout)
+    assert {"l3fwd_exact", "l3fwd_fib"} <= set(report["rows"]), report["notes"]
+    assert report["ratios"]["rate_to_l3fwd_exact"]["goal"] == 1.5
+
+
+def test_the_replay_can_be_left_out(build):
+    done = forward(build, "--traffic", "requests", "--no-replay", "--testpmd", "off",
+                   "--l3fwd", "off")
+    assert done.returncode == 0, done.stderr
+    assert "whole router" in done.stdout and "capture" not in done.stdout
+
+
+def test_an_earlier_release_needs_the_replay(build):
+    done = forward(build, "--earlier")
+    assert done.returncode == 2
+    assert "--earlier needs --traffic requests" in done.stderr

@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The names that the C library exports, and programs that were linked with its earlier releases."""
+import collections
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from runner.builds import WARNINGS_ARE_ERRORS
+from runner.turns import TURNS
+from testing.jobs import COMPILE_JOBS
+from testkit import releases
+from testkit.c_programs import (
+    CLIENT, SOURCES, MockRouter, build_hosts, compile_c, install, linked_with, output_of,
+    run_scenario, suite)
+
+Earlier = collections.namedtuple("Earlier", "release headers library")
+HEADERS = ("posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h")
+
+
+@pytest.fixture(name="library", scope="module")
+def folder_of_the_library(build):
+    return build.resolve() / "tools/client/c"
+
+
+@pytest.fixture(name="earlier", scope="module",
+                params=[pytest.param(name, marks=pytest.mark.slow) for name in releases.RELEASES])
+def earlier_library(request):
+    checkout = releases.clients_of(request.param, request)
+    return Earlier(request.param, checkout / "tools/client/c",
+                   checkout / "build-release/tools/client/c")
+
+
+def names(*arguments):
+    listed = output_of("nm", "--defined-only", "--extern-only", *arguments)
+    return set(re.findall(r"^\w+ \w (\w+)$", listed, flags=re.M))
+
+
+def without_binding(exported):
+    """The functions for the Python package are no part of the API."""
+    return {name for name in exported if not name.startswith("ph_binding_")}
+
+
+def earlier_program(source, earlier, library, folder):
+    """Compiled and linked with the earlier release. It runs with the present library."""
+    return compile_c(folder / source.stem, source, f"-L{earlier.library}", f"-Wl,-rpath,{library}",
+                     "-lposthaste", headers=earlier.headers)
+
+
+def declared_functions():
+    return set(re.findall(r"^(?!typedef)\w[\w *]* (ph_\w+)\(",
+                          (CLIENT / "c/posthaste.h").read_text(), flags=re.M))
+
+
+def declarations_of(earlier):
+    """The #include lines for all public headers of a release, and their text without comments."""
+    headers = sorted(earlier.headers.glob("posthaste*.h"))
+    return ([f"#include <{header.name}>" for header in headers],
+            re.sub(r"/\*.*?\*/", "", "".join(each.read_text() for each in headers), flags=re.S))
+
+
+def layout_program(earlier):
+    """The source of a program that prints each size, offset and constant of a release."""
+    includes, text = declarations_of(earlier)
+    values = sorted(set(re.findall(r"\bPH_\w+", text)) - {"PH_NO_INTERRUPTS"})
+    for name, body in re.findall(r"typedef struct (\w+) \{(.*?)\}", text, flags=re.S):
+        values.append(f"sizeof({name})")
+        for line in body.split(";")[:-1]:
+            member = (re.search(r"\(\*(\w+)\)", line) or re.search(r"(\w+)(\[\w+\])?$", line))[1]
+            values += [f"offsetof({name}, {member})", f"sizeof((({name}*)0)->{member})"]
+    return "\n".join([*includes, "#include <stdio.h>", "int main(void) {",
+                      *(f'printf("{value} %zu\\n", (size_t){value});' for value in values), "}"])
+
+
+def test_the_shared_library_exports_what_the_header_declares(library, tmp_path):
+    assert without_binding(names("--dynamic", library / "libposthaste.so")) == declared_functions()
+    output_of(compile_c(tmp_path / "program", SOURCES / "own_names.c", *linked_with(library)))
+
+
+@pytest.mark.parametrize("language", ["c11", "c++11"])
+@pytest.mark.parametrize("header", HEADERS)
+def test_each_released_header_gives_the_whole_api(library, tmp_path, header, language):
+    source = tmp_path / ("program.c" if language == "c11" else "program.cpp")
+    uses = ", ".join(f"(function){name}" for name in sorted(declared_functions()))
+    source.write_text(f"#include <{header}>\ntypedef void (*function)(void);\n"
+                      f"function all[] = {{{uses}}};\nint main(void) {{ return 0; }}\n")
+    compile_c(tmp_path / "program", f"-std={language}", "-Wall", "-Wextra", "-Wpedantic",
+              *["-Werror"] * WARNINGS_ARE_ERRORS, source, *linked_with(library))
+
+
+def check_static_library(archive):
+    own = {name for name in names(archive) if not name.startswith("__")}
+    assert without_binding(own) == declared_functions()
+
+
+def test_the_static_library_has_ph_names_only(library, tmp_path):
+    check_static_library(library / "libposthaste.a")
+    output_of(compile_c(tmp_path / "program", SOURCES / "own_names.c", library / "libposthaste.a"))
+
+
+@pytest.mark.slow
+def test_a_project_links_the_static_subproject_without_other_packages(tmp_path):
+    shutil.copytree(CLIENT / "c", tmp_path / "subprojects/posthaste/tools/client/c")
+    for file in CLIENT.parents[1].glob("meson*"):
+        shutil.copy(file, tmp_path / "subprojects/posthaste")
+    shutil.copy(SOURCES / "own_names.c", tmp_path)
+    (tmp_path / "meson.build").write_text(
+        "project('user', 'c')\n"
+        "executable('program', 'own_names.c', dependencies: dependency('posthaste'))\n")
+    build = tmp_path / "build"
+    subprocess.run(["meson", "setup", build, tmp_path, "-Ddefault_library=static", "-Db_lto=true",
+                    "--force-fallback-for=posthaste"], check=True,
+                   env={**os.environ, "PKG_CONFIG_LIBDIR": str(tmp_path)})
+    with TURNS.compiling():
+        subprocess.run(["ninja", f"-j{COMPILE_JOBS}", "-C", build], check=True)
+    check_static_library(build / "subprojects/posthaste/tools/client/c/libposthaste.a")
+    assert "posthaste" not in output_of("readelf", "-d", build / "program")
+    output_of(build / "program")
+    hosts = build_hosts(install(build, tmp_path / "installed"), tmp_path / "hosts")
+    assert "ph_receive" in names(hosts / "epoll")
+
+
+def test_the_shared_library_needs_only_the_c_library(library):
+    section = output_of("readelf", "-d", library / "libposthaste.so")
+    needed = re.findall(r"NEEDED.*\[lib(\w+)", section)
+    assert "c" in needed and set(needed) <= {"c", "dl", "pthread"}
+
+
+def test_names_types_and_layouts_of_the_earlier_release_are_kept(library, earlier, tmp_path):
+    public = {name for name in names("--dynamic", earlier.library / "libposthaste.so")
+              if name.startswith("ph_")}
+    assert public <= names("--dynamic", library / "libposthaste.so")
+    assert "[libposthaste.so.1]" in output_of("readelf", "-d", library / "libposthaste.so")
+    (tmp_path / "all.c").write_text(layout_program(earlier))
+    for source in (SOURCES / "layout.c", tmp_path / "all.c"):
+        old, new = (output_of(compile_c(tmp_path / "layout", source, headers=headers))
+                    for headers in (earlier.headers, CLIENT / "c"))
+        assert old == new
+    # The compiler refuses a second declaration of a function with other types.
+    prototypes = re.findall(r"^\w[\w *]* ph_\w+\([^;]*;", declarations_of(earlier)[1], flags=re.M)
+    assert len([each for each in prototypes if not each.startswith("typedef")]) == len(public)
+    subprocess.run(["cc", "-fsyntax-only", "-xc", f"-I{CLIENT}/c", "-"], check=True, text=True,
+                   input="\n".join(["#include <posthaste.h>", *prototypes]))
+
+
+def test_a_program_of_the_earlier_release_keeps_to_the_protocol(library, earlier, tmp_path):
+    adapter = earlier_program(earlier.headers.parent / "conformance/adapter.c", earlier, library,
+                              tmp_path)
+    for word in ("request_is_answered", "small_messages", "unknown_name", "end_deregisters",
+                 "identity_is_proved"):
+        assert set(suite.run([str(adapter)], only=word).values()) == {""}, word
+
+
+def test_signals_act_on_a_program_of_the_earlier_release_as_they_did(library, earlier, tmp_path):
+    program = earlier_program(SOURCES / "process.c", earlier, library, tmp_path)
+    with MockRouter() as router:
+        run_scenario(program, "calls_go_on_without_restart" if earlier.release == releases.FIRST
+                     else "signals_end_calls", router)

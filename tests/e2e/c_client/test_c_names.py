@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Routers that a C agent knows by a host name. The test plays the routers and the name server."""
+import socket
+
+import pytest
+
+from lab.namespaces import wait_until
+from testkit.c_programs import MockRouter, Scenario, program_of, suite
+
+
+@pytest.fixture(name="program", scope="module")
+def compiled_program(build):
+    return program_of("names", build)
+
+
+@pytest.fixture(name="bench")
+def routers_on_three_addresses(lab):
+    """127.0.0.1, 127.0.0.2 and ::1, on the host `bench.host`."""
+    host = lab.namespace("a")
+    with host.entered():
+        bench = suite.Bench(["true"])
+        bench.host, bench.port = host, bench.sockets[0].getsockname()[1]
+        bench.sockets.append(socket.socket(socket.AF_INET6, socket.SOCK_DGRAM))
+        bench.sockets[2].bind(("::1", bench.port))
+    yield bench
+    bench.close()
+
+
+def start(program, bench, routers, name="stays_until_told"):
+    return Scenario(*bench.host.command(program, name, routers, bench.port))
+
+
+def register_at(bench, index):
+    return bench.expect(f"a register at router {index}", lambda frame:
+                        frame.type == suite.REGISTER and bench.router is bench.sockets[index], 10)
+
+
+def end(bench, scenario):
+    bench.tell(b"end")
+    bench.acknowledge(bench.expect("the end", lambda frame: frame.type == suite.DEREGISTER))
+    assert scenario.process.wait() == 0
+
+
+def test_a_router_is_found_by_its_name(program):
+    with MockRouter() as router, \
+            Scenario(program, "stays_until_told", "box.test", router.port) as scenario:
+        scenario.expect("box.test")
+        scenario.go_on("127.0.0.1")
+        assert wait_until(lambda: router.frames, what="a register")[0].type == suite.REGISTER
+
+
+@pytest.mark.timed
+def test_all_addresses_of_a_name_are_tried(program, bench):
+    with start(program, bench, "box.test") as scenario:
+        scenario.expect("box.test")
+        scenario.go_on("127.0.0.1 ::1")
+        bench.acknowledge(register_at(bench, 2))
+        end(bench, scenario)
+
+
+@pytest.mark.timed
+def test_the_name_of_a_lost_router_is_looked_up_again(program, bench):
+    with start(program, bench, "box.test") as scenario:
+        scenario.expect("box.test")
+        scenario.go_on("127.0.0.1")
+        bench.register()
+        scenario.expect("box.test")  # the heartbeats have had no answer
+        scenario.go_on("127.0.0.2")
+        bench.quiet = True
+        bench.acknowledge(register_at(bench, 1))
+        bench.tell(b"end")
+        bench.expect("the end, at the new address", lambda frame:
+                     frame.type == suite.DEREGISTER and bench.router is bench.sockets[1])
+
+
+@pytest.mark.timed
+def test_a_name_keeps_its_address_while_the_name_server_fails(program, bench):
+    with start(program, bench, "box.test") as scenario:
+        scenario.expect("box.test")
+        scenario.go_on("127.0.0.1")
+        bench.register()
+        scenario.expect("box.test")  # the heartbeats have had no answer
+        scenario.go_on()
+        scenario.expect("box.test")  # so the failure has been taken
+        while bench.receive(0) is not None:
+            pass  # they were sent before
+        bench.acknowledge(register_at(bench, 0))
+        bench.tell(b"end")
+        bench.expect("the end", lambda frame: frame.type == suite.DEREGISTER)
+
+
+@pytest.mark.timed
+def test_a_lookup_without_an_answer_stops_neither_start_nor_heartbeats_nor_end(program, bench):
+    with start(program, bench, "slow.test,127.0.0.2") as scenario:
+        scenario.expect("slow.test")
+        register = register_at(bench, 1)
+        bench.acknowledge(register)
+        bench.acknowledge(bench.heartbeat(register))
+        end(bench, scenario)
+
+
+def test_a_name_without_an_address_is_an_error(program, bench):
+    with start(program, bench, "none.test", "no_address") as scenario:
+        scenario.expect("none.test")
+        scenario.go_on()
+        scenario.finish()

@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The kernel module that the service gives a card. The cards are folders, and `ip` and `modprobe`
+are scripts."""
+import json
+
+import pytest
+
+import service_steps
+
+X520, X710, ENA = ("0x8086", "0x10fb"), ("0x8086", "0x1572"), ("0x1d0f", "0xec20")
+INTEL_VF, CONNECTX_5 = ("0x8086", "0x1889"), ("0x15b3", "0x1017")
+
+
+class Host:
+    """A machine with one card."""
+
+    def __init__(self, folder, monkeypatch):
+        self.folder = folder
+        self.card = folder / "0000:03:00.0"
+        self.bound = []
+        monkeypatch.setattr(service_steps, "bind", lambda _, module: self.bound.append(module))
+        monkeypatch.setattr(service_steps, "device_files", lambda _: [])
+        monkeypatch.setattr(service_steps, "NO_IOMMU_MODE", folder / "no_iommu_mode")
+        monkeypatch.setenv("PATH", str(folder))
+        monkeypatch.setenv("POSTHASTE_WITHOUT_IOMMU", "yes")
+        self.script("modprobe", "exit 0")
+
+    def script(self, name, text):
+        (self.folder / name).write_text(f"#!/bin/sh\n{text}\n")
+        (self.folder / name).chmod(0o755)
+
+    def prepare(self, ids, driver="", iommu=False, address=None):
+        """Returns the modules that the card was bound to."""
+        (self.card / "net/eth1").mkdir(parents=True)
+        for name, text in zip(("class", "vendor", "device"), ("0x020000", *ids)):
+            (self.card / name).write_text(text + "\n")
+        if iommu:
+            (self.card / "iommu").mkdir()
+        if driver:
+            (self.folder / driver).mkdir()
+            (self.card / "driver").symlink_to(self.folder / driver)
+        addresses = [{"scope": "global", **address}] if address else []
+        self.script("ip", f"echo '{json.dumps([{'addr_info': addresses}])}'")
+        service_steps.prepare_card(self.card)
+        return self.bound
+
+
+@pytest.fixture(name="host")
+def made_up_host(tmp_path, monkeypatch):
+    return Host(tmp_path, monkeypatch)
+
+
+@pytest.mark.parametrize("ids, driver, iommu, bound", [
+    (X520, "ixgbe", False, ["uio_pci_generic"]), (X520, "uio_pci_generic", True, []),
+    (X710, "i40e", False, ["igb_uio"]), (X710, "i40e", True, ["vfio-pci"]),
+    (X710, "uio_pci_generic", True, ["vfio-pci"]), (INTEL_VF, "iavf", False, ["igb_uio"]),
+    (ENA, "uio_pci_generic", False, ["igb_uio"]), (ENA, "igb_uio", False, []),
+    (CONNECTX_5, "", True, ["mlx5_core"]), (CONNECTX_5, "vfio-pci", True, ["mlx5_core"]),
+    (CONNECTX_5, "mlx5_core", False, [])])
+def test_a_card_gets_a_module_that_its_driver_can_use(host, ids, driver, iommu, bound):
+    assert host.prepare(ids, driver, iommu) == bound
+
+
+def test_without_igb_uio_the_card_stays_with_the_kernel_and_the_package_is_named(host):
+    host.script("modprobe", "exit 1")
+    with pytest.raises(service_steps.Refused, match="dpdk-kmods-dkms"):
+        host.prepare(ENA, "ena")
+    assert not host.bound
+
+
+def test_vfio_serves_without_an_iommu_if_that_mode_is_on(host):
+    service_steps.NO_IOMMU_MODE.write_text("Y\n")
+    assert host.prepare(ENA, "ena") == ["vfio-pci"]
+
+
+def test_a_mellanox_card_with_an_address_of_the_kernel_is_refused(host):
+    with pytest.raises(service_steps.Refused, match="as eth1, for the address 192.0.2.1"):
+        host.prepare(CONNECTX_5, "mlx5_core", address={"local": "192.0.2.1"})
+
+
+def test_a_router_advertisement_does_not_keep_a_mellanox_card_from_the_next_start(host):
+    advertised = {"local": "2001:db8::1", "dynamic": True, "mngtmpaddr": True}
+    assert host.prepare(CONNECTX_5, "mlx5_core", address=advertised) == []
+
+
+def test_the_members_of_a_bond_are_cards_of_the_file(tmp_path):
+    file = tmp_path / "router.ini"
+    file.write_text("[port a]\nbond = lacp\nmembers = 03:00.0,x=1 , 0000:83:00.1 ; two\n"
+                    "[port b]\nparent = a\nvlan = 7\n")
+    assert service_steps.cards_of(service_steps.read_settings(file)) == [
+        "0000:03:00.0", "0000:83:00.1"]

@@ -1,0 +1,169 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The package for JavaScript, in Node.js and in Chromium. javascript/ has its programs."""
+import contextlib
+import gzip
+import json
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from client.javascript import build as builder
+from e2e.javascript.javascript_lab import FILE_SERVER, SITE, TESTS, Host, get_or_skip
+from lab.gate import Gate
+from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS, assert_in_time
+from posthaste.version import VERSION
+from testing import npm
+from testkit.c_programs import CLIENT, PatientBench, suite
+
+
+@pytest.fixture(name="node", scope="module")
+def node_program():
+    return get_or_skip(npm.node, 20)
+
+
+@pytest.fixture(name="package", scope="module")
+def built_package():
+    return get_or_skip(builder.package)
+
+
+@pytest.fixture(name="host")
+def host_with_node(lab, node, package):
+    return Host(lab, node, package)
+
+
+@pytest.mark.parametrize("way", ["udp", "gate"])
+def test_the_calls_of_an_agent(host, way):
+    host.start_router()
+    host.start_gate()
+    host.passes("calls.mjs", way)
+
+
+def start_router_with_tenant(host):
+    secret = host.lab.folder / "secret"
+    secret.touch(0o600)
+    secret.write_text("s" * 40)
+    host.start_router(("tenant blue", {"secret_file": secret}), identity="token",
+                      source_check="tag")
+    return secret.read_text()
+
+
+def test_keys_and_secrets_are_those_of_the_c_library(host):
+    start_router_with_tenant(host)
+    host.passes("identity.mjs", "ipv6")
+    shown = subprocess.check_output([sys.executable, "-m", "posthaste", "--key-file",
+                                     host.lab.folder / "agent.pem", "id"], cwd=CLIENT, text=True)
+    assert (host.lab.folder / "id").read_text() in shown
+
+
+def test_certificates_are_verified_and_proxies_are_obeyed(host):
+    host.start_router()
+    host.authority.issue("client")
+    host.start_gate("--client-ca", host.authority.file)
+    host.passes("tls.mjs")
+
+
+@pytest.mark.timed
+@pytest.mark.parametrize("way", ["udp", "gate"])
+def test_requests_outlive_a_killed_gate_and_router(host, way):
+    def longest_wait():
+        print("longest", file=agents.stdin, flush=True)
+        return float(agents.stdout.readline().split()[1]) / 1000
+    host.start_router()
+    gate = host.start_gate()
+    with host.running(host.node, TESTS / "steady.mjs", way=way) as agents:
+        longest_wait()
+        gate.kill()
+        host.start_gate()
+        without_gate = longest_wait()
+        host.router.kill()
+        host.router.start()
+        without_router = longest_wait()
+        agents.communicate(timeout=HANG_SECONDS)
+    assert agents.returncode == 0
+    print(f"longest waits: {without_gate:.2f} s, {without_router:.2f} s")
+    assert_in_time(max(without_gate, without_router), 5, "the longest wait")
+
+
+@pytest.fixture(name="adapter")
+def command_of_the_adapter(node, package):
+    return [str(node), str(CLIENT / "conformance/adapter.mjs"), str(package)]
+
+
+def test_garbage_is_ignored(adapter):
+    with contextlib.closing(PatientBench(adapter)) as bench:
+        suite.garbage_is_ignored(bench)
+
+
+@pytest.mark.timed
+def test_the_package_keeps_to_the_protocol(adapter):
+    results = suite.run(adapter)
+    assert results
+    assert not {name: reason for name, reason in results.items() if reason}
+
+
+def test_a_browser_loads_at_most_150_kb(package):
+    assert len(gzip.compress((package / "dist/browser.js").read_bytes())) <= 150_000
+
+
+def test_the_manifests_have_the_version_of_the_project_and_no_registry():
+    assert json.loads((builder.HERE / "package.json").read_text())["version"] == VERSION
+    for project in builder.HERE, npm.JAVASCRIPT_HOSTS:
+        assert '"resolved"' not in (project / "package-lock.json").read_text()
+
+
+# The page serves a name, and asks Python. It returns what it has got.
+IN_THE_PAGE = """
+const [secret, done] = arguments;
+import("/dist/browser.js").then(async ({ Agent }) => {
+  const udp = await Agent.open("localhost").catch(String);
+  const foreign = Agent.open("ws://127.0.0.1:4749", { timeout: 2000 }).catch(String);
+  const agent = await Agent.open("wss://localhost:4748", { secret });
+  await agent.serve("page/upper", (message) => message.text().toUpperCase());
+  const long = await agent.request("python/echo", "x".repeat(2 ** 20), { waitForProvider: true });
+  const error = await agent.request("no/body").catch(String);
+  return [udp, await foreign, long.text() === "x".repeat(2 ** 20), error];
+}).catch(String).then(done);
+"""
+
+
+def example_page(host):
+    shutil.copytree(host.package / "dist", host.lab.folder / "site/dist")
+    shutil.copytree(builder.HERE / "examples", host.lab.folder / "site/examples")
+    return host.page("examples/stream.html", *FILE_SERVER, "site")
+
+
+@pytest.mark.slow
+def test_the_example_page_streams_an_answer(host):
+    host.start_router()
+    Gate(host.lab, "--origin", SITE, port=4748, space=host.space)
+    shutil.copy(builder.HERE / "examples/words.mjs", host.package)  # it imports the package there
+    with host.running(host.node, host.package / "words.mjs") as words, example_page(host) as page:
+        assert words.stdout.readline() == "serving text/words\n"
+        page.find_element("css selector", "button").click()
+        status = page.find_element("css selector", "p")
+        wait_until(lambda: status.text not in ("", "asking"), what="the page's answer")
+        assert status.text == "complete"
+        assert [item.text for item in page.find_elements("css selector", "li")] == \
+            "one word after the other".split()
+
+
+@pytest.mark.slow
+def test_a_page_and_python_call_each_other_with_tokens_and_tags_also_after_a_restart(host):
+    secret = start_router_with_tenant(host)
+    gate = host.start_gate("--origin", SITE)
+    Gate(host.lab, port=4749, space=host.space)  # it refuses the page's origin
+    python = ("env", f"PYTHONPATH={CLIENT}", f"POSTHASTE_LIBRARY={os.environ['POSTHASTE_LIBRARY']}",
+              sys.executable, "-m", "posthaste", "--router", "127.0.0.1", "--secret-file", "secret")
+    with host.running(*python, "serve", "python/echo", "--", "cat"), example_page(host) as page:
+        udp, foreign, is_equal, error = page.execute_async_script(IN_THE_PAGE, secret)
+        assert "browsers have no UDP" in udp and is_equal is True and error.startswith("NoProvider")
+        assert foreign.startswith("NoAnswer: not registered in time: ws://127.0.0.1:4749: ")
+        gate.kill()
+        gate = host.start_gate("--origin", SITE)
+        wait_until(lambda: any(each["agents"] for each in gate.connections()), what="the page")
+        with host.running(*python, "request", "page/upper") as caller:
+            assert caller.communicate("hello", timeout=HANG_SECONDS)[0] == "HELLO"

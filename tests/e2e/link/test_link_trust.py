@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Whom posthaste-link lets call, and whom it lets answer."""
+import signal
+
+import pytest
+
+from lab.link_site import Program, listening_router
+from testkit.c_programs import program_of
+from testkit.link_ends import NAME, Host, Key, await_reset, both_ways
+
+
+def rewrite(link, file, text, line):
+    times = len(link.lines(line)) + 1
+    file.write_bytes(text.encode())
+    link.signal(signal.SIGHUP)
+    link.await_line(line, times)
+
+
+def test_a_key_reaches_the_server_only_while_it_is_listed(lab, laptop):
+    friend, guest = Key(lab, "friend"), Key(lab, "guest")
+    server = laptop.provider("--allow", friend.list)
+    caller = laptop.caller(*guest.option)
+    assert caller.is_refused(f"it does not allow {guest.id}; add")
+    assert server.link.await_line(f"^refused {guest.id}") and not server.is_called()
+
+    rewrite(server.link, friend.list,
+            f"\ufeff# callers\r\n\r\n {friend.id}\r\n{guest.id.upper()}  # a guest", ": 2 ids")
+    of_guest, of_friend = caller.ends(server), laptop.caller(*friend.option).ends(server)
+
+    friend.list.unlink()
+    server.link.signal(signal.SIGHUP)
+    server.link.await_line("No such file.*previous list stays")
+    both_ways(*of_guest)
+
+    rewrite(server.link, friend.list, f"guest\n{friend.id}\n", "line 1: this is no id")
+    assert laptop.link("--check", "expose", NAME, "--allow", friend.list, 1).wait() == 1
+    await_reset(*of_guest)
+    both_ways(*of_friend)
+
+    rewrite(server.link, friend.list, "", "lists nobody")
+    await_reset(*of_friend)
+
+
+@pytest.mark.timed
+def test_only_a_trusted_provider_gets_a_stream(lab, laptop):
+    key = Key(lab, "trusted")
+    stranger = laptop.provider(name=f"{NAME}@1000*1000")
+    caller = laptop.caller("--trust", key.list, "--timeout", 2)
+    assert caller.is_refused(f"{stranger.link.id} offers it, but is not in")
+    ends = caller.ends(laptop.provider(*key.option))
+    assert not stranger.is_called()
+
+    rewrite(caller.link, key.list, stranger.link.id, ": 1 id")
+    await_reset(*ends)
+    both_ways(*caller.ends(stranger))
+    warning = f"^warning: anyone who may offer {NAME} can answer"
+    assert laptop.caller().link.lines(warning) and not caller.link.lines(warning)
+
+
+def test_several_callers_share_a_key_file(lab, laptop):
+    key = Key(lab, "shared")
+    server = laptop.provider("--allow", key.list)
+    for ends in [laptop.caller(*key.option).ends(server) for _ in range(3)]:
+        both_ways(*ends)
+
+
+def test_a_new_key_file_is_named(laptop, tmp_path):
+    for times in (1, 0):
+        link = laptop.link("id", "--key-file", "key.pem", cwd=tmp_path)
+        assert link.wait() == 0
+        assert len(link.lines(f"^made a new private key in {tmp_path}/key.pem")) == times
+
+
+def test_the_owner_sees_who_calls(lab, laptop):
+    key = Key(lab, "friend")
+    key.list.write_text(f"{key.id} build\x1b[2J host\n")
+    server, caller = laptop.provider("--allow", key.list), laptop.caller(*key.option)
+    for _ in range(2):
+        caller.ends(server)
+    who = rf"^caller {key.id} \(build[^\x1b]+ host\)"
+    figures = r"2 streams in \d+ s, 10 bytes from it, 200 bytes to it"
+    assert server.link.lines(f"{who} has come")
+    assert laptop.router.agents()[key.id]["name"] == f"connect {NAME}"
+    server.link.signal(signal.SIGUSR1)
+    server.link.await_line(f"{who} is here with 2 open streams: {figures}")
+    caller.link.signal(signal.SIGUSR1)
+    caller.link.await_line(f"^provider {server.link.id} has 2 open streams")
+    caller.link.signal(signal.SIGINT)
+    caller.link.stop()
+    server.link.await_line(f"{who} has gone: {figures}")
+
+
+@pytest.fixture(name="between", scope="module")
+def compiled_program(build):
+    return program_of("between", build)
+
+
+@pytest.mark.parametrize("wrong", [None, "provider", "caller"])
+def test_each_end_checks_that_the_tls_key_yields_the_id_of_the_frames(lab, laptop, between, wrong):
+    """An agent in between passes the packets on, under the id of their sender or under its own."""
+    keys = {name: Key(lab, name) for name in ("provider", "caller")}
+    shown = {**keys, wrong: Key(lab, "between")}
+    second = "127.0.0.1:4748"
+    far = Host(lab, laptop.space, "--router", second,
+               router=listening_router(lab, laptop.space, second))
+    server = far.provider(*keys["provider"].option, "--allow", shown["caller"].list)
+    Program(lab, laptop.space, between, NAME, "127.0.0.1",
+            shown["provider"].file, second, shown["caller"].file,
+            keys["provider"].file).await_text("registered", 2)
+    caller = laptop.caller(*keys["caller"].option, "--trust", shown["provider"].list)
+    if wrong is None:
+        both_ways(*caller.ends(server))
+    else:
+        whose = "its" if wrong == "provider" else "our"
+        assert caller.is_refused(f"{whose} TLS key does not yield {whose} id")
+        assert not server.is_called()

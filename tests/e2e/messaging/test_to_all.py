@@ -1,0 +1,308 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Messages to all providers, between programs with Linux's default buffers and real routers."""
+import itertools
+import json
+import os
+import pathlib
+import queue
+import subprocess
+import sys
+import threading
+
+import pytest
+
+from lab.cluster import Cluster
+from lab.laboratory import Laboratory
+from lab.namespaces import wait_until
+from lab.socket_routers import put_on_sockets, socket_port
+from runner.turns import TURNS
+from testkit import releases
+from testkit.c_programs import SOURCES, compile_c, program_of
+from testkit.client_peers import PAIRS, PATIENCE, Peer
+from testkit.hosts import CLIENT, TwoHosts
+
+PEER = pathlib.Path(__file__).parents[2] / "testkit/to_all_peer.py"
+KINDS = ["c", "blocking", "asyncio"]
+SMALL_BUFFERS = {"POSTHASTE_SOCKET_BUFFER": "212992"}
+NUMBERS = itertools.count()
+GUARDED = "guarded/news"  # policies below it drop message 1234, and see 8 bytes of each
+POLICIES = [(f"policy {kind}", {"expression": "^00001234", "depth": 8, "action": "drop",
+                                "capability": f"{GUARDED}/{kind}"}) for kind in KINDS[:2]]
+
+
+class Program(Peer):
+    def __init__(self, process):
+        self.process, self.said = process, queue.Queue()
+        threading.Thread(target=self._read, daemon=True).start()
+
+
+class Place:
+    """Where programs run, and their router."""
+
+    def __init__(self, lab, space, router, address, programs):
+        self.lab, self.space, self.router, self.address = lab, space, router, address
+        self.programs = programs
+        self.name = f"news{next(NUMBERS)}"
+        self.started = []
+
+    def start(self, *command, client=CLIENT):
+        process = subprocess.Popen(
+            self.space.command(*map(str, command)), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            text=True, env={**os.environ, **SMALL_BUFFERS, "PYTHONPATH": str(client)},
+            start_new_session=True)
+        self.lab.processes.append(process)
+        self.started.append(process)
+        return Program(process)
+
+    def sender(self, kind, **options):
+        return self.start(*self.programs[kind], "send", self.address, 0, self.name, **options)
+
+    def listener(self, kind, **options):
+        return self.start(*self.programs[kind], "listen", self.address, 0, self.name, **options)
+
+    def await_providers(self, count):
+        def shown():
+            return self.router.command("show", "capabilities")
+
+        def offered():
+            return shown()["waiting"] == 0 and any(
+                each["capability"] == self.name and each["available"] == count
+                for each in shown()["capabilities"])
+        wait_until(offered, what=lambda: f"{count} providers, but {shown()}")
+
+    def counted(self, key):
+        return self.router.command("show", "capabilities")["frames"][key]
+
+    def stop(self):
+        for process in self.started:
+            process.kill()
+            process.wait()
+            process.stdin.close()
+
+
+def send(sender, *bursts):
+    """Returns what a listener then says."""
+    for count, size in (*bursts, (1, 0)):
+        sender.write(f"{count} {size}\n")
+        sender.expect("sent")
+    return [str(sum(count for count, _ in bursts)),
+            str(sum(count * size for count, size in bursts)), "0"]
+
+
+def await_policies(router):
+    wait_until(lambda: router.command("show", "policies")["state"] != "compiling")
+
+
+@pytest.fixture(name="programs", scope="module")
+def commands_by_kind(build, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("programs")
+    python = ["env", "-u", "PYTHONDONTWRITEBYTECODE", sys.executable, "-X",
+              f"pycache_prefix={folder}"]
+    return {"c": [program_of("to_all", build)], "python": python,
+            **{kind: [*python, PEER, kind] for kind in ("blocking", "asyncio")}}
+
+
+@pytest.fixture(name="loopback", scope="module")
+def router_on_loopback(build):
+    """It asks for tags, so that frames have the least room."""
+    with Laboratory(build) as lab, pytest.MonkeyPatch.context() as patch:
+        patch.setenv(*next(iter(SMALL_BUFFERS.items())))
+        space = lab.namespace("r")
+        router = lab.router("r", [socket_port("local", "edge", ["127.0.0.1"], source_check="tag"),
+                                  ("agents", {"agents_max": 2_000}), *POLICIES], space).start()
+        patch.undo()
+        await_policies(router)
+        yield lab, space, router, "127.0.0.1"
+        assert lab.stop() == {"r": 0}
+
+
+@pytest.fixture(name="place")
+def place_of_one_test(loopback, programs):
+    place = Place(*loopback, programs)
+    yield place
+    place.stop()
+
+
+@pytest.mark.parametrize("sending, listening", PAIRS)
+def test_a_few_messages_reach_all_listeners(place, sending, listening):
+    """They fit into the socket of a listener that does not run."""
+    listeners = [place.listener(each) for each in ("c", listening)]
+    place.await_providers(2)
+    said = send(place.sender(sending), (30, 100), (1, 5_000))
+    assert [each.words() for each in listeners] == [said] * 2
+
+
+@pytest.mark.timed
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_burst_of_any_sizes_arrives_whole_and_in_order(place, kind):
+    listeners = [place.listener(each) for each in KINDS]
+    place.await_providers(3)
+    sender = place.sender(kind)
+    said = send(sender, (5_000, 100))
+    assert [each.words() for each in listeners] == [said] * 3
+    frames = place.counted("to_all")  # all are known to read packs now
+    send(sender, (5_000, 100), (1, 10 * 2**20), (3, 1_360), (2, 5_000))
+    assert [each.words() for each in listeners] == \
+        [["10007", str(1_000_000 + 10 * 2**20 + 14_080), "0"]] * 3
+    if kind == "c":  # the others may be slower than single frames
+        assert place.counted("to_all") - frames < 10 * 2**20 // 1_104 + 5_000
+
+
+@pytest.mark.slow
+@pytest.mark.timed
+def test_a_thousand_listeners_get_all_with_default_settings(place):
+    """One process has all listeners. A sender waits only 2 s for one that has not reported."""
+    with TURNS.alone():
+        crowd = place.start(*place.programs["asyncio"], "crowd", place.address, 0, place.name)
+        place.await_providers(1_000)
+        said = send(place.sender("c"), (100, 100), (1, 100_000))
+        assert [crowd.words() for _ in range(1_000)] == [said] * 1_000
+
+
+@pytest.mark.timed
+def test_senders_and_check_are_told_of_too_many_listeners(lab, programs, capfd):
+    space = lab.namespace("r")
+    router = lab.router("r", [socket_port("local", "edge", ["127.0.0.1"]),
+                              ("capabilities", {"fan_out_max": 1})], space).start()
+    place = Place(lab, space, router, "127.0.0.1", programs)
+    listeners = [place.listener("c") for _ in range(2)]
+    place.await_providers(2)
+    sender = place.sender("c")
+    send(sender)
+    sender.process.stdin.close()
+    command = place.start(*programs["python"], "-m", "posthaste", "--router", place.address,
+                          "send", "--all", place.name, "00000001")
+    assert sender.process.wait(PATIENCE) != 0 and command.process.wait(PATIENCE) == 1
+    assert "more listeners than a router serves" in capfd.readouterr().err
+    wait_until(lambda: any(not each.said.empty() for each in listeners), what="one has got it")
+    wait_until(lambda: "listeners_left_out" in str(router.command("check")), what="check warns")
+    place.stop()
+
+
+@pytest.mark.timed
+def test_a_listener_with_a_pattern_is_paced_too(place):
+    name, place.name = f"{place.name}/ticks", f"{place.name}/*"
+    listener = place.listener("blocking")
+    place.await_providers(1)
+    place.name = name
+    sender = place.sender("c")
+    assert send(sender, (3_000, 1_000)) == listener.words()
+
+
+@pytest.mark.timed
+@pytest.mark.parametrize("kind", KINDS)
+def test_closing_waits_until_the_listeners_have_all(place, kind):
+    listener = place.listener("c")
+    place.await_providers(1)
+    sender = place.sender(kind)
+    sender.process.stdin.write("3000 1000\n1 0\n")
+    sender.process.stdin.close()
+    assert sender.process.wait(PATIENCE) == 0
+    assert listener.words() == ["3000", "3000000", "0"]
+
+
+@pytest.mark.timed
+@pytest.mark.parametrize("kind", KINDS[:2])
+def test_a_policy_takes_one_message_out_of_a_burst(place, kind):
+    place.name = f"{GUARDED}/{kind}"
+    listeners = [place.listener(each) for each in KINDS[:2]]
+    place.await_providers(2)
+    send(place.sender(kind), (2_000, 100))
+    assert [each.words() for each in listeners] == [["1999", "199900", "1"]] * 2
+
+
+@pytest.mark.timed
+def test_a_stopped_listener_stalls_nobody_and_is_told_what_it_has_missed(place):
+    command = place.start(*place.programs["python"], "-m", "posthaste", "--router", place.address,
+                          "listen", place.name)
+    listener = place.listener("c")
+    place.await_providers(2)
+    sender = place.sender("c")
+
+    def lines_until_the_empty_message():
+        while (line := json.loads(" ".join(command.words()))).get("bytes") != 0:
+            yield line
+
+    assert send(sender, (300, 8)) == listener.words()
+    assert sum("data" in line for line in lines_until_the_empty_message()) == 300
+    with command.stopped():
+        send(sender, (40, 1_000_000))  # more than the sender keeps
+        assert listener.words()[::2] == ["341", "0"]
+    lines = []
+    while sum(line.get("missed", 1) for line in lines) < 41:
+        lines.append(json.loads(" ".join(command.words())))
+    assert sum(line.get("missed", 1) for line in lines) == 41
+    assert any(line.get("missed") and line["capability"] == place.name for line in lines)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", releases.RELEASES)
+@pytest.mark.parametrize("kind", KINDS[:2])
+def test_earlier_clients_listen_and_send_beside_new_ones(place, request, tmp_path, release, kind):
+    checkout = releases.clients_of(release, request)
+    library, is_first = checkout / "build-release/tools/client/c", release == releases.FIRST
+    place.programs = place.programs | {"earlier-c": [
+        "env", f"LD_LIBRARY_PATH={library}",
+        compile_c(tmp_path / "to_all", *["-DEARLIER_RELEASE"] * is_first, SOURCES / "to_all.c",
+                  library / "libposthaste.so.1", headers=checkout / "tools/client/c")]}
+    earlier = {"client": checkout / "tools/client"}
+    # The socket of a client of the first release holds these, and it takes no long message.
+    bursts = [(100, 100)] if is_first else [(2_000, 100), (1, 100_000)]
+    listeners = [place.listener(kind), place.listener("blocking", **earlier),
+                 place.listener("earlier-c")]
+    place.await_providers(3)
+    said = send(place.sender(kind), *bursts)
+    assert [each.words() for each in listeners] == [said] * 3
+    for sending in ("blocking", "earlier-c"):
+        place.name += "/more"
+        listener = place.listener(kind)
+        place.await_providers(1)
+        assert send(place.sender(sending, **earlier), *bursts) == listener.words()
+
+
+@pytest.mark.parametrize("kind", KINDS[:2])
+def test_a_router_of_the_earlier_release_carries_a_burst_and_keeps_its_policy(
+        build, earlier_build, programs, kind):
+    with Laboratory(earlier_build) as lab:
+        hosts = TwoHosts(lab, build)
+        assert hosts.router.stop() == 0
+        hosts.router.configure([*hosts.router.sections, *POLICIES])
+        await_policies(hosts.router.start())
+        here, there = (Place(lab, hosts.hosts[each], hosts.router, hosts.addresses[each], programs)
+                       for each in "ab")
+        here.name = there.name = f"{GUARDED}/{kind}"
+        listener = there.listener(kind)
+        there.await_providers(1)
+        send(here.sender(kind), (2_000, 100), (1, 100_000))
+        assert listener.words() == ["2000", "299900", "1"]
+        raw = lab.agent(hosts.hosts["b"], "10.61.1.2", there.address)
+        raw.register(capabilities=[here.name + "/raw"])
+        here.name += "/raw"
+        here.await_providers(1)
+        send(here.sender(kind), (100, 8))
+        assert [raw.receive(PATIENCE).payload for _ in range(100)] == \
+            [b"%08d" % number for number in range(100)]
+        here.stop()
+        there.stop()
+
+
+@pytest.mark.timed
+def test_listeners_at_other_routers_get_all_under_loss_and_on_a_narrow_path(lab, programs):
+    cluster = Cluster(lab, 2)
+    put_on_sockets(cluster, 2)
+    cluster.start()
+    first, second = (Place(lab, cluster.hosts[number], cluster.routers[number], f"10.{number}.1.1",
+                           programs) for number in (1, 2))
+    second.name = first.name
+    listeners = [first.listener("blocking"), second.listener("c")]
+    first.await_providers(2)
+    subprocess.run(cluster.hosts[2].command(
+        "nft", "table ip lab { chain in { type filter hook input priority 0; "
+        "numgen random mod 100 < 2 drop; }; }"), check=True)
+    subprocess.run(cluster.hosts[1].command(
+        "nft", "table ip lab { chain in { type filter hook input priority 0; "
+        "ip length > 1100 drop; }; }"), check=True)
+    said = send(first.sender("c"), (5_000, 100), (20, 1_300), (1, 500_000))
+    assert [each.words() for each in listeners] == [said] * 2
+    first.stop()
+    second.stop()

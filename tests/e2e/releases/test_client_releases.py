@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Clients of each earlier release and of this one work together, through the routers of both."""
+import contextlib
+import functools
+import itertools
+
+import pytest
+
+from lab.laboratory import Laboratory
+from testkit import releases
+from testkit.c_programs import SOURCES, compile_c
+from testkit.client_peers import Peers, earlier_programs_of, padded, programs_of
+from testkit.hosts import TwoHosts
+
+pytestmark = pytest.mark.slow
+
+NEW, EARLIER = ["blocking", "c"], ["earlier-blocking", "earlier-c"]
+MIXED = [*itertools.product(NEW, EARLIER), *itertools.product(EARLIER, NEW)]
+
+
+@pytest.fixture(name="programs", scope="module")
+def programs_of_this_and_each_release(build, tmp_path_factory, request):
+    """A function of the release."""
+    present = programs_of(build, tmp_path_factory.mktemp("programs"))
+
+    @functools.cache
+    def programs_with(release):
+        checkout = releases.clients_of(release, request)
+        earlier = earlier_programs_of(checkout)
+        if release != releases.FIRST:  # its peer has all commands
+            library = checkout / "build-release/tools/client/c/libposthaste.so.1"
+            earlier["earlier-c"][-1] = compile_c(checkout / "whole-peer", SOURCES / "peer.c",
+                                                 library, headers=checkout / "tools/client/c")
+        return present | earlier
+
+    return programs_with
+
+
+@pytest.fixture(name="shared", scope="module")
+def hosts_of_a_router(build, request):
+    with Laboratory(releases.build_of(request.param, request) if request.param else build) as lab:
+        yield TwoHosts(lab, build)
+        assert lab.stop() == {"r": 0}
+
+
+@pytest.fixture(name="peers")
+def peers_of_one_test(shared, programs, release):
+    with Peers(shared, programs(release)) as peers:
+        yield peers
+
+
+def with_clients_of(names):
+    """Cases for these releases, each with this build's router and with its own."""
+    return pytest.mark.parametrize("release, shared", [
+        pytest.param(name, router, id=f"{name}-{'earlier_build' if router else 'build'}")
+        for name in names for router in (None, name)], indirect=["shared"], scope="module")
+
+
+@with_clients_of(releases.RELEASES)
+@pytest.mark.parametrize("calling, providing", [*MIXED, ("blocking", "c")])
+def test_requests_and_messages_arrive_once(peers, calling, providing):
+    provider, caller = peers.provider(providing, "receiving"), peers.caller(calling)
+    for losses in (contextlib.nullcontext(), peers.losing(1)):
+        with losses:
+            for to, size in itertools.product((peers.name, provider.id), (*[5] * 20, 1_400, 10**6)):
+                answer = caller.request(to, "hello", size)
+                assert (answer.name, answer.data) == ("ok", padded("hello", size))
+                assert provider.got()[:2] == ("hello", size)
+            sizes = [10] * 500 + [50_000] + [10] * 500  # the short ones are packed
+            caller.post(provider.id, sizes)
+            assert caller.outcome().name == "ok"
+            assert sorted((int(got.word), got.size) for got in (provider.got() for _ in sizes)) == \
+                [*enumerate(sizes)]
+
+
+@with_clients_of(releases.RELEASES)
+@pytest.mark.parametrize("calling, providing", [*zip(NEW, reversed(EARLIER)),
+                                                ("earlier-blocking", "c")])
+def test_a_named_conversation_has_one_provider(peers, calling, providing):
+    providers = {each.id: each for each in (peers.provider(providing, "receiving")
+                                            for _ in range(2))}
+    caller = peers.caller(calling)
+    with peers.losing(1):
+        for conversation in range(1, 6):
+            sizes = (5, 50_000, 5, 5)
+            source, = {caller.request(peers.name, "hello", size, conversation=conversation).source
+                       for size in sizes}
+            assert [providers[source].got()[1:4] for _ in sizes] == \
+                [(size, conversation, peers.name) for size in sizes]
+
+
+@pytest.mark.parametrize("release, shared", [(name, None) for name in releases.RELEASES],
+                         indirect=["shared"], scope="module")
+@pytest.mark.parametrize("calling, providing", [
+    ("asyncio", "earlier-c"), ("c", "earlier-blocking"), ("earlier-c", "asyncio"),
+    ("earlier-blocking", "c")])
+def test_a_stream_to_a_capability_and_a_long_request_arrive_once(peers, calling, providing):
+    """The stream is long enough for packs, where both sides know them."""
+    provider, caller = peers.provider(providing, "receiving"), peers.caller(calling)
+    caller.post(peers.name, [100] * 1_500)
+    assert caller.outcome().name == "ok"
+    assert sorted(int(provider.got().word) for _ in range(1_500)) == [*range(1_500)]
+    assert caller.request(peers.name, "hello", 10**6).data == padded("hello", 10**6)
+    assert provider.got()[:2] == ("hello", 10**6)
+
+
+@with_clients_of([releases.FIRST])
+@pytest.mark.parametrize("calling, providing", zip(NEW, reversed(EARLIER)))
+def test_an_earlier_provider_answers_a_stream_and_gets_no_headers(peers, calling, providing):
+    provider, caller = peers.provider(providing, "receiving"), peers.caller(calling)
+    caller.begin("stream", peers.name, "hello", headers={"a": "b"})
+    assert [part[3:] for part in caller.rest()[0]] == [(b"hello", {})]
+    assert caller.request(peers.name, "once", repeat="never").data == b"once"
+    assert caller.gather(peers.name, "all")[provider.id][:2] == ("Unsupported", False)
+    assert [provider.got()[:2] for _ in range(2)] == [("hello", 5), ("once", 4)]
+
+
+@with_clients_of([releases.FIRST])
+@pytest.mark.parametrize("calling, providing", zip(EARLIER, reversed(NEW)))
+def test_an_earlier_caller_gets_joined_parts(peers, calling, providing):
+    peers.provider(providing)
+    caller = peers.caller(calling)
+    assert caller.request(peers.name, "count 3 2").data == b"0.1.2."
+    assert caller.request(peers.name, "break 3 2").name == "Failed"
+
+
+@with_clients_of(releases.LATER)
+@pytest.mark.parametrize("calling, providing", MIXED)
+def test_parts_headers_and_gathering_pass_between_releases(peers, calling, providing):
+    provider, caller = peers.provider(providing), peers.caller(calling)
+    caller.begin("stream", peers.name, "count 3 2")
+    parts, end = caller.rest()
+    assert ([part.data for part in parts], end.name) == ([b"0.", b"1.", b"2."], "ok")
+    assert caller.request(peers.name, "hello", headers={"a": "b"})[3:] == (b"hello", {"a": "b"})
+    assert caller.request(peers.name, "once", repeat="never").data == b"once"
+    assert caller.gather(peers.name, "all")[provider.id].data == b"all"
+
+
+@pytest.mark.parametrize("release, shared", [(name, None) for name in releases.RELEASES],
+                         indirect=["shared"], scope="module")
+@pytest.mark.parametrize("new, earlier", zip(NEW, reversed(EARLIER)))
+def test_an_earlier_provider_takes_a_message_with_headers(peers, release, new, earlier):
+    """The first release knows no headers, and gets the data alone."""
+    provider, caller = peers.provider(earlier, "receiving"), peers.caller(new)
+    for size in 6, 50_000:
+        caller.begin("post", peers.name, "header", size, headers={"a": "b"})
+        caller.begin("flush")
+        assert caller.outcome().name == "ok" and provider.got()[:2] == ("header", size)
+        assert provider.expect("header") == ["x" if release == releases.FIRST else "xb"]
+
+
+@pytest.mark.parametrize("release, shared", [(name, None) for name in releases.RELEASES],
+                         indirect=["shared"], scope="module")
+@pytest.mark.parametrize("new, earlier", zip(NEW, reversed(EARLIER)))
+def test_an_earlier_caller_takes_a_failure_with_a_code(peers, release, new, earlier):
+    peers.provider(new)
+    failure = peers.caller(earlier).request(peers.name, "refuse")
+    assert failure.name == "Failed" and failure.data.endswith(b"not now")
+    if earlier == "earlier-c":
+        assert failure.headers == ({} if release == releases.FIRST else {"code": "busy"})

@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A cluster goes on delivering while its routers are replaced one after the other.
+
+The cluster begins with each release of tools/testing/earlier_release.py. The build folder in
+POSTHASTE_EARLIER_BUILD takes the place of 0.1.0."""
+import filecmp
+
+import pytest
+
+from lab.cluster import Cluster, exchange
+from lab.keyed import keyed_at
+from lab.laboratory import program
+from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
+from testkit import releases
+
+pytestmark = pytest.mark.slow
+
+ROUTERS = 3
+NAME = "vision/ocr"
+CONVERSATIONS = 60  # of each sender; the chance that a provider gets none is below 1e-6
+
+
+def providers_seen(router):
+    return {row["agent"] for row in router.command("show", "capability", NAME)["providers"]}
+
+
+def check_delivery(cluster, senders, providers):
+    """New conversations from each router reach one provider each, and every provider gets some."""
+    expected = {str(agent.id) for agent in providers}
+    for number in senders:
+        wait_until(lambda: providers_seen(cluster.routers[number]) == expected, 20.0,
+                   f"r{number} knows all providers")
+    # The sender is no part of the hash, so equal numbers would be one conversation.
+    sent = [(sender.id, sender.call(NAME, b"page", conversation=conversation).message)
+            for number, sender in senders.items()
+            for conversation in range(number * CONVERSATIONS, (number + 1) * CONVERSATIONS)]
+    received = {agent.id: [] for agent in providers}
+
+    def all_came():
+        for agent in providers:
+            while (message := agent.receive(0.0)) is not None:
+                received[agent.id].append((message.source, message.message))
+        return sum(map(len, received.values())) >= len(sent)
+
+    wait_until(all_came, 10.0, lambda: f"{len(sent)} messages arrive, not {received}")
+    assert sorted(sent) == sorted(message for got in received.values() for message in got)
+    assert all(received.values()), "each provider has conversations"
+    for sender in senders.values():
+        for agent in providers:
+            exchange(sender, agent)
+
+
+class Upgrade:
+    """A cluster whose routers run the earlier release, each with a store, and its agents."""
+
+    def __init__(self, lab, earlier):
+        self.lab, self.earlier = lab, earlier
+        self.cluster = Cluster(lab, ROUTERS)
+        for number, router in self.cluster.routers.items():
+            router.binary = program(self.earlier, "posthaste")
+            router.configure([*router.sections,
+                              ("store", {"path": router.folder / "store.db"})])
+            # Early releases need complete checksums.
+            self.cluster.hosts[number].run("ethtool", "-K", "eth0", "tx", "off")
+        self.cluster.start()
+        self.senders = {number: self.cluster.agent(number, lease_ms=600_000)
+                        for number in self.cluster.routers}
+        self.providers = {
+            number: [self.cluster.agent(number, capabilities=[NAME], lease_ms=600_000)
+                     for _ in range(2)]
+            for number in self.cluster.routers}
+
+    def check(self, without=None):
+        check_delivery(self.cluster,
+                       {number: sender for number, sender in self.senders.items()
+                        if number != without},
+                       [agent for number, agents in self.providers.items() if number != without
+                        for agent in agents])
+
+    def replace(self, number, binary):
+        """Starts another release with the same store. Its agents do not register again."""
+        router = self.cluster.routers[number]
+        assert router.stop() == 0
+        self.check(without=number)
+        router.binary = binary
+        router.start()
+        self.check_return(number)
+
+    def hand_over(self, number, binary):
+        """The same with --replace, while the old process runs."""
+        router = self.cluster.routers[number]
+        before = router.process
+        self.lab.processes.append(before)
+        router.binary = binary
+        router.start("--replace")
+        assert before.wait(HANG_SECONDS) == 0
+        self.check_return(number)
+
+    def check_return(self, number):
+        router = self.cluster.routers[number]
+        here = {str(agent.id) for agent in (self.senders[number], *self.providers[number])}
+        assert here <= set(router.agents())
+        self.cluster.await_peers()
+        self.check()
+
+
+@pytest.mark.parametrize("release", releases.RELEASES)
+def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab, release, request):
+    earlier_build = releases.build_of(release, request)
+    assert not filecmp.cmp(program(earlier_build, "posthaste"), program(lab.build, "posthaste"),
+                           shallow=False), "the earlier release is this build"
+    upgrade = Upgrade(lab, earlier_build)
+    upgrade.check()
+    for number in upgrade.cluster.routers:
+        upgrade.replace(number, program(lab.build, "posthaste"))
+        upgrade.providers[number].append(
+            keyed_at(upgrade.cluster, number, capabilities=[NAME], lease_ms=600_000))
+        upgrade.check()
+    upgrade.replace(ROUTERS, program(upgrade.earlier, "posthaste"))
+    upgrade.replace(ROUTERS, program(lab.build, "posthaste"))
+
+
+@pytest.mark.parametrize("release", releases.LATER)  # test_replace.py has 0.1.0
+def test_a_running_router_hands_over_to_this_release_and_takes_over_again(lab, release, request):
+    upgrade = Upgrade(lab, releases.build_of(release, request))
+    upgrade.check()
+    for build in (lab.build, upgrade.earlier):
+        upgrade.hand_over(1, program(build, "posthaste"))
