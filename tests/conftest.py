@@ -16,7 +16,9 @@ from testkit.users import is_restricted_root
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 BUILD = pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"))
-MARKERS = ("timed: judges real time, or needs every process to run without a pause",
+MARKERS = ("timed: asserts real time or races a real timer, so it runs alone, before a release",
+           "smoke: a timed test that also runs in .ci/run",
+           "prerelease: an untimed test that is too slow for every merge",
            "slow: takes long, or needs a program that tools/test does not install or build",
            "virtual: its fixture lab is simulated, so that waits for timers take no time",
            "namespaces: mounts a file system, or starts a program that makes network namespaces",
@@ -86,6 +88,13 @@ def pytest_runtest_makereport(item, call):
     if call.excinfo is not None and (reason := missing_prerequisite(call.excinfo)):
         report.outcome = "skipped"
         report.longrepr = (str(item.path), item.location[1], f"Skipped: {reason}")
+
+
+@pytest.fixture(name="check_time",
+                params=["untimed", pytest.param("timed", marks=pytest.mark.timed)])
+def time_assertion(request):
+    """Like assert_in_time, but the test gets a second case that checks only its results."""
+    return timing.assert_in_time if request.param == "timed" else lambda *_: None
 
 
 @pytest.fixture(name="build", scope="session")

@@ -10,6 +10,7 @@ from lab.laboratory import Laboratory, TwoRouters
 from lab.site import Site
 from sim.sites.in_tests import virtual_laboratory
 from testing import earlier_release
+from testkit.hosts import TwoHosts
 from testkit.link_ends import laptop_of
 from testkit.site_echoes import Echoes
 
@@ -59,6 +60,11 @@ def clients_of_the_earlier_release(tmp_path_factory):
 @pytest.fixture(name="echoes")
 def echoes_in_a_site(lab, build, earlier_clients):
     return Echoes(Site(lab).start(), build, earlier_clients)
+
+
+@pytest.fixture(name="hosts")
+def hosts_of_a_router(lab, build):
+    return TwoHosts(lab, build)
 
 
 @pytest.fixture(name="laptop")
