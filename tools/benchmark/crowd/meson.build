@@ -18,7 +18,7 @@ crowd_on_link = static_library(
 )
 executable(
   'posthaste-crowd',
-  ['main.cpp', '../eal.cpp'],
+  ['main.cpp', '../common/eal.cpp'],
   link_with: crowd_on_link,
   dependencies: [cli11, crowd_agents, threads],
   override_options: control_optimization,
