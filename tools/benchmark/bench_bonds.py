@@ -1,21 +1,22 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Measures the gap when a member of a bond loses its link under traffic, against Open vSwitch."""
-import argparse
 import pathlib
 import statistics
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lab.bonded import ENDS, BondedRouter, await_progress, traffic  # noqa: E402
-from lab.laboratory import Laboratory  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.common.options import command_parser
+from lab.bonded import ENDS, BondedRouter, await_progress, traffic
+from lab.laboratory import Laboratory
 
 FLOWS = 6
 GOAL_SECONDS = 1.0
 
 
-def measure(build: str, mode: str, losses: int) -> bool:
+def measure(build: pathlib.Path, mode: str, losses: int) -> bool:
     """Prints a row. Returns whether all messages arrived."""
     at_loss: list[float] = []
     at_return: list[float] = []
@@ -41,8 +42,7 @@ def measure(build: str, mode: str, losses: int) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="tools/bench bonds", description=__doc__)
-    parser.add_argument("--build", default="build-release", help="the build folder")
+    parser = command_parser("bonds", __doc__)
     parser.add_argument("--losses", type=int, default=6, choices=range(1, 101), metavar="1..100",
                         help="links lost in each mode")
     options = parser.parse_args()

@@ -34,16 +34,17 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.clients import local_rows, long_rows, path_rows, small_rows  # noqa: E402
-from benchmark.clients.figures import Figure  # noqa: E402
-from benchmark.clients.network import Network  # noqa: E402
-from benchmark.clients.plan import QUICK, Plan  # noqa: E402
-from benchmark.clients.programs import Libraries, earlier_libraries  # noqa: E402
-from benchmark.common import row_command  # noqa: E402
-from lab.laboratory import ROOT, Laboratory  # noqa: E402
-from lab.router import AdminError  # noqa: E402
-from testing import earlier_release  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.clients import local_rows, long_rows, path_rows, small_rows
+from benchmark.clients.figures import Figure
+from benchmark.clients.network import Network
+from benchmark.clients.plan import QUICK, Plan
+from benchmark.clients.programs import Libraries, earlier_libraries
+from benchmark.common import row_command
+from lab.laboratory import ROOT, Laboratory
+from lab.router import AdminError
+from testing import earlier_release
 
 EARLIER = "0.1.0"
 FAILURES = (RuntimeError, OSError, AssertionError, AdminError, earlier_release.MissingCommit,
@@ -104,7 +105,7 @@ def main() -> int:
                         help="measure its Python package, and the C library in its build-release")
     parser.add_argument("--earlier", default=EARLIER, metavar="RELEASE|CHECKOUT",
                         help="compare with its clients (%(default)s)")
-    options = row_command.parse(parser, titles())
+    options = row_command.parse(parser)
     return row_command.run("clients", titles(options.earlier), options, measure, FAILURES)
 
 

@@ -19,10 +19,12 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lab.laboratory import Laboratory, port  # noqa: E402  (its folder is no package)
-from lab.namespaces import wait_until  # noqa: E402
-from lab.replay import Section, replay_sections  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.common.options import command_parser
+from lab.laboratory import Laboratory, port
+from lab.namespaces import wait_until
+from lab.replay import Section, replay_sections
 
 NEAR, FAR = "10.9.0.1", "10.9.0.2"
 SAMPLE_SECONDS = 0.1
@@ -148,8 +150,7 @@ def measure(options: argparse.Namespace) -> dict[str, Any]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser = command_parser("cluster", __doc__, has_json=True)
     parser.add_argument("--agents", type=int, default=1_000_000, help="of r1 (%(default)s)")
     parser.add_argument("--repeat", type=int, default=3, help="starts of r1 (%(default)s)")
     parser.add_argument("--seconds", type=float, default=3.0,
@@ -157,7 +158,6 @@ def main() -> int:
     parser.add_argument("--cores", type=int, nargs=2, default=(0, 1),
                         help="of the control threads, and of r2's worker (0 1)")
     parser.add_argument("--hugepages", action="store_true", help="tables in hugepages")
-    parser.add_argument("--json", action="store_true", help="one JSON object")
     options = parser.parse_args()
     found = measure(options)
     if options.json:

@@ -13,16 +13,18 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.clients import figures  # noqa: E402
-from benchmark.clients.figures import Figure, at_most  # noqa: E402
-from benchmark.crowd import cluster_rows, restart_rows, running_rows  # noqa: E402
-from benchmark.crowd.event import CYCLE, TIME  # noqa: E402
-from benchmark.crowd.plan import Plan  # noqa: E402
-from benchmark.crowd.scene import Kind, Scene  # noqa: E402
-from lab.crowd import RING_BITS  # noqa: E402
-from lab.laboratory import Laboratory  # noqa: E402
-from lab.router import AdminError  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.clients import figures
+from benchmark.clients.figures import Figure, at_most
+from benchmark.common.options import command_parser, names_of
+from benchmark.crowd import cluster_rows, restart_rows, running_rows
+from benchmark.crowd.event import CYCLE, TIME
+from benchmark.crowd.plan import Plan
+from benchmark.crowd.scene import Kind, Scene
+from lab.crowd import RING_BITS
+from lab.laboratory import Laboratory
+from lab.router import AdminError
 
 FAILURES = (RuntimeError, OSError, EOFError, AssertionError, AdminError)
 PROVIDERS = 100_000
@@ -182,13 +184,6 @@ def run(plan: Plan, options: argparse.Namespace, report: Report) -> None:
         run_steps(plan.with_agents(plan.agents // 10), kind, list(steps), report)
 
 
-def row_names(text: str) -> list[str]:
-    names = [name.strip() for name in text.split(",")]
-    if unknown := [name for name in names if name not in ROWS]:
-        raise argparse.ArgumentTypeError(f"no row {unknown[0]!r}; rows: {', '.join(ROWS)}")
-    return names
-
-
 def setting(text: str) -> tuple[str, str, str]:
     name, equals, value = text.partition("=")
     section, _, key = name.strip().rpartition(".")
@@ -199,10 +194,10 @@ def setting(text: str) -> tuple[str, str, str]:
 
 def parse_arguments() -> argparse.Namespace:
     cpus = sorted(os.sched_getaffinity(0))
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser = command_parser("crowd", __doc__, has_json=True)
     parser.add_argument("--agents", type=int, default=1_000_000, help="(%(default)s)")
-    parser.add_argument("--only", type=row_names, metavar="ROW,...", help=", ".join(ROWS))
+    parser.add_argument("--only", type=names_of("row", ROWS), metavar="ROW,...",
+                        help=", ".join(ROWS))
     parser.add_argument("--one-size", action="store_true",
                         help="do not repeat the events with a tenth of the agents")
     parser.add_argument("--stored", action="store_true",
@@ -217,7 +212,6 @@ def parse_arguments() -> argparse.Namespace:
                         help="table = no, with a route cache for a tenth of the routes")
     parser.add_argument("--set", type=setting, action="append", default=[],
                         metavar="SECTION.KEY=VALUE", help="a further setting of the routers")
-    parser.add_argument("--json", action="store_true", help="one JSON object")
     options = parser.parse_args()
     if not 1_000 <= options.agents <= 12_000_000:
         parser.error("--agents must be from 1000 to 12000000")

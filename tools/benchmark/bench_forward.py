@@ -40,31 +40,26 @@ import subprocess
 import sys
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.forward import rival_builds  # noqa: E402
-from benchmark.forward.findings import Findings  # noqa: E402
-from benchmark.forward.heartbeat_bench import measure_heartbeats  # noqa: E402
-from benchmark.forward.ports_bench import KINDS, measure_ports  # noqa: E402
-from benchmark.forward.replay_bench import ReplayOptions, measure_replay  # noqa: E402
-from lab.laboratory import Laboratory  # noqa: E402
-from lab.namespaces import run  # noqa: E402
-from testing import earlier_release  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.common.options import command_parser, names_of
+from benchmark.forward import rival_builds
+from benchmark.forward.findings import Findings
+from benchmark.forward.heartbeat_bench import measure_heartbeats
+from benchmark.forward.ports_bench import KINDS, measure_ports
+from benchmark.forward.replay_bench import ReplayOptions, measure_replay
+from lab.laboratory import Laboratory
+from lab.namespaces import run
+from testing import earlier_release
 
-
-def port_kinds(text: str) -> list[str]:
-    kinds = list(dict.fromkeys(text.split(",")))
-    if not set(kinds) <= {"pcap", *KINDS}:
-        raise argparse.ArgumentTypeError(f"allowed: pcap, {', '.join(KINDS)}")
-    return kinds
+PORT_KINDS = ("pcap", *KINDS)
+PROGRAM = "tools/benchmark/posthaste-bench"
 
 
 def parser_of_own_options() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="tools/bench forward", description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter,
-                                     add_help=False, allow_abbrev=False)
-    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser = command_parser("forward", __doc__, add_help=False, allow_abbrev=False)
     parser.add_argument("--no-replay", action="store_true", help="do not run the program itself")
-    parser.add_argument("--ports", type=port_kinds, default=",".join(("pcap", *KINDS)),
+    parser.add_argument("--ports", type=names_of("kind", PORT_KINDS), default=",".join(PORT_KINDS),
                         metavar="KIND,...", help="on which the program itself runs (%(default)s)")
     parser.add_argument("--reference", nargs="?", const="", metavar="BUILD",
                         help=f"compare each row with release {rival_builds.REFERENCE_RELEASE} "
@@ -106,7 +101,7 @@ def rival_options(own: argparse.Namespace, known: argparse.Namespace) -> list[st
 
 
 def builds_for_ports(own: argparse.Namespace) -> dict[str, pathlib.Path]:
-    builds = {"posthaste": pathlib.Path(own.build)}
+    builds = {"posthaste": own.build}
     if own.reference is not None:
         builds["reference"] = pathlib.Path(own.reference
                                            or earlier_release.build_of(rival_builds.REFERENCE))
@@ -114,7 +109,7 @@ def builds_for_ports(own: argparse.Namespace) -> dict[str, pathlib.Path]:
 
 
 def measure_program(bench: list[str], own: argparse.Namespace, testpmd: str) -> Findings:
-    builds = {"posthaste": pathlib.Path(own.build)}
+    builds = {"posthaste": own.build}
     if own.earlier:
         builds["earlier"] = pathlib.Path(own.earlier)
     elif own.earlier is not None:
@@ -146,12 +141,16 @@ def main() -> int:
     parser = parser_of_own_options()
     own, words = parser.parse_known_args()
     known = peek(words)
-    bench = [str(pathlib.Path(own.build) / "tools/benchmark/posthaste-bench"), "forward", *words]
+    bench = [str(own.build / PROGRAM), "forward", *words]
     replays = known.traffic == "requests" and not own.no_replay
     if own.earlier is not None and not replays:
         parser.error("--earlier needs --traffic requests, without --no-replay")
     if known.help:
         print(parser.format_help(), flush=True)
+        if not (own.build / PROGRAM).exists():
+            print("Further options are listed here once posthaste-bench is built:\n"
+                  f"  tools/bootstrap && tools/build_release {PROGRAM}")
+            return 0
     try:
         bench += [] if known.help else rival_options(own, known)
         if known.help or not replays:

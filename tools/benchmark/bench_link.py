@@ -23,13 +23,14 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.clients.figures import Figure  # noqa: E402
-from benchmark.common import row_command  # noqa: E402
-from benchmark.link import rows  # noqa: E402
-from lab.laboratory import Laboratory  # noqa: E402
-from lab.link_site import LinkSite  # noqa: E402
-from testing import npm  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.clients.figures import Figure
+from benchmark.common import row_command
+from benchmark.link import rows
+from lab.laboratory import Laboratory
+from lab.link_site import LinkSite
+from testing import npm
 
 FAILURES = (RuntimeError, OSError, AssertionError, subprocess.TimeoutExpired, npm.MissingProgram,
             npm.InstallFailure)
@@ -62,7 +63,7 @@ def measure(name: str, options: argparse.Namespace, _turn: int) -> Iterator[Figu
 
 def main() -> int:
     titles = {name: row.title for name, row in ROWS.items()}
-    options = row_command.parse(row_command.parser_of("link", __doc__, titles), titles)
+    options = row_command.parse(row_command.parser_of("link", __doc__, titles))
     return row_command.run("link", titles, options, measure, FAILURES)
 
 

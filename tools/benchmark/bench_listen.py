@@ -8,16 +8,18 @@ missed.
 import argparse
 import contextlib
 import pathlib
-import re
 import statistics
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lab.laboratory import Laboratory, program  # noqa: E402
-from lab.listening import ListeningRouter  # noqa: E402
-from lab.namespaces import wait_until  # noqa: E402
-import posthaste.blocking  # noqa: E402  (lab.laboratory has put its folder on the path)
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.common import usage
+from benchmark.common.options import command_parser
+from lab.clock import REAL_CLOCK
+from lab.laboratory import Laboratory, program
+from lab.listening import ListeningRouter
+import posthaste.blocking
 
 READY_SECONDS_MAX = 0.5
 RESIDENT_MB_MAX = 64.0
@@ -25,26 +27,15 @@ IDLE_PERCENT_MAX = 1.0
 SETTLE_SECONDS = 1.0
 
 
-def processor_seconds(router: ListeningRouter) -> float:
-    threads = pathlib.Path(f"/proc/{router.launched().pid}/task").glob("*/schedstat")
-    return sum(int(each.read_text(encoding="ascii").split()[0]) for each in threads) / 1e9
-
-
 def peak_resident_mb(router: ListeningRouter) -> float:
-    status = pathlib.Path(f"/proc/{router.launched().pid}/status").read_text(encoding="utf-8")
-    return int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) * 1024 / 1e6
-
-
-def let_pass(seconds: float) -> None:
-    until = time.monotonic() + seconds
-    wait_until(lambda: time.monotonic() >= until, 2 * seconds, pause=seconds)
+    return usage.peak_resident_bytes(router.launched().pid) / 1e6
 
 
 def idle_percent(router: ListeningRouter, seconds: float) -> float:
-    let_pass(SETTLE_SECONDS)
-    used, began = processor_seconds(router), time.monotonic()
-    let_pass(seconds)
-    return 100 * (processor_seconds(router) - used) / (time.monotonic() - began)
+    REAL_CLOCK.let_pass(SETTLE_SECONDS)
+    used, began = usage.cpu_ns(router.launched().pid), time.monotonic()
+    REAL_CLOCK.let_pass(seconds)
+    return 100 * (usage.cpu_ns(router.launched().pid) - used) / 1e9 / (time.monotonic() - began)
 
 
 def measure(lab: Laboratory, options: argparse.Namespace) -> list[tuple[str, float, float]]:
@@ -77,8 +68,7 @@ def measure(lab: Laboratory, options: argparse.Namespace) -> list[tuple[str, flo
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser = command_parser("listen", __doc__)
     parser.add_argument("--repeat", type=int, default=9, help="starts (%(default)s)")
     parser.add_argument("--agents", type=int, default=5, help="idle agents (%(default)s)")
     parser.add_argument("--seconds", type=float, default=10.0,

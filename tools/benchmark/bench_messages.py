@@ -74,15 +74,17 @@ import resource
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.clients.programs import Libraries, earlier_libraries  # noqa: E402
-from benchmark.messages import rivals, rows, servers, table  # noqa: E402
-from benchmark.messages.turns import Runner, Turn  # noqa: E402
-from lab.laboratory import ROOT, Laboratory  # noqa: E402
-from testing import earlier_release  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.clients.programs import Libraries, earlier_libraries
+from benchmark.common.options import command_parser, names_of
+from benchmark.messages import rivals, rows, servers, table
+from benchmark.messages.turns import Runner, Turn
+from lab.laboratory import ROOT, Laboratory
+from testing import earlier_release
 
 NAMES = [row.name for row in rows.ROWS]
 SUMMARY = {"agent": "messages_per_second", "asyncio": "request_us"}  # keys of JSON, by their rows
@@ -100,16 +102,6 @@ def positive(text: str) -> int:
     return int(text)
 
 
-def names_of(kind: str, known: Sequence[str]) -> Callable[[str], list[str]]:
-    def names(text: str) -> list[str]:
-        given = [name.strip() for name in text.split(",")]
-        for name in set(given) - set(known):
-            raise argparse.ArgumentTypeError(f"no {kind} {name!r}; the {kind}s are "
-                                             f"{', '.join(known)}")
-        return given
-    return names
-
-
 def nats_package(text: str) -> pathlib.Path:
     """The folder from which the package `nats` is imported."""
     for folder in (pathlib.Path(text, "nats/src"), pathlib.Path(text)):
@@ -119,8 +111,7 @@ def nats_package(text: str) -> pathlib.Path:
 
 
 def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = command_parser("messages", __doc__, has_json=True)
     add = parser.add_argument
     add("--only", type=names_of("row", NAMES), action="extend", metavar="ROW,...",
         help=f"only these of the rows {', '.join(NAMES)}")
@@ -143,9 +134,7 @@ def parse() -> argparse.Namespace:
     rival("--nats-py", type=nats_package, metavar="FOLDER", help="has the source of nats.py")
     rival("--earlier", metavar="RELEASE|CHECKOUT",
           help="beside its clients instead of NATS, for example 0.2.0")
-    add("--json", action="store_true", help="one JSON object")
     add("--verbose", action="store_true", help="each turn with processor times, on standard error")
-    add("--build", type=pathlib.Path, default="build-release", help="build folder (%(default)s)")
     add("--router", type=pathlib.Path, metavar="PROGRAM", help="instead of the build's posthaste")
     add("--library", type=pathlib.Path, metavar="FOLDER",
         help="has the libposthaste.so.1 to use instead of the build's")

@@ -6,7 +6,6 @@ A router gets real frames over a veth pair. Python is slower than the router, so
 while the control thread waits for their common core. The rate is that of the thread's processor
 time, for cookie and register together. Needs root.
 """
-import argparse
 import os
 import pathlib
 import socket
@@ -14,10 +13,13 @@ import statistics
 import sys
 import uuid
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lab.keyed import HELLO, Prover, write_secrets  # noqa: E402
-from lab.laboratory import Laboratory, client, port  # noqa: E402
-from lab.namespaces import link  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.common import usage
+from benchmark.common.options import command_parser
+from lab.keyed import HELLO, Prover, write_secrets
+from lab.laboratory import Laboratory, client, port
+from lab.namespaces import link
 
 MODES = ("open", "token", "key")
 BATCH = 200  # fits the rings of the port, and the socket
@@ -49,18 +51,14 @@ class Bench:
         ], space).start()
         self.busy_ns = 0
 
-    def control_ns(self) -> int:
-        times = pathlib.Path(f"/proc/{self.router.launched().pid}/schedstat")
-        return int(times.read_text().split()[0])
-
     def exchange(self, mode: str, datagrams: list[bytes]) -> list[client.Message]:
-        before = self.control_ns()
+        before = usage.thread_cpu_ns(self.router.launched().pid)
         os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
         for datagram in datagrams:
             self.sockets[mode].send(datagram)
         os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
         answers = [self.sockets[mode].recv(2048) for _ in datagrams]
-        self.busy_ns += self.control_ns() - before
+        self.busy_ns += usage.thread_cpu_ns(self.router.launched().pid) - before
         return [client.Message.decode(answer) for answer in answers]
 
     def register(self, mode: str) -> int:
@@ -83,8 +81,7 @@ class Bench:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser = command_parser("registrations", __doc__)
     parser.add_argument("--repeat", type=int, default=9, help="of each mode (%(default)s)")
     parser.add_argument("--cores", type=int, nargs=2, default=[0, 1],
                         help="of the control thread and of the worker (0 1)")

@@ -22,10 +22,12 @@ import sys
 import uuid
 from typing import NamedTuple
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.messages.servers import start_nats  # noqa: E402
-from lab.laboratory import Laboratory, client, port  # noqa: E402  (its folder is no package)
-from lab.namespaces import Namespace, link  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.common.options import command_parser
+from benchmark.messages.servers import start_nats
+from lab.laboratory import Laboratory, client, port
+from lab.namespaces import Namespace, link
 
 HOSTS = ("asker", "answerer")  # on networks 10.7.1 and 10.7.2; to nats-server 10.8.1 and 10.8.2
 NATS_PORT = 4222
@@ -158,8 +160,7 @@ def show(case: str, figures: dict[str, dict[str, float]]) -> None:
 
 
 def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser = command_parser("requests", __doc__, has_json=True)
     parser.add_argument("--turns", type=int, default=20,
                         help="turns of each server, one request after the other (%(default)s)")
     parser.add_argument("--requests", type=int, default=2_000,
@@ -173,7 +174,6 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--alone", action="store_true", help="without nats-server")
     parser.add_argument("--realtime", action="store_true",
                         help="run servers and clients before all other programs of the machine")
-    parser.add_argument("--json", action="store_true", help="one JSON object")
     return parser.parse_args()
 
 
@@ -183,7 +183,7 @@ def main() -> int:
         return 1
     if options.realtime:
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))  # and all processes it starts
-    timer = pathlib.Path(options.build) / "tools/benchmark/request-timer"
+    timer = options.build / "tools/benchmark/request-timer"
     with Laboratory(options.build) as lab:
         servers, hosts = make_hosts(lab)
         ways = {"posthaste": through_posthaste(lab, servers, hosts, options.idle_sleep_us)}

@@ -26,13 +26,14 @@ import pathlib
 import sys
 from collections.abc import Iterator
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.clients.figures import Figure, at_most, details  # noqa: E402
-from benchmark.clients.programs import CLIENTS  # noqa: E402
-from benchmark.common import row_command  # noqa: E402
-from benchmark.shares.callers import KINDS  # noqa: E402
-from benchmark.shares.scene import Calls, Scene  # noqa: E402
-from lab.laboratory import Laboratory  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.clients.figures import Figure, at_most, details
+from benchmark.clients.programs import CLIENTS
+from benchmark.common import row_command
+from benchmark.shares.callers import KINDS
+from benchmark.shares.scene import Calls, Scene
+from lab.laboratory import Laboratory
 
 TITLES = {client: f"the provider uses the {client} client" for client in CLIENTS}
 RUNS = ("alone", "limited", "unlimited")
@@ -78,7 +79,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=10.0, help="of a run (%(default)s)")
     parser.add_argument("--timeout", type=float, default=10.0,
                         help="seconds that a polite caller waits (%(default)s)")
-    options = row_command.parse(parser, TITLES)
+    options = row_command.parse(parser)
     if options.seconds <= 0 or options.timeout <= 0:
         parser.error("--seconds and --timeout must be positive")
     return row_command.run("shares", TITLES, options, measure,

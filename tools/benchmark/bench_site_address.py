@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """For how long agents behind a service address get no answer when a router stops or is killed, or
 an uplink loses its link. BIRD runs with the files of configs/bird/."""
-import argparse
 import contextlib
 import itertools
 import os
@@ -11,10 +10,12 @@ import statistics
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lab.laboratory import Laboratory  # noqa: E402
-from lab.namespaces import wait_until  # noqa: E402
-from lab.routed_site import SECONDS, SERVICE, SERVICE6, RoutedSite, answers_timed  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.common.options import command_parser
+from lab.laboratory import Laboratory
+from lab.namespaces import wait_until
+from lab.routed_site import SECONDS, SERVICE, SERVICE6, RoutedSite, answers_timed
 
 GOAL_SECONDS = {"stop": 1.0, "kill": 3.0, "uplink": 1.0}
 WATCH_SECONDS = 3.0  # after the fault
@@ -57,8 +58,7 @@ def longest_gap(site: RoutedSite, fault: str, address: str) -> float:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", required=True, help="the build folder")
+    parser = command_parser("site-address", __doc__)
     parser.add_argument("--rounds", type=int, default=6,
                         help="of each fault, over IPv4 and IPv6 in turn (default: 6)")
     options = parser.parse_args()

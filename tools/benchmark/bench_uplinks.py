@@ -6,22 +6,22 @@ Two routers with default timers have a /31 link to each of two switches. An agen
 package sends in 16 conversations. The gap is the longest time in which one of them gets no
 message. Needs root.
 """
-import argparse
 import functools
 import pathlib
 import statistics
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lab.laboratory import Laboratory  # noqa: E402
-from lab.routed import RoutedRack, stream_through  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.common.options import command_parser
+from lab.laboratory import Laboratory
+from lab.routed import RoutedRack, stream_through
 
 GOAL_SECONDS = 1.0
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser = command_parser("uplinks", __doc__)
     parser.add_argument("--repeat", type=int, default=6, help="of each fault (%(default)s)")
     options = parser.parse_args()
     is_met = True

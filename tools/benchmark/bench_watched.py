@@ -5,18 +5,19 @@
 Watched means in each second: ten scrapes, the requests of an open status page, and a trace of 100
 frames. The watchers share the core of the control thread. Needs root for a namespace.
 """
-import argparse
 import os
 import pathlib
 import statistics
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lab.laboratory import Laboratory, program  # noqa: E402
-from lab.namespaces import run, wait_until  # noqa: E402
-from lab.replay import replay_sections  # noqa: E402
-from lab.router import Router  # noqa: E402
+if __name__ == "__main__":
+    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.common.options import command_parser
+from lab.laboratory import Laboratory, program
+from lab.namespaces import run, wait_until
+from lab.replay import replay_sections
+from lab.router import Router
 
 SCRAPES = 10
 PAGE = ("/check", *(f"/show/{what}" for what in (
@@ -30,7 +31,7 @@ def fetch(router: Router, path: str) -> None:
         raise RuntimeError(f"{path}: {status} {body}")
 
 
-def rate_of_a_second(router: Router, build: str, watched: bool) -> float:
+def rate_of_a_second(router: Router, build: pathlib.Path, watched: bool) -> float:
     first, began = router.ports()["out"]["transmitted"], time.monotonic()
     if watched:
         run(program(build, "posthastectl"), "--socket", router.socket, "trace", "--count", 100)
@@ -44,8 +45,7 @@ def rate_of_a_second(router: Router, build: str, watched: bool) -> float:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser = command_parser("watched", __doc__)
     parser.add_argument("--repeat", type=int, default=30, help="pairs of seconds (%(default)s)")
     parser.add_argument("--cores", type=int, nargs=2, default=(0, 1),
                         help="of the control thread and of the worker (0 1)")

@@ -14,6 +14,7 @@ import time
 from collections.abc import Iterator
 from typing import NamedTuple, TypeVar
 
+from benchmark.common import usage
 from lab.laboratory import Laboratory
 from lab.namespaces import Namespace
 from testing import earlier_release
@@ -111,12 +112,10 @@ class Program:
 
     def memory(self) -> int:
         """Resident bytes."""
-        pages = pathlib.Path(f"/proc/{self.process.pid}/statm").read_text().split()[1]
-        return int(pages) * os.sysconf("SC_PAGE_SIZE")
+        return usage.resident_bytes(self.process.pid)
 
     def peak_memory(self) -> int:
-        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
-        return int(status.partition("VmHWM:")[2].split()[0]) * 1024
+        return usage.peak_resident_bytes(self.process.pid)
 
     def descriptors(self) -> int:
         return len(os.listdir(f"/proc/{self.process.pid}/fd"))

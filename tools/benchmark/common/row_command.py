@@ -5,13 +5,13 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import pathlib
 import signal
 import sys
 from collections.abc import Callable, Iterator, Mapping
 
 from benchmark.clients import figures
 from benchmark.clients.figures import Figure
+from benchmark.common.options import command_parser, names_of
 
 Titles = Mapping[str, str]  # by the name of the row
 Measure = Callable[[str, argparse.Namespace, int], Iterator[Figure]]  # a row, in a turn from 1 on
@@ -20,26 +20,20 @@ Measure = Callable[[str, argparse.Namespace, int], Iterator[Figure]]  # a row, i
 def parser_of(command: str, description: str | None, titles: Titles) -> argparse.ArgumentParser:
     width = max(map(len, titles)) + 1
     listed = "".join(f"  {name:<{width}} {title}\n" for name, title in titles.items())
-    parser = argparse.ArgumentParser(
-        prog=f"tools/bench {command}", description=description,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+    parser = command_parser(
+        command, description, has_json=True,
         epilog=f"rows:\n{listed}\nstatus: 0 measured, also if goals are missed; 1 a row failed")
-    parser.add_argument("--build", default="build-release", type=pathlib.Path,
-                        help="build folder (%(default)s)")
-    parser.add_argument("--only", action="extend", type=lambda text: text.split(","),
+    parser.add_argument("--only", action="extend", type=names_of("row", titles),
                         metavar="ROW,...", help="these rows instead of all")
     parser.add_argument("--turns", type=int, default=1, metavar="N",
                         help="measure N times, and show the median (%(default)s)")
     parser.add_argument("--quick", action="store_true",
                         help="tiny sizes, to test this command; the figures mean nothing")
-    parser.add_argument("--json", action="store_true", help="one JSON object")
     return parser
 
 
-def parse(parser: argparse.ArgumentParser, titles: Titles) -> argparse.Namespace:
+def parse(parser: argparse.ArgumentParser) -> argparse.Namespace:
     options = parser.parse_args()
-    if unknown := set(options.only or ()) - set(titles):
-        parser.error(f"no row {', '.join(sorted(unknown))}; the rows are {', '.join(titles)}")
     if options.turns < 1:
         parser.error("--turns is at least 1")
     return options

@@ -5,7 +5,6 @@ The longest cycle is from `show cycles`; a process that ends is asked until it n
 A timeout of an agent means that it had no answer to a series of requests, and began anew.
 """
 import contextlib
-import select
 import time
 from collections.abc import Iterator
 
@@ -17,10 +16,6 @@ CYCLE = "longest cycle, ms"
 TIME = "time, s"  # the figure that is compared between sizes
 STRAGGLER_SECONDS = 0.5
 KINDS = {"": "agents", "capability_": "capabilities"}  # of probes, by the prefix of the counters
-
-
-def let_run(seconds: float) -> None:
-    select.select([], [], [], seconds)
 
 
 def longest_cycle(*boxes: Box) -> Figure:

@@ -3,6 +3,7 @@
 import configparser
 import dataclasses
 import math
+import pathlib
 from typing import Any
 
 from lab.laboratory import ROOT
@@ -33,7 +34,7 @@ def production(agents: int) -> Settings:
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    build: str
+    build: pathlib.Path
     agents: int
     cores: tuple[int, int]  # of the control thread and of the worker
     seconds: float  # of the rows that measure a steady state

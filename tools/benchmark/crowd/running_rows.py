@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterator
 from functools import partial
 
 from benchmark.clients.figures import Figure, at_least, at_most
-from benchmark.crowd.event import TIME, Event, let_run
+from benchmark.crowd.event import TIME, Event
 from benchmark.crowd.scene import Scene
+from lab.clock import REAL_CLOCK
 
 CHURN = 1_000  # agents a second
 PROVIDER_TURNS = 9
@@ -38,7 +39,7 @@ def idle(scene: Scene) -> Iterator[Figure]:
     scene.await_served()  # now each agent knows its interval
     scene.crowd.pin({scene.plan.cores[0]})
     event, first = Event(scene, probes=False), sample()
-    let_run(scene.plan.seconds)
+    REAL_CLOCK.let_pass(scene.plan.seconds)
     seconds, busy, control = (last - begun for last, begun in zip(sample(), first))
     event.end()
     scene.crowd.pin(os.sched_getaffinity(0))
@@ -81,7 +82,7 @@ def reload(scene: Scene) -> Iterator[Figure]:
     event = Event(scene)
     scene.home.command("reload")
     took = event.seconds()
-    let_run(scene.plan.seconds / 2)  # for work that follows the answer
+    REAL_CLOCK.let_pass(scene.plan.seconds / 2)  # for work that follows the answer
     event.end()
     yield Figure(TIME, took, None, "an unchanged file")
     yield from event.figures()
@@ -109,7 +110,7 @@ def churn(scene: Scene) -> Iterator[Figure]:
     rate = min(CHURN, scene.plan.agents // 10)
     event, control = Event(scene), scene.home.control_seconds()
     scene.crowd.tell("churn", rate)
-    let_run(scene.plan.seconds)
+    REAL_CLOCK.let_pass(scene.plan.seconds)
     scene.crowd.tell("churn", 0)
     scene.fill()
     event.end()

@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+from benchmark.common import usage
 from benchmark.crowd.plan import Plan
 from lab.crowd import Crowd, crowd_port
 from lab.keyed import write_secrets
@@ -112,7 +113,7 @@ class Box:
 
     def control_seconds(self) -> float:
         """Processor time of the control thread."""
-        return int(pathlib.Path(f"/proc/{self.pid}/schedstat").read_text().split()[0]) / 1e9
+        return usage.thread_cpu_ns(self.pid) / 1e9
 
     def resident_bytes(self) -> int:
         """With EAL's memory, but without the rings that belong to the crowd."""

@@ -52,7 +52,8 @@ def reference_worker() -> pathlib.Path:
         if not (folder / "build-release/build.ninja").exists():
             tree.unpack()
         benchmark = folder / "tools/benchmark"
-        for source in (*HERE.parent.glob("*/*.h"), *(HERE.parent / it for it in WORKER_SOURCES)):
+        headers = (*HERE.glob("*.h"), *HERE.parent.glob("common/*.h"))
+        for source in (*headers, *(HERE.parent / it for it in WORKER_SOURCES)):
             update(benchmark / source.relative_to(HERE.parent), source.read_text("utf-8"))
         targets = run("git", "-C", HERE, "show", f"{name}:tools/benchmark/meson.build").stdout
         update(benchmark / "meson.build", targets + WORKER_TARGET)

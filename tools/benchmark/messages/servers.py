@@ -7,12 +7,12 @@ import functools
 import http.client
 import pathlib
 import re
-import resource
 import socket
 import tempfile
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+from benchmark.common import usage
 from benchmark.messages.rows import Row
 from lab.gate import Authority, Certificate, Gate
 from lab.laboratory import Laboratory
@@ -45,12 +45,10 @@ class Server(NamedTuple):
     restart: Callable[[Callable[[], object]], object] = lambda meanwhile: None
 
     def processor_us(self) -> float:
-        return sum(int(path.read_text().split()[0]) for pid in self.pids for path in
-                   pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e3
+        return sum(map(usage.cpu_ns, self.pids)) / 1e3
 
     def resident_bytes(self) -> int:
-        return sum(int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1])
-                   for pid in self.pids) * resource.getpagesize()
+        return sum(map(usage.resident_bytes, self.pids))
 
 
 def buffer_limit() -> int:
