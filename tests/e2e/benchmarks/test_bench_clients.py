@@ -2,27 +2,24 @@
 """The benchmark of the client libraries as its user sees it: tiny runs, and refusals."""
 import json
 import pathlib
-import subprocess
-import sys
 
 import pytest
 
+from e2e.benchmarks.commands import command
 from testing import earlier_release
 
 pytestmark = pytest.mark.slow
 
-BENCH = pathlib.Path(__file__).resolve().parents[3] / "tools/benchmark/bench_clients.py"
+bench = command("clients", "--quick")
+NEED_FIRST_RELEASE = ("idle-costs", "small", "megabyte")
 
 
-def bench(build: pathlib.Path, *words: object) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([sys.executable, BENCH, "--build", build, "--quick", *map(str, words)],
-                          capture_output=True, text=True, timeout=180, check=False)
-
-
-@pytest.mark.parametrize("row", ["long", "overhead", "loss", "narrow", "senders", "killed", "age",
-                                 "idle", "idle-costs", "small", "megabyte"])
+@pytest.mark.parametrize("row", [
+    "long", "overhead", "loss", "narrow", "senders", "age", "idle",
+    pytest.param("killed", marks=pytest.mark.timed),  # the kill must precede a 2 s request timeout
+    *(pytest.param(row, marks=pytest.mark.prerelease) for row in NEED_FIRST_RELEASE)])
 def test_each_case_of_a_row_has_a_figure(build: pathlib.Path, row: str) -> None:
-    if row in ("idle-costs", "small", "megabyte"):
+    if row in NEED_FIRST_RELEASE:
         try:
             earlier_release.full_name(earlier_release.RELEASE)
         except earlier_release.MissingCommit as missing:

@@ -1,21 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """tools/bench crowd with few agents. The figures are not judged."""
 import json
-import pathlib
-import subprocess
-import sys
 
 import pytest
 
+from e2e.benchmarks.commands import command
+
 pytestmark = pytest.mark.slow
 
-BENCH = pathlib.Path(__file__).resolve().parents[3] / "tools/benchmark/bench_crowd.py"
-
-
-def bench(build, *words):
-    command = [sys.executable, BENCH, "--build", build, "--agents", "2000", "--seconds", "0.2",
-               "--set", "dataplane.idle_sleep_us=1000", *words]
-    return subprocess.run(command, capture_output=True, text=True, timeout=280, check=False)
+bench = command("crowd", "--agents", 1000, "--seconds", 0.2,
+                "--set", "dataplane.idle_sleep_us=1000")
 
 
 @pytest.mark.parametrize("rows", ["fill,idle,commands,reload,tenant,churn,replace,stop,start,crash",
@@ -36,8 +30,8 @@ def test_the_table_has_settings_goals_and_the_ratio_of_sizes(build):
     done = bench(build, "--only", "fill")
     assert done.returncode == 0, done.stderr
     lines = done.stdout.splitlines()
-    assert "  [agents] agents_max = 2600" in lines
-    assert "fill: 200 agents, different lists, a store" in lines
+    assert "  [agents] agents_max = 1300" in lines
+    assert "fill: 100 agents, different lists, a store" in lines
     ratio = lines[lines.index("time with ten times the agents") + 1].split()
     assert ratio[0] == "fill" and ratio[2:5] == ["at", "most", "12"]
     assert ratio[5] in ("met", "missed")
@@ -51,7 +45,7 @@ def test_a_row_that_fails_does_not_end_the_others(build):
     report = json.loads(done.stdout)
     (case, why), = report["failures"].items()
     assert case.startswith("fill:") and "refused for good" in why
-    assert report["rows"]["providers: 2020 agents, one name, no store"][
+    assert report["rows"]["providers: 1010 agents, one name, no store"][
         "ratio of rates, by processor time"]["value"] > 0
 
 

@@ -2,23 +2,16 @@
 """`tools/bench forward --traffic requests` runs the program itself, here with tiny numbers."""
 import json
 import os
-import pathlib
 import shutil
-import subprocess
-import sys
 
 import pytest
 
+from e2e.benchmarks.commands import command
+
 pytestmark = pytest.mark.slow
 
-SCRIPT = pathlib.Path(__file__).resolve().parents[3] / "tools/benchmark/bench_forward.py"
-TINY = ("--agents", "2000", "--capabilities", "10", "--replay-frames", "2048", "--repeat", "1",
-        "--seconds", "0.05", "--counted-frames", "0")
-
-
-def forward(build, *words):
-    return subprocess.run([sys.executable, SCRIPT, "--build", build, *TINY, *words],
-                          capture_output=True, text=True, timeout=240, check=False)
+forward = command("forward", "--agents", 2000, "--capabilities", 10, "--replay-frames", 2048,
+                  "--repeat", 1, "--seconds", 0.05, "--counted-frames", 0)
 
 
 def test_the_program_forwards_the_capture_beside_another_build_and_testpmd(build):

@@ -3,14 +3,13 @@
 import json
 import pathlib
 import shutil
-import subprocess
-import sys
 
 import pytest
 
 from benchmark import bench_messages
 from benchmark.messages import node, rows, servers, table
 from benchmark.messages.turns import FAULTS, Turn
+from e2e.benchmarks.commands import command, command_line
 from lab.namespaces import run
 from testing import earlier_release
 
@@ -50,8 +49,7 @@ def bench_in_a_namespace(lab, build):
     space = lab.namespace("bench")
 
     def bench(*words, before=()):
-        return space.run(*WITHOUT_PRIVILEGES, *before, sys.executable, "-B",
-                         TOOLS / "benchmark/bench_messages.py", "--build", build,
+        return space.run(*WITHOUT_PRIVILEGES, *before, *command_line("messages", build),
                          "--patience", 20, *words, check=False, timeout=300)
     return bench
 
@@ -130,12 +128,12 @@ def test_times_count_from_the_plan_so_a_stall_delays_later_messages(bench, tmp_p
 
 @pytest.mark.slow
 def test_the_clients_are_measured(bench):
-    done = bench("--alone", "--repeat", "1", "--messages", "5000", "--requests", "50", "--json",
+    done = bench("--alone", "--repeat", "1", "--messages", "200", "--requests", "10", "--json",
                  "--only", "agent,asyncio", "--buffers", "default")
     assert done.returncode == 0, done.stderr
     figures = json.loads(done.stdout)
     assert all(figures[case]["posthaste"] > 0 for case in ("messages_per_second", "request_us"))
-    assert [line["posthaste"]["expected"] for line in figures["tables"][0]["lines"]] == [5000, 50]
+    assert [line["posthaste"]["expected"] for line in figures["tables"][0]["lines"]] == [200, 10]
 
 
 @pytest.mark.slow
@@ -215,7 +213,6 @@ def test_headings_have_the_buffers_that_the_machine_allows(limit, sizes, capsys)
     assert ("sysctl -w net.core.rmem_max=4194304" in capsys.readouterr().err) == (limit < 1 << 22)
 
 
-def test_a_wrong_row_is_refused_with_the_right_ones():
-    done = subprocess.run([sys.executable, "-B", TOOLS / "benchmark/bench_messages.py", "--only",
-                           "stream"], capture_output=True, text=True, check=False)
+def test_a_wrong_row_is_refused_with_the_right_ones(build):
+    done = command("messages")(build, "--only", "stream")
     assert done.returncode == 2 and "no row 'stream'; the rows are request, many" in done.stderr

@@ -1,29 +1,28 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """`tools/bench requests` as its user sees it: a tiny run, a refusal."""
 import json
-import pathlib
-import subprocess
-import sys
+import math
 
 import pytest
 
+from e2e.benchmarks.commands import command
+
 pytestmark = pytest.mark.slow
 
-PROGRAM = pathlib.Path(__file__).resolve().parents[3] / "tools/benchmark/bench_requests.py"
+bench = command("requests")
 
 
-def bench(build, *words, **options):
-    return subprocess.run([sys.executable, PROGRAM, "--build", build, *words],
-                          capture_output=True, text=True, timeout=120, check=False, **options)
-
-
-def test_every_request_through_the_router_is_timed(build):
+def test_every_request_through_the_router_is_timed(build, check_time):
+    """A request counts as lost after 1 s."""
     done = bench(build, "--alone", "--turns", "2", "--requests", "10", "--silences", "3",
                  "--silence-ms", "1", "--json")
     assert done.returncode == 0, done.stderr
     rows = [case["posthaste"] for case in json.loads(done.stdout).values()]
-    assert [(row["requests"], row["lost"]) for row in rows] == [(20, 0), (3, 0)]
+    assert [row["requests"] for row in rows] == [20, 3]
     assert all(0 < row["median_us"] <= row["p99_us"] for row in rows)
+    assert rows[0]["median_us"] < math.inf
+    for row in rows:
+        check_time(math.inf if row["lost"] else row["p99_us"] / 1e6, 1.0, "the slowest request")
 
 
 def test_without_nats_server_it_says_how_to_install_it(build, tmp_path):

@@ -21,7 +21,7 @@ def scenes(lab, build):
 
     def scene_of(agents, *changes, store=False):
         cpus = next_cpus()
-        plan = Plan(str(build), agents, (cpus[0], cpus[-1]), 0, PATIENCE,
+        plan = Plan(build, agents, (cpus[0], cpus[-1]), 0, PATIENCE,
                     (("dataplane", "idle_sleep_us", "1000"), *changes))
         made.append(Scene(lab, plan, Kind("", "different", store)))
         return made[-1]

@@ -7,8 +7,9 @@ from lab import clock
 from lab.emulated_path import Counters, EmulatedPath, Shape
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 
-pytestmark = [pytest.mark.timed, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PACKET_BYTES = 1_000  # with the headers of IP and UDP
 
@@ -24,14 +25,14 @@ def burst(path: EmulatedPath, packets: int) -> tuple[Counters, float]:
         start = clock.now()
         for _ in range(packets):
             sender.sendto(bytes(PACKET_BYTES - 28), receiver.getsockname())
-        return wait_until(settled, 20.0), clock.now() - start
+        return wait_until(settled), clock.now() - start
 
 
 def test_both_directions_have_half_of_the_round_trip(lab: Laboratory) -> None:
     path = EmulatedPath(lab, lab.namespace("gateway"), Shape(round_trip_ms=100))
     with path.host.udp(path.address) as here, path.gateway.udp(path.gateway_address) as there:
         for sender, receiver in ((here, there), (there, here)):
-            receiver.settimeout(10.0)
+            receiver.settimeout(HANG_SECONDS)
             start = clock.now()
             sender.sendto(b"ping", receiver.getsockname())
             assert receiver.recv(100) == b"ping"
@@ -39,9 +40,10 @@ def test_both_directions_have_half_of_the_round_trip(lab: Laboratory) -> None:
 
 
 def test_the_bottleneck_sends_its_queue_and_drops_the_rest(lab: Laboratory) -> None:
+    """The burst overflows the queue unless sending it takes a minute."""
     shape = Shape(mbit_per_second=0.4, queue_bytes=20 * PACKET_BYTES)
-    out, seconds = burst(EmulatedPath(lab, lab.namespace("gateway"), shape), 200)
-    assert (out.packets, out.bytes, out.lost, out.overrun) == (200, 200 * PACKET_BYTES, 0, 0)
+    out, seconds = burst(EmulatedPath(lab, lab.namespace("gateway"), shape), 3_000)
+    assert (out.packets, out.bytes, out.lost, out.overrun) == (3_000, 3_000 * PACKET_BYTES, 0, 0)
     assert out.dropped > 0
     assert shape.queue_bytes <= out.delivered_bytes <= seconds * 50_000
 
