@@ -1,10 +1,18 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The cores that the simulations of clients run. See tests/README.md."""
+"""The site and the client cores that simulations run. See tests/README.md."""
 
 import pytest
 
 from sim.clients import c_core, released_core, routers
+from sim.sites.run import opened
+from sim.sites.scenario import Scenario
 from testing import earlier_release
+
+
+@pytest.fixture(name="opened_site")
+def default_site(build):
+    with opened(build, 1, Scenario()) as made:
+        yield made
 
 
 @pytest.fixture(name="core", scope="session")

@@ -6,17 +6,9 @@ import pytest
 
 from lab.router import AdminError
 from lab.site import R2
-from sim.sites.run import opened
-from sim.sites.scenario import Scenario
 
 ALL = {"cluster": {"seeds": ["10.9.0.1", "10.9.0.2", "10.9.0.3"]}}
 NEW_KEY = base64.b64encode(bytes(range(32))).decode()
-
-
-@pytest.fixture(name="opened_site")
-def default_site(build):
-    with opened(build, 1, Scenario()) as made:
-        yield made
 
 
 def is_ready(router):

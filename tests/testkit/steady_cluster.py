@@ -3,6 +3,7 @@
 from lab.cluster import Cluster
 
 PATH_TIMEOUT_MS = 3_000
+LONG_LEASE_MS = 600_000  # for agents that send no heartbeats
 
 
 def steady_cluster(lab, count, cluster=None, extra=(), second_fabric=False):

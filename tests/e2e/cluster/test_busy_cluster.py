@@ -13,12 +13,12 @@ from lab.cluster import Cluster
 from lab.keyed import keyed_at
 from lab.laboratory import client
 from lab.namespaces import wait_until
-
-pytestmark = pytest.mark.timed
+from sim.sites.in_tests import virtual_and_real
 
 SECONDS = float(os.environ.get("POSTHASTE_BUSY_SECONDS", "15"))
 AGENTS = 30
 OUT_OF_REACH_MAX = 2.0  # seconds
+SIMULATED_STEP_SECONDS = 0.1  # a move and a probe take almost no simulated time
 LEASE_MS = 3_600_000
 
 
@@ -111,13 +111,16 @@ def busy_cluster(lab):
     return Busy(three.start(), seed=17)
 
 
-def test_whoever_is_attached_is_never_out_of_reach_for_long(busy):
+@virtual_and_real
+def test_whoever_is_attached_is_never_out_of_reach_for_long(lab, busy):
     ends = clock.now() + SECONDS
     down = None
     while clock.now() < ends:
         for _ in range(5):
             busy.move(busy.dice.randrange(AGENTS), busy.dice.choice(["deregisters", "dies"]))
             busy.probe()
+            if not lab.clock.is_real:
+                lab.clock.let_pass(SIMULATED_STEP_SECONDS)
         if down is None:
             down = busy.dice.choice(sorted(busy.up))
             busy.end(down)

@@ -148,7 +148,7 @@ def test_every_message_is_accounted_for_while_an_agent_moves(five):
     assert len(outcome.delivered) + len(outcome.errors) == len(outcome.sent)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_all_routers_are_restarted_one_by_one_while_messages_flow(five):
     agents = {number: five.agent(number, lease_ms=60_000) for number in five.routers}
     for number, agent in agents.items():

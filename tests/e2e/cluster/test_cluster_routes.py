@@ -158,7 +158,7 @@ def test_nobody_is_sent_to_a_router_that_is_dead(lab):
     exchange(one, new, 5)
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_router_with_an_old_view_is_told_by_the_one_it_sends_to(lab):
     # Digests would tell r1 in the end, too.
     cluster = Cluster(lab, 3, {"digest_ms": 60_000}).start()

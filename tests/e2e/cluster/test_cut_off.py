@@ -6,7 +6,7 @@ import pytest
 
 from lab.namespaces import wait_until
 from lab.site import R1, R2, SHARED
-from testkit.site_echoes import ALL, NEW, PATIENCE
+from testkit.agents.echoes import ALL, NEW, PATIENCE
 from testkit.steady_cluster import steady_cluster
 
 ROUTE_PORT = 7947

@@ -9,9 +9,8 @@ from lab import clock
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client, port, program
 from lab.namespaces import link, wait_until
-from lab.timing import assert_in_time, unless_quick
-from testkit.stalls import undecided_by_stalls
-from testkit.steady_cluster import steady_cluster
+from lab.timing import HANG_SECONDS, assert_in_time
+from testkit.steady_cluster import LONG_LEASE_MS, PATH_TIMEOUT_MS, steady_cluster
 
 GAP_SECONDS = 1.0
 
@@ -37,7 +36,8 @@ def row(router, name):
 
 
 def await_row(router, name, **wanted):
-    wait_until(lambda: wanted.items() <= row(router, name).items(), unless_quick(10.0),
+    wait_until(lambda: wanted.items() <= row(router, name).items(),
+               HANG_SECONDS if router.clock.is_real else 10.0,
                lambda: f"{wanted}: {row(router, name)}")
 
 
@@ -68,7 +68,7 @@ def stream(sender, receiver, change, until):
 def test_a_dead_link_gets_a_detour_until_it_is_mended(lab):
     cluster = steady_cluster(lab, 3).start()
     first, _, last = cluster.routers.values()
-    near, far = (cluster.agent(number, lease_ms=600_000) for number in (1, 3))
+    near, far = (cluster.agent(number, lease_ms=LONG_LEASE_MS) for number in (1, 3))
     cluster.await_route(near.id, 1)
     cluster.await_route(far.id, 3)
     cut(cluster, 1, 3)
@@ -82,7 +82,7 @@ def test_a_dead_link_gets_a_detour_until_it_is_mended(lab):
 
 
 @pytest.mark.parametrize("both_ways", [True, False], ids=["both-ways", "one-way"])
-@undecided_by_stalls
+@pytest.mark.virtual
 def test_messages_go_round_a_dead_link_and_return(lab, both_ways):
     cluster = Cluster(lab, 3).start()
     first, middle, last = cluster.routers.values()
@@ -97,7 +97,8 @@ def test_messages_go_round_a_dead_link_and_return(lab, both_ways):
     await_row(last, "r1", detour="r2", reached=True)
     exchange(receiver, sender, 10)
     first.await_logged("messages to router r3 take a detour through router r2")
-    wait_until(lambda: 'posthaste_peer_detour{peer="r3"} 1' in first.http("/metrics")[1])
+    wait_until(lambda: 'posthaste_peer_detour{peer="r3"} 1'
+               in first.command("show", "metrics")["text"])
     steps = first.command("lookup", str(receiver.id))["steps"]
     assert ("detour", "r2") in [(step["step"], step["result"]) for step in steps]
 
@@ -146,10 +147,10 @@ def test_capabilities_errors_and_sizes_on_a_detour(lab):
     assert len(far.receive(2.0).payload) == 1208
 
 
-@pytest.mark.timed
+@pytest.mark.timed  # a router waits only 300 ms for the hops of other routers
 def test_a_trace_follows_a_detour(lab, build):
-    cluster = Cluster(lab, 3).start()
-    sender, receiver = cluster.agent(1), cluster.agent(3)
+    cluster = steady_cluster(lab, 3).start()
+    sender, receiver = (cluster.agent(number, lease_ms=LONG_LEASE_MS) for number in (1, 3))
     cluster.await_route(receiver.id, 3)
     cut(cluster, 1, 3)
     await_row(cluster.routers[1], "r3", detour="r2")
@@ -182,7 +183,7 @@ def test_a_detour_moves_to_another_router_and_has_only_one_between(lab):
     assert client.error_name(sender.receive(2.0).error[0]) == "unknown-agent"
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("v6", [False, True], ids=["ipv4", "ipv6"])
 def test_routers_of_the_ini_file_go_round_a_link_that_never_worked(lab, v6):
     """A triangle of cables. The router in between has no route to any agent."""
@@ -205,8 +206,8 @@ def test_routers_of_the_ini_file_go_round_a_link_that_never_worked(lab, v6):
         others = [other for other in spaces if other != number]
         routers[number] = lab.router(f"r{number}", [
             port("edge", "edge", ["10.1.1.1/24"]),
-            *(port(f"to{other}", "fabric", [f"{address(number, other)}/{64 if v6 else 24}"])
-              for other in others),
+            *(port(f"to{other}", "fabric", [f"{address(number, other)}/{64 if v6 else 24}"],
+                   path_timeout_ms=PATH_TIMEOUT_MS) for other in others),
             *((f"router r{other}", {"address": address(other, number)}) for other in others),
             *((f"route {ids[at]}", {"router": f"r{at}"}) for at in ids if at == 4 - number),
         ], space)
@@ -219,11 +220,11 @@ def test_routers_of_the_ini_file_go_round_a_link_that_never_worked(lab, v6):
     await_row(routers[3], "r1", detour="r2")
     await_row(routers[1], "r2", path_mtu=1500)
 
-    agents[1].register()
+    agents[1].register(lease_ms=LONG_LEASE_MS)
     agents[1].send(ids[3], b"hello", want_error=True)
     assert client.error_name(agents[1].receive(2.0).error[0]) == "unknown-agent"
-    assert routers[3].drops("unknown_agent") == 1
-    agents[3].register()
+    assert wait_until(lambda: routers[3].drops("unknown_agent")) == 1
+    agents[3].register(lease_ms=LONG_LEASE_MS)
     exchange(agents[1], agents[3], 10)
     exchange(agents[3], agents[1], 10)
 

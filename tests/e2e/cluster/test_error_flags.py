@@ -8,7 +8,6 @@ from lab import clock
 from lab.cluster import Cluster
 from lab.laboratory import client
 from lab.namespaces import wait_until
-from testkit.hosts import TwoHosts
 from testkit.steady_cluster import steady_cluster
 
 EXTENDED, UNREACHABLE, UNSETTLED, TAKEN, FINAL = 256, 512, 1024, 2048, 32768
@@ -61,9 +60,8 @@ def await_settled(*senders):
         await_error(sender, "mistyped", (UNKNOWN_CAPABILITY, 0))
 
 
-@pytest.mark.timed
-def test_a_router_is_unsettled_after_its_start(lab, build):
-    hosts = TwoHosts(lab, build)
+@pytest.mark.virtual
+def test_a_router_is_unsettled_after_its_start(lab, hosts):
     agent = lab.agent(hosts.hosts["a"], "10.61.0.2", "10.61.0.1")
     hosts.router.stop()
     began = clock.now()
@@ -87,8 +85,7 @@ def test_a_router_whose_seeds_do_not_answer_is_unsettled_for_ten_seconds(lab):
     assert clock.now() - began >= 10.0
 
 
-def test_an_id_of_another_host_is_taken(lab, build):
-    hosts = TwoHosts(lab, build)
+def test_an_id_of_another_host_is_taken(lab, hosts):
     holder = lab.agent(hosts.hosts["a"], "10.61.0.2", "10.61.0.1")
     holder.register()
     copy = lab.agent(hosts.hosts["b"], "10.61.1.2", "10.61.1.1", holder.id)

@@ -4,6 +4,7 @@ fail."""
 
 import pytest
 
+from e2e.cluster.test_detours import drop, mend
 from lab import clock
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client
@@ -68,13 +69,13 @@ def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
     assert_in_time(noticed, NOTICED_SECONDS, "noticing the dead path")
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_messages_go_on_without_the_management_network(lab):
     cluster = Cluster(lab, 2).start()
     sender, receiver = cluster.agent(1), cluster.agent(2)
     cluster.await_route(receiver.id, 2)
     cluster.await_path(1, 2, UP)
-    cluster.between.ip("link", "set", "mgmt0", "down")
+    drop(cluster, 'iifname "m*"')
     for router in cluster.routers.values():
         router.await_logged("it answers on the fabric, so messages still go there", seconds=20.0)
     # In rounds: a router that waits for a core sheds the end of a burst of 200.
@@ -89,7 +90,7 @@ def test_messages_go_on_without_the_management_network(lab):
     cluster.await_status(2, "failed", by=[1])
     cluster.mend_fabric(2)
     cluster.await_path(1, 2, UP)
-    cluster.between.ip("link", "set", "mgmt0", "up")
+    mend(cluster)
     cluster.await_peers()
     exchange(sender, receiver, 10)
 
@@ -118,13 +119,11 @@ def test_the_second_fabric_port_takes_over_and_order_is_kept(lab):
     assert_in_time(times[numbers[0]] - times[0], NOTICED_SECONDS, "the change of the path")
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_smaller_mtu_between_two_routers_is_told(lab):
     cluster = Cluster(lab, 2).start()
     cluster.await_path(1, 2, UP)
-    cluster.between.run("nft", "add table netdev between; add chain netdev between in "
-                        "{ type filter hook ingress device f1 priority 0; }; "
-                        "add rule netdev between in meta length > 1400 drop")
+    drop(cluster, 'iifname "f1" ip length > 1400')
     cluster.routers[1].await_logged("packets of 1500 bytes are lost on the way to router r2",
                                     seconds=15.0)
     assert cluster.path_to(1, 2) == UP

@@ -10,6 +10,7 @@ import pytest
 from e2e.operations.test_health import findings
 from lab.laboratory import client, port
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 from testkit.steady_cluster import steady_cluster
 
 PUSH_PULL = b"\x06"
@@ -39,7 +40,7 @@ def member(number):
                    "Vsn": bytes([1, 5, 2, 2, 5, 4])})
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_router_takes_999_routers_from_one_exchange(lab):
     space = lab.namespace("r")
     space.address("lo", "10.9.0.1/16")
@@ -54,14 +55,14 @@ def test_a_router_takes_999_routers_from_one_exchange(lab):
         resource.setrlimit(resource.RLIMIT_NOFILE, files)
     assert resource.prlimit(router.process.pid, resource.RLIMIT_NOFILE)[0] >= min(3280, files[1])
     with space.socket(socket.AF_INET, socket.SOCK_STREAM) as seed:
-        seed.settimeout(20.0)
+        seed.settimeout(HANG_SECONDS)
         seed.connect(("10.9.0.1", 7946))
         seed.sendall(PUSH_PULL + packed({"Nodes": OTHERS, "UserStateLen": 0, "Join": True})
                      + b"".join(map(member, range(OTHERS))))
         assert seed.recv(1)
-    wait_until(lambda: router.command("show", "gossip")["feed"]["routers"] == OTHERS, 30.0,
-               "a next hop for each router", pause=0.1)
-    wait_until(lambda: router.command("show", "gossip")["sockets"]["dialled"] > 0, 20.0)
+    wait_until(lambda: router.command("show", "gossip")["feed"]["routers"] == OTHERS,
+               what="a next hop for each router", pause=0.1)
+    wait_until(lambda: router.command("show", "gossip")["sockets"]["dialled"] > 0)
     assert sum(router.command("show", "gossip")["members"].values()) == OTHERS + 1
     assert len(router.command("show", "topology")["routers"]) == OTHERS + 1
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Routers are restarted and replaced while agents exchange messages."""
+import math
 import struct
 import threading
 
@@ -11,11 +12,12 @@ from lab.cluster import Cluster
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
 from lab.timing import assert_in_time
-from testkit.stalls import undecided_by_stalls
+from sim.sites.in_tests import virtual_and_real
 from testkit.steady_cluster import steady_cluster
 
 DRAIN = ("system", {"drain_ms": 2_000})
 RATE = 300  # messages a second
+STEP_SECONDS = 0.002
 BEYOND_SECONDS = 1.0  # 0.1 s where the machine is idle
 
 
@@ -67,22 +69,29 @@ class Stream:
         self.send, self.received, self.look = send, received, look
         self.sent, self.times = 0, {}
         self.ended = threading.Event()
+        self.began = self.looked = clock.now()
         self.thread = threading.Thread(target=self.run)
-        self.thread.start()
-        lab.closing.append(self)
+        if lab.clock.is_real:
+            self.thread.start()
+            lab.closing.append(self)
+        else:
+            lab.clock.watch = lambda: math.inf if self.ended.is_set() else self.step()
 
     def run(self):
-        began = looked = clock.now()
-        while not self.ended.is_set():
-            now = clock.now()
-            while self.sent < (now - began) * RATE:
-                self.send(struct.pack("!I", self.sent))
-                self.sent += 1
-            if now > looked + 0.2:
-                looked = now
-                self.look()
-            self.take()
-            self.ended.wait(0.002)
+        while not self.ended.wait(STEP_SECONDS):
+            self.step()
+
+    def step(self):
+        """Sends the messages that are due. Returns the time of the next step."""
+        now = clock.now()
+        while self.sent < (now - self.began) * RATE:
+            self.send(struct.pack("!I", self.sent))
+            self.sent += 1
+        if now > self.looked + 0.2:
+            self.looked = now
+            self.look()
+        self.take()
+        return now + STEP_SECONDS
 
     def take(self):
         for number in self.received():
@@ -95,7 +104,8 @@ class Stream:
 
     def stop(self):
         self.ended.set()
-        self.thread.join()
+        if self.thread.is_alive():
+            self.thread.join()
         return self
 
     def close(self):
@@ -115,7 +125,7 @@ class Stream:
         return max(later - earlier for earlier, later in zip(times, times[1:]))
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_agents_at_both_routers_lose_nothing_while_these_restart(lab):
     cluster = two_routers(lab)
     sender, receiver = AtBoth(cluster), AtBoth(cluster)
@@ -148,6 +158,7 @@ def client_at(cluster, routers, states):
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_a_client_with_two_routers_moves_before_its_router_ends(lab):
     cluster = two_routers(lab)
     states = []
@@ -179,7 +190,7 @@ def stream_to_one(cluster):
     return agent, stream
 
 
-@undecided_by_stalls
+@virtual_and_real
 def test_an_agent_at_one_router_is_away_only_while_that_starts(lab):
     cluster = two_routers(lab)
     agent, stream = stream_to_one(cluster)
@@ -193,7 +204,8 @@ def test_an_agent_at_one_router_is_away_only_while_that_starts(lab):
     assert_in_time(gap, took + BEYOND_SECONDS, "the gap between two messages")
 
 
-@undecided_by_stalls
+@pytest.mark.timed
+@pytest.mark.smoke
 def test_a_new_process_takes_over_from_the_running_one(lab):
     cluster = two_routers(lab)
     agent, stream = stream_to_one(cluster)

@@ -8,9 +8,10 @@ import uuid
 import pytest
 
 from lab import clock
-from lab.laboratory import client
+from lab.laboratory import TwoRouters, client
 from lab.namespaces import wait_until
 from lab.router import AdminError
+from sim.sites.in_tests import virtual_and_real
 
 OCR = "vision/ocr"
 IDS = random.Random()
@@ -144,10 +145,11 @@ def test_weighted_shares_go_by_weight(network):
     assert 120 <= hits[heavy.id] <= 180, "three quarters, but for chance"
 
 
-@pytest.mark.timed
-def test_who_joins_is_found_within_ten_milliseconds(network):
+@virtual_and_real
+def test_who_joins_is_found_within_ten_milliseconds(lab):
     """From the acknowledgement on, messages are sent until one finds the newcomer: the changes come
     closer together than they are published. The median, as the machine may be busy."""
+    network = TwoRouters(lab).start()
     sender = network.registered("a1")
     agents(network, "a2", 1, capabilities=["math@1"])
     waited = []
@@ -264,9 +266,10 @@ def test_patterns_answer_for_names_nobody_has(network):
     assert client.error_name(sender.receive(2.0).error[0]) == "unknown-capability"
 
 
-@pytest.mark.timed
-def test_a_name_is_found_though_frames_to_it_came_before_its_agent(network):
+@virtual_and_real
+def test_a_name_is_found_though_frames_to_it_came_before_its_agent(lab):
     """Such a frame is on its way to the patterns when the name is registered."""
+    network = TwoRouters(lab).start()
     sender = network.registered("a1")
     agents(network, "a1", 1, patterns=[("glob", "vision/*")])
     provider = network.agent("a2", agent=uuid.uuid4())

@@ -10,7 +10,8 @@ import pytest
 
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
-from testkit.hosts import CLIENT, TwoHosts
+from testkit.hosts import CLIENT
+from testkit.steady_cluster import LONG_LEASE_MS
 
 SHARE_MIN = 95
 SO_RCVBUFFORCE = 33
@@ -43,8 +44,7 @@ def assert_fast(router, ports):
     assert set(by_port) == set(ports) and min(by_port.values()) >= SHARE_MIN, shown
 
 
-def test_frames_of_both_client_libraries_take_it_with_default_settings(lab, build):
-    hosts = TwoHosts(lab, build)
+def test_frames_of_both_client_libraries_take_it_with_default_settings(hosts):
     hosts.start("b", hosts.library.parent / "examples/example-greeter-c", "ROUTER")
     hosts.await_capability("greet/hello")
     hosts.run("a", sys.executable, "-c", ASK, "ROUTER")
@@ -52,8 +52,7 @@ def test_frames_of_both_client_libraries_take_it_with_default_settings(lab, buil
 
 
 @pytest.mark.slow
-def test_a_stream_of_the_c_library_takes_it_with_default_settings(lab, build):
-    hosts = TwoHosts(lab, build)
+def test_a_stream_of_the_c_library_takes_it_with_default_settings(build, hosts):
     load = [build / "tools/benchmark/messages/message-load", "posthaste"]
     stream = ["to=agent", "bytes=3000", "count=2000", "patience_ms=20000"]
     receiver = hosts.start("b", *load, "receive", f"host={hosts.addresses['b']}", *stream,
@@ -81,8 +80,7 @@ def test_it_has_ipv6_and_tags_on_the_last_of_32_ports_beside_a_policy(lab, build
     assert_fast(router, ["last"])
 
 
-def test_operators_see_why_frames_have_left_it(lab, build):
-    hosts = TwoHosts(lab, build)
+def test_operators_see_why_frames_have_left_it(lab, hosts):
     sender, receiver = (lab.agent(hosts.hosts["a"], "10.61.0.2", "10.61.0.1") for _ in range(2))
     sender.register()
     receiver.register()
@@ -117,12 +115,12 @@ class Flood:
         rings = ("dataplane", {"rx_descriptors": self.RING})
         self.router = lab.router("r", [rings, *ports], space).start()
         self.sender = lab.agent(near, "10.61.0.2", "10.61.0.1")
-        self.sender.register()
+        self.sender.register(lease_ms=LONG_LEASE_MS)
         self.receivers = [lab.agent(far, "10.61.1.2", "10.61.1.1") for _ in range(33)]
         self.urgent = self.receivers.pop()
         self.urgent.register()
         for receiver in self.receivers:
-            receiver.register(capabilities=["flood/all"])
+            receiver.register(capabilities=["flood/all"], lease_ms=LONG_LEASE_MS)
         for agent in (self.urgent, self.receivers[0]):
             agent.socket.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 16 << 20)
         wait_until(lambda: self.router.command("show", "capabilities")["waiting"] == 0, what="all")
@@ -130,7 +128,7 @@ class Flood:
                                     addressing=2).encode()
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_nothing_is_shed_from_a_ring_that_is_never_empty_but_at_most_half_full(lab):
     flood = Flood(lab)
     in_flight = flood.RING // 2 - 8  # the kernel sends a few frames of its own
@@ -142,6 +140,7 @@ def test_nothing_is_shed_from_a_ring_that_is_never_empty_but_at_most_half_full(l
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_high_priority_gets_through_a_flood_of_normal_messages(lab):
     flood = Flood(lab)
     before = flood.router.ports()["edge0"]["received"]

@@ -53,8 +53,9 @@ def test_a_heartbeat_renews_the_lease(network):
     wait_until(is_renewed, what="a longer lease after a heartbeat", pause=0.1)
 
 
-@pytest.mark.timed
-def test_an_agent_without_heartbeats_is_forgotten(network):
+@pytest.mark.virtual
+def test_an_agent_without_heartbeats_is_forgotten(lab):
+    network = TwoRouters(lab).start()
     agent, other = network.registered("a1", lease_ms=3000), network.registered("a2")
     assert str(agent.id) in network.west.agents()
     wait_until(lambda: str(agent.id) not in network.west.agents(), 10, "end of the lease")
@@ -64,8 +65,9 @@ def test_an_agent_without_heartbeats_is_forgotten(network):
         agent.heartbeat()
 
 
-@pytest.mark.timed
-def test_heartbeats_keep_an_agent(network):
+@pytest.mark.virtual
+def test_heartbeats_keep_an_agent(lab):
+    network = TwoRouters(lab).start()
     beating = network.registered("a1", lease_ms=3000)
     silent = network.registered("a2", lease_ms=3000)
 
@@ -132,8 +134,9 @@ def test_a_register_beyond_the_capacity_is_refused_and_leaves_nothing(lab):
     assert str(first[2].id) in network.west.agents()
 
 
-@pytest.mark.timed
-def test_many_agents_register_from_one_host(network):
+@pytest.mark.virtual
+def test_many_agents_register_from_one_host(lab):
+    network = TwoRouters(lab).start()
     agents = [network.agent("a1", agent=uuid.uuid4()) for _ in range(200)]
     for number, agent in enumerate(agents):
         agent.register(name=f"agent {number}")
@@ -147,6 +150,7 @@ def test_many_agents_register_from_one_host(network):
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_the_clients_own_command_listens_and_answers(network):
     """Goal: the command line of the client works as an operator would use it."""
     space, listener_id = network.spaces["b1"], network.agent_ids["b1"]
@@ -200,6 +204,7 @@ def test_the_clients_own_command_reports_an_error(network):
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_the_client_is_a_command_when_it_is_copied_alone(network: TwoRouters,
                                                          tmp_path: pathlib.Path) -> None:
     copy = shutil.copy(CLIENT, tmp_path)

@@ -4,7 +4,7 @@ import uuid
 
 import pytest
 
-from lab.laboratory import client, port
+from lab.laboratory import TwoRouters, client, port
 from lab.namespaces import link, wait_until
 from lab.router import AdminError
 
@@ -35,8 +35,9 @@ def test_a_withdrawn_router_is_as_good_as_unknown_until_restored(network):
         network.west.command("router", "withdraw", "nowhere")
 
 
-@pytest.mark.timed
-def test_a_route_ends_when_it_is_told_to(network):
+@pytest.mark.virtual
+def test_a_route_ends_when_it_is_told_to(lab):
+    network = TwoRouters(lab).start()
     agent = uuid.uuid4()
     added = network.west.command("route", "add", str(agent), "east", "--seconds", "1")
     assert (added["outcome"], added["seconds"]) == ("added", 1)

@@ -52,9 +52,10 @@ def test_agents_behind_nat_get_messages_and_answers(lab):
         assert outside.receive(2.0).payload == b"answer"
 
 
-@pytest.mark.timed
-def test_a_crashed_agent_is_replaced_at_once(network):
+@pytest.mark.virtual
+def test_a_crashed_agent_is_replaced_at_once(lab):
     """Its host answers the next message with "port unreachable"; that one is lost."""
+    network = TwoRouters(lab).start()
     caller = network.registered("a1")
     lives = network.registered("a2", capabilities=["job/run"], lease_ms=60_000)
     dies = network.agent("a2", agent=uuid.uuid4())

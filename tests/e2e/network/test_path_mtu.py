@@ -5,13 +5,13 @@ import struct
 
 import pytest
 
+from e2e.cluster.test_detours import drop, mend
 from lab.cluster import Cluster
 from lab.laboratory import TwoRouters, client
 from lab.namespaces import link, wait_until
 from lab.site import R1
-from testkit.client_peers import KINDS, Peers, padded, programs_of
-from testkit.hosts import TwoHosts
-from testkit.site_echoes import NEW
+from testkit.agents.driver import KINDS, Peers, padded, programs_of
+from testkit.agents.echoes import NEW
 
 SIZES = (1_250, 1_392, 5_000, 300_000)
 
@@ -95,25 +95,22 @@ def test_probes_find_the_mtu_of_the_fabric_and_its_return(lab):
     cluster.await_route(receiver.id, 2)
     router = cluster.routers[1]
     for mtu in (1397, 1000):
-        cluster.between.run("nft", "add table bridge lab; add chain bridge lab links { type filter "
-                            f"hook forward priority 0; }}; "
-                            f"add rule bridge lab links ip length > {mtu} drop")
+        drop(cluster, f"ip length > {mtu}")
         wait_until(lambda mtu=mtu: router.command("show", "routers")[0]["path_mtu"] == mtu, 10.0)
         limit = mtu - 28 - client.HEADER_BYTES
         sender.send(receiver.id, bytes(limit + 1), want_error=True)
         assert sender.receive(2.0).error[1] == f"at most {limit} bytes of payload"
         sender.send(receiver.id, bytes(limit))
         assert len(receiver.receive(2.0).payload) == limit
-    cluster.between.run("nft", "delete table bridge lab")
+    mend(cluster)
     router.await_logged("packets of 1500 bytes arrive at router r2")
     sender.send(receiver.id, bytes(1408))
     assert len(receiver.receive(2.0).payload) == 1408
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("kind, mtu", zip(KINDS, (1400, 1200, 700)))
-def test_clients_pass_a_link_that_drops_long_packets_in_silence(lab, build, kind, mtu):
-    hosts = TwoHosts(lab, build)
+def test_clients_pass_a_link_that_drops_long_packets_in_silence(lab, build, hosts, kind, mtu):
     hosts.hosts["b"].run("nft", "table netdev lab { "
                          "chain in { type filter hook ingress device eth0 priority 0; "
                          f"ip length > {mtu} drop; }}; "

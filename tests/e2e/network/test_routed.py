@@ -12,6 +12,7 @@ from lab.metrics import FALLS, moving
 from lab.namespaces import link, wait_until
 from lab.routed import UPLINKS, RoutedRack, stream_through
 from lab.timing import unless_quick
+from testkit.steady_cluster import LONG_LEASE_MS, PATH_TIMEOUT_MS
 
 STRAIGHT = ((0, 0), (1, 1))
 CROSSED = ((0, 1), (1, 0))
@@ -23,8 +24,18 @@ def await_findings(router, *codes):
     return router.findings()
 
 
+def steady_rack(lab, count=2, **options):
+    """A rack with the timers of steady_cluster()."""
+    rack = RoutedRack(lab, count, **options)
+    for number in rack.routers:
+        rack.change(number, "cluster", {"profile": "lan"})
+        for name in UPLINKS:
+            rack.change(number, f"port {name}", {"path_timeout_ms": PATH_TIMEOUT_MS})
+    return rack
+
+
 def pair(rack, one=1, other=2):
-    agents = rack.agent(one), rack.agent(other)
+    agents = [rack.agent(number, lease_ms=LONG_LEASE_MS) for number in (one, other)]
     rack.await_route(agents[0].id, one)
     rack.await_route(agents[1].id, other)
     return agents
@@ -84,6 +95,8 @@ def await_spread(rack, sender, receiver):
 
 
 @pytest.mark.timed
+@pytest.mark.parametrize("v6", [pytest.param(False, marks=pytest.mark.smoke), True],
+                         ids=["ipv4", "ipv6"])
 def test_conversations_take_both_uplinks_and_outlive_the_loss_of_one(lab, v6):
     rack = RoutedRack(lab, v6=v6).start()
     first, second = rack.routers.values()
@@ -114,9 +127,9 @@ def test_conversations_take_both_uplinks_and_outlive_the_loss_of_one(lab, v6):
     await_findings(first)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_static_routers_use_the_routes_of_a_reload_and_the_least_mtu(lab):
-    rack = RoutedRack(lab, joined=True)
+    rack = steady_rack(lab, joined=True)
     ids = {1: uuid.uuid4(), 2: uuid.uuid4()}
     for number, other in ((1, 2), (2, 1)):
         rack.change(number, "cluster", None)
@@ -126,15 +139,16 @@ def test_static_routers_use_the_routes_of_a_reload_and_the_least_mtu(lab):
         rack.routers[number].launch()
     first = rack.routers[1].await_ready()
     rack.routers[2].await_ready()
-    sender, receiver = (rack.agent(number, agent) for number, agent in ids.items())
+    sender, receiver = (rack.agent(number, agent, lease_ms=LONG_LEASE_MS)
+                        for number, agent in ids.items())
     rack.await_in_use(1, 2, *STRAIGHT, *CROSSED)
     await_spread(rack, sender, receiver)
 
     # Only the crossed paths pass the link between the switches.
     for switch in rack.switches:
         switch.ip("link", "set", "peer", "mtu", 1300)
-    wait_until(lambda: [row["mtu"] for row in rack.paths(1, 2)] == [1500, 1500, 1300, 1300], 20.0,
-               lambda: f"{rack.paths(1, 2)}")
+    wait_until(lambda: [row["mtu"] for row in rack.paths(1, 2)] == [1500, 1500, 1300, 1300],
+               what=lambda: f"{rack.paths(1, 2)}")
     await_row(first, "r2", path_mtu=1300, paths_in_use=4)
     for conversation in range(1, 17):
         sender.send(receiver.id, bytes(1209), want_error=True, conversation=conversation)
@@ -181,12 +195,12 @@ def test_tests_find_a_dead_member_of_a_group_and_messages_avoid_it(lab):
         wait_until(lambda: rack.paths(1, 2)[0]["state"] == "up", 20.0, "a whole path")
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_detour_begins_only_when_all_paths_are_dead(lab):
-    rack = RoutedRack(lab, 3).start()
+    rack = steady_rack(lab, 3).start()
     first = rack.routers[1]
     sender, receiver = pair(rack, 1, 3)
-    stopped = rack.agent(3, state="stopped")
+    stopped = rack.agent(3, state="stopped", lease_ms=LONG_LEASE_MS)
     rack.await_route(stopped.id, 3)
     rack.await_in_use(1, 3, *STRAIGHT)
 
@@ -210,7 +224,7 @@ def test_a_detour_begins_only_when_all_paths_are_dead(lab):
     await_row(first, "r3", detour="r2")
     rack.drop(1, 'oifname "s3" ip length > 1300')
     wait_until(lambda: first.command("lookup", str(receiver.id))["steps"][-1]["result"] == "1300",
-               20.0, "the MTU of the second half")
+               what="the MTU of the second half")
     exchange(sender, receiver, 10)
 
     rack.mend(0)

@@ -2,7 +2,6 @@
 """Routers that share an address by VRRP: agents that know only this address go on with the other
 router when one fails. Debian's keepalived is the other router, too."""
 import os
-import pathlib
 import signal
 import socket
 import subprocess
@@ -17,11 +16,11 @@ from lab.laboratory import client, port
 from lab.metrics import moving
 from lab.namespaces import link, wait_until
 from lab.timing import HANG_SECONDS, unless_quick
+from testkit.hosts import CLIENT
 
 SHARED = "10.7.0.100"
 SHARED6 = "fd00:7::64"
 VIRTUAL_MAC = "00:00:5e:00:01:64"
-CLIENT = pathlib.Path(__file__).resolve().parents[3] / "tools" / "client"
 # An agent as users write it, with the package in tools/client. It sends each message back.
 ECHO = """
 import sys
@@ -40,8 +39,7 @@ class Lan:
         self.lab = lab
         self.switch = lab.namespace("lan")
         self.switch.disable_ipv6()
-        self.switch.ip("link", "add", "lan", "type", "bridge")
-        self.switch.set_up("lan")
+        self.switch.ip("link", "add", "lan", "up", "type", "bridge")
 
     def plug(self, space, interface, name):
         link(space, interface, self.switch, name)
@@ -211,18 +209,18 @@ def test_a_router_and_keepalived_share_an_ipv6_address(lab, listed):
     assert shared(router)["advertisements_refused"] == 0
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_one_port_shares_an_address_of_each_family(lab):
     lan = Lan(lab)
     host = lan.host(50)
-    first, second = (lan.router(number, 300 - 100 * number, shared_address=[SHARED, SHARED6])
-                     for number in (1, 2))
+    first, second = (lan.router(number, 300 - 100 * number, shared_address=[SHARED, SHARED6],
+                                shared_address_interval_ms=1_500) for number in (1, 2))
 
     def await_states(router, state):
         lines = {f'posthaste_shared_address_state{{address="{address}",state="{state}"}} 1'
                  for address in (SHARED, SHARED6)}
         wait_until(lambda: lines <= set(router.command("show", "metrics")["text"].split("\n")),
-                   20.0, f"{router.name} is {state} twice")
+                   what=f"{router.name} is {state} twice")
     agents = [lan.agent(host, 50, address) for address in (SHARED, SHARED6)]
     await_states(second, "backup")
     for master in (first, second):
@@ -232,11 +230,11 @@ def test_one_port_shares_an_address_of_each_family(lab):
         exchange(*agents)
         exchange(*reversed(agents))
         assert host.ip("neigh", "show", SHARED6).stdout.split()[4] == "00:00:5e:00:02:64"
-        host.run("ping", "-c", "1", "-W", "5", SHARED6)
+        host.run("ping", "-c", "1", "-W", int(HANG_SECONDS), SHARED6)
         assert master.stop() == 0
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_reload_moves_the_address(lab):
     lan = Lan(lab)
     first, second = lan.router(1, priority=200), lan.router(2, priority=100)
@@ -282,7 +280,7 @@ def away(sender, agent, fail):
 
 @pytest.mark.timed
 @pytest.mark.parametrize("number, program", [
-    (signal.SIGKILL, "package"), (signal.SIGTERM, "package"),
+    pytest.param(signal.SIGKILL, "package", marks=pytest.mark.smoke), (signal.SIGTERM, "package"),
     (signal.SIGKILL, "posthaste_client")])
 def test_an_agent_goes_on_with_the_other_router(cluster, number, program):
     await_state(cluster.routers[1], "master")

@@ -13,6 +13,7 @@ from lab.routed_site import HOST, SECONDS, SERVICE, SERVICE6, RoutedSite, uplink
 from lab.site import Site
 from lab.site_agent import SiteAgent
 from lab.timing import HANG_SECONDS
+from testkit.steady_cluster import PATH_TIMEOUT_MS
 
 LINKS = ["10.1.0.1/24", "10.2.0.1/24", "fd00:1::1/64", "fd00:2::1/64"]
 SERVICES = [f"{SERVICE}/32", f"{SERVICE6}/128"]
@@ -141,17 +142,17 @@ def test_the_kernel_interface_follows_the_port_and_takes_only_bgp(lab):
     assert refused.returncode == 2 and "has an interface bgp0 already" in refused.stderr
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_router_that_is_cut_off_withdraws_its_route(lab):
-    site = Site(lab)
+    site = Site(lab, {"port fabric": {"path_timeout_ms": PATH_TIMEOUT_MS}})
     site.configure(1, {"port edge": {"addresses": ["10.7.0.1/24", f"{SERVICE}/32"],
                                      "kernel_interface": "bgp0"}})
     space = site.start().routers[1].namespace
-    wait_until(lambda: routes_in(space).split()[-2:] == ["metric", "100"], SECONDS, "the route")
+    wait_until(lambda: routes_in(space).split()[-2:] == ["metric", "100"], what="the route")
     with site.faults.cut(1, "fabric"):
-        wait_until(lambda: not routes_in(space), SECONDS, "the withdrawal")
+        wait_until(lambda: not routes_in(space), what="the withdrawal")
         assert site.routers[1].command("show", "service-addresses")[0]["route"] == "withdrawn"
-    wait_until(lambda: "metric 100 " in routes_in(space), SECONDS, "the route is back")
+    wait_until(lambda: "metric 100 " in routes_in(space), what="the route is back")
 
 
 @pytest.mark.slow

@@ -36,6 +36,7 @@ class VirtualHost:
         self.name = name
         self._sockets, self._do, self._hosts = sockets, sockets.simulator.do, hosts
         self._ports: dict[str, str] = {}  # by interface
+        self._isolated: list[str] = []  # bridge ports that cannot reach each other
 
     def set(self, **settings: object) -> Any:
         return self._do("set_host", host=self.name, **settings)
@@ -83,6 +84,8 @@ class VirtualHost:
         if "veth" in words:
             self._add_cable(words[2], self._hosts[words[-1]], words[9])
             self._set_link(words[2], *words[3:5])
+        elif words[3:] == ("type", "bridge_slave", "isolated", "on"):
+            self._isolate(words[2])
         elif words[:2] == ("link", "set"):
             self._set_link(*(word for word in words[2:] if word != "dev"))
         elif words[:4] == ("route", "add", "default", "via"):
@@ -110,6 +113,12 @@ class VirtualHost:
         self._ports[interface] = f"{other}@{there.name}"
         for host, end in ((self, interface), (there, other)):
             self._do("plug", host=host.name, interface=end, network=cable, port=host._ports[end])
+
+    def _isolate(self, interface: str) -> None:
+        for other in self._isolated:
+            self.add_filter("isolated", source=interface, to=other, loss=1.0)
+            self.add_filter("isolated", source=other, to=interface, loss=1.0)
+        self._isolated.append(interface)
 
     def _set_link(self, interface: str, what: str, value: Any = None) -> None:
         far = f"{interface}@{self.name}"

@@ -9,11 +9,19 @@ import uuid
 from collections.abc import Iterator
 from unittest import mock
 
+import pytest
+
 from lab import timing
 from lab.laboratory import client
 
 from .laboratory import CARD_TICK, VirtualLaboratory
 from .outside_sockets import VirtualSocket
+
+# Gives a test a simulated case for every merge, and a timed case for what the simulator cannot
+# show, such as CPU time and races between threads.
+virtual_and_real = pytest.mark.parametrize("lab", [
+    pytest.param("virtual", marks=pytest.mark.virtual),
+    pytest.param("real", marks=pytest.mark.timed)], indirect=True)
 
 
 def wait_for(sockets: list[VirtualSocket], _events: int, timeout: float | None) -> bool:
