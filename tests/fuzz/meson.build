@@ -24,6 +24,7 @@ fuzz_targets = {
   'claims_frame': [gossip_claims],
   'claims_session': [gossip_claims],
   'client': [client_in_test, routing],
+  'dial': [client_in_test, declare_dependency(include_directories: root)],
   'frame': [routing],
   'gate': [client_in_test, gate_parts],
   'ini': [controlplane],
@@ -41,6 +42,8 @@ fuzz_targets = {
   'serf_message': [gossip_membership],
   'shared_datagram': [client_in_test, routing],
 }
+# These include private headers of the client that are not valid C++.
+fuzz_in_c = ['dial']
 # Folders whose files are inputs too.
 fuzz_seeds = {
   'ini': [meson.project_source_root() / 'tests' / 'configs'],
@@ -51,9 +54,11 @@ foreach name, libraries : fuzz_targets
     name,
     executable(
       name + '_fuzz',
-      name + '_fuzz.cpp',
+      name + (name in fuzz_in_c ? '_fuzz.c' : '_fuzz.cpp'),
+      c_args: client_arguments + steering,
       cpp_args: steering,
       link_args: fuzz_flags,
+      link_language: 'cpp',
       link_with: fuzz_main,
       dependencies: libraries,
       override_options: unoptimized,

@@ -19,7 +19,7 @@ SANITIZERS = {
 }
 # Inputs of a seeded run, those of the corpus included.
 RUNS = {"admin": 130, "claims_frame": 7_000, "claims_session": 200, "client": 3_500,
-        "frame": 600_000, "gate": 4_000, "ini": 1_000, "membership": 150,
+        "dial": 2_000, "frame": 600_000, "gate": 4_000, "ini": 1_000, "membership": 150,
         "membership_packet": 30_000, "membership_stream": 4_500, "neighbour": 550,
         "pattern": 1_500, "peer_message": 60_000, "pipeline": 550, "policy": 1_200, "register": 220,
         "sealed_stream": 10_000, "serf_layer": 450, "serf_message": 30_000,
