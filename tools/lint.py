@@ -1,10 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Finds faults in changed C and C++ files and in all scripts without running them.
+"""Runs clang-tidy on changed C and C++ files, and other linters on all scripts.
 
-clang-tidy parses each changed file on its own, so it also finds a missing #include, which a
-unity build hides. flake8 checks all Python files. mypy checks the types of Python that is no test.
-shellcheck checks all bash scripts, ESLint all JavaScript and TypeScript, and tsc the types.
+flake8 checks Python, mypy the Python tools, shellcheck bash, ESLint JavaScript and TypeScript,
+and tsc the TypeScript package.
 """
 import argparse
 import concurrent.futures
@@ -32,45 +31,33 @@ if __name__ == "__main__":
 from runner.builds import DEVELOPMENT
 from runner.report import ROOT, Report
 from testing import npm
-from testing.earlier_release import cache_home
+from testing.earlier_release import RELEASES, cache_home
 from testing.jobs import COMPILE_JOBS
 from testing.sources import NO_CHECKOUT, is_checkout, source_files
 
-# Names the last commit that clang-tidy has passed. Only --record writes it.
-RECORD = ".lint-passed"
 CPP = (".cpp", ".c", ".h")
 JAVASCRIPT = (".js", ".mjs", ".cjs", ".ts")
 TYPESCRIPT_PACKAGE = "tools/client/javascript/"
-TOOLS_IN_TESTS = ("tests/history/", "tests/sim/sites/")
+C_CLIENT = "tools/client/c/"
+TOOLS_IN_TESTS = ("tests/history/", "tests/runner/", "tests/sim/sites/",
+                  *(f"tests/testkit/{name}.py" for name in ("hosts", "page", "tshark", "users")))
 ESLINT = ROOT / "tools/testing/eslint"
-# A file takes about ten seconds of a processor. These limits bound the time of tools/test.
-CHANGED_MAX = 150
-INCLUDERS_MAX = 20
-PASSED_MAX = 4000  # entries of the cache, of about 8 KB each
+SEPARATE_MAX = 12  # C++ files; each takes about 10 s of CPU time, nearly all of it in headers
+PASSED_MAX = 6000  # entries of the cache, of about 8 KB each
 INCLUDE = re.compile(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', flags=re.M)
-# Flags of a compile command that name outputs; the second group takes an argument.
-OUTPUT_FLAGS, OUTPUT_FLAGS_WITH_VALUE = {"-MD"}, {"-MQ", "-MF", "-o", "-c"}
 FINDING = re.compile(r"(?P<path>[^\s:][^:]*):(?P<line>\d+):(?:\d+:)? (?:warning|error): "
                      r"(?P<what>.*?)\s+\[(?P<check>[^\]]+)\]")
 FLAKE8_FINDING = re.compile(r"(?P<path>[^:]+):(?P<line>\d+):\d+: (?P<check>\w+) (?P<what>.*)")
 
 EPILOG = f"""\
-Which C and C++ files are checked:
-  without arguments   all that differ from the commit in {RECORD}, committed or not;
-                      with more than {CHANGED_MAX} the check fails and asks for --record
-  --since REV         all that differ from REV
-  --verify-record     all that differ from the commit in {RECORD} before its last move, and
-                      no scripts. Moves with no C or C++ change between them count as one.
-                      The first record covers all files.
-  FILE...             these files and the files of these folders, in any language
+clang-tidy checks the files that differ from the newest release, committed or not. It ignores
+renames and changes to the folders in #include paths. Files that passed are cached for all clones
+in $XDG_CACHE_HOME/posthaste/lint, until their text, headers, flags or clang-tidy setup change.
 
-Where a header has lost an #include, unchanged files that include the header must still compile.
-If the history lacks the recorded commit, the check begins at the commit that wrote the record, or
-at the oldest one of a shallow clone. What is left out is named in a line that begins "skipped:".
+If more than {SEPARATE_MAX} changed C++ files are not cached, those of one Meson target are parsed
+together. This hides missing #includes and unused file-scope constants. --all and FILE always
+parse file by file. Checks that cannot run are reported in lines that begin with "skipped:".
 
-A C++ file without findings is checked again when its text, a header that it includes (also one of
-the system), its compile flags, .clang-tidy or clang-tidy changes. All clones share this cache, in
-$XDG_CACHE_HOME/posthaste/lint (default: ~/.cache/posthaste/lint).
 Settings: .clang-tidy, .flake8, .mypy.ini, tools/testing/eslint/.
 To accept a finding, append NOLINT(CHECK): REASON (C++) or noqa: CODE (Python) to the line.
 
@@ -110,92 +97,44 @@ def run(command: Sequence[str | pathlib.Path], good: Iterable[int] = (0,),
     return done.stdout
 
 
-def configure_dev_build() -> None:
-    """Configures the build that compiles each source on its own."""
-    if not DEVELOPMENT.configure(Report(), quiet=True):
-        raise ToolFailure("meson: the development build cannot be configured")
-
-
 # Choice of files.
 
 def git(*arguments: str) -> list[str]:
     return [each for each in run(["git", *arguments]).split("\0") if each.strip()]
 
 
-def revision(name: str) -> str | None:
-    """The commit that a name stands for; None where there is none."""
-    found = run(["git", "rev-parse", "--quiet", "--verify", f"{name}^{{commit}}"], good=(0, 1))
-    return found.strip() or None
+def base_commit() -> str:
+    """The newest release or, if the history lacks it, the oldest commit."""
+    release = RELEASES[max(RELEASES, key=lambda version: list(map(int, version.split("."))))]
+    if run(["git", "rev-parse", "--quiet", "--verify", f"{release}^{{commit}}"], good=(0, 1)):
+        return release
+    oldest = run(["git", "rev-list", "--first-parent", "--max-parents=0", "HEAD"]).strip()
+    print(f"skipped: clang-tidy on the changes up to {oldest[:8]}: the history has no commit "
+          f"{release[:8]} (in a shallow clone, run: git fetch --unshallow)")
+    return oldest
 
 
-def differing(base: str) -> list[str]:
-    """Files that exist and differ from a commit, untracked ones included."""
-    return sorted({*git("diff", "--name-only", "--diff-filter=d", "-z", base, "--"),
-                   *git("ls-files", "--others", "--exclude-standard", "-z")})
+def text_of(path: str) -> str:
+    return (ROOT / path).read_text(encoding="utf-8", errors="replace")
 
 
-def recorded_commit() -> str:
-    try:
-        return (ROOT / RECORD).read_text(encoding="utf-8").strip()
-    except OSError as error:
-        raise ToolFailure(f"{RECORD}: {error.strerror}") from None
+def normalized(path: str, text: str) -> list[str]:
+    """What stays the same when a file or its headers move to other folders."""
+    return [os.path.splitext(path)[1], INCLUDE.sub("", text),
+            *sorted(os.path.basename(name) for name in INCLUDE.findall(text))]
 
 
-def base_commit(since: str | None, strict: bool) -> str:
-    """The commit that files are compared with. Unless `strict`, a later commit stands in for a
-    recorded one that the history lacks."""
-    name = since or recorded_commit()
-    if found := revision(name):
-        return found
-    if since or strict or not re.fullmatch(r"[0-9a-f]{40,}", name):
-        raise ToolFailure(f"git: no commit is named {name}")
-    # To git, the oldest commit of a shallow clone has written every file.
-    later = run(["git", "log", "--max-count=1", "--format=%H", "--", RECORD]).strip() or "HEAD"
-    skip_up_to(later, f"the history has no commit {name[:8]}")
-    return later
-
-
-def skip_up_to(commit: str, reason: str) -> None:
-    print(f"skipped: clang-tidy on the changes up to {commit[:8]}: {reason} "
-          "(in a shallow clone, run: git fetch --unshallow)")
-
-
-def covers_cpp(before: str, after: str) -> bool:
-    """True if a move of the record between these commits covers a C or C++ file of the tree."""
-    moved_over = git("diff", "--name-only", "-z", before, after, "--")
-    return any(path.endswith(CPP) for path in set(moved_over).intersection(differing(before)))
-
-
-def base_before_last_move() -> str | None:
-    """The commit that the record named before its last move over a C or C++ file; None if there
-    was no earlier record. The move need not be committed."""
-    current = recorded_commit()
-    writers = git("log", "--first-parent", "--diff-filter=AM", "-z", "--format=%H", "--", RECORD)
-    moved_to = revision(current) or (writers[0] if writers else "HEAD")
-    for writer in writers:
-        name = run(["git", "show", f"{writer}:{RECORD}"]).strip()
-        # A name such as HEAD or main no longer tells which commit it stood for.
-        if name == current or not re.fullmatch(r"[0-9a-f]{4,}", name):
-            continue
-        found = revision(name)
-        # --record names the parent of the commit that writes the record.
-        before = found or revision(f"{writer}^") or writer
-        if covers_cpp(before, moved_to):
-            if not found:
-                skip_up_to(before, f"the history has no commit {name[:8]}")
-            return before
-    if run(["git", "rev-parse", "--is-shallow-repository"]).strip() == "true":
-        oldest = run(["git", "rev-list", "--first-parent", "--max-parents=0", "HEAD"]).strip()
-        skip_up_to(oldest, "the history has no earlier record")
-        return oldest
-    return None
-
-
-def record_head() -> None:
-    if any(path.endswith(CPP) for path in differing("HEAD")):
-        raise ToolFailure("--record: commit the C and C++ files first; the record names a commit")
-    (ROOT / RECORD).write_text(f"{revision('HEAD')}\n", encoding="utf-8")
-    print(f"lint: {RECORD} names HEAD now; commit it")
+def changed_files(base: str) -> list[str]:
+    """The C and C++ files that are new or have changed since a commit, other than by moves."""
+    only_cpp = ["--", *(f"*{suffix}" for suffix in CPP)]
+    changed = git("ls-files", "--others", "--exclude-standard", "-z", *only_cpp)
+    fields = iter(git("diff", "--name-status", "-M", "--diff-filter=d", "-z", base, *only_cpp))
+    for status, old in zip(fields, fields):
+        path = next(fields) if status.startswith("R") else old
+        if status == "A" or (normalized(old, run(["git", "show", f"{base}:{old}"]))
+                             != normalized(path, text_of(path))):
+            changed.append(path)
+    return changed
 
 
 def named_files(names: Sequence[str]) -> list[str]:
@@ -217,11 +156,9 @@ def named_files(names: Sequence[str]) -> list[str]:
 @functools.lru_cache(maxsize=None)
 def includes(path: str) -> tuple[str, ...]:
     """Our headers that a file includes itself, in order."""
-    text = (ROOT / path).read_text(encoding="utf-8", errors="replace")
-    named = INCLUDE.findall(text)
-    beside = f"{path.rpartition('/')[0]}/"  # C sources name headers of their own folder
-    return tuple(name for each in named for name in (each, beside + each)
-                 if (ROOT / name).is_file())
+    folders = ("", os.path.dirname(path), C_CLIENT)
+    return tuple(os.path.join(folder, name) for name in INCLUDE.findall(text_of(path))
+                 for folder in folders if (ROOT / folder / name).is_file())
 
 
 def with_headers(path: str) -> list[str]:
@@ -234,65 +171,33 @@ def with_headers(path: str) -> list[str]:
     return sorted(found)
 
 
-def lost_an_include(header: str, base: str) -> bool:
-    before = run(["git", "show", f"{base}:{header}"], good=(0, 128))  # 128: the header is new
-    now = (ROOT / header).read_text(encoding="utf-8", errors="replace")
-    return bool(set(INCLUDE.findall(before)) - set(INCLUDE.findall(now)))
+class File(NamedTuple):
+    path: str
+    target: str
+    language: str
+    flags: list[str]
 
 
-def includers(changed: Sequence[str], base: str, tree: Sequence[str], limit: int) -> list[str]:
-    """Unchanged files that may have relied on an #include which a header has lost. Those that
-    include such a header themselves come first."""
-    headers = {path for path in changed if path.endswith(".h") and lost_an_include(path, base)}
-    found = [path for path in tree
-             if headers and path.endswith(CPP) and path not in changed and (ROOT / path).is_file()
-             and headers.intersection(with_headers(path))]
-    found.sort(key=lambda path: headers.isdisjoint(includes(path)))
-    if len(found) > limit:
-        print(f"skipped: clang-tidy on {len(found) - limit} unchanged files: they include a header "
-              f"that lost an #include (run: tools/lint.py --includers {len(found)})")
-    return found[:limit]
-
-
-class CompileFlags:
-    """The flags with which the dev build compiles each source, and would compile a header."""
-
-    def __init__(self, folder: pathlib.Path) -> None:
-        self.by_source: dict[str, list[str]] = {}
-        self.by_header: dict[str, str] = {}  # a source that includes it
-        for entry in json.loads((folder / "compile_commands.json").read_text(encoding="utf-8")):
-            path = os.path.relpath(os.path.join(entry["directory"], entry["file"]), ROOT)
-            if path not in self.by_source and (ROOT / path).is_file():
-                self.by_source[path] = self.without_outputs(shlex.split(entry["command"]))
-        for source in self.by_source:
-            for header in includes(source):
-                self.by_header.setdefault(header, source)
-
-    @staticmethod
-    def without_outputs(command: Sequence[str]) -> list[str]:
-        first = next(at for at, word in enumerate(command) if word.startswith("-"))
-        words = iter(command[first:])
-        flags = []
-        for word in words:
-            if word in OUTPUT_FLAGS_WITH_VALUE:
-                next(words)
-            elif word not in OUTPUT_FLAGS:
-                flags.append(word)
-        return flags
-
-    def of(self, path: str) -> list[str]:
-        """A header, or a source that no meson.build lists, gets the flags of a neighbour: a
-        source that includes it, else the one whose path has most in common."""
-        if path in self.by_source:
-            return self.by_source[path]
-        neighbour = self.by_header.get(path) or max(
-            self.by_source, key=lambda source: len(os.path.commonprefix([source, path])))
-        language = "c" if neighbour.endswith(".c") else "c++"
-        kind = [f"-x{language}-header"] if path.endswith(".h") else []
-        # The inline functions of a C header are for the files that include it.
-        is_of_c = language == "c" or path.startswith("tools/client/c/")
-        unused = ["-Wno-unused-function"] if kind and is_of_c else []
-        return [*kind, *self.by_source[neighbour], *unused]
+def with_flags(paths: Sequence[str]) -> list[File]:
+    """How the development build compiles these files, in its order. A header or an unlisted source
+    is treated like the nearest source that includes it, or else like the nearest of all."""
+    if not DEVELOPMENT.configure(Report(), quiet=True):
+        raise ToolFailure("meson: the development build cannot be configured")
+    entries: dict[str, dict[str, str]] = {}
+    for entry in json.loads((DEVELOPMENT.folder / "compile_commands.json").read_bytes()):
+        if (file := DEVELOPMENT.folder / entry["file"]).is_file():
+            entries.setdefault(os.path.relpath(file, ROOT), entry)
+    files = []
+    for path in [*(it for it in entries if it in paths), *sorted(set(paths) - set(entries))]:
+        source = path if path in entries else max(entries, key=lambda it: (
+            it[-2:] == path[-2:], path in includes(it), len(os.path.commonprefix([it, path]))))
+        command = entries[source]["command"]
+        flags = shlex.split(command[command.index(" -"):command.rindex(" -MD ")])
+        language = "c" if source.endswith(".c") else "c++"
+        if path.endswith(".h") and (language == "c" or path.startswith(C_CLIENT)):
+            flags.append("-Wno-unused-function")  # static inline functions are for includers
+        files.append(File(path, os.path.dirname(entries[source]["output"]), language, flags))
+    return files
 
 
 @functools.lru_cache(maxsize=None)
@@ -310,7 +215,7 @@ def digest_of_all(paths: Iterable[str], *words: str) -> str:
 
 class PassedFiles:
     """The files in which clang-tidy found nothing, kept for all clones. An entry is named by a
-    fingerprint. It lists every header that clang-tidy read, and holds while their contents stay.
+    fingerprint. It lists the other headers that clang-tidy read, and is valid until one changes.
     An entry that cannot be read or written only costs another check."""
 
     def __init__(self) -> None:
@@ -320,53 +225,49 @@ class PassedFiles:
         self.settings = digest_of_all([".clang-tidy", shutil.which("clang-tidy") or os.devnull],
                                       *(line for line in about if "version" in line))
 
-    def fingerprint(self, path: str, command: Sequence[str]) -> str:
-        return digest_of_all(with_headers(path), self.settings,
-                             *(word.replace(str(ROOT), ".") for word in command))
+    def entry(self, file: File, unity: bool) -> pathlib.Path:
+        flags = (flag.replace(str(ROOT), ".") for flag in file.flags)
+        return self.folder / digest_of_all(with_headers(file.path), file.path, self.settings,
+                                           str(unity), *flags)
 
-    def has(self, fingerprint: str) -> bool:
-        entry = self.folder / fingerprint
-        try:
+    def has(self, file: File, unity: bool) -> bool:
+        entry, valid = self.entry(file, unity), False
+        with contextlib.suppress(OSError, zlib.error):
             digest, *read = os.fsdecode(zlib.decompress(entry.read_bytes())).split("\0")
-            if digest != digest_of_all(read):
-                return False
-        except (OSError, zlib.error):
-            return False
-        with contextlib.suppress(OSError):
+            valid = digest == digest_of_all(read)
             os.utime(entry)  # trim() keeps the entries that were used last
-        return True
+        return valid
 
-    def add(self, fingerprint: str, path: str, header_list: pathlib.Path) -> None:
+    def add(self, files: Sequence[File], unity: bool, header_list: pathlib.Path) -> None:
         with contextlib.suppress(OSError):
-            files = {(DEVELOPMENT.folder / os.fsdecode(name)).resolve()
-                     for name in header_list.read_bytes().splitlines()} | {ROOT / path}
-            read = sorted(str(file).removeprefix(f"{ROOT}/") for file in files)
-            text = "\0".join([digest_of_all(read), *read])
+            ours = {path for file in files for path in with_headers(file.path)}
+            read = {os.path.realpath(DEVELOPMENT.folder / name).removeprefix(f"{ROOT}/")
+                    for name in os.fsdecode(header_list.read_bytes()).splitlines()}
+            others = sorted(read - ours)
+            data = zlib.compress(os.fsencode("\0".join([digest_of_all(others), *others])))
             # clang-tidy may have read another text of a file that changed during this run.
-            if all(file.stat().st_ctime_ns < self.began_ns for file in files):
+            if all((ROOT / path).stat().st_ctime_ns < self.began_ns for path in read | ours):
                 self.folder.mkdir(parents=True, exist_ok=True)
-                with tempfile.NamedTemporaryFile(dir=self.folder, delete=False) as written:
-                    written.write(zlib.compress(os.fsencode(text)))
-                os.replace(written.name, self.folder / fingerprint)
+                for file in files:
+                    self.entry(file, unity).write_bytes(data)  # zlib detects a partial write
 
     def trim(self) -> None:
         with contextlib.suppress(OSError):  # another run may be trimming, too
-            entries = sorted(self.folder.iterdir(), key=lambda entry: entry.lstat().st_mtime_ns)
-            for entry in entries[:-PASSED_MAX]:
-                with contextlib.suppress(OSError):
-                    entry.unlink()
+            for entry in sorted(self.folder.iterdir(), key=os.path.getmtime)[:-PASSED_MAX]:
+                entry.unlink()
 
 
-def units_of(files: Sequence[str]) -> dict[str, list[str]]:
-    """The files to parse, and the headers whose findings each of them reports. A header that a
-    changed source includes first needs no parse of its own: nothing before it can hide a missing
-    #include."""
-    units: dict[str, list[str]] = {path: [] for path in files if path.endswith((".cpp", ".c"))}
-    first = {headers[0]: path for path in units if (headers := includes(path))}
-    for header in files:
-        if header.endswith(".h"):
-            units.setdefault(first.get(header, header), []).append(header)
-    return units
+def units_of(files: Sequence[File], unity: bool) -> list[list[File]]:
+    """Groups the files that are parsed together. Even without `unity`, a header goes with a source
+    that includes it first, since nothing before it can hide a missing #include."""
+    first = {header: file for file in reversed(files) if not file.path.endswith(".h")
+             for header in includes(file.path)[:1]}
+    units: dict[str, list[File]] = {}
+    for file in sorted(files, key=lambda it: it.path.endswith(".h")):
+        main = first.get(file.path, file)
+        name = main.target if unity and main.language == "c++" else main.path
+        units.setdefault(name, []).append(file)
+    return sorted(units.values(), key=len, reverse=True)
 
 
 def parse_findings(output: str, folder: pathlib.Path = ROOT) -> set[Finding]:
@@ -379,56 +280,49 @@ def parse_findings(output: str, folder: pathlib.Path = ROOT) -> set[Finding]:
     return found
 
 
-def clang_tidy(files: Sequence[str]) -> set[Finding]:
-    units = units_of(files)
-    if not units:
+def check_unit(files: Sequence[File], passed: PassedFiles) -> set[Finding]:
+    unity = len(units_of(files, unity=False)) > 1
+    with tempfile.TemporaryDirectory(prefix="lint-", dir=DEVELOPMENT.folder) as folder:
+        main, header_list = ROOT / files[0].path, pathlib.Path(folder, "headers")
+        if unity:
+            main = pathlib.Path(folder, "unity.cpp")
+            main.write_text("".join(f'#include "{ROOT / it.path}"\n' for it in files), "utf-8")
+        language = files[0].language + ("-header" if main.suffix == ".h" else "")
+        pathlib.Path(folder, "compile_commands.json").write_text(json.dumps([{
+            "directory": str(DEVELOPMENT.folder), "file": str(main),
+            "arguments": ["clang", f"-x{language}", *files[0].flags, "-c", str(main)]}]), "utf-8")
+        listing = [f"--extra-arg={word}"
+                   for option in ("-sys-header-deps", "-header-include-file", header_list)
+                   for word in ("-Xclang", option)]
+        reported = "|".join(re.escape(file.path) for file in files)
+        output = run(["clang-tidy", "--quiet", "-p", folder, "--config-file=.clang-tidy", *listing,
+                      f"--header-filter=(^|/)({reported})$", main], good=(0, 1)).strip()
+        if not output:
+            passed.add(files, unity, header_list)
+    found = parse_findings(output, DEVELOPMENT.folder)
+    if output and not found:
+        raise ToolFailure(f"clang-tidy: {files[0].path}: {output.splitlines()[0]}")
+    if unity and any(it.check.startswith("clang-diagnostic-") for it in found):
+        # Meson splits a large target into several units, whose private names may collide here.
+        half = len(files) // 2
+        return check_unit(files[:half], passed) | check_unit(files[half:], passed)
+    return found
+
+
+def clang_tidy(paths: Sequence[str], allow_unity: bool) -> set[Finding]:
+    if not paths:
         return set()
     passed = PassedFiles()
-    configure_dev_build()
-    flags = CompileFlags(DEVELOPMENT.folder)
-    commands = {path: ["clang", *flags.of(path), "-c", str(ROOT / path)] for path in units}
-    fingerprints = {path: passed.fingerprint(path, [*commands[path], *headers])
-                    for path, headers in units.items()}
-    pending = [path for path in units if not passed.has(fingerprints[path])]
-
-    findings: set[Finding] = set()
-    with tempfile.TemporaryDirectory(prefix="lint-", dir=DEVELOPMENT.folder) as database, \
-            concurrent.futures.ThreadPoolExecutor(COMPILE_JOBS) as pool:
-        # The dev build's own database has no headers, and some sources more than once.
-        pathlib.Path(database, "compile_commands.json").write_text(json.dumps(
-            [{"directory": str(DEVELOPMENT.folder), "file": str(ROOT / path),
-              "arguments": commands[path]} for path in pending]), encoding="utf-8")
-        lists = {path: pathlib.Path(database, fingerprints[path]) for path in pending}
-        try:
-            for path, found in zip(pending, pool.map(
-                    lambda path: check_file(path, units[path], database, lists[path]), pending)):
-                findings |= found
-                if not found:
-                    passed.add(fingerprints[path], path, lists[path])
-        finally:
-            pool.shutdown(cancel_futures=True)
-            passed.trim()
-    return findings
-
-
-def compile_errors(files: Sequence[str]) -> set[Finding]:
-    return {found for found in clang_tidy(files) if found.check == "clang-diagnostic-error"}
-
-
-def check_file(path: str, headers: Sequence[str], database: str,
-               header_list: pathlib.Path) -> set[Finding]:
-    """What clang-tidy finds in a file and in these headers of it. It writes the names of all
-    headers that it reads to `header_list`."""
-    reported = "|".join(map(re.escape, headers)) or "$^"  # the latter matches nothing
-    listing = [f"--extra-arg={word}"
-               for option in ("-sys-header-deps", "-header-include-file", header_list)
-               for word in ("-Xclang", option)]
-    output = run(["clang-tidy", "--quiet", "-p", database, *listing,
-                  f"--header-filter=(^|/)({reported})$", str(ROOT / path)], good=(0, 1))
-    found = parse_findings(output)
-    if output.strip() and not found:
-        raise ToolFailure(f"clang-tidy: {path}: {output.strip().splitlines()[0]}")
-    return found
+    pending = [file for file in with_flags(paths)
+               if not any(passed.has(file, unity) for unity in {False, allow_unity})]
+    unity = allow_unity and sum(file.language == "c++" for file in pending) > SEPARATE_MAX
+    pool = concurrent.futures.ThreadPoolExecutor(COMPILE_JOBS)
+    try:
+        results = pool.map(lambda unit: check_unit(unit, passed), units_of(pending, unity))
+        return {finding for found in results for finding in found}
+    finally:
+        pool.shutdown(cancel_futures=True)
+        passed.trim()
 
 
 # Scripts.
@@ -495,76 +389,41 @@ def tsc(files: Sequence[str]) -> set[Finding]:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tools/lint.py", description=__doc__, epilog=EPILOG,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--since", metavar="REV", help="compare with this commit")
-    parser.add_argument("--record", action="store_true",
-                        help=f"if nothing is found, write HEAD to {RECORD}")
-    parser.add_argument("--verify-record", action="store_true",
-                        help=f"check the files that the last move of {RECORD} covered")
-    parser.add_argument("--includers", metavar="N", type=int, default=INCLUDERS_MAX,
-                        help="compile at most this many unchanged files (%(default)s)")
-    parser.add_argument("files", nargs="*", metavar="FILE", help="check these files or folders")
-    options = parser.parse_args()
-    if options.record and options.files:
-        parser.error("--record needs all changed files, not named ones")
-    if options.verify_record and (options.record or options.since or options.files):
-        parser.error("--verify-record goes without --record, --since and named files")
-    if options.includers < 0:
-        parser.error("--includers cannot be negative")
-    return options
-
-
-def verify_record(includers_max: int) -> int:
-    if not is_checkout(ROOT):
-        print(f"skipped: clang-tidy on the recorded changes: {NO_CHECKOUT}")
-        return 0
-    earlier = base_before_last_move()
-    base = earlier or run(["git", "hash-object", "-t", "tree", os.devnull]).strip()  # no file
-    cpp = [path for path in differing(base) if path.endswith(CPP)]
-    compared = f"since {base[:8]}" if earlier else "under the first record"
-    print(f"lint: {len(cpp)} C and C++ files {compared}", flush=True)
-    unchanged = includers(cpp, base, git("ls-files", "-z"), includers_max)
-    return max(report("clang-tidy", clang_tidy, cpp),
-               report("includers", compile_errors, unchanged))
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument("--since", metavar="REV", help="compare with this commit")
+    choice.add_argument("--all", action="store_true", help="check all files (hours if not cached)")
+    choice.add_argument("files", nargs="*", default=[], metavar="FILE",
+                        help="check only these files or folders, in any language")
+    return parser.parse_args()
 
 
 def lint(options: argparse.Namespace) -> int:
-    unchanged: list[str] = []
-    if options.files:
-        compared, scripts = "named", named_files(options.files)
+    scripts = named_files(options.files) if options.files else source_files(ROOT)
+    base, cpp = "", []
+    if options.files or options.all:
         cpp = [path for path in scripts if path.endswith(CPP)]
-    elif not (is_checkout(ROOT) or options.since or options.record):
-        print(f"skipped: clang-tidy on the changed files: {NO_CHECKOUT}")
-        compared, scripts, cpp = "changed", source_files(ROOT), []
+    elif options.since or is_checkout(ROOT):
+        base = options.since or base_commit()
+        cpp = changed_files(base)
     else:
-        base = base_commit(options.since, strict=options.record)
-        compared = f"since {base[:8]}"
-        scripts = source_files(ROOT)
-        cpp = [path for path in differing(base) if path.endswith(CPP)]
-        if len(cpp) > CHANGED_MAX and not (options.since or options.record):
-            raise ToolFailure(f"{len(cpp)} files have changed {compared}, more than {CHANGED_MAX}; "
-                              f"run tools/lint.py --record, and commit {RECORD}")
-        unchanged = includers(cpp, base, scripts, options.includers)
+        print(f"skipped: clang-tidy on the changed files: {NO_CHECKOUT}")
+    compared = f" since {options.since or base[:8]}" if base else ""
     python = [path for path in scripts if is_script(path, ".py", b"python")]
     bash = [path for path in scripts if is_script(path, ".bash", b"bash")]
-    javascript = [path for path in scripts if path.endswith(JAVASCRIPT) and (ROOT / path).is_file()]
+    javascript = [path for path in scripts if path.endswith(JAVASCRIPT)]
     typescript = [path for path in javascript if path.startswith(f"{TYPESCRIPT_PACKAGE}src/")]
-    print(f"lint: {len(cpp)} C and C++ files {compared}; {len(python)} Python files", flush=True)
+    print(f"lint: {len(cpp)} C and C++ files{compared}; {len(python)} Python files", flush=True)
     no_tests = [path for path in python
                 if not path.startswith("tests/") or path.startswith(TOOLS_IN_TESTS)]
-    status = max(report("clang-tidy", clang_tidy, cpp),
-                 report("includers", compile_errors, unchanged), report("flake8", flake8, python),
-                 report("mypy", mypy, no_tests), report("shellcheck", shellcheck, bash),
-                 report("eslint", eslint, javascript), report("tsc", tsc, typescript))
-    if options.record and status == 0:
-        run(["clang-tidy", "--version"])  # without it, the files were skipped
-        record_head()
-    return status
+    return max(report("clang-tidy", functools.partial(clang_tidy, allow_unity=bool(base)), cpp),
+               report("flake8", flake8, python), report("mypy", mypy, no_tests),
+               report("shellcheck", shellcheck, bash), report("eslint", eslint, javascript),
+               report("tsc", tsc, typescript))
 
 
 def main() -> int:
     try:
-        options = parse_arguments()
-        return verify_record(options.includers) if options.verify_record else lint(options)
+        return lint(parse_arguments())
     except ToolFailure as failure:
         print(f"lint: {failure}", file=sys.stderr)
         return 2
@@ -572,13 +431,9 @@ def main() -> int:
 
 def is_script(path: str, suffix: str, interpreter: bytes) -> bool:
     """True for files with this suffix, and for those with this interpreter in their first line."""
-    if path.endswith(suffix):
-        return (ROOT / path).is_file()
-    if not (ROOT / path).is_file():
-        return False
     with open(ROOT / path, "rb") as stream:
         first = stream.readline(80)
-    return first.startswith(b"#!") and interpreter in first
+    return path.endswith(suffix) or (first.startswith(b"#!") and interpreter in first)
 
 
 def report(name: str, tool: Callable[[Sequence[str]], set[Finding]], files: Sequence[str]) -> int:

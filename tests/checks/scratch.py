@@ -10,7 +10,7 @@ import sys
 
 from runner.report import ROOT
 
-TOOLS = ("tools/lint.py", "tools/tidy.py", "tools/testing", ".clang-tidy")
+TOOLS = ("tools/lint.py", "tools/tidy.py", "tools/testing", "tests/runner", ".clang-tidy")
 
 
 class Repository:
