@@ -76,13 +76,12 @@ class Boxes:
         router = self.lab.router(name, [], box)
         text = ini_of("compose").replace("/var/lib/posthaste", str(router.folder))
         router.ini.write_text(f"[system]\nrun_dir = {router.folder}\ndrain_ms = 300\n"
-                              f"[admin]\nsocket = {router.socket}\n"
-                              + text.replace("[cluster]\n", "[cluster]\nprofile = local\n"))
+                              f"[admin]\nsocket = {router.socket}\n{text}")
         return router
 
     def agent(self, router_address):
         made = self.lab.agent(self.host, "10.89.0.1", router_address)
-        made.register()
+        made.register(lease_ms=600_000)
         return made
 
 
@@ -98,7 +97,7 @@ def await_delivery(sender, receiver):
         sender.send(receiver.id, b"hello")
         message = client.Agent.receive(receiver, 0.2)
         return message is not None and message.payload == b"hello"
-    wait_until(arrives, 30.0, "a message arrives at the other router")
+    wait_until(arrives, what="a message arrives at the other router")
 
 
 @pytest.mark.parametrize("example", ["compose", "kubernetes"])
@@ -144,14 +143,14 @@ def test_the_gates_of_the_examples_have_valid_options_and_find_their_routers(bui
         assert (checked.returncode, checked.stderr) == (0, "")
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_routers_meet_when_their_names_resolve_and_again_at_a_new_address(lab):
     site = Boxes(lab)
     one, two = site.router("router1", "10.89.0.11"), site.router("router2", "10.89.0.12")
     one.launch()
     two.start()
     one.await_ready()
-    one.await_logged("no seed of the cluster answers (router1: ", seconds=40.0)
+    one.await_logged("no seed of the cluster answers (router1: ")
     assert "router_alone" in [found["code"] for found in one.command("check")["findings"]]
 
     site.publish(router1="10.89.0.11", router2="10.89.0.12")
@@ -186,7 +185,7 @@ def edit(router, old, new):
     router.ini.write_text(router.ini.read_text().replace(old, new))
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_running_router_follows_its_address(lab):
     site = Boxes(lab)
     site.publish(router1="10.89.0.11")
@@ -198,7 +197,7 @@ def test_a_running_router_follows_its_address(lab):
     assert two.stop() == 0
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_routers_meet_through_published_ports(lab):
     """The host publishes them under other numbers, and masquerades with random ports."""
     site, routers = Boxes(lab), []

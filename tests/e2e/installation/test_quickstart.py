@@ -132,6 +132,7 @@ def test_what_is_kept_can_be_looked_at_and_stopped(build):
 
 
 @pytest.mark.namespaces
+@pytest.mark.smoke
 @pytest.mark.timed  # a late answer makes the library repeat the first frames
 def test_requests_of_the_client_library_get_their_replies(build: pathlib.Path) -> None:
     # So many that the first frames do not count: they wait for a name or a next hop.

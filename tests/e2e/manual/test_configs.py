@@ -157,6 +157,7 @@ def test_the_pcap_command_runs_twice_and_git_shows_no_file(clone, user):
                    env=ENVIRONMENT, **PLAIN_USER).stdout
 
 
+@pytest.mark.smoke
 @pytest.mark.timed  # the router ends if its worker does not run for 200 ms
 @pytest.mark.real_root
 def test_the_pcap_command_forwards_every_message(clone):
@@ -216,7 +217,7 @@ def test_two_routers(lab):
     exchange(lab, ends)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_two_routers_of_a_cluster(lab):
     spaces = {name: quiet(lab.namespace(name)) for name in ("a", "b")}
     link(spaces["a"], "fabric", spaces["b"], "fabric")
@@ -228,12 +229,13 @@ def test_two_routers_of_a_cluster(lab):
         routers.append(Example(lab, f"cluster-{name}", space).start())
     for router in routers:
         wait_until(lambda command=router.command: any(
-            peer["session"] for peer in command("show", "peers")["peers"]), 20,
-            f"{router.name} has its peer")
-    checked = routers[0].command("cluster", "check")
+            peer["session"] for peer in command("show", "peers")["peers"]),
+            what=f"{router.name} has its peer")
+    checked = routers[0].command("cluster", "check", wait=int(HANG_SECONDS))
     assert checked["result"] == "equal"
     assert [peer["router"] for peer in checked["peers"]] == ["cluster-b"]
-    assert "up    cluster-b" in routers[0].command("show", "topology")["text"]
+    wait_until(lambda: "up    cluster-b" in routers[0].command("show", "topology")["text"],
+               what="the path to cluster-b")
 
 
 def test_the_production_example_holds_what_it_plans():

@@ -7,13 +7,14 @@ import pytest
 
 from lab.laboratory import ROOT, program
 from lab.namespaces import link, run, wait_until
+from lab.timing import HANG_SECONDS
 from testkit.page import MANUAL, code_blocks
 from testkit.terminal import Server, Terminal
 
 AGENTS = ROOT / "tools/client/README.md"
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_laptop_without_a_file_and_with_one(lab):
     commands, ini = code_blocks(MANUAL / "sockets.md", "a-laptop")
     laptop = Terminal(lab, "laptop")
@@ -24,7 +25,7 @@ def test_a_laptop_without_a_file_and_with_one(lab):
     assert re.search("HELLO.*1 of 1 agents", laptop.type(again), re.S)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_first_router_on_a_kernel_interface(lab):
     """tests/appliance gives it a card, hugepages and cores of its own."""
     ini, start, agents = code_blocks(MANUAL / "appliance.md", "a-first-router")
@@ -55,13 +56,16 @@ def test_the_files_with_cards_pass_the_check(build, tmp_path):
 def test_the_commands_beside_the_example_files(lab):
     terminal = Terminal(lab, "box").install()
     terminal.run("tools/quickstart")
-    terminal.type(*code_blocks(ROOT / "configs/README.md", "capture-files"))
+    (replay,) = code_blocks(ROOT / "configs/README.md", "capture-files")
+    # A stalled worker looks idle. test_configs.py runs the command with its original limit.
+    terminal.type(replay.replace("--exit-when-idle 200 ", "--exit-when-idle 3000 "))
     assert (terminal.home / "out.pcap").stat().st_size > 1_000
     printed = terminal.type(*code_blocks(ROOT / "configs/README.md", "example-files"))
     assert re.search(r"edge .* 127\.0\.0\.1 ", printed)
 
 
-@pytest.mark.timed
+@pytest.mark.smoke
+@pytest.mark.timed  # the examples have a request timeout of 2 s
 def test_the_programs_of_the_chapter_on_agents(lab):
     terminal = Terminal(lab, "laptop").install()
     router, greeter, hello, provider, caller = code_blocks(AGENTS, "writing-agents")
@@ -93,12 +97,13 @@ def test_the_fastapi_example_is_part_of_the_tested_file():
     assert block in (AGENTS.parent / "examples/fastapi_app.py").read_text()
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_the_commands_of_the_chapter_on_agents(lab):
     terminal = Terminal(lab, "laptop").install()
     terminal.space.address("lo", "10.1.1.1/32")
     terminal.run("posthaste --listen 0.0.0.0:4747 &")
     commands = "".join(code_blocks(AGENTS, "from-a-shell") + code_blocks(AGENTS, "ids"))
+    commands = commands.replace(" bench ", f" --timeout {HANG_SECONDS} bench ")
     printed = terminal.type(re.sub(r" (serve|listen)\b.*", r"\g<0> &", commands))
     assert "HELLO" in printed and re.search('"registered": "5048', printed)
     wait_until(lambda: '"42"' in terminal.log.read_text(), what="the message to all")

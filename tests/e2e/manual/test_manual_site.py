@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The manual's three machines, and the tasks that its other chapters do on them. The files and
-commands are those of the pages, so all timers have their defaults."""
+commands are those of the pages. Only the untimed tests change a timeout."""
 import re
 import shutil
 
@@ -8,16 +8,20 @@ import pytest
 
 from lab.namespaces import wait_until
 from lab.switch import Switch
+from lab.timing import HANG_SECONDS
 from testkit.page import MANUAL, code_blocks
+from testkit.steady_cluster import PATH_TIMEOUT_MS
 from testkit.terminal import Server
-
-pytestmark = pytest.mark.timed
 
 
 class Machines:
-    def __init__(self, lab):
+    def __init__(self, lab, long_timeouts=False):
         self.ini, make, install, self.gate, agents = code_blocks(MANUAL / "sockets.md",
                                                                  "three-machines")
+        if long_timeouts:
+            self.ini = self.ini.replace("role = fabric\n",
+                                        f"role = fabric\npath_timeout_ms = {PATH_TIMEOUT_MS}\n")
+            agents = agents.replace(" request ", f" --timeout {HANG_SECONDS} request ")
         self.switch = Switch(lab, ["site"])
         self.all = [Server(lab, f"host{number}") for number in (1, 2, 3)]
         self.first = self.all[0]
@@ -56,6 +60,8 @@ class Machines:
             assert "mbufs out 0" in machine.run("systemctl stop posthaste")
 
 
+@pytest.mark.smoke
+@pytest.mark.timed  # failover with the default timers, within the default request timeout
 def test_the_site_admits_only_its_tenants_and_survives_a_machine(lab):
     site = Machines(lab)
     assert {*re.findall(r"host\d", site.first.run("posthastectl show peers"))} == {
@@ -72,8 +78,9 @@ def test_the_site_admits_only_its_tenants_and_survives_a_machine(lab):
     assert site.serves()
 
 
+@pytest.mark.slow
 def test_a_new_tenant_and_its_rules(lab):
-    site = Machines(lab)
+    site = Machines(lab, long_timeouts=True)
     secret, section, reload = code_blocks(MANUAL / "security.md", "add-a-tenant")
     make, install = secret.splitlines()
     site.first.run(make)
@@ -100,6 +107,8 @@ def test_a_new_tenant_and_its_rules(lab):
     site.stop()
 
 
+@pytest.mark.smoke
+@pytest.mark.timed  # failover with the default timers, within the default request timeout
 def test_routers_rejoin_after_a_new_key_a_restart_and_a_restore(lab):
     site = Machines(lab)
     first = site.first
@@ -117,8 +126,9 @@ def test_routers_rejoin_after_a_new_key_a_restart_and_a_restore(lab):
     site.stop()
 
 
+@pytest.mark.slow
 def test_a_dead_link_is_found_and_a_frame_is_followed(lab):
-    site = Machines(lab)
+    site = Machines(lab, long_timeouts=True)
     first = site.first
     first.type(*code_blocks(MANUAL / "troubleshooting.md", "troubleshooting"))
     check, paths, routers = code_blocks(MANUAL / "troubleshooting.md",

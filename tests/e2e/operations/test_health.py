@@ -16,7 +16,7 @@ from lab.keyed import write_secrets
 from lab.laboratory import ROOT, TwoRouters, port, program
 from lab.namespaces import link, run, wait_until
 from lab.router import AdminError
-from lab.timing import HANG_SECONDS, unless_quick
+from lab.timing import HANG_SECONDS
 from testkit.steady_cluster import steady_cluster
 
 ALERTS = ROOT / "configs/monitoring/alerts.yml"
@@ -39,7 +39,7 @@ def await_findings(router, *codes):
         seen["metric"] = {code for code, _, count in FINDING.findall(router.http("/metrics")[1])
                           if int(count)}
         return set(seen["check"]) == seen["metric"] == set(codes)
-    wait_until(found, unless_quick(20.0), lambda: f"{router.name} finds {codes}: {seen}", pause=0.1)
+    wait_until(found, HANG_SECONDS, lambda: f"{router.name} finds {codes}: {seen}", pause=0.1)
     return seen["check"]
 
 
@@ -50,7 +50,7 @@ def ctl(lab, router, *words):
 
 def assert_healthy(lab, cluster):
     done = ctl(lab, cluster.routers[1], "cluster", "check", "--expect", cluster.count,
-               "--wait", int(unless_quick(20.0)))
+               "--wait", int(HANG_SECONDS))
     assert done.returncode == 0, done.stdout + done.stderr
     for router in cluster.routers.values():
         await_findings(router)
@@ -115,12 +115,14 @@ def test_every_finding_has_an_alert(network, tmp_path):
                              for name, labels, value in rows]) == set(kinds.items())
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_fabric_address_in_another_subnet_is_found_and_the_gate_waits_for_its_cure(lab):
-    cluster = Cluster(lab, 3)
+    cluster = steady_cluster(lab, 3)
     first, third = cluster.routers[1], cluster.routers[3]
     change(third, "port fabric", addresses="10.0.9.3/24")
     cluster.start()
+    for number in (2, 3):
+        await_findings(cluster.routers[number], "no_fabric_route")
     texts = await_findings(first, "no_fabric_route")
     assert "router r3: no fabric port reaches 10.0.9.3" in texts["no_fabric_route"]
     assert ctl(lab, first, "check").returncode == 2
@@ -130,7 +132,8 @@ def test_a_fabric_address_in_another_subnet_is_found_and_the_gate_waits_for_its_
     assert third.stop() == 0
     change(third, "port fabric", addresses="10.0.0.3/24")
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        gate = pool.submit(ctl, lab, third, "cluster", "check", "--expect", 3, "--wait", 30)
+        gate = pool.submit(ctl, lab, third, "cluster", "check", "--expect", 3,
+                           "--wait", int(HANG_SECONDS))
         await_findings(first)
         assert not gate.done()
         third.start()
@@ -138,14 +141,15 @@ def test_a_fabric_address_in_another_subnet_is_found_and_the_gate_waits_for_its_
     assert_healthy(lab, cluster)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_dead_fabric_is_critical_and_fails_the_gate_of_every_router(lab):
-    cluster = Cluster(lab, 3).start()
+    cluster = steady_cluster(lab, 3).start()
     assert_healthy(lab, cluster)
     first, third = cluster.routers[1], cluster.routers[3]
     cluster.cut_fabric(3)
     assert "does not answer at 10.0.0.3" in await_findings(
         first, "router_unreachable")["router_unreachable"]
+    wait_until(lambda: "router_unreachable" in findings(third))
     assert ("r3", "router_unreachable") in failing(lab, first)
     cluster.mend_fabric(3)
     assert_healthy(lab, cluster)
@@ -165,9 +169,9 @@ def test_the_loss_of_one_of_two_paths_is_a_warning(lab):
     assert ctl(lab, cluster.routers[1], "check").returncode == 1
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_detour_is_a_warning_that_fails_the_gate_of_a_third_router(lab):
-    cluster = Cluster(lab, 3).start()
+    cluster = steady_cluster(lab, 3).start()
     assert_healthy(lab, cluster)
     for end in ("f1", "f3"):
         cluster.between.ip("link", "set", end, "type", "bridge_slave", "isolated", "on")
@@ -188,9 +192,9 @@ def test_a_configured_router_that_never_answered_or_is_withdrawn_is_found(lab):
     await_findings(network.west, "router_withdrawn")
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_router_that_cannot_join_or_has_left_is_alone(lab):
-    cluster = Cluster(lab, 2)
+    cluster = steady_cluster(lab, 2)
     first, second = cluster.routers[1], cluster.routers[2]
     change(first, "cluster", seeds=cluster.management(1))
     await_findings(first.start())  # its only seed is itself
@@ -253,10 +257,10 @@ def test_a_router_of_the_earlier_release_is_no_finding_but_its_fabric_is_judged(
     assert ("r1", "router_unreachable") in failing(lab, new)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("clustered", [True, False], ids=["by the cluster", "by advertisements"])
 def test_two_masters_are_found(lab, clustered):
-    cluster = Cluster(lab, 2)
+    cluster = steady_cluster(lab, 2)
     switch = cluster.between
     switch.ip("link", "add", "lan", "up", "type", "bridge")
     for number, router in cluster.routers.items():
@@ -265,7 +269,7 @@ def test_two_masters_are_found(lab, clustered):
         router.configure([
             *(section for section in router.sections if clustered or section[0] != "cluster"),
             port("lan", "edge", [f"10.7.0.{number}/24"], shared_address="10.7.0.100",
-                 shared_address_priority=200 // number)])
+                 shared_address_priority=200 // number, shared_address_interval_ms=1_000)])
         router.start()
     first, second = cluster.routers[1], cluster.routers[2]
     wait_until(lambda: [router.command("show", "shared-addresses")[0]["state"]

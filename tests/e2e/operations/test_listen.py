@@ -17,9 +17,8 @@ from lab.laboratory import ROOT, program
 from lab.listening import ListeningRouter
 from lab.namespaces import run, wait_until
 from lab.timing import HANG_SECONDS
+from testkit.hosts import CLIENT
 from testkit.users import NOBODY, as_plain_user
-
-CLIENT = ROOT / "tools/client"
 
 
 class Laptop:
@@ -164,20 +163,21 @@ def test_a_check_that_waits_finds_a_router_that_starts_later(laptop):
         assert "not in a cluster" in waiting.stderr.read()
 
 
-@pytest.mark.timed
-def test_all_clients_take_an_address_with_a_port(laptop, build):
-    def greets(*command):
-        """The examples wait for two seconds only."""
-        return wait_until(lambda: laptop.run(*command, check=False).stdout == "hello Ada\n", 30,
-                          f"a greeting from {command}")
+@pytest.mark.slow
+@pytest.mark.parametrize("with_examples", [False, pytest.param(True, marks=pytest.mark.timed)])
+def test_all_clients_take_an_address_with_a_port(laptop, build, with_examples):
+    """The examples have a request timeout of 2 s."""
     laptop.start("--listen", "localhost:5000", "--listen", "5001")
     python = ("env", f"PYTHONPATH={CLIENT}", "python3")
     laptop.background(f"PYTHONPATH='{CLIENT}' python3 -m posthaste --router localhost:5000 "
                       "serve greet/hello -- sed 's/^/hello /'")
     for address in ("127.0.0.1:5001", "[::1]:5000", "localhost:5000"):
-        for example in ([*python, CLIENT / "examples/hello.py"],
-                        [build / "tools/client/examples/example-hello-c"]):
-            assert greets(*example, address)
+        assert laptop.run(*python, "-m", "posthaste", "--router", address, "--timeout",
+                          HANG_SECONDS, "request", "greet/hello", "Ada").stdout == "hello Ada"
+        if with_examples:
+            for example in ([*python, CLIENT / "examples/hello.py"],
+                            [build / "tools/client/examples/example-hello-c"]):
+                assert laptop.run(*example, address).stdout == "hello Ada\n"
         laptop.run("python3", CLIENT / "posthaste_client.py", "--router", address, "register")
     # 70536 is 5000 in 16 bits.
     for example in ([*python, "-m", "posthaste", "--router", "127.0.0.1:70536", "listen"],
@@ -233,7 +233,6 @@ def test_a_reload_changes_nothing_and_a_file_takes_over(laptop):
     assert router.command("reload")["changes"] == []
 
 
-@pytest.mark.timed
 def test_an_idle_router_wakes_seldom_and_still_ends_leases(laptop):
     router = laptop.start("--listen", "127.0.0.1")
     status = pathlib.Path(f"/proc/{router.process.pid}/status")
@@ -245,11 +244,11 @@ def test_an_idle_router_wakes_seldom_and_still_ends_leases(laptop):
         samples.append((clock.now(), sleeps))
         (began, before), (now, _) = samples[-2:][0], samples[-1]
         return sleeps - before < 30 * (now - began)
-    wait_until(dozes, 20, "fewer than 30 wake-ups a second", pause=0.5)
+    wait_until(dozes, what="fewer than 30 wake-ups a second", pause=0.5)
 
     agent = laptop.lab.agent(laptop.space, "127.0.0.1", "127.0.0.1")
-    agent.register(lease_ms=1000)
-    wait_until(lambda: not router.agents(), 30, "the end of the lease", pause=0.5)
+    assert agent.register(lease_ms=1000) == 1000
+    wait_until(lambda: not router.agents(), what="the end of the lease", pause=0.5)
 
 
 def test_it_ends_with_its_terminal(laptop):

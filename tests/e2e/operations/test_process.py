@@ -160,7 +160,8 @@ def test_nothing_is_left_behind_by_a_router_that_ends(lab, space):
 
 # The end.
 
-@pytest.mark.timed
+@pytest.mark.smoke
+@pytest.mark.timed  # the drain ends after 100 ms without a message
 def test_sigterm_drains_and_ends_with_status_0(lab):
     network = TwoRouters(lab).start()
     sender, receiver = network.registered("a1"), network.registered("a2")

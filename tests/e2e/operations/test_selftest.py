@@ -73,7 +73,7 @@ def rows(report, **wanted):
     return [row for row in report["results"] if wanted.items() <= row.items()]
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_cable_passes_every_check_in_both_directions(lab):
     bench = Bench(lab, {"queues": 2, "mtu": 9000, "addresses": ["10.1.0.1/24", "fd00::1/64"]},
                   {"queues": 2, "vlan": 100}, networks=None, workers=2)
@@ -121,11 +121,11 @@ def test_a_switch_with_a_smaller_mtu_is_named_with_that_mtu(lab):
                for text in failures.values())
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_missing_vlan_is_named_and_the_others_are_tried(lab):
     bench = Bench(lab, {"vlan": 7}, {"vlan": 8})
     bench.switch.add_filter("vlan id 8")
-    report = bench.report("--wait", 1, *NO_LOAD, status=1)
+    report = bench.report(*NO_LOAD, status=1)
     assert [(row["check"], row["subject"]) for row in rows(report, verdict="failed")] == [
         ("vlan", THERE), ("vlan", BACK)]
     assert "allow VLAN 8 on both switch ports" in rows(report, verdict="failed")[0]["cure"]
@@ -246,7 +246,7 @@ def test_a_running_router_is_left_alone_also_under_another_name(lab):
     assert " mtu 1500 " in bench.space.ip("link", "show", "left").stdout and first.running
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("victim, number, status, text", [
     ("parent", signal.SIGINT, 3, "the test was interrupted here"),
     ("child", signal.SIGTERM, 3, "the test was interrupted here"),
@@ -255,7 +255,8 @@ def test_a_test_that_ends_early_leaves_a_report_and_keeps_the_router_out(
         lab, victim, number, status, text):
     bench = Bench(lab, networks=("lan", "other"))
     listener = bench.arriving()
-    process = subprocess.Popen(bench.command("--json"), stdout=subprocess.PIPE)
+    process = subprocess.Popen(bench.command("--json", "--wait", int(HANG_SECONDS)),
+                               stdout=subprocess.PIPE)
     lab.processes.append(process)
     wait_until(lambda: b"selftest" in listener.recv(200), 60, "a frame of the selftest")
     assert "is already running" in bench.router.run().stderr

@@ -8,6 +8,7 @@ import uuid
 
 import pytest
 
+from lab import clock
 from lab.laboratory import TwoRouters, client
 from lab.namespaces import run, wait_until
 from lab.router import AdminError
@@ -71,7 +72,7 @@ def test_agents_are_reached_after_kill_9_though_they_say_nothing(network, folder
     here.heartbeat()
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_every_acknowledged_registration_survives_kill_9_at_any_moment(network):
     seed = random.randrange(2**32)
     print("seed", seed)
@@ -98,7 +99,7 @@ def test_every_acknowledged_registration_survives_kill_9_at_any_moment(network):
         worker = threading.Thread(target=register)
         worker.start()
         wanted = len(acknowledged) + chance.randrange(1, 60)
-        wait_until(lambda: len(acknowledged) >= wanted, 20, "registrations")
+        wait_until(lambda: len(acknowledged) >= wanted, what="registrations")
         network.west.kill()
         ended.set()
         worker.join()
@@ -227,7 +228,7 @@ def test_the_start_on_a_read_only_disk_costs_new_registrations_only(network, fol
     assert told(stranger) == "overloaded"
     # The router has the mounts of a namespace of its own, as in many services.
     run("nsenter", "-m", "-t", network.west.launched().pid, "mount", "-o", "remount,rw", folder)
-    wait_until(lambda: told(stranger) is None, 10, "a registration that is taken")
+    wait_until(lambda: told(stranger) is None, what="a registration that is taken")
     network.west.kill()
     network.west.start()
     assert {str(here.id), str(sender.id), str(stranger.id)} == set(attached(network.west))
@@ -262,8 +263,8 @@ def has_ended(pid):
     return ") Z " in pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8")
 
 
-@pytest.mark.timed
-def test_a_disk_that_hangs_keeps_neither_the_router_nor_its_successor(lab):
+@pytest.mark.slow
+def test_a_disk_that_hangs_keeps_neither_the_router_nor_its_successor(lab, check_time):
     """Goal: what the disk holds is the old process alone. The next one has its ports and agents."""
     disk = LoopDisk(lab.folder / "image", lab.folder / "disk")
     try:
@@ -276,20 +277,24 @@ def test_a_disk_that_hangs_keeps_neither_the_router_nor_its_successor(lab):
         with disk.hanging():
             with pytest.raises((client.Refused, TimeoutError)):
                 stranger.register(timeout=1.0, tries=1)
-            wait_until(lambda: told(stranger) == "overloaded", 20, "a refusal")
+            wait_until(lambda: told(stranger) == "overloaded", what="a refusal")
             sender.send(here.id, b"goes on")
             assert here.receive(2.0).payload == b"goes on"
-            old = west.process
+            old, signalled = west.process, clock.now()
             west.signal(signal.SIGTERM)
-            west.await_logged("and the kernel keeps this process until it does", seconds=15)
-            wait_until(lambda: has_ended(old.pid), 5, "the end of all but the thread that writes")
+            west.await_logged("and the kernel keeps this process until it does")
+            logged = clock.now()
+            wait_until(lambda: has_ended(old.pid), what="the end of all but the thread that writes")
+            exited = clock.now()
             west.start()
             assert old.poll() is None, "the disk keeps it"
             sender.send(here.id, b"to the next one")
             assert here.receive(5.0).payload == b"to the next one"
             assert told(stranger) == "overloaded"
-        assert old.wait(20) == 0
-        wait_until(lambda: told(stranger) is None, 20, "a registration that is taken")
+        assert old.wait(HANG_SECONDS) == 0
+        wait_until(lambda: told(stranger) is None, what="a registration that is taken")
+        check_time(logged - signalled, 15, "giving up on the disk")
+        check_time(exited - logged, 5, "the exit of the other threads")
     finally:
         lab.stop()
         disk.close()

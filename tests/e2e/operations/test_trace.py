@@ -13,7 +13,6 @@ from scapy.utils import rdpcap
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client, program
 from lab.timing import HANG_SECONDS
-from testkit.hosts import TwoHosts
 from testkit.tshark import DISSECTOR, read_fields
 
 TRACE_ID, PARENT_ID = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
@@ -47,11 +46,6 @@ class Recorder:
 @pytest.fixture(name="record")
 def recorder(lab, build):
     return lambda router, *words: Recorder(lab, build, router, words)
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab, build):
-    return TwoHosts(lab, build)
 
 
 @pytest.fixture(name="agents")
@@ -170,7 +164,7 @@ def test_a_signal_or_a_closed_pipe_ends_a_capture_and_frees_its_place(hosts, rec
     running[0].process.send_signal(signal.SIGINT)
     assert tshark(running[0].output(), "frame.len") == []
     running[1].process.stdout.close()
-    assert running[1].process.wait(10) == 0
+    assert running[1].process.wait(HANG_SECONDS) == 0
     assert "Ctrl-C" in record(hosts.router, "trace").notes
 
 

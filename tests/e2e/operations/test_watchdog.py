@@ -65,7 +65,8 @@ def test_ready_means_that_the_router_serves(router, systemd):
     assert router.wait() == 0
 
 
-@pytest.mark.timed
+@pytest.mark.smoke
+@pytest.mark.timed  # any other stall of the worker would also trigger the watchdog
 def test_a_worker_that_hangs_triggers_the_watchdog(router, systemd):
     with halted(router, "worker"):
         await_state(systemd, b"WATCHDOG=trigger")
@@ -81,7 +82,7 @@ def test_a_worker_that_hangs_triggers_the_watchdog(router, systemd):
 @pytest.mark.slow
 def test_sigterm_ends_a_router_whose_worker_hangs_though_systemd_reads_nothing(router):
     with halted(router, "worker") as thread:
-        router.await_logged("error worker 0 hangs,", seconds=20.0)
+        router.await_logged("error worker 0 hangs,")
         router.signal(signal.SIGTERM)
         router.await_logged("ending without it")
         os.waitpid(thread, ANY_THREAD)

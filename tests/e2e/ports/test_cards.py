@@ -56,7 +56,7 @@ def test_a_card_that_is_never_empty_makes_the_worker_shed(lab, card):
     assert router.stop() == 0
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_of_two_routers_on_x710_one_serves_the_shared_address(lab):
     switch = Switch(lab, ["lan"])
     routers = []
@@ -65,7 +65,8 @@ def test_of_two_routers_on_x710_one_serves_the_shared_address(lab):
         switch.plug(space, "lan", "lan", f"r{number}")
         routers.append(lab.router(f"r{number}", [port(
             "lan", "edge", [f"10.7.0.{number}/24"], shared_address=SHARED,
-            shared_address_priority=priority)], space, card="i40e").start())
+            shared_address_priority=priority, shared_address_interval_ms=1_000)],
+            space, card="i40e").start())
     host = lab.namespace("host")
     switch.plug(host, "eth0", "lan", "host")
     host.address("eth0", "10.7.0.50/24")
@@ -73,7 +74,7 @@ def test_of_two_routers_on_x710_one_serves_the_shared_address(lab):
     def states():
         rows = [router.command("show", "shared-addresses")[0] for router in routers]
         return [rows[0]["state"], rows[1]["state"], rows[1]["served_by"]]
-    wait_until(lambda: states() == ["master", "backup", "10.7.0.1"], 20.0, lambda: str(states()))
+    wait_until(lambda: states() == ["master", "backup", "10.7.0.1"], what=lambda: str(states()))
     agents = [lab.agent(host, "10.7.0.50", SHARED) for _ in range(2)]
     for agent in agents:
         agent.register()
@@ -100,7 +101,7 @@ def test_a_bond_of_cards_carries_its_vlans_after_a_failover(lab, card):
     net.await_states("active", "standby")
     net.agent("red")
     net.space.ip("link", "set", "dev", "e0", "down")
-    wait_until(lambda: net.states()[1] == "active", 20.0, lambda: str(net.states()))
+    wait_until(lambda: net.states()[1] == "active", what=lambda: str(net.states()))
     net.agent("blue")
     assert len(net.router.agents()) == 2
 

@@ -6,7 +6,7 @@ import pytest
 
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
-from lab.timing import unless_quick
+from testkit.steady_cluster import PATH_TIMEOUT_MS
 
 KINDS = ["memif, west listens", "memif, east listens", "vhost and virtio-user"]
 
@@ -40,7 +40,8 @@ class Pair:
             self.routers[name] = lab.router(name, [
                 port("edge1", "edge", [f"10.{site}.1.1/24"]),
                 ("port fabric", {"device": device, "role": "fabric", "link_wait_ms": 10_000,
-                                 "addresses": f"10.0.0.{site}/24"}),
+                                 "addresses": f"10.0.0.{site}/24",
+                                 "path_timeout_ms": PATH_TIMEOUT_MS}),
                 (f"router {peer}", {"address": f"10.0.0.{3 - site}"}),
                 (f"route {self.ids[peer]}", {"router": peer}),
             ], space, lends="virtio_user" in device)
@@ -55,13 +56,13 @@ class Pair:
         other.start()
         listener.await_ready()
         self.await_link()
-        wait_until(lambda: all(router.command("show", "routers")[0]["path"] == "up"
-                               for router in self.routers.values()), what="both paths are up")
         return self
 
     def await_link(self):
         wait_until(lambda: all(router.ports()["fabric"]["up"] for router in self.routers.values()),
-                   unless_quick(10), "both ends are up")
+                   what="both ends are up")
+        wait_until(lambda: all(router.command("show", "routers")[0]["path"] == "up"
+                               for router in self.routers.values()), what="both paths are up")
 
     def launch_listener(self, listener):
         listener.launch()
@@ -90,7 +91,7 @@ def test_messages_pass_between_two_processes(lab, kind):
     pair.exchange(50)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("victim", ["west", "east"])
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_peer_that_dies_and_returns_is_joined_again_without_a_leak(lab, kind, victim):
@@ -101,12 +102,14 @@ def test_a_peer_that_dies_and_returns_is_joined_again_without_a_leak(lab, kind, 
     in_use = pools(survivor)
     for _ in range(3):
         killed.kill()
-        wait_until(lambda: not survivor.ports()["fabric"]["link"], 10, "the lost link is seen")
+        wait_until(lambda: not survivor.ports()["fabric"]["link"], what="the lost link is seen")
+        wait_until(lambda: survivor.command("show", "routers")[0]["path"] == "down",
+                   what="the path is down")
         killed.launch()
         killed.await_ready()
         pair.await_link()
         pair.exchange(5)
-    wait_until(lambda: pools(survivor) <= in_use, 10, f"no more buffers in use than {in_use}")
+    wait_until(lambda: pools(survivor) <= in_use, what=f"no more buffers in use than {in_use}")
 
 
 def pools(router):

@@ -121,13 +121,14 @@ def test_routers_on_sockets_share_datagrams_but_not_with_an_appliance(lab):
     wait_until(lambda: sent_to(3) <= 5, what="few trains to the other router on sockets")
 
 
-@pytest.mark.timed
-def test_the_library_shares_datagrams_for_requests_of_mixed_lengths(lab):
+@pytest.mark.parametrize("check_counters", [False, pytest.param(True, marks=pytest.mark.timed)])
+def test_the_library_shares_datagrams_for_requests_of_mixed_lengths(lab, check_counters):
     space, router = on_loopback(lab)
     before = udp_datagrams_in(space)
     space.run(*PYTHON, BURST, "127.0.0.1")
-    assert udp_datagrams_in(space) - before < 2_000  # for 8 000 frames
-    assert router.drops() == {}
+    if check_counters:  # a stall causes retransmissions
+        assert udp_datagrams_in(space) - before < 2_000  # for 8 000 frames
+        assert router.drops() == {}
 
 
 def test_packets_of_the_link_share_no_datagram(lab):

@@ -34,7 +34,7 @@ import os, posthaste.blocking, sys
 with posthaste.blocking.Agent(sys.argv[1]) as agent:
     for size in (0, 100, 1400, 4096, 1_000_000):
         data = os.urandom(size)
-        assert agent.request("echo", data, timeout=30).data == data
+        assert agent.request("echo", data, timeout=60).data == data
 """
 PYTHON = ["env", f"PYTHONPATH={CLIENT}", sys.executable, "-c"]
 
@@ -67,17 +67,19 @@ def payloads_at(receiver, count):
 
 def echo_between(lab, provider, provider_router, caller, caller_router, known_at):
     lab.spawn(provider.command(*PYTHON, ECHO, provider_router), subprocess.DEVNULL)
-    wait_until(lambda: "echo" in str(known_at.command("show", "capabilities")), 30.0, "the offer")
+    wait_until(lambda: "echo" in str(known_at.command("show", "capabilities")), what="the offer")
     caller.run(*PYTHON, ASK, caller_router)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
+@pytest.mark.parametrize("check_counters", [False, pytest.param(True, marks=pytest.mark.timed)])
 @pytest.mark.parametrize("addresses", [LOOPBACK, ["0.0.0.0", "::"]], ids=["loopback", "all"])
-def test_clients_of_both_families_take_the_fast_path(lab, addresses):
+def test_clients_of_both_families_take_the_fast_path(lab, addresses, check_counters):
     space, router = on_loopback(lab, addresses)
     echo_between(lab, space, "::1", space, "127.0.0.1", router)
-    [shown] = router.command("show", "fast-path")["ports"]
-    assert shown["share_percent"] >= 95
+    if check_counters:  # a stall causes retransmissions
+        [shown] = router.command("show", "fast-path")["ports"]
+        assert shown["share_percent"] >= 95
     shown = router.ports()["local"]
     assert (shown["driver"], shown["addresses"]) == ("socket", addresses)
     assert router.findings() == {}

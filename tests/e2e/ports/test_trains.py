@@ -266,7 +266,6 @@ def test_trains_that_wait_keep_their_order_and_are_not_shed(lab):
     net.expect(sent)
 
 
-@pytest.mark.timed
 def test_segments_that_the_socket_has_no_room_for_are_counted(lab):
     slots = 256
 
@@ -285,14 +284,14 @@ def test_segments_that_the_socket_has_no_room_for_are_counted(lab):
     def counted():
         shown = net.router.ports()["edge0"]
         return shown["received"] - shown["punted"], shown["missed"]
-    wait_until(lambda: sum(counted()) == slots * 48, 20.0, counted)
+    wait_until(lambda: sum(counted()) == slots * 48, what=counted)
     assert counted()[1] > 0
     net.receiver = net.sender()
     net.expect(net.send(sender, LONG))
 
 
-@pytest.mark.timed
-@pytest.mark.parametrize("sizes, calls", [([1000], RING - 16), (LONG, 360)])
+@pytest.mark.parametrize("sizes, calls", [([1000], RING - 16),
+                                          pytest.param(LONG, 360, marks=pytest.mark.timed)])
 def test_the_window_of_one_sender_is_not_shed_after_a_stop(lab, sizes, calls):
     """The second is the largest window of the client libraries."""
     net = Network(lab)
