@@ -277,7 +277,7 @@ test("ordered handlers overlap only across conversations", async (t) => {
     if (message.text() === "0") await other;
     ended.push(message.text());
     if (message.text() === "other") other.resolve();
-  }, { ordered: true });
+  }, { ordered: true, handlersMax: 3 });
   for (const text of "012") await caller.send(name, text, { ...options, acknowledge: true });
   await caller.request(name, "other", PATIENT);
   await caller.request(name, "3", options);

@@ -7,16 +7,10 @@ import subprocess
 
 import pytest
 
-from testkit.hosts import TwoHosts
 from testkit.python_programs import BOTH_AGENTS, Program, Provider, with_agent
 
 ECHO = "def handle(message): return message.data"
 WITH_LOG = {"stderr": subprocess.STDOUT}
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab, build):
-    return TwoHosts(lab, build)
 
 
 def test_members_of_a_str_enum_count_as_their_values(hosts):
@@ -184,6 +178,9 @@ def test_greenlets_serve_call_and_fork(hosts):
             ask("plain")
             os._exit(0)
         say(os.waitpid(child, 0)[1])
+        with posthaste.blocking.Agent(ROUTER) as agent, gevent.Timeout(0.05, False):
+            while True:
+                agent.send("nobody", b"")
         stop()
         start("together", 30)()
         """, **WITH_LOG).lines() == ["300", "300", "0", "300"]
@@ -274,7 +271,7 @@ def test_ordered_handlers_overlap_only_across_conversations(hosts):
             if message.data == b"3":
                 raise posthaste.Failed("the next one runs all the same")
         agent.serve("ended", lambda _: b" ".join(ended))
-        """, options="ordered=True", stderr=subprocess.DEVNULL)
+        """, options="ordered=True, handlers_max=3", stderr=subprocess.DEVNULL)
     assert with_agent(hosts, False, """
         for number in range(6):
             await agent.send("job", b"%d" % number, acknowledge=True, conversation="one")
@@ -318,3 +315,27 @@ def test_flush_raises_a_refusal_once(hosts, blocking):
                 say(str(error).split()[-1])
             await agent.flush()
         """) == ["at-once)", "later)"]
+
+
+def test_a_post_is_awaited_in_another_loop_after_the_agents_has_closed(hosts):
+    Provider(hosts, ECHO)
+    assert Program(hosts, "a", """
+        asyncio.run((agent := posthaste.Agent(ROUTER)).open())
+        async def main():
+            say(await (await agent.post("job", b"")))
+            await agent.close()
+        asyncio.run(main())
+        """).lines() == ["None"]
+
+
+def test_unread_messages_are_logged_at_exit_and_later_exit_handlers_can_send(hosts):
+    Provider(hosts, ECHO)
+    assert Program(hosts, "a", """
+        import atexit
+        (agent := posthaste.blocking.Agent(ROUTER)).open()
+        with posthaste.blocking.Agent(ROUTER) as other:
+            other.send(agent.id, b"unread", acknowledge=True)
+        atexit._run_exitfuncs()
+        say(agent.request("job", b"last").data)
+        """, **WITH_LOG).lines() == ["closed with 1 messages that the program has not handled",
+                                     "b'last'"]

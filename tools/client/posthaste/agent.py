@@ -40,24 +40,26 @@ class Posted(Posting):
     """The outcome of post(). Awaiting it waits until the message has arrived, and raises its
     error. `done` and `error` tell how far it is."""
 
-    _ended: asyncio.Event | None = None
+    _waiters: tuple[Done, ...] = ()
     _agent: Agent
 
     def settle(self, error: PosthasteError | None) -> None:
         super().settle(error)
-        if self._ended is not None:
-            with contextlib.suppress(RuntimeError):  # the waiter's loop is closed
-                self._ended.set()
+        for done in self._waiters:
+            done(None)
 
     async def result(self, timeout: float | None = None) -> None:
         """The same with a timeout, after which it raises NoAnswer. The message goes on."""
         if not self.done:
-            self._agent._check_loop()
-            self._ended = self._ended or asyncio.Event()
+            future, done = self._agent._future()
+            self._waiters += (done,)
             try:
-                await asyncio.wait_for(self._ended.wait(), timeout)
+                if not self.done:  # another thread may have settled it meanwhile
+                    await asyncio.wait_for(future, timeout)
             except asyncio.TimeoutError:
                 raise NoAnswer(f"not within {timeout} s") from None
+            finally:
+                self._waiters = tuple(each for each in self._waiters if each is not done)
         self.told = True
         if self.error is not None:
             raise self.error

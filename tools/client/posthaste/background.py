@@ -55,10 +55,17 @@ class OpenAgents:
             self._agents[token] = weakref.ref(agent)
             if not self._running:
                 self._start()
-        if not self._has_worker_exit and (workers := sys.modules.get("multiprocessing.util")) and \
-                sys.modules["multiprocessing"].parent_process() is not None:
+        self._watch_worker_exit()
+
+    def _watch_worker_exit(self) -> None:
+        if self._has_worker_exit or not (workers := sys.modules.get("multiprocessing.util")):
+            return
+        multiprocessing = sys.modules["multiprocessing"]
+        if multiprocessing.parent_process() is not None:
             self._has_worker_exit = True
             workers.Finalize(None, self._at_worker_exit, exitpriority=-100)
+        elif getattr(multiprocessing.current_process(), "_inheriting", False):  # it still imports
+            workers.register_after_fork(self, OpenAgents._watch_worker_exit)
 
     def keep(self, token: int, agent: Attended) -> None:
         """Keeps an open agent alive after the application has dropped it."""

@@ -280,9 +280,12 @@ class Base:
 
     def _turn_away(self, messages: list[Message]) -> None:
         """Takes no more messages. These, and those that wait, will not be begun."""
+        self._open_connection().call(native.BEGIN_CLOSING)
+        self._drop_waiting(messages)
+
+    def _drop_waiting(self, messages: list[Message]) -> None:
         connection = self._open_connection()
         with connection.lock:
-            connection.call(native.BEGIN_CLOSING)
             connection.take_events()
             for account in native.HANDLED, native.RECEIVED:
                 messages += iter(functools.partial(connection.next_message, account), None)
@@ -320,7 +323,7 @@ class Base:
             self._callbacks.finish(CLOSE_SECONDS)
 
     def _at_exit(self, until: float) -> None:
-        """An agent that loses nothing stays open, for the exit handlers that run later."""
+        """Unless work must be cut short, the agent stays open for later exit handlers."""
         if (connection := self._connection) is None:
             return
         losses, is_sent = self._losses, False
@@ -331,11 +334,13 @@ class Base:
                 connection.take_events()
             connection.take_events()
         finally:
-            if not is_sent or losses.lost or losses.cancelled or self._has_unfinished() or \
-                    any(map(connection.has_messages, (native.HANDLED, native.RECEIVED))):
+            if not is_sent or self._has_unfinished():
                 self._stop_handlers()
                 self._hang_up(native.CLOSE)
-                self._report_closing(losses, False)
+            elif self._connection is not None:
+                self._drop_waiting([])
+            self._report_closing(losses, False)
+            losses.cancelled, losses.lost = 0, []
         self._warn_unclosed()
 
     def _warn_unclosed(self) -> None:

@@ -302,6 +302,8 @@ class Agent(Base):
             stack.callback(workers.stop)
             self._workers = workers
             while not self._told_to_end:
+                if self._greenlet_wait is not None:
+                    self._greenlet_wait.give_way()
                 if workers.begin():
                     continue
                 if self.state == "closed":
@@ -426,6 +428,8 @@ class Agent(Base):
              strategy: str = "sticky", to_all: bool = False, traceparent: str | None = None,
              headers: Headers | None = None, wait_for_provider: bool = False) -> None:
         """As Agent.send() for asyncio."""
+        if self._greenlet_wait is not None:
+            self._greenlet_wait.give_way()
         if not (acknowledge or traceparent or headers or wait_for_provider) and \
                 conversation is None and self._connection is not None and \
                 self._connection.send_short(destination(to, strategy, to_all), data):
@@ -449,6 +453,8 @@ class Agent(Base):
              wait_for_provider: bool = False) -> Outcome:
         """Sends an acknowledged message: its result() waits until it has arrived. The call itself
         waits only while 64 MiB or 100 000 such messages are on their way."""
+        if self._greenlet_wait is not None:
+            self._greenlet_wait.give_way()
         posted = Posted(self, to, data := as_bytes(data))
         message = (native.POST, to, data, timeout, posted.settle, conversation, strategy, False,
                    wait_for_provider, traceparent, headers)

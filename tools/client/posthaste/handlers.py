@@ -111,9 +111,9 @@ class Handlers:
     def _handle_in_order(self, message: Message) -> bool:
         """Like _handle(), but queues the message while its conversation is busy."""
         if message._held:  # it was queued, and is next
-            message._release(HANDLED)
+            message._release(native.HOLD_QUEUED)
         elif (queue := self._queued.get(message._key[:24])) is not None:
-            message._hold(HANDLED)
+            message._hold(native.HOLD_QUEUED)
             queue.append(message)
             return True
         else:

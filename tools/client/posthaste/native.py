@@ -46,6 +46,7 @@ PROVIDER = struct.Struct("=16sHHH233sB")  # ph_provider
 # The counters at the start of struct binding. Each account has one of the first two kinds.
 WAITING, LENT, HELD, COUNTERS = 0, 2, 4, 5
 HANDLED, RECEIVED = 0, 1  # the accounts
+HOLD_QUEUED = 2
 
 
 class Settings(ctypes.Structure):

@@ -5,9 +5,11 @@ from __future__ import annotations
 import os
 import select
 import threading
+import time
 import types
 from collections.abc import Sequence
 
+TURN_SECONDS, PAUSE_SECONDS = 0.005, 0.0001  # of a greenlet that never has to wait
 WATCHED: set[int] = set()  # descriptors in wait_readable()
 PLACEHOLDERS: set[int] = set()  # see end_inherited_waits()
 
@@ -56,11 +58,19 @@ class GreenletWait:
         self._reader, self._writer = os.pipe()
         self._waiting = threading.RLock()
         self._is_woken = self._is_closed = False
+        self._turn_ends = 0.0
+
+    def give_way(self) -> None:
+        """Lets other greenlets and timers run now and then."""
+        if time.monotonic() >= self._turn_ends:
+            wait_readable((), PAUSE_SECONDS)
+            self._turn_ends = time.monotonic() + TURN_SECONDS
 
     def wait(self, descriptor: int, timeout: float) -> None:
         with self._waiting:
             if not self._is_closed:
                 wait_readable((descriptor, self._reader), timeout)
+                self._turn_ends = time.monotonic() + TURN_SECONDS
             if self._is_woken and not self._is_closed:
                 os.read(self._reader, 64)
                 self._is_woken = False

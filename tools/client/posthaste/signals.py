@@ -14,9 +14,9 @@ NUMBERS = signal.SIGINT, signal.SIGTERM
 
 def is_application_handler(handler: Any) -> bool:
     """False for the defaults of Python and asyncio.run(), which would prevent draining."""
-    module = getattr(getattr(handler, "func", handler), "__module__", None)
+    name = getattr(getattr(handler, "func", handler), "__qualname__", None)  # also of backports
     return callable(handler) and handler is not signal.default_int_handler and \
-        module not in ("asyncio.runners", __name__)
+        name != "Runner._on_sigint"
 
 
 class Signals:
@@ -28,6 +28,7 @@ class Signals:
         self._listeners: list[Callable[[], None]] = []
         self._untold: list[Callable[[], None]] = []
         self._earlier: dict[int, Any] = {}
+        self._is_chaining = False
 
     @contextlib.contextmanager
     def calling(self, listener: Callable[[], None]) -> Iterator[None]:
@@ -48,11 +49,17 @@ class Signals:
                 self.restore()
 
     def _take(self, number: int, frame: object) -> None:
+        if self._is_chaining:  # the application's handler calls the one that it has replaced
+            return
         untold, self._untold = self._untold, []
         for listener in untold:
             listener()
         if is_application_handler(earlier := self._earlier.get(number, signal.SIG_DFL)):
-            earlier(number, frame)
+            try:
+                self._is_chaining = True
+                earlier(number, frame)
+            finally:
+                self._is_chaining = False
         if not untold and number == signal.SIGINT:
             raise KeyboardInterrupt
 

@@ -83,6 +83,9 @@ enum {
 /* What ph_binding_events() does. The bit of the second account follows TAKE_MESSAGES. */
 enum { TAKE_EVENTS = 1, READ_SOCKET = 2, TAKE_MESSAGES = 4 };
 
+/* For ph_binding_hold(): the first account, for a message whose handler has not started. */
+enum { HOLD_QUEUED = ACCOUNTS };
+
 struct binding_call {
     double timeout;  /* seconds */
     uint64_t number; /* the conversation */

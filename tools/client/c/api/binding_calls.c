@@ -259,6 +259,8 @@ void ph_binding_hold(struct binding* binding, const ph_id* sender, int account, 
         return;
     }
     ph_core* const core = connection->core;
+    const size_t handlers = account == FOR_HANDLERS ? 1 : 0;
+    account = account == HOLD_QUEUED ? FOR_HANDLERS : account;
     pthread_mutex_lock(&connection->lock);
     struct path* const path = path_get(core, sender);
     const size_t amount = (size_t)abs(bytes);
@@ -267,7 +269,7 @@ void ph_binding_hold(struct binding* binding, const ph_id* sender, int account, 
             bytes > 0 ? share_take : share_return;
         count(core, &path->sender, INBOX_MESSAGES + account, 1);
         count(core, &path->sender, INBOX_BYTES + account, amount);
-        count(core, &path->sender, HANDLERS, account == FOR_HANDLERS ? 1 : 0);
+        count(core, &path->sender, HANDLERS, handlers);
         connection_note_messages(connection);
     }
     pthread_mutex_unlock(&connection->lock);

@@ -281,8 +281,9 @@ export class Core {
   }
 
   /** Counts a running handler against its sender's share; with negative bytes, no longer. */
-  hold(key: Uint8Array, bytes: number): void {
-    this.exports.ph_binding_hold(this.#binding, this.pass(key), 0, bytes);
+  hold(key: Uint8Array, bytes: number, isQueued: boolean): void {
+    const account = isQueued ? 2 : 0; // HOLD_QUEUED or FOR_HANDLERS
+    this.exports.ph_binding_hold(this.#binding, this.pass(key), account, bytes);
   }
 
   isCancelled(key: Uint8Array): boolean {

@@ -125,7 +125,7 @@ export class Handlers {
     if (!this.isOrdered) return void this.#start(message, handler);
     const conversation = `${message.source} ${message.conversation}`;
     const queue = this.#queued.get(conversation);
-    message.hold(true);
+    message.hold(true, true);
     if (queue) queue.push([message, handler]);
     else void this.#handleInOrder(conversation, [[message, handler]]);
   }
@@ -133,7 +133,7 @@ export class Handlers {
   async #handleInOrder(conversation: string, queue: [Message, Handler][]): Promise<void> {
     this.#queued.set(conversation, queue);
     for (let next; !this.connection.hasEnded && (next = queue.shift());) {
-      next[0].hold(false);
+      next[0].hold(false, true);
       const running = this.#start(...next);
       if (running) await running;
     }

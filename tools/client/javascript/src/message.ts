@@ -148,10 +148,10 @@ export class Message {
   /** @internal What counts against its sender's share while its handler runs. */
   heldBytes = 0;
 
-  /** @internal */
-  hold(isHeld: boolean): void {
+  /** @internal A queued message does not count as a running handler. */
+  hold(isHeld: boolean, isQueued = false): void {
     const bytes = 1000 + this.#event.data.length + 4 * (this.#event.extra?.headers.length ?? 0);
-    this.#connection.core.hold(this.#event.key, isHeld ? bytes : -this.heldBytes);
+    this.#connection.core.hold(this.#event.key, isHeld ? bytes : -this.heldBytes, isQueued);
     this.heldBytes = isHeld ? bytes : 0;
   }
 

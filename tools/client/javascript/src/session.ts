@@ -109,9 +109,11 @@ export class Session implements Listener {
   #warnAtExit(): void {
     const { connection: { pendingCalls }, handlers, options: { onWarning } } = this;
     const unfinished = handlers.running.size + handlers.takeQueued().length + this.#received.length;
-    if (pendingCalls + unfinished === 0) return;
+    const isSent = this.connection.call(Verb.AllSent) === 0n;
+    if (isSent && pendingCalls + unfinished === 0) return;
     (onWarning ?? this.warn.bind(this))(
-      `exiting without close(): ${pendingCalls} pending calls, ${unfinished} unfinished messages`);
+      `exiting without close(): ${pendingCalls} pending calls, ${unfinished} unfinished messages` +
+      (isSent ? "" : "; sent messages may not have arrived"));
   }
 
   takesMessages(): boolean {
