@@ -83,10 +83,14 @@ void VirtualRouter::set_fitness(Fitness fitness, std::uint64_t now_ms) {
         return;
     }
     const std::uint8_t before = priority();
+    const std::uint64_t skew_before_ms = skew_ms();
     has_kept_ = state_ == State::master && !is_last_resort();
     fitness_ = fitness;
     if (state_ == State::master && priority() != before) {
         advertise(now_ms);
+    } else if (state_ == State::backup) {
+        // The running timer includes the skew, by which a last resort lets other backups go first.
+        due_ms_ = due_ms_ - std::min(due_ms_, skew_before_ms) + skew_ms();
     }
 }
 
