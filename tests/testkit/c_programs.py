@@ -8,9 +8,8 @@ import signal
 import subprocess
 import threading
 
-import suite  # noqa: E402  (its folder is no package)
+import suite
 from lab.timing import HANG_SECONDS
-from runner.turns import TURNS
 from testkit.hosts import CLIENT
 
 SOURCES = pathlib.Path(__file__).parents[1] / "e2e/c_client"
@@ -18,9 +17,8 @@ COMPILER = shlex.split(os.environ.get("CC", "cc"))  # with a sanitizer, if the l
 
 
 def compile_c(program, *inputs, headers=CLIENT / "c"):
-    with TURNS.compiling():
-        subprocess.run([*COMPILER, "-D_GNU_SOURCE", f"-I{headers}", f"-I{CLIENT.parents[1]}",
-                        "-pthread", "-o", program, *inputs], check=True)
+    subprocess.run([*COMPILER, "-D_GNU_SOURCE", f"-I{headers}", f"-I{CLIENT.parents[1]}",
+                    "-pthread", "-o", program, *inputs], check=True)
     return program
 
 
@@ -42,10 +40,9 @@ def install(build, folder):
 
 def build_hosts(prefix, folder):
     """Builds the programs of c_hosts/ with CMake and an installed library."""
-    with TURNS.compiling():
-        subprocess.run(["cmake", "-GNinja", "-S", SOURCES.with_name("c_hosts"), "-B", folder,
-                        f"-DCMAKE_PREFIX_PATH={prefix}"], check=True)
-        subprocess.run(["cmake", "--build", folder, "-j1"], check=True)
+    subprocess.run(["cmake", "-GNinja", "-S", SOURCES / "c_hosts", "-B", folder,
+                    f"-DCMAKE_PREFIX_PATH={prefix}"], check=True)
+    subprocess.run(["cmake", "--build", folder, "-j1"], check=True)
     return folder
 
 

@@ -6,7 +6,7 @@ project(hosts C)
 find_package(posthaste 1.1 REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(uv REQUIRED IMPORTED_TARGET libuv)
-include_directories(../../..) # for the tests' own headers
+include_directories(../../../..) # for the tests' own headers
 
 add_executable(epoll epoll.c)
 target_link_libraries(epoll posthaste::posthaste)
