@@ -42,8 +42,8 @@ class Host:
         server.link = self.expose(*words, server.port, name=name)
         return server
 
-    def caller(self, *words):
-        return Caller(self, self.link("connect", NAME, "--listen", 0, *words).listening())
+    def caller(self, *words, name=NAME):
+        return Caller(self, self.link("connect", name, "--listen", 0, *words).listening())
 
     def stdio(self, *words, **options):
         return self.link("connect", NAME, *words, stdin=subprocess.PIPE, stdout=subprocess.PIPE,

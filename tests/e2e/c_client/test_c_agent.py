@@ -5,9 +5,9 @@ import threading
 
 import pytest
 
-import suite
 from lab import clock
 from lab.timing import HANG_SECONDS
+from testkit.c_programs import MockRouter
 
 OK, TOO_LARGE, NO_ANSWER, CLOSED, INVALID = 0, 11, 100, 102, 105
 ACKNOWLEDGE = 1
@@ -16,23 +16,6 @@ ACKNOWLEDGE = 1
 class Address(ctypes.Structure):
     _fields_ = [("id", ctypes.c_ubyte * 16), ("addressing", ctypes.c_ubyte),
                 ("capability", ctypes.c_char * 101)]
-
-
-class Silence(suite.Bench):
-    """A router that registers an agent, and forwards nothing."""
-
-    def __init__(self):
-        super().__init__(["true"])
-        self.port = self.sockets[0].getsockname()[1]
-        self.thread = threading.Thread(target=self.serve, daemon=True)
-        self.thread.start()
-
-    def serve(self):
-        while (frame := self.receive(HANG_SECONDS)) is not None:
-            if frame.type in (suite.REGISTER, suite.DEREGISTER):
-                self.acknowledge(frame, 30_000)
-            if frame.type == suite.DEREGISTER:
-                break
 
 
 @pytest.fixture(name="library")
@@ -45,20 +28,18 @@ def library_of_the_build(build):
 
 @pytest.fixture(name="agent")
 def agent_at_a_silent_router(library):
-    router = Silence()
-
     class Options(ctypes.Structure):
         _fields_ = [("id", ctypes.c_ubyte * 16), ("name", ctypes.c_char_p),
                     ("capabilities", ctypes.c_void_p), ("lease", ctypes.c_uint32),
                     ("port", ctypes.c_uint16), ("mtu", ctypes.c_uint16)]
 
-    assert library.ph_open(b"127.0.0.1", ctypes.byref(Options(port=router.port, mtu=1))) is None
-    agent = ctypes.c_void_p(library.ph_open(b"127.0.0.1", ctypes.byref(Options(port=router.port))))
-    assert agent
-    yield agent
-    library.ph_close(agent)
-    router.thread.join(HANG_SECONDS)
-    router.close()
+    with MockRouter() as router:
+        port = router.port
+        assert library.ph_open(b"127.0.0.1", ctypes.byref(Options(port=port, mtu=1))) is None
+        agent = ctypes.c_void_p(library.ph_open(b"127.0.0.1", ctypes.byref(Options(port=port))))
+        assert agent
+        yield agent
+        library.ph_close(agent)
 
 
 def request(library, agent, to, data=b"x", timeout_ms=300):
@@ -81,8 +62,7 @@ def test_what_cannot_be_sent_is_refused_at_once(library, agent):
     assert request(library, agent, library.ph_to(b"a"), bytes(11 << 20)) == TOO_LARGE
 
 
-@pytest.mark.timed
-def test_calls_return_in_time_while_nothing_arrives(library, agent):
+def test_calls_return_in_time_while_nothing_arrives(library, agent, check_time):
     peer = library.ph_to(b"10000000-0000-4000-8000-000000000002")
     results = []
     accepted = threading.Semaphore(0)
@@ -101,15 +81,16 @@ def test_calls_return_in_time_while_nothing_arrives(library, agent):
     for thread in threads:
         thread.start()
     for _ in range(42):  # more than 4 MiB: the next one waits
-        assert accepted.acquire(timeout=10)
+        assert accepted.acquire(timeout=HANG_SECONDS)
     begun = clock.now()
     assert request(library, agent, library.ph_to(b"a")) == NO_ANSWER
     assert library.ph_receive(agent, 100) is None
     assert library.ph_flush(agent, 100) == NO_ANSWER
-    assert clock.now() - begun < 5
+    elapsed = clock.now() - begun
     library.ph_end(agent)
     for thread in threads:
-        thread.join(10)
+        thread.join(HANG_SECONDS)
         assert not thread.is_alive()
     assert results[-1] == CLOSED and received == [None, None]
     assert request(library, agent, peer) == CLOSED
+    check_time(elapsed, 5, "three calls with short timeouts")

@@ -22,6 +22,7 @@ def messages_before_the_end(router):
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_closing_waits_while_a_message_makes_progress(program):
     """The receiver grants 30 fragments a second, so the message takes longer than the silence after
     which the agent gives up."""

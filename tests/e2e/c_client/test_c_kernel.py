@@ -17,7 +17,6 @@ from testkit.c_programs import Scenario, program_of, run_scenario, suite
 
 UDP_SEGMENT, UDP_GRO, SO_MEMINFO = 103, 104, 55
 DEFAULT_BUFFER = 212_992
-PATIENCE = 30
 
 
 class Relay:
@@ -141,14 +140,14 @@ def test_requests_outlast_a_change_to_a_router_that_loses_trains(program):
         end(scenario)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_messages_that_are_sent_once_outlast_such_a_change(program):
     with Relay() as relay, started(program, "bursts_sent_once", relay):
-        wait_until(lambda: relay.trains[suite.MESSAGE], PATIENCE, "a train")
+        wait_until(lambda: relay.trains[suite.MESSAGE], what="a train")
         relay.loses_trains = True
         before = relay.single_messages, relay.trains[suite.MESSAGE]
         wait_until(lambda: relay.single_messages - before[0] >
-                   300 + 10 * (relay.trains[suite.MESSAGE] - before[1]), PATIENCE, "single frames")
+                   300 + 10 * (relay.trains[suite.MESSAGE] - before[1]), what="single frames")
 
 
 @pytest.mark.parametrize("error", ["EIO", "EINVAL", "EMSGSIZE", "ENOPROTOOPT"])

@@ -3,14 +3,12 @@
 import pytest
 
 from testkit.c_programs import Scenario, program_of
-from testkit.hosts import TwoHosts
 
 
 @pytest.mark.parametrize("name", [
     "leave_serves_what_has_come", "a_late_part_does_not_end_the_stream",
     pytest.param("leave_ends_at_its_timeout", marks=pytest.mark.timed)])
-def test_through_a_router(lab, build, name):
-    hosts = TwoHosts(lab, build)
+def test_through_a_router(hosts, build, name):
     command = hosts.hosts["a"].command(program_of("leaving", build), name, hosts.addresses["a"], 0)
     with Scenario(*command) as scenario:
         scenario.finish()

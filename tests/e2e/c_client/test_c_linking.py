@@ -9,7 +9,6 @@ import subprocess
 import pytest
 
 from runner.builds import WARNINGS_ARE_ERRORS
-from runner.turns import TURNS
 from testing.jobs import COMPILE_JOBS
 from testkit import releases
 from testkit.c_programs import (
@@ -113,8 +112,7 @@ def test_a_project_links_the_static_subproject_without_other_packages(tmp_path):
     subprocess.run(["meson", "setup", build, tmp_path, "-Ddefault_library=static", "-Db_lto=true",
                     "--force-fallback-for=posthaste"], check=True,
                    env={**os.environ, "PKG_CONFIG_LIBDIR": str(tmp_path)})
-    with TURNS.compiling():
-        subprocess.run(["ninja", f"-j{COMPILE_JOBS}", "-C", build], check=True)
+    subprocess.run(["ninja", f"-j{COMPILE_JOBS}", "-C", build], check=True)
     check_static_library(build / "subprojects/posthaste/tools/client/c/libposthaste.a")
     assert "posthaste" not in output_of("readelf", "-d", build / "program")
     output_of(build / "program")

@@ -5,6 +5,7 @@ import socket
 import pytest
 
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 from testkit.c_programs import MockRouter, Scenario, program_of, suite
 
 
@@ -32,12 +33,36 @@ def start(program, bench, routers, name="stays_until_told"):
 
 def register_at(bench, index):
     return bench.expect(f"a register at router {index}", lambda frame:
-                        frame.type == suite.REGISTER and bench.router is bench.sockets[index], 10)
+                        frame.type == suite.REGISTER and bench.router is bench.sockets[index],
+                        HANG_SECONDS)
+
+
+def admit_at(bench, index):
+    """Acknowledges each register at one router until a heartbeat follows, because the agent
+    ignores a late acknowledgement."""
+    def is_registered(frame):
+        if bench.router is not bench.sockets[index]:
+            return False
+        bench.acknowledge(frame)
+        return frame.type == suite.HEARTBEAT and frame.message > register.message
+
+    bench.quiet = True
+    register = register_at(bench, index)
+    bench.acknowledge(register)
+    bench.expect(f"a heartbeat at router {index}", is_registered, HANG_SECONDS)
+
+
+def deregister_at(bench, index):
+    bench.tell(b"end")
+    bench.expect(f"a deregister at router {index}", lambda frame:
+                 frame.type == suite.DEREGISTER and bench.router is bench.sockets[index],
+                 HANG_SECONDS)
 
 
 def end(bench, scenario):
     bench.tell(b"end")
-    bench.acknowledge(bench.expect("the end", lambda frame: frame.type == suite.DEREGISTER))
+    bench.acknowledge(bench.expect("the end", lambda frame: frame.type == suite.DEREGISTER,
+                                   HANG_SECONDS))
     assert scenario.process.wait() == 0
 
 
@@ -49,53 +74,47 @@ def test_a_router_is_found_by_its_name(program):
         assert wait_until(lambda: router.frames, what="a register")[0].type == suite.REGISTER
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_all_addresses_of_a_name_are_tried(program, bench):
     with start(program, bench, "box.test") as scenario:
         scenario.expect("box.test")
         scenario.go_on("127.0.0.1 ::1")
-        bench.acknowledge(register_at(bench, 2))
+        admit_at(bench, 2)
         end(bench, scenario)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_the_name_of_a_lost_router_is_looked_up_again(program, bench):
     with start(program, bench, "box.test") as scenario:
         scenario.expect("box.test")
         scenario.go_on("127.0.0.1")
-        bench.register()
+        admit_at(bench, 0)
         scenario.expect("box.test")  # the heartbeats have had no answer
         scenario.go_on("127.0.0.2")
-        bench.quiet = True
-        bench.acknowledge(register_at(bench, 1))
-        bench.tell(b"end")
-        bench.expect("the end, at the new address", lambda frame:
-                     frame.type == suite.DEREGISTER and bench.router is bench.sockets[1])
+        admit_at(bench, 1)
+        deregister_at(bench, 1)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_name_keeps_its_address_while_the_name_server_fails(program, bench):
     with start(program, bench, "box.test") as scenario:
         scenario.expect("box.test")
         scenario.go_on("127.0.0.1")
-        bench.register()
+        admit_at(bench, 0)
         scenario.expect("box.test")  # the heartbeats have had no answer
         scenario.go_on()
         scenario.expect("box.test")  # so the failure has been taken
         while bench.receive(0) is not None:
             pass  # they were sent before
-        bench.acknowledge(register_at(bench, 0))
-        bench.tell(b"end")
-        bench.expect("the end", lambda frame: frame.type == suite.DEREGISTER)
+        admit_at(bench, 0)
+        deregister_at(bench, 0)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_lookup_without_an_answer_stops_neither_start_nor_heartbeats_nor_end(program, bench):
     with start(program, bench, "slow.test,127.0.0.2") as scenario:
         scenario.expect("slow.test")
-        register = register_at(bench, 1)
-        bench.acknowledge(register)
-        bench.acknowledge(bench.heartbeat(register))
+        admit_at(bench, 1)
         end(bench, scenario)
 
 

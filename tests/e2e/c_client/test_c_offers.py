@@ -7,7 +7,6 @@ import pytest
 
 from lab.namespaces import wait_until
 from testkit.c_programs import PatientBench, Scenario, program_of, suite
-from testkit.hosts import TwoHosts
 
 
 @pytest.fixture(name="program", scope="module")
@@ -25,8 +24,7 @@ def routers_on_the_loopback_interface():
 
 @pytest.mark.parametrize("name", ["patterns", "offer_and_withdraw", "load", "list_providers",
                                   "strategies_conversations_and_drain"])
-def test_through_a_router(program, lab, build, name):
-    hosts = TwoHosts(lab, build)
+def test_through_a_router(program, hosts, name):
     with Scenario(*hosts.hosts["a"].command(program, name, hosts.addresses["a"], 0)) as scenario:
         while (line := scenario.process.stdout.readline()) == "offered\n":
             wait_until(lambda: hosts.router.command("show", "capabilities")["waiting"] == 0,

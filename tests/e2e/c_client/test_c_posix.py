@@ -9,7 +9,6 @@ from e2e.c_client.test_c_names import \
     routers_on_three_addresses  # noqa: F401  (the fixture "bench")
 from e2e.python_client import test_python_client_calls as python
 from testkit.c_programs import output_of, program_of, run_scenario
-from testkit.hosts import TwoHosts
 from testkit.python_programs import Program
 
 ONLY_LINUX = {"epoll_create1", "epoll_ctl", "epoll_wait", "eventfd", "eventfd_read",
@@ -90,20 +89,19 @@ def test_closing(build):
     closing.test_the_last_answer_is_reported(program)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("test", [names.test_all_addresses_of_a_name_are_tried,
                                   names.test_the_name_of_a_lost_router_is_looked_up_again])
 def test_moves_between_routers(build, bench, test):
     test(program_of("names", build), bench)
 
 
-def test_through_a_router(build, lab):
-    offers.test_through_a_router(program_of("offers", build), lab, build,
+def test_through_a_router(build, hosts):
+    offers.test_through_a_router(program_of("offers", build), hosts,
                                  "strategies_conversations_and_drain")
 
 
-def test_the_python_package(build, lab, library):
-    hosts = TwoHosts(lab, build)
+def test_the_python_package(hosts, library):
     hosts.library = library.parent
     assert Program(hosts, "a", "say(posthaste.library.path())").lines() == [str(library)]
     python.test_one_task_has_many_posts_on_their_way_and_learns_the_end_of_each(hosts)

@@ -40,6 +40,7 @@ def test_a_child_does_not_keep_the_port_of_a_dead_parent_open(program):
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_calls_end_by_their_timeout_while_the_socket_is_full(program, lab):
     host = lab.namespace("a")
     with host.entered():

@@ -17,18 +17,13 @@ from lab.laboratory import client, program
 from lab.link import await_offers
 from lab.namespaces import run, wait_until
 from testkit.gate_ends import (
-    BINARY, FINAL, OTHER_HOST, PING, PONG, TEXT, GateHost, WebAgent, WebSocket, web_frame)
+    BINARY, FINAL, OTHER_HOST, PING, PONG, TEXT, WebAgent, WebSocket, web_frame)
 from testkit.page import MANUAL, code_blocks
 from testkit.terminal import Terminal
 
 PAGE = MANUAL / "gate.md"
 BOTH_KINDS = pytest.mark.parametrize("router", ["127.0.0.1", OTHER_HOST])
 OFFERS_SHARING = 512
-
-
-@pytest.fixture(name="host")
-def host_with_a_router(lab):
-    return GateHost(lab)
 
 
 def passes(sender, receiver, payload=b"still there"):
@@ -225,7 +220,6 @@ def test_tls_below_1_3_is_refused(host):
     assert gate.metric("refused_total", "tls") == 1
 
 
-@pytest.mark.timed
 def test_a_client_may_update_its_keys_a_hundred_times(host):
     gate = host.gate()
     command = host.space.command("openssl", "s_client", "-connect", f"127.0.0.1:{gate.port}")
@@ -283,7 +277,7 @@ def test_the_limit_of_an_address_holds_for_a_network_of_ipv6(host):
         101, 101, 429, 101]
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_silent_handshakes_keep_no_other_address_out(host):
     gate = host.gate(prefix=("prlimit", "--nofile=300"))
     gate.await_line("the limit of open files allows only 75 connections; raise it to")
@@ -324,6 +318,7 @@ def test_it_is_ready_while_the_router_answers(host):
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_it_drains_until_the_messages_cease(host):
     gate = host.gate("--drain-timeout", 100)
     busy, idle, witness = host.agent(gate), host.agent(gate), host.udp_agent()

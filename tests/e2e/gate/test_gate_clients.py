@@ -17,7 +17,7 @@ from lab import clock
 from lab.gate import Authority
 from lab.link import Link, await_offers
 from lab.namespaces import run, wait_until
-from lab.timing import HANG_SECONDS, assert_in_time
+from lab.timing import HANG_SECONDS
 from testkit.c_programs import CLIENT, compile_c, linked_with
 from testkit.gate_ends import OTHER_HOST, GateHost
 
@@ -56,11 +56,6 @@ with posthaste.blocking.Agent(*sys.argv[1:]) as agent:
         assert agent.request("echo", data, conversation="one", timeout=60).data == data
         say("done")
 """
-
-
-@pytest.fixture(name="host")
-def host_with_a_router(lab):
-    return GateHost(lab)
 
 
 def ask(host, *words, **options):
@@ -279,7 +274,8 @@ def assert_once_and_in_order(provider):
 
 
 @pytest.mark.timed
-@pytest.mark.parametrize("behind", ["caller", "provider", "caller and provider"])
+@pytest.mark.parametrize("behind", [
+    "caller", "provider", pytest.param("caller and provider", marks=pytest.mark.smoke)])
 def test_the_contract_holds_across_restarts_of_gate_and_router(host, behind):
     gate = host.gate()
     provider = host.provider(gate.url if "provider" in behind else "127.0.0.1")
@@ -347,8 +343,8 @@ def test_a_connection_that_falls_silent_is_replaced(host):
     assert_once_and_in_order(provider)
 
 
-@pytest.mark.timed
-def test_the_thread_of_the_library_connects_again_for_a_busy_program(host):
+@pytest.mark.slow
+def test_the_thread_of_the_library_connects_again_for_a_busy_program(host, check_time):
     gate = host.gate()
     host.start_python("with posthaste.blocking.Agent(sys.argv[1]): os.read(os.pipe()[0], 1)",
                       gate.url)
@@ -358,7 +354,7 @@ def test_the_thread_of_the_library_connects_again_for_a_busy_program(host):
         gate = host.gate(port=gate.port)
         begun = clock.now()
         gate.await_line("^agent ")
-        assert_in_time(clock.now() - begun, 1, "the new connection")
+        check_time(clock.now() - begun, 1, "the new connection")
 
 
 def test_a_second_process_with_the_key_takes_over(host, lab):

@@ -67,7 +67,7 @@ def test_certificates_are_verified_and_proxies_are_obeyed(host):
 
 
 @pytest.mark.timed
-@pytest.mark.parametrize("way", ["udp", "gate"])
+@pytest.mark.parametrize("way", ["udp", pytest.param("gate", marks=pytest.mark.smoke)])
 def test_requests_outlive_a_killed_gate_and_router(host, way):
     def longest_wait():
         print("longest", file=agents.stdin, flush=True)
@@ -99,6 +99,7 @@ def test_garbage_is_ignored(adapter):
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_the_package_keeps_to_the_protocol(adapter):
     results = suite.run(adapter)
     assert results

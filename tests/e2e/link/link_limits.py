@@ -40,8 +40,7 @@ def test_one_id_may_have_all_connections_until_another_comes(lab, laptop):
     key, server = Key(lab, "crowd"), laptop.provider()
     for count in (1, *4 * [CALLERS_MAX // 4]):  # each caller takes five descriptors
         Program(lab, laptop.space, lab.build / "tests/e2e/link/link_crowd/link-crowd",
-                server.link.id,
-                key.file, count)
+                server.link.id, key.file, count)
     server.link.await_line(f"^refused {key.id}: the limit of {CALLERS_MAX} conn", seconds=120)
     both_ways(*laptop.caller().ends(server), 10_000_000)
     assert len(server.link.lines("has gone")) == 1

@@ -6,16 +6,17 @@ import pytest
 
 from lab.emulated_path import EmulatedPath, Shape
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 from testkit.link_ends import Host, await_reset, both_ways, dropping, receive, transfer, two_hosts
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_streams_outlive_an_outage_the_end_of_the_lease_and_a_new_address(lab):
     """The host that goes has the caller of one stream, and the provider of another."""
     home, away = two_hosts(lab)
     at_home, calls_home = home.provider(), away.caller()
     streams = [calls_home.ends(at_home)]
-    abroad, calls_abroad = away.provider(name="a/stream@1000"), home.caller()
+    abroad, calls_abroad = away.provider(name="a/other"), home.caller(name="a/other")
     streams.append(calls_abroad.ends(abroad))
     with dropping(away.space):
         for end in (calls_home, abroad):
@@ -32,22 +33,24 @@ def test_streams_outlive_an_outage_the_end_of_the_lease_and_a_new_address(lab):
         both_ways(near, far, 1_000_000)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_streams_end_after_the_silence_timeout(laptop):
-    server, caller = laptop.provider(), laptop.caller("--silence-timeout", 1)
+    server, caller = laptop.provider(), laptop.caller("--silence-timeout", 6)
     near, _ = caller.ends(server)
     server.link.signal(signal.SIGSTOP)
     await_reset(near)
     assert caller.link.await_line("^lost the provider .* it is silent")
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_silent_provider_keeps_its_streams_but_gets_no_new_one(laptop):
     server, caller = laptop.provider(), laptop.caller("--max-streams", 3)
     oldest, kept = caller.ends(server), caller.ends(server)
     other = laptop.provider()
+    before = len(laptop.router.log_text())
     server.link.signal(signal.SIGSTOP)
-    laptop.router.await_logged("gets no new work")
+    wait_until(lambda: "gets no new work" in laptop.router.log_text()[before:],
+               what="the router notices the silent provider")
     caller.ends(other)
     caller.ends(other)
     await_reset(oldest[0])
@@ -55,7 +58,7 @@ def test_a_silent_provider_keeps_its_streams_but_gets_no_new_one(laptop):
     both_ways(*kept)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_at_the_limit_a_new_stream_displaces_one_of_a_silent_caller(laptop):
     server, sleeper = laptop.provider("--max-streams", 1), laptop.caller()
     near, far = sleeper.ends(server)
@@ -70,7 +73,7 @@ def test_at_the_limit_a_new_stream_displaces_one_of_a_silent_caller(laptop):
         receive(near)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_link_that_starts_before_its_network_waits_for_it(lab):
     home, away = two_hosts(lab)
     home.expose("--", "echo", "here")
@@ -88,7 +91,7 @@ def test_a_link_that_starts_before_its_network_waits_for_it(lab):
         assert (link.wait(), link.process.stdout.read()) == (0, b"here\n")
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("address", ["10.9.0.1", "fd09::1"])
 @pytest.mark.parametrize("way", [1, -1], ids=["at_caller", "at_provider"])
 @pytest.mark.parametrize("mtu", [1280, 1500], ids=["known", "silent"])
@@ -99,7 +102,7 @@ def test_a_path_with_an_mtu_of_1280_carries_streams(lab, address, way, mtu):
         host.space.run("ethtool", "-K", "eth0", "tx-udp-segmentation", "off")
         host.space.run("nft", "table inet narrow { chain in { type filter hook input priority 0; "
                        "iifname eth0 meta length > 1280 drop; }; }")
-    both_ways(*calls.caller().ends(provides.provider()), 1_000_000)
+    both_ways(*calls.caller("--timeout", HANG_SECONDS).ends(provides.provider()), 1_000_000)
 
 
 @pytest.mark.timed

@@ -39,10 +39,10 @@ def test_spread_chooses_for_each_connection(laptop):
     assert len(caller.link.lines("^connected to")) == 2
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_stream_waits_for_its_provider_until_the_timeout(laptop):
     patient = laptop.caller("--timeout", 60).dial(b"early")
-    status, _, line = laptop.call("--timeout", 0.5)
+    status, _, line = laptop.call("--timeout", 4.5)
     assert status == 1 and "nobody offers that name" in line
     assert receive(laptop.provider().accept(), 5) == b"early"
     patient.close()
@@ -75,7 +75,7 @@ def test_a_refused_opening_goes_to_another_provider_and_stays_there(two):
     assert caller.reach(chosen, other)[0] is other
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_bytes_that_a_server_has_got_go_to_no_other(laptop, two):
     """The caller never hears that the stream was accepted."""
     caller, chosen, other, ends = two

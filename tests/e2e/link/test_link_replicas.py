@@ -46,12 +46,13 @@ def test_a_successor_serves_while_its_predecessor_drains(laptop, key):
     both_ways(*caller.ends(new))
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_silent_replica_loses_the_id_but_not_its_streams(lab, key):
     """A replica on its host and one on another are asked whether it has ended."""
     home, away = two_hosts(lab)
     holder, caller = home.provider(*key.option), home.caller("--trust", key.list)
     near, far = caller.ends(holder)
+    wait_until(lambda: key.id in home.router.agents())
     holder.link.signal(signal.SIGSTOP)
     near.sendall(b"!")
     for agent in (key.id, holder.link.await_line(r"with the agent (\S+)")[1]):

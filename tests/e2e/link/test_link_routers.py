@@ -7,6 +7,7 @@ import pytest
 from lab.laboratory import TwoRouters, program
 from lab.namespaces import wait_until
 from lab.site import FORBIDDEN, R1, R2, R3, SHARED, Site
+from lab.timing import HANG_SECONDS
 from testkit.link_ends import NAME, Host, Key, await_reset, both_ways, receive, transfer
 
 LONG = 30_000_000  # bytes: more than all buffers on the way hold
@@ -23,10 +24,10 @@ def across(site, tenant="a"):
             host_of(site, site.host(), SHARED, tenant=tenant).caller())
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["kill", "stop"])
 def test_a_stream_outlives_the_restart_of_its_only_router(laptop, how):
-    server, caller = laptop.provider(), laptop.caller()
+    server, caller = laptop.provider(), laptop.caller("--timeout", HANG_SECONDS)
 
     def restart():
         getattr(laptop.router, how)()
@@ -59,6 +60,7 @@ def test_a_policy_cannot_read_a_stream_and_a_rate_limit_only_slows_it(lab):
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_an_access_rule_needs_to_admit_only_the_caller(lab):
     site = Site(lab, {"tenant a": {"accept_from": "b"}, "tenant b": {"accept_from": "b"}},
                 count=2).start()

@@ -133,6 +133,7 @@ def test_a_stream_beyond_the_limit_is_refused(laptop, verb):
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_at_the_limit_the_id_with_most_streams_loses_its_idlest(lab, laptop):
     """Its two processes have one share. The commands are slow to end."""
     key = Key(lab, "greedy")

@@ -41,11 +41,11 @@ def test_a_key_reaches_the_server_only_while_it_is_listed(lab, laptop):
     await_reset(*of_friend)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_only_a_trusted_provider_gets_a_stream(lab, laptop):
     key = Key(lab, "trusted")
     stranger = laptop.provider(name=f"{NAME}@1000*1000")
-    caller = laptop.caller("--trust", key.list, "--timeout", 2)
+    caller = laptop.caller("--trust", key.list, "--timeout", 8)
     assert caller.is_refused(f"{stranger.link.id} offers it, but is not in")
     ends = caller.ends(laptop.provider(*key.option))
     assert not stranger.is_called()

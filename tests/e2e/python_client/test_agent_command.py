@@ -14,7 +14,7 @@ import pytest
 from lab.laboratory import client
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
-from testkit.hosts import CLIENT, TwoHosts
+from testkit.hosts import CLIENT
 from testkit.python_programs import Program, Provider, with_agent
 
 COMMAND = sys.executable, "-Bm", "posthaste", "--router", "ROUTER", "--timeout", HANG_SECONDS
@@ -30,11 +30,6 @@ CALLER = f"""
 """
 HOSTILE = "ü\x1b[2J\x7f\x9b\u202e\u200f\r\n"
 ESCAPED = r"ü\x1b[2J\x7f\x9b\u202e\u200f\r"
-
-
-@pytest.fixture(name="hosts")
-def two_hosts(lab, build):
-    return TwoHosts(lab, build)
 
 
 @pytest.fixture(name="server")

@@ -4,13 +4,7 @@ import re
 
 import pytest
 
-from testkit.hosts import TwoHosts
 from testkit.python_programs import BOTH_AGENTS, Program, Provider, with_agent
-
-
-@pytest.fixture(name="hosts")
-def two_hosts(lab, build):
-    return TwoHosts(lab, build)
 
 
 @pytest.mark.parametrize("end", ["parts.close()", "os._exit(0)"])

@@ -8,12 +8,6 @@ import pytest
 
 import posthaste
 from lab.timing import HANG_SECONDS
-from testkit.hosts import TwoHosts
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab, build):
-    return TwoHosts(lab, build)
 
 
 def serve_and_ask(hosts, server, capability, client, ends_itself=False):
@@ -121,6 +115,7 @@ AGENT = "10000000-0000-4000-8000-0000000000ff"
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_messages_sent_just_before_the_end_arrive_and_an_id_can_be_taken(hosts, tmp_path):
     listener = hosts.script("b", LISTENER, AGENT, tmp_path / "key.pem")
     hosts.run("a", sys.executable, "-c", """

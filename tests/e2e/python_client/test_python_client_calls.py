@@ -2,15 +2,9 @@
 """Options of the Python package's calls: posts, headers, names, codes, time limits and threads."""
 import pytest
 
-from testkit.hosts import TwoHosts
 from testkit.python_programs import BOTH_AGENTS, Program, Provider, with_agent
 
 ECHO = "def handle(message): return message.data"
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab, build):
-    return TwoHosts(lab, build)
 
 
 def test_one_task_has_many_posts_on_their_way_and_learns_the_end_of_each(hosts):

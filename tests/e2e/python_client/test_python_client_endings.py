@@ -6,15 +6,9 @@ import subprocess
 
 import pytest
 
-from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
 from testkit.hosts import TwoHosts
 from testkit.python_programs import BOTH_AGENTS, PATIENCE, Program, Provider
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab: Laboratory, build: pathlib.Path) -> TwoHosts:
-    return TwoHosts(lab, build)
 
 
 @pytest.mark.slow
@@ -143,16 +137,20 @@ def receiver_and_sender(hosts: TwoHosts, source: str) -> tuple[Provider, Program
     return receiver, sender
 
 
-@pytest.mark.timed
-def test_packed_messages_end_by_their_own_timeouts(hosts: TwoHosts) -> None:
+@pytest.mark.slow
+def test_packed_messages_end_by_their_own_timeouts(hosts: TwoHosts, check_time) -> None:
     _, sender = receiver_and_sender(hosts, """
         start = time.monotonic()
-        posted = [agent.post(other, b"x", timeout=timeout) for timeout in (25, 25, 0.1, 25)]
+        posted = [agent.post(other, b"x", timeout=timeout)
+                  for timeout in (PATIENCE, PATIENCE, 0.1, PATIENCE)]
         say(outcome(posted[2].result), outcome(agent.send, other, b"x", acknowledge=True,
                                                timeout=0.1))
-        say(time.monotonic() - start < 10, [each.done for each in posted])
+        say([each.done for each in posted])
+        say(time.monotonic() - start)
         """)
-    assert sender.lines() == ["NoAnswer NoAnswer", "True [False, False, True, False]"]
+    *results, elapsed = sender.lines()
+    assert results == ["NoAnswer NoAnswer", "[False, False, True, False]"]
+    check_time(float(elapsed), 10, "two timeouts of 0.1 s")
 
 
 @pytest.mark.timed

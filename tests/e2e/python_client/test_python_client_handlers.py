@@ -1,17 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What Python agents serve: limits and load of handlers, requests by id, offers and providers."""
-import pathlib
-
 import pytest
 
-from lab.laboratory import Laboratory
 from testkit.hosts import TwoHosts
 from testkit.python_programs import BOTH_AGENTS, Program, Provider, with_agent
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab: Laboratory, build: pathlib.Path) -> TwoHosts:
-    return TwoHosts(lab, build)
 
 
 HELD_BACK = """
@@ -100,7 +92,6 @@ def test_without_that_handler_they_fail_and_stop_nothing(hosts: TwoHosts, blocki
         """, provider.id) == ["Failed", "b'job'"]
 
 
-@pytest.mark.timed
 def test_receive_beside_run_still_gets_requests_to_the_id(hosts: TwoHosts) -> None:
     provider = Provider(hosts, """
         def handle(message): pass
@@ -192,7 +183,8 @@ def test_questions_to_a_silent_router_end_by_their_timeout(hosts: TwoHosts, bloc
 
 
 @pytest.mark.timed
-@BOTH_AGENTS
+@pytest.mark.parametrize("blocking", [pytest.param(False, marks=pytest.mark.smoke), True],
+                         ids=["asyncio", "blocking"])
 def test_an_agent_stays_registered_while_a_handler_holds_the_interpreter(
         hosts: TwoHosts, blocking: bool) -> None:
     first = Provider(hosts, """

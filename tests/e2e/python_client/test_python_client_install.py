@@ -13,7 +13,6 @@ import zipfile
 import pytest
 
 from posthaste import __version__ as VERSION
-from runner.turns import TURNS
 from testkit.c_programs import MockRouter, compile_c, output_of
 from testkit.hosts import CLIENT
 
@@ -119,9 +118,8 @@ def test_pip_compiles_the_library_from_a_git_repository(venv, client, built, tmp
     for header in ("Python.h", "uuid/uuid.h", "openssl/macros.h", "openssl/opensslconf.h"):
         (tmp_path / header).parent.mkdir(exist_ok=True)
         (tmp_path / header).write_text("#error not every machine has this header")
-    with TURNS.compiling():
-        venv.install(f"git+{client.parents[1].as_uri()}#subdirectory=tools/client",
-                     CPPFLAGS=f"-I{tmp_path}")
+    venv.install(f"git+{client.parents[1].as_uri()}#subdirectory=tools/client",
+                 CPPFLAGS=f"-I{tmp_path}")
     shutil.rmtree(client.parents[1])
     library = venv.site / "posthaste" / NAME
     assert venv.library_in_use() == str(library)

@@ -1,18 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The socket of a Python agent: its routers, a full buffer, fork, and the cost of idle agents."""
-import pathlib
-
 import pytest
 
-from lab.laboratory import Laboratory
+from lab import clock
 from lab.router import preloadable
 from testkit.hosts import TwoHosts
 from testkit.python_programs import Program, Provider
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab: Laboratory, build: pathlib.Path) -> TwoHosts:
-    return TwoHosts(lab, build)
 
 
 def test_an_agent_fails_in_a_child_and_works_on_in_the_parent(hosts: TwoHosts) -> None:
@@ -79,7 +72,7 @@ answering.set()
 @ctypes.CFUNCTYPE(None, ctypes.c_void_p)
 def name_server(line):
     asked.set()
-    answering.wait(20)
+    answering.wait(PATIENCE)
     text = " ".join(addresses).encode()
     ctypes.memmove(line, text, len(text))
 ctypes.c_void_p.in_dll(ctypes.CDLL(None), "name_server").value = ctypes.cast(
@@ -135,15 +128,17 @@ with posthaste.blocking.Agent("box.test", on_state=lambda state, _: say(state)) 
     assert [program.line(), program.line()] == ["lost", "registered"]
 
 
-@pytest.mark.timed
 @pytest.mark.usefixtures("names")
-def test_open_ends_by_its_timeout_if_the_name_server_is_silent(hosts: TwoHosts) -> None:
-    assert Program(hosts, "a", NAME_SERVER + """
+def test_open_ends_by_its_timeout_if_the_name_server_is_silent(hosts: TwoHosts, check_time) -> None:
+    outcomes, elapsed = Program(hosts, "a", NAME_SERVER + """
 answering.clear()
 start = time.monotonic()
 say(outcome(posthaste.blocking.Agent("box.test").open, 0.1),
-    outcome(asyncio.run, posthaste.Agent("box.test").open(0.1)), time.monotonic() - start < 10)
-""").lines() == ["NoAnswer NoAnswer True"]
+    outcome(asyncio.run, posthaste.Agent("box.test").open(0.1)))
+say(time.monotonic() - start)
+""").lines()
+    assert outcomes == "NoAnswer NoAnswer"
+    check_time(float(elapsed), 10, "two timeouts of 0.1 s")
 
 
 @pytest.mark.usefixtures("names")
@@ -191,8 +186,8 @@ def test_a_full_socket_loses_nothing_in_a_program_with_many_files(hosts: TwoHost
 """).lines() == ["True"]
 
 
-@pytest.mark.timed
-def test_calls_end_by_their_timeouts_while_the_socket_is_full(hosts: TwoHosts) -> None:
+@pytest.mark.slow
+def test_calls_end_by_their_timeouts_while_the_socket_is_full(hosts: TwoHosts, check_time) -> None:
     program = Program(hosts, "a", SMALL_SOCKET + """
     say("open")
     input()
@@ -204,7 +199,9 @@ def test_calls_end_by_their_timeouts_while_the_socket_is_full(hosts: TwoHosts) -
     assert program.line() == "open"
     with hosts.hosts["a"].throttled("eth0", "1kbit"):
         program.go_on()
-        assert program.line(30) == "NoAnswer NoAnswer"
+        begun = clock.now()
+        assert program.line() == "NoAnswer NoAnswer"
+        check_time(clock.now() - begun, 30, "filling the socket, and two timeouts of 0.2 s")
 
 
 @pytest.mark.slow

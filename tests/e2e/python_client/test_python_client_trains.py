@@ -26,11 +26,6 @@ def single_datagrams(agent):
 """
 
 
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab, build):
-    return TwoHosts(lab, build)
-
-
 @pytest.mark.parametrize("buffer", ["", pytest.param("212992", marks=pytest.mark.slow)])
 def test_long_messages_leave_in_trains(hosts, monkeypatch, buffer):
     monkeypatch.setenv("POSTHASTE_SOCKET_BUFFER", buffer)
