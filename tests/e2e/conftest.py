@@ -10,9 +10,10 @@ from lab.laboratory import Laboratory, TwoRouters
 from lab.site import Site
 from sim.sites.in_tests import virtual_laboratory
 from testing import earlier_release
+from testkit import releases
+from testkit.agents.echoes import Echoes
 from testkit.hosts import TwoHosts
 from testkit.link_ends import laptop_of
-from testkit.site_echoes import Echoes
 
 OF_A_FILE = {"shared", "tiny"}  # fixtures that the tests of a file have together
 IDLE_SLEEP_US = 1_000  # many routers run at once, and few of them have a frame to forward
@@ -23,6 +24,15 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "xdist_group: tests that run in one process")
     # Who ends the run gets the laboratories taken down all the same.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_itemcollected(item):
+    """Marks the cases that use the first release's router, or have that release as a parameter."""
+    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    names = {*item.fixturenames, *(value for value in parameters if isinstance(value, str))}
+    if names & {"earlier_build", releases.FIRST}:
+        item.add_marker(pytest.mark.prerelease)
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -40,21 +50,14 @@ def pytest_collection_modifyitems(items):
 def build_folder_of_the_earlier_release() -> pathlib.Path:
     if named := os.environ.get("POSTHASTE_EARLIER_BUILD"):
         return pathlib.Path(named).resolve()
-    try:
-        return earlier_release.build_of(optimized=False)
-    except earlier_release.MissingCommit as missing:
-        pytest.skip(str(missing))
+    with releases.commit_of(releases.FIRST) as commit:
+        return earlier_release.build_of(commit, optimized=False)
 
 
 @pytest.fixture(name="earlier_clients", scope="session")
 def clients_of_the_earlier_release(tmp_path_factory):
     """A folder that looks like a checkout with a release build."""
-    try:
-        checkout = earlier_release.clients_of(tmp_path_factory.mktemp("earlier"))
-    except earlier_release.MissingCommit as missing:
-        pytest.skip(str(missing))
-    (checkout / "build-release/tools/client/c/libposthaste.so").symlink_to("libposthaste.so.1")
-    return checkout
+    return releases.unpack_clients(releases.FIRST, tmp_path_factory.mktemp("earlier"))
 
 
 @pytest.fixture(name="echoes")

@@ -13,6 +13,15 @@ RELEASES = list(earlier_release.RELEASES)
 LATER = [release for release in RELEASES if release != FIRST]
 
 
+def router_marks(release):
+    """The marks of a case that runs the router of this release. None stands for this build."""
+    return [] if release in (None, earlier_release.LATEST) else [pytest.mark.prerelease]
+
+
+def router_cases(names):
+    return [pytest.param(name, marks=router_marks(name)) for name in names]
+
+
 @contextlib.contextmanager
 def commit_of(release):
     """Skips the test where the history lacks the commit."""
@@ -36,8 +45,11 @@ def clients_of(release, request):
     """The folder of earlier_release.clients_of(), with a link for -lposthaste."""
     if release == FIRST:
         return request.getfixturevalue("earlier_clients")
-    folder = request.getfixturevalue("tmp_path_factory").mktemp(release)
+    return unpack_clients(release, request.getfixturevalue("tmp_path_factory").mktemp(release))
+
+
+def unpack_clients(release, folder):
     with commit_of(release) as commit:
-        earlier_release.clients_of(folder, commit)
+        earlier_release.clients_of(folder, commit, quick=True)
     (folder / "build-release/tools/client/c/libposthaste.so").symlink_to("libposthaste.so.1")
     return folder

@@ -10,6 +10,7 @@ import argparse
 import fcntl
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import signal
@@ -24,7 +25,9 @@ from testing.sources import NO_CHECKOUT, is_checkout  # noqa: E402
 
 # The releases that the tests of upgrades begin with.
 RELEASES = {"0.1.0": "d627855319b224d4ead1dff276375c1114cd9ad7",
-            "0.2.0": "04381509099bca9c9fd695521569dd39550a14ef"}
+            "0.2.0": "04381509099bca9c9fd695521569dd39550a14ef",
+            "1.1.0": "c30f06983c13005209e9c9751393fe4fd1b54449"}
+LATEST = "1.1.0"  # the only release whose router .ci/run compiles
 # The release that benchmarks and the tests of single features compare with.
 RELEASE = RELEASES["0.1.0"]
 PROGRAMS = ("controlplane/posthaste", "tools/posthastectl")
@@ -35,11 +38,12 @@ QUICK = ("--buildtype=release", "-Doptimization=0", "--unity=on")
 UNITY_SIZE = 40
 # These commits compile with one unit for each library. Their tests send few frames, so what lcores
 # run needs no optimisation either.
-QUICKEST = (RELEASES["0.2.0"],)
+QUICKEST = (RELEASES["0.2.0"], RELEASES["1.1.0"])
 WHOLE_LIBRARY = 200
 # As Meson compiles the client library in a release.
 LIBRARY_FLAGS = ("-std=c11", "-O3", "-DNDEBUG", "-D_GNU_SOURCE", "-pthread", "-fPIC", "-shared",
                  "-Wl,-soname,libposthaste.so.1")
+LTO_FLAGS = ("-flto", "-flto-partition=one", "-fno-semantic-interposition")
 # These would make a kept build depend on who asked for it first.
 COMPILER_VARIABLES = ("CC", "CXX", "CC_LD", "CXX_LD", "CFLAGS", "CXXFLAGS", "CPPFLAGS", "LDFLAGS")
 # Earlier commits call this function, which later releases of DPDK declare outside `extern "C"`.
@@ -174,24 +178,36 @@ def sources_of(folder: pathlib.Path, commit: str, *paths: str) -> pathlib.Path:
     return folder
 
 
-def clients_of(folder: pathlib.Path, commit: str = RELEASE) -> pathlib.Path:
-    """Makes an empty folder look like a checkout of a commit with a release build, as far as the
-    client libraries go, and returns it. The first call compiles the C library, which is kept."""
-    def run(*command: str | pathlib.Path) -> None:
-        if subprocess.run(command, stdout=2, check=False).returncode != 0:
-            raise BuildFailure(f"{commit[:12]}: failed: {' '.join(map(str, command))}")
+def library_arguments(checkout: pathlib.Path, optimized: bool) -> list[str | pathlib.Path]:
+    """The compiler arguments for the C library, derived from the checkout's Meson files."""
+    sources = checkout / "tools/client/c"
+    rules = (sources / "meson.build").read_text("utf-8")
+    version = re.findall(r"\bversion: '(.+?)'", (checkout / "meson.build").read_text("utf-8"))[0]
+    conditional = {"gnu_symbol_visibility: 'hidden'": ["-fvisibility=hidden"],
+                   "-DPOSTHASTE_VERSION": [f'-DPOSTHASTE_VERSION="{version}"'],
+                   "-z,nodelete": ["-Wl,-z,nodelete"],
+                   "-flto": [*LTO_FLAGS] if optimized else []}
+    return [*LIBRARY_FLAGS, *([] if optimized else ["-O0"]),
+            *(flag for text, flags in conditional.items() if text in rules for flag in flags),
+            "-I", sources, *sorted(sources.rglob("*.c")), "-lcrypto", "-luuid"]
 
-    sources = folder / "tools/client/c"
+
+def clients_of(folder: pathlib.Path, commit: str = RELEASE, *, quick: bool = False) -> pathlib.Path:
+    """Makes an empty folder look like a checkout of a commit with a release build, as far as the
+    client libraries go, and returns it. The first call compiles the C library, which is kept.
+
+    `quick` compiles the latest release's library without optimisation. The older libraries are
+    small, and tests share them with the benchmarks."""
     library = folder / "build-release/tools/client/c"
     library.mkdir(parents=True)
-    sources_of(folder, commit, "tools/client")
-    kept = folder_of(full_name(commit), optimized=True).with_suffix(".so")
+    sources_of(folder, commit, "tools/client", "meson.build")
+    optimized = not (quick and full_name(commit) == RELEASES[LATEST])
+    kept = folder_of(full_name(commit), optimized).with_suffix(".so")
     if not kept.exists():
         kept.parent.mkdir(parents=True, exist_ok=True)
         partial = kept.with_suffix(f".{os.getpid()}")
-        hides = "gnu_symbol_visibility: 'hidden'" in (sources / "meson.build").read_text("utf-8")
-        run("cc", *LIBRARY_FLAGS, f"-fvisibility={'hidden' if hides else 'default'}", "-I", sources,
-            "-o", partial, *sorted(sources.glob("*.c")), "-lcrypto", "-luuid")
+        if subprocess.call(["cc", "-o", partial, *library_arguments(folder, optimized)], stdout=2):
+            raise BuildFailure(f"{commit[:12]}: cannot compile the C library")
         partial.replace(kept)
     shutil.copy(kept, library / "libposthaste.so.1")
     return folder
@@ -227,14 +243,16 @@ def main() -> int:
     parser.add_argument("--jobs", type=int, default=0, help="default: as many as fit the machine")
     parser.add_argument("--clients", action="store_true",
                         help="also compile the C library, and the first posthaste-link")
+    parser.add_argument("--library-only", action="store_true", help="compile only the C library")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        print(build_of(options.commit, optimized=not options.quick, jobs=options.jobs))
-        if options.clients:
+        if options.clients or options.library_only:
             with tempfile.TemporaryDirectory() as folder:
-                clients_of(pathlib.Path(folder), options.commit)
-            if options.commit == RELEASES[FIRST_WITH_LINK]:
+                clients_of(pathlib.Path(folder), options.commit, quick=options.quick)
+        if not options.library_only:
+            print(build_of(options.commit, optimized=not options.quick, jobs=options.jobs))
+            if options.clients and options.commit == RELEASES[FIRST_WITH_LINK]:
                 link_of(options.commit)
     except (MissingCommit, BuildFailure, OSError) as error:
         print(f"earlier_release: {error}", file=sys.stderr)

@@ -3,13 +3,14 @@
 import contextlib
 import functools
 import itertools
+import pathlib
 
 import pytest
 
 from lab.laboratory import Laboratory
+from testing.earlier_release import LATEST
 from testkit import releases
-from testkit.c_programs import SOURCES, compile_c
-from testkit.client_peers import Peers, earlier_programs_of, padded, programs_of
+from testkit.agents.driver import Peers, earlier_programs_of, padded, programs_of
 from testkit.hosts import TwoHosts
 
 pytestmark = pytest.mark.slow
@@ -26,12 +27,7 @@ def programs_of_this_and_each_release(build, tmp_path_factory, request):
     @functools.cache
     def programs_with(release):
         checkout = releases.clients_of(release, request)
-        earlier = earlier_programs_of(checkout)
-        if release != releases.FIRST:  # its peer has all commands
-            library = checkout / "build-release/tools/client/c/libposthaste.so.1"
-            earlier["earlier-c"][-1] = compile_c(checkout / "whole-peer", SOURCES / "peer.c",
-                                                 library, headers=checkout / "tools/client/c")
-        return present | earlier
+        return present | earlier_programs_of(checkout)
 
     return programs_with
 
@@ -52,8 +48,16 @@ def peers_of_one_test(shared, programs, release):
 def with_clients_of(names):
     """Cases for these releases, each with this build's router and with its own."""
     return pytest.mark.parametrize("release, shared", [
-        pytest.param(name, router, id=f"{name}-{'earlier_build' if router else 'build'}")
+        pytest.param(name, router, id=f"{name}-{'earlier_build' if router else 'build'}",
+                     marks=releases.router_marks(router))
         for name in names for router in (None, name)], indirect=["shared"], scope="module")
+
+
+@with_clients_of([LATEST])
+@pytest.mark.parametrize("kind", EARLIER)
+def test_a_released_client_loads_the_released_library(peers, build, kind):
+    maps = pathlib.Path(f"/proc/{peers.caller(kind).process.pid}/maps").read_text()
+    assert "/build-release/tools/client/c/libposthaste" in maps and str(build.resolve()) not in maps
 
 
 @with_clients_of(releases.RELEASES)

@@ -41,8 +41,10 @@ NOT_BY_THE_API = {
     "test_calls_end_by_their_timeouts_while_the_socket_is_full",
     "test_the_dissector_shows_proofs_and_reasons"}
 # These expect what is mended: an error for `timeout=None` and for a name as conversation, and the
-# end of the lease while a handler holds the interpreter.
+# end of the lease while a handler holds the interpreter. One expects that run() suppresses the
+# application's signal handler, which now runs too.
 EXPECT_LESS = {"test_a_wrong_argument_leaves_nothing_behind",
+               "test_run_gives_the_program_its_signal_handlers_back",
                "test_a_handler_that_holds_the_interpreter_beyond_its_lease_keeps_its_request"}
 
 
@@ -98,8 +100,7 @@ def test_the_tests_of_the_release_pass(released, build, topic):
     environment = {name: value for name, value in os.environ.items()
                    if not name.startswith("PYTEST_")}
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", "-n", "2",
-         "--dist", "loadgroup", *names],
+        [sys.executable, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", *names],
         cwd=released / "tests/e2e", capture_output=True, text=True, check=False, timeout=900,
         env=environment | {"POSTHASTE_BUILD": str(build.resolve()),
                            "POSTHASTE_LIBRARY": str(library)})

@@ -29,7 +29,7 @@ def check_delivery(cluster, senders, providers):
     """New conversations from each router reach one provider each, and every provider gets some."""
     expected = {str(agent.id) for agent in providers}
     for number in senders:
-        wait_until(lambda: providers_seen(cluster.routers[number]) == expected, 20.0,
+        wait_until(lambda: providers_seen(cluster.routers[number]) == expected, HANG_SECONDS,
                    f"r{number} knows all providers")
     # The sender is no part of the hash, so equal numbers would be one conversation.
     sent = [(sender.id, sender.call(NAME, b"page", conversation=conversation).message)
@@ -43,7 +43,7 @@ def check_delivery(cluster, senders, providers):
                 received[agent.id].append((message.source, message.message))
         return sum(map(len, received.values())) >= len(sent)
 
-    wait_until(all_came, 10.0, lambda: f"{len(sent)} messages arrive, not {received}")
+    wait_until(all_came, HANG_SECONDS, lambda: f"{len(sent)} messages arrive, not {received}")
     assert sorted(sent) == sorted(message for got in received.values() for message in got)
     assert all(received.values()), "each provider has conversations"
     for sender in senders.values():
@@ -105,7 +105,7 @@ class Upgrade:
         self.check()
 
 
-@pytest.mark.parametrize("release", releases.RELEASES)
+@pytest.mark.parametrize("release", releases.router_cases(releases.RELEASES))
 def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab, release, request):
     earlier_build = releases.build_of(release, request)
     assert not filecmp.cmp(program(earlier_build, "posthaste"), program(lab.build, "posthaste"),
@@ -121,7 +121,8 @@ def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab
     upgrade.replace(ROUTERS, program(lab.build, "posthaste"))
 
 
-@pytest.mark.parametrize("release", releases.LATER)  # test_replace.py has 0.1.0
+# test_replace.py has 0.1.0.
+@pytest.mark.parametrize("release", releases.router_cases(releases.LATER))
 def test_a_running_router_hands_over_to_this_release_and_takes_over_again(lab, release, request):
     upgrade = Upgrade(lab, releases.build_of(release, request))
     upgrade.check()
