@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What all Python tests share: which of them are quick, and which need root. See README.md."""
-import contextlib
 import os
 import pathlib
 import re
@@ -10,8 +9,7 @@ import pytest
 
 from lab import timing
 from lab.namespaces import CommandFailed, NeedsRoot, why_no_namespaces
-from runner.skips import NOT_QUICK
-from runner.turns import TURNS
+from runner.skips import NOT_QUICK, PRERELEASE
 from testkit.users import is_restricted_root
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
@@ -31,6 +29,8 @@ MISSING_IN_NAMESPACE = re.compile(r'exec of "([\w-]+)" failed: No such file')  #
 
 def pytest_addoption(parser):
     parser.addoption("--quick", action="store_true", help="skip the timed and the slow tests")
+    parser.addoption("--merge-gate", action="store_true",
+                     help="skip the tests that run only before a release")
 
 
 def pytest_configure(config):
@@ -44,23 +44,22 @@ def pytest_configure(config):
 
 
 def pytest_itemcollected(item):
-    if SLOW_FIXTURES & set(item.fixturenames) or item.path.parent.name in SLOW_FOLDERS:
+    if (SLOW_FIXTURES & set(item.fixturenames) or item.path.parent.name in SLOW_FOLDERS
+            or item.get_closest_marker("prerelease")):
         item.add_marker(pytest.mark.slow)
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_protocol(item):
-    with contextlib.ExitStack() as stack:
-        # Each process of xdist has its temporary folder in one that all share.
-        if (hasattr(item.config, "workerinput") and item.get_closest_marker("timed")
-                and not item.config.getoption("quick")):
-            stack.enter_context(TURNS.timed(pathlib.Path(item.config.option.basetemp).parent))
-        yield
+def runs_only_before_a_release(item):
+    marks = {mark.name for mark in item.iter_markers()}
+    return "prerelease" in marks or ("timed" in marks and "smoke" not in marks)
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
     timing.limits_allowed = any(item.get_closest_marker(name) for name in ("timed", "slow"))
+    if runs_only_before_a_release(item) and any(map(item.config.getoption,
+                                                    ("quick", "merge_gate"))):
+        pytest.skip(PRERELEASE)
     if timing.limits_allowed and item.config.getoption("quick"):
         pytest.skip(NOT_QUICK)
     if item.get_closest_marker("namespaces") and why_no_namespaces():

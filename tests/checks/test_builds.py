@@ -22,7 +22,7 @@ COMPILE = ("from runner.builds import OPTIMIZED; from runner.report import Repor
 
 def compiles(folder, **variables):
     Repository(folder).write(PROJECT)
-    environment = {**os.environ, "POSTHASTE_WERROR": "", **variables}
+    environment = {**os.environ, "POSTHASTE_WERROR": "", "PYTHONPATH": "../tests", **variables}
     return subprocess.call([sys.executable, "-c", COMPILE], cwd=folder / "tools",
                            env=environment) == 0
 

@@ -6,6 +6,6 @@ from runner.report import ROOT
 
 def test_each_target_gets_more_inputs_than_its_corpus_has():
     folder = ROOT / "tests/fuzz"
-    assert set(RUNS) == {path.name.removesuffix("_fuzz.cpp") for path in folder.glob("*_fuzz.cpp")}
+    assert set(RUNS) == {path.stem.removesuffix("_fuzz") for path in folder.glob("*_fuzz.c*")}
     for name, runs in RUNS.items():
         assert runs > len(list((folder / "corpus" / name).iterdir())) + 1, name

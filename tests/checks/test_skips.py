@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The summary tells the two kinds of skips apart, and CI fails for an unexpected one."""
+import os
 import re
+import subprocess
 import sys
 
 import pytest
 
 from runner import main
 from runner.report import ROOT, Report, junit
-from runner.suites import PYTEST, repeat_in_pytest
+from runner.suites import PARALLEL, PYTEST, repeat_in_pytest
 
 TESTS = """
 import subprocess, pytest
@@ -17,13 +19,40 @@ def test_program(): subprocess.run(["no-such-program"])
 def test_built_program(): subprocess.run(["build/no-such-program"])
 def test_file(): open("no-such-file")
 """
+KINDS = """
+import pytest
+KINDS = "virtual slow prerelease timed timed+slow timed+smoke timed+smoke+prerelease".split()
+@pytest.mark.parametrize("kind", [
+    pytest.param(kind, marks=[getattr(pytest.mark, name) for name in kind.split("+")])
+    for kind in KINDS])
+def test_kind(kind): pass
+"""
+IMPORT_PATHS = {"PYTHONPATH": f"{ROOT}/tests:{ROOT}/tools"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("part, kinds, deferred", [
+    ("e2e", "virtual", 6), ("slow", "slow", 1), ("smoke", "timed+smoke", 3),
+    ("old-releases", "prerelease", 0),
+    ("timed-extra", "timed timed+slow timed+smoke+prerelease", 0),
+    ("timed", "timed timed+slow timed+smoke timed+smoke+prerelease", 0)])
+def test_each_kind_of_test_runs_in_its_part(tmp_path, part, kinds, deferred):
+    assert "timed" not in kinds or "-n" not in main.SELECTIONS[part]
+    (tmp_path / "test_a.py").write_text(KINDS)
+    options = [word for word in main.SELECTIONS[part] if word not in PARALLEL]
+    read = junit(tmp_path / "results.xml", repeat_in_pytest())
+    output = subprocess.check_output(
+        [*PYTEST, "-p", "conftest", "-rp", "--junitxml=results.xml", *options], cwd=tmp_path,
+        env=os.environ | IMPORT_PATHS, text=True)
+    assert re.findall(r"^PASSED .*\[(.+)\]", output, flags=re.M) == kinds.split()
+    assert [skip.deferred for skip in read().skipped] == [True] * deferred
 
 
 def test_the_summary_separates_the_full_suite_from_what_cannot_run_here(tmp_path, capsys):
     (tmp_path / "test_a.py").write_text(TESTS)
     report, results = Report(), tmp_path / "results.xml"
     report.run("cases", [*PYTEST, "-p", "conftest", "--quick", f"--junitxml={results}", tmp_path],
-               tmp_path / "log", env={"PYTHONPATH": str(ROOT / "tests")},
+               tmp_path / "log", env=IMPORT_PATHS,
                cases=junit(results, repeat_in_pytest()))
     report.end()
     said = capsys.readouterr().out

@@ -11,6 +11,7 @@ def test_an_archive_has_the_files_of_its_checkout_even_inside_another_one(tmp_pa
     Repository(tmp_path).write({".gitignore": "*\n"})
     tree = Repository(tmp_path / "tree")
     shutil.rmtree(tree.root / "tools")
+    shutil.rmtree(tree.root / "tests")
     (tree.root / ".clang-tidy").unlink()
     kept = {".gitignore": (ROOT / ".gitignore").read_text(), "a/.gitignore": "/dist/\n/*.tgz\n",
             "a/b/dist/c": "", "a/build-x/ä b.h": ""}

@@ -25,10 +25,8 @@ SKIPPING_PYTEST = "import pytest\ndef test_needs_a_disk():\n    pytest.skip('no 
 FAILING_PYTEST = """
 import pytest
 @pytest.mark.parametrize("text", ["a b", "it's"])
-def test_sum(text, record_property):
-    if text == "a b":
-        record_property("excuse", "a stall")
-    else:
+def test_sum(text):
+    if text != "a b":
         raise ValueError("no\\nsum")
 """
 FAILING_GTEST = """
@@ -91,14 +89,14 @@ def test_skipped_cases_are_counted_and_their_reasons_shown(
     assert report.end() == 0
     assert " ".join(capsys.readouterr().out.split()).endswith(
         "3 cases skipped: no card needs_a_card disabled in its source DISABLED_forgotten "
-        "no disk test_needs_a_disk late results that a stall excused: 0 1 passed, 0 failed")
+        "no disk test_needs_a_disk 1 passed, 0 failed")
 
 
 def repeated(command, folder):
     return subprocess.run(command, shell=True, cwd=folder, capture_output=True, text=True)
 
 
-def test_the_last_lines_name_failures_with_their_commands_and_count_excuses(tmp_path, capsys):
+def test_the_last_lines_name_failures_with_their_commands(tmp_path, capsys):
     (tmp_path / "test_b.py").write_text(FAILING_PYTEST)
     report, results = Report(), tmp_path / "results.xml"
     report.run("cases", [*PYTEST, f"--junitxml={results}", f"--rootdir={tmp_path}", tmp_path],
@@ -106,10 +104,9 @@ def test_the_last_lines_name_failures_with_their_commands_and_count_excuses(tmp_
     report.run("tool", ["sh", "-c", 'exit "$STATUS"'], tmp_path / "log", env={"STATUS": "7"})
     assert report.end() == 1
     case, repeat, tool, repeat_tool, *last = map(str.strip,
-                                                 capsys.readouterr().out.splitlines()[-7:])
+                                                 capsys.readouterr().out.splitlines()[-5:])
     assert (case, tool) == ("test_b test_sum[it's]: ValueError: no sum", "tool: status 7")
-    assert last == ["excused: test_b test_sum[a b]: a stall",
-                    "late results that a stall excused: 1", "1 passed, 2 failed"]
+    assert last == ["1 passed, 2 failed"]
     assert "\n1 failed in " in repeated(repeat.removeprefix("repeat: "), tmp_path).stdout
     assert repeated(repeat_tool.removeprefix("repeat: "), tmp_path).returncode == 7
 
@@ -169,17 +166,21 @@ def test_no_step_of_the_rest_runs_beside_a_timed_one_and_no_compiler_beside_a_te
             awaited.set()
             super().finish()
             awaited.clear()
-    for name in ("install", "check_record", "build_earlier_releases", "run_pytest", "run_suites",
-                 "run_part", "run_fuzzer", "run_timed_cases", "run_history"):
+    for name in ("install", "run_slow_checks", "build_earlier_releases", "run_pytest", "run_suites",
+                 "run_part", "run_fuzzer", "run_timed_cases", "run_history", "run_sanitized"):
         monkeypatch.setattr(main, name, step(name))
     monkeypatch.setattr(Build, "compile", step("compile"))
+    monkeypatch.setattr(Build, "configure", step("configure"))
+    monkeypatch.setattr(Build, "targets", lambda *_: [])
     plan = Plan(Report(), set(main.REST), argparse.Namespace(fuzz_seconds=0))
     plan.run()
     awaited.set()
     plan.pool.shutdown()
 
     def stage(what):
-        return 0 if not what.startswith("run_") else 2 if re.search("timed|history", what) else 1
+        if what == "run_slow_checks" or not what.startswith("run_"):
+            return 0
+        return 2 if re.search("timed|smoke|history", what) else 1
     stages = [stage(what) for _, what in events]
     assert stages == sorted(stages) and set(stages) == {0, 1, 2}
     timed = [word for word, what in events if stage(what) == 2]

@@ -23,9 +23,9 @@ from debian_system import machine_mirrors, machine_suite, proxy_variables
 from runner.builds import OPTIMIZED, WERROR
 from runner.report import Cases, Report
 from runner.skips import Skip
-from runner.suites import run_pytest
+from runner.suites import PARALLEL, run_pytest
 from testing.earlier_release import cache_home
-from testing.jobs import COMPILE_JOBS, TEST_JOBS
+from testing.jobs import COMPILE_JOBS
 
 FOLDER = ROOT / "build-arm64"
 EMULATED = FOLDER / "emulated"
@@ -40,11 +40,11 @@ PROGRAMS = (UNIT_TESTS, ADAPTER, "tools/link/posthaste-link", "tests/e2e/c_clien
 NATIVE = ("controlplane", "tools/posthastectl", "tools/benchmark", "tools/client/c")
 # The other tests of the C library load it into Python, compile for this machine, or judge
 # milliseconds.
-TESTS = (*(f"test_link_{name}.py" for name in ("commands", "networks", "providers", "replicas",
-                                               "routers", "servers", "streams", "trust")),
-         *(f"test_c_{name}.py" for name in ("calls", "closing", "kernel", "leaving", "offers",
-                                            "process", "transport")),
-         "test_clients.py::test_clients_pass_the_scenarios_that_judge_no_time")
+TESTS = (*(f"link/test_link_{name}.py" for name in ("commands", "networks", "providers", "replicas",
+                                                    "routers", "servers", "streams", "trust")),
+         *(f"c_client/test_c_{name}.py" for name in ("calls", "closing", "kernel", "leaving",
+                                                     "offers", "process", "transport")),
+         "messaging/test_clients.py::test_clients_pass_the_scenarios_that_judge_no_time")
 LEFT_OUT = {"test_the_link_needs_no_dpdk": "ldd cannot read a program for arm64",
             "test_an_agent_is_small": "it would measure the memory of qemu",
             "test_a_command_that_cannot_start": "under qemu, posix_spawn() reports no failed exec"}
@@ -118,9 +118,11 @@ def run_arm64(report: Report) -> None:
         return
     report.run("arm64: unit tests", [EMULATED / UNIT_TESTS], logs / "arm64-unit.txt")
     report.count("arm64", Cases(skipped=tuple(Skip(*each) for each in LEFT_OUT.items())))
-    run_pytest(report, "arm64: Python tests", "arm64",
-               ["-n", str(TEST_JOBS + 1), "-k", f"not ({' or '.join(LEFT_OUT)})",
-                *(f"tests/e2e/{test}" for test in TESTS)], build=EMULATED)
+    for kind, selection in (("untimed", ("-m", "not timed", *PARALLEL)),
+                            ("timed", ("-m", "timed"))):
+        run_pytest(report, f"arm64: {kind} Python tests", f"arm64-{kind}",
+                   [*selection, "-k", f"not ({' or '.join(LEFT_OUT)})",
+                    *(f"tests/e2e/{test}" for test in TESTS)], build=EMULATED)
 
 
 if __name__ == "__main__":

@@ -33,29 +33,44 @@ from runner.environments.table import ENVIRONMENTS
 from runner.fuzzing import fuzz_targets, run_fuzzer
 from runner.meson_suites import run_suites, run_timed_cases, skip_timed_cases
 from runner.one import run_one
+from runner.prerelease import prerelease_steps, run_prerelease
 from runner.releases import RELEASES, run_release
 from runner.report import ROOT, Cases, Report, command_line
-from runner.skips import Skip
+from runner.sanitized import run_sanitized, sanitized_targets
+from runner.skips import PRERELEASE, Skip
 from runner.steps import FIRST_STEPS, SUBSETS
 from runner.suites import (
     PARALLEL, build_earlier_releases, install, run_history, run_part, run_pytest, skip_pytest)
+from testing import earlier_release
 from testing.jobs import TEST_JOBS
 from testing.sources import source_files
 
 HISTORY_SECONDS = 3600
 SEARCH_MINUTES = 10
-PYTHON_TESTS = (*PARALLEL, "tests/e2e", "tests/scapy", "tests/sim")
+PYTHON_FOLDERS = ("tests/e2e", "tests/scapy", "tests/sim")
+# The pytest options of the parts that run these folders. Timed tests never run in parallel.
+SELECTIONS = {"e2e": ("--quick", *PARALLEL),
+              "slow": ("--merge-gate", "-m", "slow and not timed", *PARALLEL),
+              "old-releases": ("-m", "prerelease and not timed", *PARALLEL),
+              "smoke": ("--merge-gate", "-m", "timed"),
+              "timed-extra": ("-m", "timed and (prerelease or not smoke)"),
+              "timed": ("-m", "timed")}
 QUICK = ("sources", "build", "e2e")
-REST = ("record", "asan", "fuzz", "tsan", "vm", "slow", "timed")
+REST = ("checks", "asan", "asan-sample", "fuzz", "tsan", "vm", "slow", "smoke")
+ALIASES = {"record": "checks"}
 GROUPS = {"quick": QUICK, "rest": REST}
 # They download a Debian system, so they run only by name.
 APPLIANCE = ("package", "image", "container")
-NAMED = ("release", *APPLIANCE, "numa", "history", "search", "link", "arm64")
+NEED_ALL_RELEASES = ("timed", "timed-extra", "old-releases", "asan-e2e", "arm64")
+NAMED = ("release", *APPLIANCE, "numa", "history", "search", "link", "lint", *NEED_ALL_RELEASES)
+PARTS = (*GROUPS, *QUICK, *REST, *NAMED, *ALIASES)
 CHROOT_STEPS = (*FIRST_STEPS, *GROUPS, "package", "image")  # unless others are named
 # The option of tools/bootstrap for each part that needs more than the quick ones.
-PACKAGES = {**dict.fromkeys((*REST, "numa", "history"), "--rest"), "package": "--appliance",
-            "image": "--appliance", "container": "--podman", "arm64": "--arm64"}
-RUN_PROGRAMS = {"e2e", "vm", "slow", "timed", "numa", "history", "link", "arm64", *APPLIANCE}
+PACKAGES = {**dict.fromkeys((*REST, *NEED_ALL_RELEASES, "numa", "history", "lint"), "--rest"),
+            "package": "--appliance", "image": "--appliance", "container": "--podman",
+            "arm64": "--arm64"}
+SANITIZED = {"asan-sample", "asan-e2e"}
+RUN_PROGRAMS = {*SELECTIONS, *SANITIZED, "vm", "numa", "history", "link", "arm64", *APPLIANCE}
 
 ENVIRONMENT_LINES = "\n".join(f"  {name:10} {it.description}" for name, it in ENVIRONMENTS.items())
 EPILOG = f"""\
@@ -63,28 +78,39 @@ quick parts, which run by default:
   sources    format, tidy.py, lint, types, and the tests of these checks
   build      unit, component, property and simulation tests in C++
   e2e        the quick Python tests: end to end, and the simulations of clients and sites
-the rest:
-  record     clang-tidy on all that the last move of .lint-passed covered
+rest, which .ci/run runs after the quick parts:
+  checks     the slow tests of the linters, the runner and the build (alias: record)
   asan       unit and component tests with AddressSanitizer and UBSan
+  asan-sample
+             a sample of asan-e2e
   fuzz       each fuzz target, from a fixed seed
   tsan       thread tests with ThreadSanitizer
-  vm         a virtual machine with emulated network cards
-  slow       tests that take long, or need other programs or earlier releases
-  timed      tests that judge real time
-only by name:
-  release    whether the release compiles
+  vm         a virtual machine with emulated NICs
+  slow       tests that take long, or need other programs or the latest release
+  smoke      the real-time smoke tests and the real-time C++ tests, one at a time
+prerelease, which resumes after an interruption (to restart, remove build-prerelease):
+  timed-extra
+             the real-time tests that smoke leaves out, one at a time
+  old-releases
+             compatibility with release 0.1.0, and with the router and link of 0.2.0
+  asan-e2e   end-to-end tests of the gate, the link and the C library with ASan and UBSan
+  lint       tools/lint.py --all
+  fuzz       here from a new seed, for a minute per target
+  search     ten minutes of new seeds in tools/simulate
   package    the Debian packages in a container
   image      the disk image in virtual machines
   container  the container image under Podman
+  environments
+             the quickstart and the affected tests in each of the environments below
+only by name:
+  timed      all real-time tests, one at a time
+  release    whether the release compiles
   numa       starts in emulated servers with up to eight NUMA nodes
-  history    an hour of faults on a whole site, with goals for the gaps
-  search     ten minutes of new seeds in tools/simulate
-  link       posthaste-link with 4 096 callers, and through nine minutes of outage
+  history    an hour of faults on a whole site, with goals for the failover times
+  link       posthaste-link with 4,096 callers, and through nine minutes of outage
   arm64      the C library and posthaste-link under qemu-user
   debian12, debian13
              bootstrap, quickstart, tests, packages and image in a chroot
-  environments
-             the quickstart and the affected tests in each of the environments below
 
 environments:
 {ENVIRONMENT_LINES}
@@ -95,8 +121,8 @@ variables:
 
 examples:
   tools/test routing/rib/rib.cpp               the tests of that file
-  tools/test tests/e2e/forwarding/test_routes.py          that file's
-  tools/test tests/e2e/releases/test_upgrade.py::0.1.0  that file's with these words in their names
+  tools/test tests/e2e/gate/test_gate.py       the tests in that file
+  tools/test tests/e2e/releases::1.1.0         those in that folder with these words in their names
   tools/test a_lease_ends                      all whose names have these words
   tools/test --only quick tests/e2e            only the quick ones of these Python tests
 
@@ -140,19 +166,28 @@ class Plan:
         parts = self.parts
         if "sources" in parts:
             self.start(check_sources)
-        if "record" in parts:
-            self.start(check_record)
-        suites = [*(OPTIMIZED.suites if parts & {"build", "timed"} else ()),
+        if "checks" in parts:
+            self.start(run_slow_checks)
+        if "lint" in parts:
+            self.start(run_script, "lint: all", "lint", "--all")
+        if parts & {*NEED_ALL_RELEASES}:
+            build_earlier_releases(self.report, [*earlier_release.RELEASES], "--clients")
+        elif parts & {"slow", "smoke"}:
+            # Each library takes one core, so they compile while other steps use the rest.
+            self.start(build_earlier_releases, [*earlier_release.RELEASES], "--library-only")
+            build_earlier_releases(self.report, [earlier_release.LATEST])
+        suites = [*(OPTIMIZED.suites if parts & {"build", "smoke", "timed"} else ()),
+                  *(SLOW_SUITES if parts & {"slow", "smoke", "timed"} else ()),
                   *([PYTHON_SUITE] if parts & RUN_PROGRAMS else ())]
-        files: tuple[str, ...] = (LINK_CROWD,) if "link" in parts else ()
-        if parts & {"slow", "timed", "arm64"}:
-            build_earlier_releases(self.report)
-            suites, files = [*suites, *SLOW_SUITES], BENCHMARKS
+        files = [*([LINK_CROWD] if "link" in parts else ()),
+                 *(BENCHMARKS if parts & {"slow", "smoke", *NEED_ALL_RELEASES} else ())]
         if suites and OPTIMIZED.compile(self.report, suites=suites, files=files):
             self.compiled.add(OPTIMIZED.name)
-        suites = [*(ADDRESS.suites if "asan" in parts else ()), *({"fuzz"} & parts)]
-        if suites and ADDRESS.compile(self.report, suites=suites):
-            self.compiled.add(ADDRESS.name)
+        if parts & {"asan", "fuzz", *SANITIZED} and ADDRESS.configure(self.report):
+            suites = [*(ADDRESS.suites if "asan" in parts else ()), *({"fuzz"} & parts)]
+            files = sanitized_targets(sample="asan-e2e" not in parts) if parts & SANITIZED else []
+            if ADDRESS.compile(self.report, suites=suites, files=files):
+                self.compiled.add(ADDRESS.name)
         if "tsan" in parts and THREAD.compile(self.report, suites=THREAD.suites):
             self.compiled.add(THREAD.name)
         if "release" in parts:
@@ -164,14 +199,11 @@ class Plan:
         """What takes longest begins first."""
         parts = self.parts
         if OPTIMIZED.name in self.compiled:
-            if "e2e" in parts:
-                self.start(run_pytest, "Python tests", "e2e", ("--quick", *PYTHON_TESTS),
-                           inside=self.inside)
+            for part in sorted(parts & {"e2e", "slow", "old-releases"}):
+                self.start(run_selection, part, self.inside)
             if "build" in parts:
                 self.start(run_suites, OPTIMIZED, OPTIMIZED.suites)
             if "slow" in parts:
-                self.start(run_pytest, "slow Python tests", "slow",
-                           ("-m", "slow and not timed", *PYTHON_TESTS), inside=self.inside)
                 self.start(run_suites, OPTIMIZED, SLOW_SUITES)
             for part in sorted(parts & {"vm", *APPLIANCE}):
                 self.start(run_part, part)
@@ -179,6 +211,9 @@ class Plan:
                 self.start(run_part, "numa", "-s")
         if ADDRESS.name in self.compiled and "asan" in parts:
             self.start(run_suites, ADDRESS, ADDRESS.suites)
+        if {OPTIMIZED.name, ADDRESS.name} <= self.compiled:
+            for part in sorted(parts & SANITIZED):
+                self.start(run_sanitized, part)
         if THREAD.name in self.compiled:
             self.start(run_suites, THREAD, THREAD.suites)
         if ADDRESS.name in self.compiled and "fuzz" in parts:
@@ -192,9 +227,11 @@ class Plan:
             run_timed_cases(self.report, ADDRESS, ADDRESS.suites)
         if THREAD.name in self.compiled:
             run_timed_cases(self.report, THREAD, THREAD.suites)
-        if OPTIMIZED.name in self.compiled and "timed" in self.parts:
+        if OPTIMIZED.name in self.compiled and self.parts & {"smoke", "timed"}:
             run_timed_cases(self.report, OPTIMIZED, (*OPTIMIZED.suites, *SLOW_SUITES))
-            run_pytest(self.report, "timed Python tests", "timed", ("-m", "timed", *PYTHON_TESTS))
+        if OPTIMIZED.name in self.compiled:
+            for part in sorted(self.parts & {"smoke", "timed", "timed-extra"}):
+                run_selection(self.report, part)
         if OPTIMIZED.name in self.compiled and "history" in self.parts:
             run_history(self.report, f"--seconds={self.options.history_seconds}",
                         f"--seed={self.options.history_seed}")
@@ -208,6 +245,11 @@ class Plan:
                             OPTIMIZED.folder / "log/search.txt")
 
 
+def run_selection(report: Report, part: str, inside: Sequence[str] = ()) -> None:
+    run_pytest(report, f"{part}: Python tests", part, (*SELECTIONS[part], *PYTHON_FOLDERS),
+               inside=inside)
+
+
 def skip_rest(report: Report) -> None:
     """Counts what the quick parts leave out, beside the tests that pytest skips."""
     skip_timed_cases(report)
@@ -218,7 +260,10 @@ def skip_rest(report: Report) -> None:
 
 
 def skip_named_parts(report: Report) -> None:
-    """Counts what even a full run leaves out."""
+    """Counts what .ci/run leaves out, beside the tests that pytest skips."""
+    report.count("prerelease", Cases(skipped=tuple(
+        Skip(name, PRERELEASE, deferred=True)
+        for name in ("asan-e2e", "lint", "fuzzing with new seeds", "search", "environments"))))
     for part, why in {**dict.fromkeys(APPLIANCE, "they download a Debian system"),
                       "numa": "they boot seven emulated servers",
                       "link": "they take a quarter of an hour"}.items():
@@ -226,8 +271,6 @@ def skip_named_parts(report: Report) -> None:
     for part, why in {"arm64": "it downloads Debian's libraries for arm64",
                       "release": "it compiles the router again",
                       "history": "it takes an hour",
-                      "search": "its seeds are new in each run",
-                      "environments": "it repeats the quick tests in each environment",
                       **dict.fromkeys(RELEASES, "it repeats everything in a chroot")}.items():
         report.skip(part, f"{why} (run: sudo tools/test --only {part})", deferred=True)
 
@@ -265,10 +308,8 @@ def check_sources(report: Report) -> None:
                privileged=False)
 
 
-def check_record(report: Report) -> None:
-    """The checks of the sources that need many compilations."""
-    run_script(report, "record: lint", "lint", "--verify-record")
-    run_pytest(report, "record: slow tests of the checks", "slow-checks",
+def run_slow_checks(report: Report) -> None:
+    run_pytest(report, "checks: slow tests", "slow-checks",
                ("-m", "slow or timed", "tests/checks"), privileged=False)
 
 
@@ -282,8 +323,8 @@ def parse_arguments() -> argparse.Namespace:
                         help="run the parts that tools/test leaves out; .ci/run runs both")
     parser.add_argument("--fast", action="store_true", help="only the parts sources and build")
     parser.add_argument("--only",
-                        choices=(*GROUPS, *QUICK, *REST, *NAMED, *RELEASES, "environments"),
-                        metavar="PART", help="run one of the parts below, or quick, or rest")
+                        choices=(*PARTS, *RELEASES, "environments", "prerelease"),
+                        metavar="PART", help="run a part below, or quick, rest or prerelease")
     parser.add_argument("--ci", action="store_true",
                         help="as in .ci/run: start the Python tests at an uptime of 10 s, and fail "
                         "for a skip that tests/runner/skips.py does not accept")
@@ -291,7 +332,7 @@ def parse_arguments() -> argparse.Namespace:
                         help="of --only environments: try only this one, or a combination such as "
                         "container+small; may be repeated")
     parser.add_argument("--step", action="append",
-                        choices=(*FIRST_STEPS, *SUBSETS, *GROUPS, *QUICK, *REST, *NAMED),
+                        choices=(*FIRST_STEPS, *SUBSETS, *PARTS),
                         metavar="STEP", help="in the chroot or environment, run only this part, "
                         f"or one of {', '.join([*FIRST_STEPS, *SUBSETS])}; may be repeated")
     parser.add_argument("--chroot", type=pathlib.Path, metavar="FOLDER",
@@ -320,6 +361,8 @@ def main() -> int:
     try:
         if options.subject:
             run_one(report, options.subject, quick=options.only == "quick")
+        elif options.only == "prerelease":
+            run_prerelease(report, prerelease_steps(options.fuzz_seconds))
         elif options.only == "environments":
             run_environments(report, options.environment or (), options.step or ())
         elif options.only in RELEASES:
@@ -328,7 +371,7 @@ def main() -> int:
                          f"--history-seconds={options.history_seconds}",
                          f"--history-seed={options.history_seed}"])
         else:
-            only = options.only or "quick"
+            only = ALIASES.get(options.only, options.only) or "quick"
             parts = {"sources", "build"} if options.fast else set(GROUPS.get(only, (only,)))
             Plan(report, parts, options, low_uptime(report) if options.ci else ()).run()
             if parts == set(QUICK):

@@ -125,7 +125,7 @@ class Program:
 def run_scripts(report: Report, scripts: Sequence[Chosen], quick: bool) -> None:
     """Runs Python tests: only the quick ones in parallel, or all of them one after the other."""
     text = "" if quick else "".join(choice.path.read_text(encoding="utf-8") for choice in scripts)
-    if re.search(r"mark\.(slow|timed)|\bqemu", text) and not install(report, "--rest"):
+    if re.search(r"mark\.(slow|timed|prerelease)|\bqemu", text) and not install(report, "--rest"):
         return
     benchmarks = BENCHMARKS if re.search("bench|crowd|emulated_path", text) else ()
     if OPTIMIZED.compile(report, suites=[PYTHON_SUITE], files=benchmarks, quiet=True):

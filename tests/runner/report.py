@@ -14,7 +14,7 @@ import time
 import xml.etree.ElementTree as ElementTree
 from collections.abc import Callable, Mapping, Sequence
 
-from runner.skips import NOT_QUICK, Skip
+from runner.skips import NOT_QUICK, PRERELEASE, Skip
 from testing.jobs import Resources
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -44,7 +44,7 @@ class Cases:
     failed: int = 0
     skipped: tuple[Skip, ...] = ()
     failures: tuple[Failure, ...] = ()
-    excuses: tuple[str, ...] = ()  # each time that a stall of the machine excused a late result
+    excuses: tuple[str, ...] = ()  # late results that the history check attributes to a stall
 
 
 @dataclasses.dataclass(frozen=True)
@@ -157,7 +157,6 @@ class Report:
             print(f"    and {len(sums.failures) - FAILURES_SHOWN} more, which the logs name")
         for excuse in sums.excuses:
             print(f"    excused: {excuse}")
-        print(f"late results that a stall excused: {len(sums.excuses)}")
         print(f"{sums.passed} passed, {sums.failed} failed", flush=True)
         return 1 if sums.failed else 0
 
@@ -245,7 +244,7 @@ def skip_of(case: ElementTree.Element) -> Skip | None:
     said = skipped.get("message") or case.findtext("system-out") or ""
     reason = said.strip().rpartition("\n")[2]
     return Skip(name, "no reason given" if re.fullmatch(r"(\S+:\d+)?", reason) else reason,
-                deferred=reason == NOT_QUICK)
+                deferred=reason in (NOT_QUICK, PRERELEASE))
 
 
 def junit(path: pathlib.Path, repeat: Repeat) -> Callable[[], Cases]:
@@ -254,7 +253,6 @@ def junit(path: pathlib.Path, repeat: Repeat) -> Callable[[], Cases]:
         passed = failed = 0
         skipped = []
         failures = []
-        excuses = []
         if not path.exists():
             return Cases()
         for suite in ElementTree.parse(path).getroot().iter("testsuite"):
@@ -263,8 +261,6 @@ def junit(path: pathlib.Path, repeat: Repeat) -> Callable[[], Cases]:
                 failed += 1
             for case in cases:
                 place = f"{case.get('classname')} {case.get('name')}"
-                excuses += [f"{place}: {each.get('value')}"
-                            for each in case.findall("properties/property[@name='excuse']")]
                 if faults := [*case.findall("failure"), *case.findall("error")]:
                     failed += 1
                     message = " ".join(faults[0].get("message", "").split())[:MESSAGE_CHARACTERS]
@@ -274,20 +270,21 @@ def junit(path: pathlib.Path, repeat: Repeat) -> Callable[[], Cases]:
                     skipped.append(skip)
                 else:
                     passed += 1
-        return Cases(passed, failed, tuple(skipped), tuple(failures), tuple(excuses))
+        return Cases(passed, failed, tuple(skipped), tuple(failures))
     path.unlink(missing_ok=True)
     return read
+
+
+def read_counts(path: pathlib.Path) -> Cases:
+    """What Report.write_counts() has written. A run that leaves no file has failed."""
+    if not path.exists():
+        return Cases(failed=1)
+    sums = json.loads(path.read_text(encoding="utf-8"))
+    return Cases(sums["passed"], sums["failed"], tuple(Skip(**skip) for skip in sums["skipped"]),
+                 tuple(Failure(**failure) for failure in sums["failures"]), tuple(sums["excuses"]))
 
 
 def counts(path: pathlib.Path) -> Callable[[], Cases]:
-    """A reader of what Report.write_counts() writes. A run that leaves no file has failed."""
-    def read() -> Cases:
-        if not path.exists():
-            return Cases(failed=1)
-        sums = json.loads(path.read_text(encoding="utf-8"))
-        return Cases(sums["passed"], sums["failed"],
-                     tuple(Skip(**skip) for skip in sums["skipped"]),
-                     tuple(Failure(**failure) for failure in sums["failures"]),
-                     tuple(sums["excuses"]))
+    """Removes the counts of an earlier run, and returns a reader for the next ones."""
     path.unlink(missing_ok=True)
-    return read
+    return lambda: read_counts(path)

@@ -69,16 +69,17 @@ def install(report: Report, packages: str) -> bool:
                       OPTIMIZED.folder / "log/install.txt", quiet=True)
 
 
-def build_earlier_releases(report: Report) -> None:
-    """Compiles the releases that tests run beside today's programs, unless they are kept."""
-    for release, commit in earlier_release.RELEASES.items():
+def build_earlier_releases(report: Report, releases: Sequence[str], *options: str) -> None:
+    """Runs earlier_release.py for each release. It compiles only what is not in the cache."""
+    for release in releases:
         try:
-            earlier_release.full_name(commit)
+            earlier_release.full_name(earlier_release.RELEASES[release])
         except earlier_release.MissingCommit:
             continue  # each test that needs the release is skipped with this reason
-        report.run(f"earlier releases: compile ({release})",
-                   [sys.executable, earlier_release.__file__, release, "--quick", "--clients"],
-                   OPTIMIZED.folder / f"log/release-{release}.txt", quiet=True)
+        name = "".join([release, *options])
+        report.run(f"earlier releases: compile ({name})",
+                   [sys.executable, earlier_release.__file__, release, "--quick", *options],
+                   OPTIMIZED.folder / f"log/release-{name}.txt", quiet=True)
 
 
 def run_pytest(report: Report, what: str, log: str, arguments: Sequence[str], *,
@@ -104,9 +105,11 @@ def run_pytest(report: Report, what: str, log: str, arguments: Sequence[str], *,
     if prefix:
         variables["PYTHONDONTWRITEBYTECODE"] = "1"  # the user could not remove root's files
     prefix = [*prefix, *inside]
+    other_build = [] if build == OPTIMIZED.folder else ["env", f"POSTHASTE_BUILD={build}"]
+    repeat = repeat_in_pytest([*prefix, *other_build])
     report.run(what, [*prefix, "env", *(f"{key}={value}" for key, value in variables.items()),
                       *PYTEST, "--rootdir=.", f"--junitxml={results}", *arguments],
-               OPTIMIZED.folder / f"log/{log}.txt", cases=junit(results, repeat_in_pytest(prefix)))
+               OPTIMIZED.folder / f"log/{log}.txt", cases=junit(results, repeat))
 
 
 def run_part(report: Report, part: str, *options: str) -> None:

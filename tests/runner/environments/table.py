@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 class Environment(NamedTuple):
     description: str
-    steps: tuple[str, ...]  # see testing/steps.py
+    steps: tuple[str, ...]  # see runner/steps.py
     compiles: bool = False  # it cannot reuse the build folders of the working tree
 
 
