@@ -1,10 +1,10 @@
 # The Python tests run these. They compile some of them again, with other headers or libraries.
 c_client_programs = []
-foreach name : ['between', 'calls', 'closing', 'kernel', 'layout', 'leaving', 'names', 'offers',
-                'own_names', 'peer', 'process', 'system', 'to_all', 'wakeups']
+foreach name : ['agent', 'between', 'calls', 'closing', 'kernel', 'layout', 'leaving', 'names',
+                'offers', 'own_names', 'process', 'system', 'wakeups']
   c_client_programs += executable(
     'c-client-' + name,
-    name + '.c',
+    name == 'agent' ? files('../../testkit/agents/agent.c') : name + '.c',
     c_args: ['-D_GNU_SOURCE'],
     dependencies: [client, threads],
     include_directories: root,

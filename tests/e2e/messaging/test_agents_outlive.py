@@ -6,12 +6,12 @@ import pytest
 
 import posthaste
 from lab.namespaces import wait_until
-from lab.site import R1, R2, R3, SHARED, new_id
-from testkit.site_echoes import ALL, NEW, PATIENCE
+from lab.site import R1, R2, R3, SHARED, Site, new_id
+from lab.timing import HANG_SECONDS
+from testkit.agents.echoes import ALL, NEW, PATIENCE
 
-pytestmark = pytest.mark.timed
 
-
+@pytest.mark.timed
 def test_agents_at_the_shared_address_outlive_a_pause_of_the_master(echoes):
     agents = echoes.start(ALL, SHARED)
     with echoes.site.faults.pause(1):
@@ -21,6 +21,7 @@ def test_agents_at_the_shared_address_outlive_a_pause_of_the_master(echoes):
     echoes.all_answer(agents)
 
 
+@pytest.mark.timed
 def test_agents_behind_a_gateway_follow_its_new_ports_and_its_new_mac(echoes):
     site = echoes.site
     agents = echoes.start(ALL, R1, host=site.behind_gateway(nat=True))
@@ -33,6 +34,7 @@ def test_agents_behind_a_gateway_follow_its_new_ports_and_its_new_mac(echoes):
                    for each, before in zip(agents, moves))
 
 
+@pytest.mark.timed
 def test_agents_follow_a_new_address_of_their_host(echoes):
     # A connected socket of the C library keeps its address until the router is lost.
     agents = echoes.start(ALL, R1)
@@ -41,6 +43,7 @@ def test_agents_follow_a_new_address_of_their_host(echoes):
     echoes.all_answer(agents)
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("router", [R1, R2], ids=["same router", "other router"])
 def test_a_successor_ends_a_process_only_while_it_lives(echoes, router):
     """If a router stalls, the first process registers again, and so takes the id back."""
@@ -66,6 +69,7 @@ def test_a_successor_ends_a_process_only_while_it_lives(echoes, router):
     echoes.all_answer(second)
 
 
+@pytest.mark.timed
 def test_a_new_process_outranks_a_dead_one_that_had_changed_routers(echoes):
     site = echoes.site
     keys = [site.lab.folder / f"{client}.pem" for client in ALL]
@@ -82,6 +86,7 @@ def test_a_new_process_outranks_a_dead_one_that_had_changed_routers(echoes):
     wait_until(lambda: all(site.routers_of(each.id) == [2] for each in first), PATIENCE)
 
 
+@pytest.mark.timed
 def test_a_new_key_is_told_how_long_it_waits_and_what_shortens_that(echoes):
     site = echoes.site
     holder = site.agent(R1).echo()
@@ -96,6 +101,7 @@ def test_a_new_key_is_told_how_long_it_waits_and_what_shortens_that(echoes):
         echoes.asker.reaches(site.agent(R2, host=2, id=holder.id).echo().id)
 
 
+@pytest.mark.timed
 def test_an_agent_that_a_router_refuses_goes_on_to_the_next(echoes):
     site = echoes.site
     running = echoes.start(NEW, R1, R2)
@@ -108,17 +114,20 @@ def test_an_agent_that_a_router_refuses_goes_on_to_the_next(echoes):
         assert "secret" in alone.states[-1][1]
         with site.faults.lack_secret(2):
             for each in [echoes.launch(client, R1, R2) for client in NEW]:
-                assert "failed Refused" in each.awaits("failed").output.read_text()
+                assert "failed Refused" in each.awaits("failed").output()
     wait_until(lambda: alone.state == "registered", PATIENCE)
     echoes.asker.reaches(alone.id)
 
 
-def test_an_agent_without_on_state_logs_why_it_is_refused(echoes, caplog):
-    echoes.site.agent(R1).on_state = None
-    with echoes.site.faults.lack_secret(1):
-        wait_until(lambda: "secret" in caplog.text, PATIENCE)
+@pytest.mark.slow
+def test_an_agent_without_on_state_logs_why_it_is_refused(lab, caplog):
+    site = Site(lab).start()
+    site.agent(R1, timeout=HANG_SECONDS).on_state = None
+    with site.faults.lack_secret(1):
+        wait_until(lambda: "secret" in caplog.text)
 
 
+@pytest.mark.timed
 def test_a_refused_capability_does_not_end_its_agent(echoes):
     agent = echoes.site.agent(R1).echo()
     agent.serve("b/of-another-tenant", agent.take)
@@ -141,6 +150,7 @@ def survivor(first, second, registers):
     return first
 
 
+@pytest.mark.timed
 def test_an_agent_with_a_key_may_move_any_number_of_times(echoes):
     site = echoes.site
     options = {"id": new_id(), "key_file": site.lab.folder / "key.pem"}
@@ -157,6 +167,7 @@ def test_an_agent_with_a_key_may_move_any_number_of_times(echoes):
     assert holder.received
 
 
+@pytest.mark.timed
 def test_one_of_two_processes_with_a_key_outlives_a_pause_of_the_first_ones_router(echoes):
     site = echoes.site
     options = {"id": new_id(), "key_file": site.lab.folder / "key.pem"}

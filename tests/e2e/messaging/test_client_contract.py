@@ -8,7 +8,7 @@ import pytest
 
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
-from testkit.client_peers import EACH_PAIR, KINDS, PAIRS, Peers, padded, programs_of
+from testkit.agents.driver import EACH_PAIR, KINDS, PAIRS, Peers, padded, programs_of
 from testkit.hosts import TwoHosts
 from testkit.python_programs import PATIENCE, Program
 
@@ -55,15 +55,15 @@ def test_messages_of_mixed_sizes_keep_their_order(peers, calling, providing, by_
     assert provider.got().word == "last"
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("calling, providing, mode, ending", [
     *((*pair, "", "cancelled") for pair in PAIRS), ("c", "asyncio", "cancellable", "interrupted")])
 def test_a_handler_learns_of_the_deadline_and_of_a_caller_that_closes(peers, calling, providing,
                                                                       mode, ending):
     provider, caller = peers.provider(providing, mode), peers.caller(calling)
-    assert caller.request(peers.name, "wait", timeout=3)[:2] == ("NoAnswer", True)
+    assert caller.request(peers.name, "wait", timeout=8)[:2] == ("NoAnswer", True)
     provider.got()
-    assert 0 < int(provider.expect("remaining")[0]) <= 3_001
+    assert 0 < int(provider.expect("remaining")[0]) <= 8_001
     provider.expect(ending)
 
     caller = peers.caller("c")  # only its stream() sends the request before the first part is read

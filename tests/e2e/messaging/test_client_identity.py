@@ -4,11 +4,9 @@ import contextlib
 import json
 import os
 import pathlib
-import queue
 import signal
 import subprocess
 import sys
-import threading
 import uuid
 from typing import Any
 
@@ -16,65 +14,18 @@ import pytest
 
 import harness
 import posthaste
-from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
 from posthaste_client import encode_tlvs
 from proofs import ROUTER_PUBLIC, check_tag, key_id, openssl
+from testkit.agents.driver import Agent
 from testkit.hosts import CLIENT, TwoHosts
 from testkit.tshark import DISSECTOR, read_fields
 
-ECHO_AGENT = pathlib.Path(__file__).parents[2] / "testkit/echo_agent.py"
 COMMAND = sys.executable, "-m", "posthaste"
 FIXED_ID = "10000000-0000-4000-8000-0000000000aa"
 OLD_SECRET, NEW_SECRET = b"old-" * 8, b"new#" * 64
 PATIENCE = HANG_SECONDS
-
-
-class Agent:
-    """A running echo_agent.py. `checkout`: with the clients of earlier_release.clients_of()."""
-
-    PROGRAM = ECHO_AGENT
-
-    def __init__(self, hosts: TwoHosts, host: str, language: str,
-                 checkout: pathlib.Path | None = None, **options: Any) -> None:
-        env = ["env", f"PYTHONPATH={checkout}/tools/client",
-               f"LD_LIBRARY_PATH={checkout}/build-release/tools/client/c"] if checkout else []
-        self.process = hosts.start(host, *env, sys.executable, self.PROGRAM, language, "ROUTER",
-                                   json.dumps(options, default=str), stdin=subprocess.PIPE)
-        self.lines: queue.Queue[str] = queue.Queue()
-        threading.Thread(target=self.read, daemon=True).start()
-
-    def read(self) -> None:
-        for line in self.process.stdout:
-            self.lines.put(line.strip())
-        self.lines.put("ended")
-
-    def expect(self, event: str) -> str:
-        """The rest of the next line, which must begin with this event."""
-        line = self.lines.get(timeout=PATIENCE)
-        assert line.startswith(event), line
-        return line.removeprefix(event).strip()
-
-    def registered(self) -> "Agent":
-        self.id = self.expect("registered")
-        return self
-
-    def ask(self, to: str, size: int = 100) -> None:
-        print(to, size, file=self.process.stdin, flush=True)
-
-    def reaches(self, to: str, size: int = 100) -> bool:
-        self.ask(to, size)
-        return self.expect("answer") == "same"
-
-    def close(self) -> None:
-        self.process.stdin.close()
-        assert self.process.wait(PATIENCE) == 0
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab: Laboratory, build: pathlib.Path) -> TwoHosts:
-    return TwoHosts(lab, build)
 
 
 @pytest.fixture(name="language", params=["python", "c"])
@@ -138,8 +89,8 @@ def test_the_key_moves_an_id_while_the_old_process_lives(
     assert [*tmp_path.iterdir()] == [key] and key.stat().st_mode & 0o777 == 0o600
     new = Agent(hosts, host, other(language), key_file=key, **options).registered()
     assert new.id == old.id
-    wait_until(lambda: old.lines.qsize() or new.lines.qsize(), PATIENCE, "the end of either")
-    assert new.lines.empty(), f"the new process says {new.lines.get()}"
+    wait_until(lambda: old.said.qsize() or new.said.qsize(), PATIENCE, "the end of either")
+    assert new.said.empty(), f"the new process says {new.said.get()}"
     old.expect("taken")
     old.close()
     assert Agent(hosts, "a", language).registered().reaches(new.id)
@@ -157,13 +108,14 @@ def test_a_default_id_can_be_kept_for_a_later_run(hosts: TwoHosts, language: str
 def test_a_clone_without_the_key_is_refused_and_the_holder_is_told(
         hosts: TwoHosts, language: str, host: str) -> None:
     holder = Agent(hosts, "a", language, id=FIXED_ID).registered()
-    assert "id in use" in Agent(hosts, host, language, id=FIXED_ID).expect("failed IdInUse")
-    assert {"a": "10.61.0.2", "b": "10.61.1.2"}[host] in holder.expect("conflict")
+    assert "id in use" in Agent(hosts, host, language, id=FIXED_ID).failure("IdInUse")
+    assert {"a": "10.61.0.2", "b": "10.61.1.2"}[host] in " ".join(holder.expect("conflict"))
     assert Agent(hosts, "b", language).registered().reaches(FIXED_ID)
 
 
-@pytest.mark.timed
-@pytest.mark.parametrize("end", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "silent"])
+@pytest.mark.parametrize("end", [
+    pytest.param(signal.SIGKILL, id="killed", marks=pytest.mark.slow),
+    pytest.param(signal.SIGSTOP, id="silent", marks=pytest.mark.timed)])
 def test_a_fixed_id_passes_to_a_new_key_when_its_holder_is_gone(
         hosts: TwoHosts, language: str, end: int) -> None:
     old = Agent(hosts, "a", language, id=FIXED_ID).registered()
@@ -177,10 +129,10 @@ def test_a_fixed_id_passes_to_a_new_key_when_its_holder_is_gone(
 def test_a_port_refuses_an_agent_without_the_proof_that_it_asks_for(
         hosts: TwoHosts, tmp_path: pathlib.Path, language: str) -> None:
     configure(hosts, identity="key")
-    assert "key" in Agent(hosts, "a", language, id=FIXED_ID).expect("failed Refused")
+    assert "key" in Agent(hosts, "a", language, id=FIXED_ID).failure("Refused")
     configure(hosts, write(tmp_path / "router", OLD_SECRET), identity="token")
     for options in ({}, {"secret_file": write(tmp_path / "agent", NEW_SECRET)}):
-        reason = Agent(hosts, "a", language, **options).expect("failed Refused")
+        reason = Agent(hosts, "a", language, **options).failure("Refused")
         assert "token" in reason or "secret" in reason
     assert hosts.router.agents() == {}
 
@@ -204,7 +156,7 @@ def test_running_agents_follow_a_new_secret_and_keep_it_without_the_file(
         at_agents.unlink(missing_ok=True)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("store", [False, True], ids=["without a store", "with a store"])
 def test_a_request_survives_a_restart_of_a_router_with_tags(hosts: TwoHosts, language: str,
                                                             store: bool) -> None:
@@ -220,7 +172,7 @@ def test_a_request_survives_a_restart_of_a_router_with_tags(hosts: TwoHosts, lan
     hosts.router.start()
     wait_until(hosts.router.agents, PATIENCE, "the other agent has registered")
     asker.process.send_signal(signal.SIGCONT)
-    assert asker.expect("answer") == "same"
+    assert asker.is_echoed()
 
 
 def test_a_key_of_openssl_has_the_same_id_everywhere(hosts: TwoHosts,
@@ -256,7 +208,7 @@ def test_a_key_file_gives_the_same_id_with_each_kind_of_line_end(
 def test_an_unusable_file_or_id_is_refused_with_the_cause(
         hosts: TwoHosts, tmp_path: pathlib.Path, language: str) -> None:
     def cause(**options: Any) -> str:
-        return Agent(hosts, "a", language, **options).expect("failed IdentityError")
+        return Agent(hosts, "a", language, **options).failure("IdentityError")
 
     path = tmp_path / "file"
     assert cause(secret_file=path) == f"{path}: No such file or directory"
@@ -277,6 +229,7 @@ def test_an_unusable_file_or_id_is_refused_with_the_cause(
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_the_command_tells_both_ends_of_a_conflict(hosts: TwoHosts, tmp_path: pathlib.Path) -> None:
     secret = write(tmp_path / "secret", OLD_SECRET)
     configure(hosts, secret, identity="token")

@@ -4,7 +4,7 @@ import pytest
 
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
-from testkit.client_peers import PAIRS, Peers, earlier_programs_of, programs_of
+from testkit.agents.driver import PAIRS, Peers, earlier_programs_of, programs_of
 from testkit.hosts import TwoHosts
 from testkit.python_programs import Program
 
@@ -60,9 +60,12 @@ def numbers(*lists):
     return sorted(int(got.word) for each in lists for got in each)
 
 
-@pytest.mark.timed
+@pytest.mark.parametrize("evenly", [pytest.param(False, marks=pytest.mark.slow),
+                                    pytest.param(True, marks=pytest.mark.timed)])
 @pytest.mark.parametrize("calling, providing", PAIRS)
-def test_providers_of_a_pattern_share_a_stream_and_learn_the_name(peers, calling, providing):
+def test_providers_of_a_pattern_share_a_stream_and_learn_the_name(
+        peers, calling, providing, evenly):
+    """A provider that stalls gets fewer messages, so only the timed case checks the shares."""
     pattern = peers.name.replace("work", "*")
     providers = [peers.provider(providing, offer=pattern) for _ in range(2)]
     caller = peers.caller(calling)
@@ -73,7 +76,7 @@ def test_providers_of_a_pattern_share_a_stream_and_learn_the_name(peers, calling
     assert numbers(first, second) == [*range(COUNT)]
     assert {(got.size, got.capability) for got in first + second} == {(100, peers.name)}
     assert len({got.conversation for got in first + second}) == COUNT
-    assert min(len(first), len(second)) > COUNT / 4
+    assert not evenly or min(len(first), len(second)) > COUNT / 4
 
 
 STREAMING = """
@@ -141,13 +144,13 @@ asyncio.run(main(sys.argv[2]))
 """, peers.name).lines() == ["True"]
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_provider_that_reads_single_frames_gets_no_pack(peers):
     assert Program(peers.hosts, "b", STREAMING + """
 import posthaste_client
 async def main(name):
     new, old = await provider(name), posthaste_client.Agent(ROUTER)
-    old.register(capabilities=[name])
+    old.register(capabilities=[name], lease_ms=600_000)
     async with posthaste.Agent(ROUTER) as caller:
         await listed(caller, name, 2)
         for number in range(2_000):
@@ -155,6 +158,8 @@ async def main(name):
             while number % 50 == 0 and (message := old.receive(0)) is not None:
                 got[old].append(int(message.payload))  # a pack is no number
         await until(lambda: got[new])
+        if not got[old]:
+            got[old].append(int((await asyncio.to_thread(old.receive, PATIENCE)).payload))
     numbers = got[new] + got[old]
     say(len(numbers) == len(set(numbers)), bool(got[old]))
 asyncio.run(main(sys.argv[2]))

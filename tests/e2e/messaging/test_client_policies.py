@@ -11,7 +11,7 @@ import pytest
 from lab.laboratory import Laboratory, client, port
 from lab.namespaces import link, wait_until
 from lab.site import R1, R2, Site
-from testkit.client_peers import PAIRS, Peers, earlier_programs_of, programs_of
+from testkit.agents.driver import PAIRS, Peers, earlier_programs_of, programs_of
 from testkit.hosts import TwoHosts
 from testkit.python_programs import PATIENCE
 

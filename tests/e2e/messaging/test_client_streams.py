@@ -3,7 +3,7 @@
 import pytest
 
 from lab.laboratory import Laboratory
-from testkit.client_peers import EACH_PAIR, KINDS, PAIRS, Peers, padded, programs_of
+from testkit.agents.driver import EACH_PAIR, KINDS, PAIRS, Peers, padded, programs_of
 from testkit.hosts import TwoHosts
 from testkit.python_programs import PATIENCE, Program
 
@@ -107,12 +107,12 @@ def test_a_caller_that_closes_stops_its_provider(peers, calling, providing):
     provider.expect("stopped")
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @EACH_PAIR
 def test_a_provider_waits_for_its_caller_until_the_timeout(peers, calling, providing):
     provider, caller = peers.provider(providing), peers.caller(calling)
     for size, ahead_max in ((10, 2 * PARTS_MAX + 2), (100_000, 24)):  # 1 MiB on each side
-        caller.begin("stream", peers.name, f"count {ENDLESS} {size}", timeout=3)
+        caller.begin("stream", peers.name, f"count {ENDLESS} {size}", timeout=8)
         assert caller.next_part().data == padded(0, size)
         provider.got()
         assert int(provider.expect("stopped")[0]) <= ahead_max

@@ -12,16 +12,12 @@ import pytest
 
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
+from testkit.agents.driver import Agent
 from testkit.c_programs import PatientBench, suite
-from testkit.hosts import CLIENT, TwoHosts
+from testkit.hosts import CLIENT
 from testkit.page import code_blocks
 
 EXAMPLES = CLIENT / "examples"
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab, build):
-    return TwoHosts(lab, build)
 
 
 def example(name, hosts, folder):
@@ -77,6 +73,7 @@ def test_clients_pass_the_scenarios_that_judge_no_time(adapter, scenario):
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_clients_keep_to_the_protocol(adapter):
     results = suite.run(adapter)
     assert not {name: reason for name, reason in results.items() if reason}
@@ -123,6 +120,7 @@ asyncio.run(main())
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_an_agent_is_back_two_seconds_after_its_router(hosts):
     agent = hosts.start("a", sys.executable, "-c", STATES, "ROUTER")
     assert agent.stdout.readline() == "registered\n"
@@ -146,23 +144,12 @@ def test_agents_follow_a_new_address_of_their_host(hosts):
     wait_until(moved, 10.0, "both agents are registered at the new address")
 
 
-ECHO = """
-import posthaste, sys
-agent = posthaste.blocking.Agent(sys.argv[1])
-agent.serve("echo", lambda message: message.data)
-with agent:
-    print("ready", flush=True)
-    for message in agent:
-        message.reply(message.data)
-"""
-
-
 @pytest.mark.slow
 def test_a_mebibyte_arrives_over_a_path_that_loses_frames(hosts):
     for host in hosts.hosts.values():
         host.run("nft", "table ip lab { chain in { type filter hook input priority 0; "
                  "numgen random mod 100 == 0 drop; }; }")
-    hosts.script("b", ECHO)
+    Agent(hosts, "b", "python", offer="echo").registered()
     hosts.await_capability("echo")
     text = "0123456789abcdef" * 65_536
     assert hosts.run("a", sys.executable, "-m", "posthaste", "--router", "ROUTER", "--timeout", 30,

@@ -5,23 +5,15 @@ import struct
 
 import pytest
 
-from e2e.messaging.test_client_identity import PATIENCE, Agent
 from lab import clock
 from lab.laboratory import client
 from lab.namespaces import wait_until
+from testkit.agents.driver import PATIENCE, Agent
 from testkit.c_programs import suite
-from testkit.hosts import TwoHosts
-
-pytestmark = pytest.mark.timed
 
 LANGUAGES = ("python", "c")
 LEASE_MS = 30_000  # the default
 OVERLOADED, EXTENDED, TLV_RETRY = 10, 256, 51
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab, build):
-    return TwoHosts(lab, build)
 
 
 def set_keys(router, **keys):
@@ -33,6 +25,7 @@ def bystander(hosts):
     return hosts.lab.agent(hosts.hosts["a"], "10.61.0.2", hosts.addresses["a"])
 
 
+@pytest.mark.timed
 def test_idle_agents_rest_at_a_crowded_router_until_they_have_work(hosts):
     def silence_ms(agent):
         return LEASE_MS - hosts.router.command("show", "agent", agent.id)["expires_in_ms"]
@@ -60,32 +53,30 @@ def test_idle_agents_rest_at_a_crowded_router_until_they_have_work(hosts):
     wait_until(all_beat, 18, "each agent with work beats every second", pause=0.1)
 
 
+@pytest.mark.timed
 def test_agents_come_back_at_the_time_that_a_busy_router_names(hosts):
     one, other = agents = [Agent(hosts, "a", language).registered() for language in LANGUAGES]
     echo = Agent(hosts, "b", "c").registered()
     set_keys(hosts.router, registrations_per_second=2)
     herd = bystander(hosts)
-
-    def have_waited():
-        """False also if this process has stalled, so that the router had time for them."""
-        began = clock.now()
-        for _ in range(10):
-            herd.send(client.ROUTER_ID, bytes(client.REASON_ROOM), type=client.REGISTER,
-                      flags=EXTENDED)
-        answers = [dict(client.decode_tlvs(herd.receive(2.0).payload)) for _ in range(10)]
-        wait_ms = max(int.from_bytes(told.get(TLV_RETRY, b""), "big") for told in answers)
-        for agent in agents:
-            hosts.router.command("agent", "remove", agent.id)
-        for agent in agents:
-            agent.ask(echo.id)  # its refusal makes the agent register
-        wait_until(lambda: {one.id, other.id} & set(hosts.router.agents()), PATIENCE)
-        waited = clock.now() - began
-        wait_until(lambda: {one.id, other.id} <= set(hosts.router.agents()), PATIENCE)
-        assert [agent.expect("answer") for agent in agents] == ["same"] * 2
-        return waited * 1_000 >= wait_ms > 3_000
-    assert any(have_waited() for _ in range(3))
+    began = clock.now()
+    for _ in range(10):
+        herd.send(client.ROUTER_ID, bytes(client.REASON_ROOM), type=client.REGISTER,
+                  flags=EXTENDED)
+    answers = [dict(client.decode_tlvs(herd.receive(2.0).payload)) for _ in range(10)]
+    wait_ms = max(int.from_bytes(told.get(TLV_RETRY, b""), "big") for told in answers)
+    for agent in agents:
+        hosts.router.command("agent", "remove", agent.id)
+    for agent in agents:
+        agent.ask(echo.id)  # its refusal makes the agent register
+    wait_until(lambda: {one.id, other.id} & set(hosts.router.agents()), PATIENCE)
+    waited = clock.now() - began
+    wait_until(lambda: {one.id, other.id} <= set(hosts.router.agents()), PATIENCE)
+    assert all(agent.is_echoed() for agent in agents)
+    assert waited * 1_000 >= wait_ms > 3_000
 
 
+@pytest.mark.slow
 def test_opening_ends_by_its_timeout_and_names_the_full_router(hosts):
     """A socket on the agents' own host plays the router."""
     hosts.addresses["a"] = "127.0.0.1"
@@ -109,5 +100,5 @@ def test_opening_ends_by_its_timeout_and_names_the_full_router(hosts):
             return False
         wait_until(have_ended, PATIENCE, "both agents have given up", pause=0)
     for agent in agents:
-        cause = agent.expect("failed NoAnswer")
+        cause = agent.failure("NoAnswer")
         assert "in time" in cause and "overloaded" in cause

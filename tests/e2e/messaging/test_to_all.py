@@ -2,12 +2,7 @@
 """Messages to all providers, between programs with Linux's default buffers and real routers."""
 import itertools
 import json
-import os
-import pathlib
-import queue
 import subprocess
-import sys
-import threading
 
 import pytest
 
@@ -15,25 +10,17 @@ from lab.cluster import Cluster
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
 from lab.socket_routers import put_on_sockets, socket_port
-from runner.turns import TURNS
 from testkit import releases
-from testkit.c_programs import SOURCES, compile_c, program_of
-from testkit.client_peers import PAIRS, PATIENCE, Peer
+from testkit.agents.driver import (
+    PAIRS, PATIENCE, Peer, arguments, earlier_programs_of, kill_all, programs_of, python_of, spawn)
 from testkit.hosts import CLIENT, TwoHosts
 
-PEER = pathlib.Path(__file__).parents[2] / "testkit/to_all_peer.py"
 KINDS = ["c", "blocking", "asyncio"]
-SMALL_BUFFERS = {"POSTHASTE_SOCKET_BUFFER": "212992"}
+SMALL_BUFFERS = "POSTHASTE_SOCKET_BUFFER=212992"
 NUMBERS = itertools.count()
 GUARDED = "guarded/news"  # policies below it drop message 1234, and see 8 bytes of each
 POLICIES = [(f"policy {kind}", {"expression": "^00001234", "depth": 8, "action": "drop",
                                 "capability": f"{GUARDED}/{kind}"}) for kind in KINDS[:2]]
-
-
-class Program(Peer):
-    def __init__(self, process):
-        self.process, self.said = process, queue.Queue()
-        threading.Thread(target=self._read, daemon=True).start()
 
 
 class Place:
@@ -45,20 +32,20 @@ class Place:
         self.name = f"news{next(NUMBERS)}"
         self.started = []
 
-    def start(self, *command, client=CLIENT):
-        process = subprocess.Popen(
-            self.space.command(*map(str, command)), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            text=True, env={**os.environ, **SMALL_BUFFERS, "PYTHONPATH": str(client)},
-            start_new_session=True)
-        self.lab.processes.append(process)
-        self.started.append(process)
-        return Program(process)
+    def start(self, *command):
+        self.started.append(spawn(self.lab, self.space, "env", SMALL_BUFFERS, *command))
+        return Peer(self.started[-1])
 
-    def sender(self, kind, **options):
-        return self.start(*self.programs[kind], "send", self.address, 0, self.name, **options)
+    def agent(self, kind, role, **options):
+        return self.start(*self.programs[kind], *arguments(role, self.address, **options))
 
-    def listener(self, kind, **options):
-        return self.start(*self.programs[kind], "listen", self.address, 0, self.name, **options)
+    def sender(self, kind):
+        sender = self.agent(kind, "call").registered()
+        sender.topic = self.name
+        return sender
+
+    def listener(self, kind):
+        return self.agent(kind, "subscribe", offer=self.name).registered()
 
     def await_providers(self, count):
         def shown():
@@ -74,17 +61,14 @@ class Place:
         return self.router.command("show", "capabilities")["frames"][key]
 
     def stop(self):
-        for process in self.started:
-            process.kill()
-            process.wait()
-            process.stdin.close()
+        kill_all(self.started)
 
 
 def send(sender, *bursts):
     """Returns what a listener then says."""
     for count, size in (*bursts, (1, 0)):
-        sender.write(f"{count} {size}\n")
-        sender.expect("sent")
+        sender.begin("publish", sender.topic, size=size, count=count)
+        assert sender.outcome().name == "ok"
     return [str(sum(count for count, _ in bursts)),
             str(sum(count * size for count, size in bursts)), "0"]
 
@@ -96,17 +80,14 @@ def await_policies(router):
 @pytest.fixture(name="programs", scope="module")
 def commands_by_kind(build, tmp_path_factory):
     folder = tmp_path_factory.mktemp("programs")
-    python = ["env", "-u", "PYTHONDONTWRITEBYTECODE", sys.executable, "-X",
-              f"pycache_prefix={folder}"]
-    return {"c": [program_of("to_all", build)], "python": python,
-            **{kind: [*python, PEER, kind] for kind in ("blocking", "asyncio")}}
+    return programs_of(build, folder) | {"python": python_of(CLIENT, folder)}
 
 
 @pytest.fixture(name="loopback", scope="module")
 def router_on_loopback(build):
     """It asks for tags, so that frames have the least room."""
     with Laboratory(build) as lab, pytest.MonkeyPatch.context() as patch:
-        patch.setenv(*next(iter(SMALL_BUFFERS.items())))
+        patch.setenv(*SMALL_BUFFERS.split("="))
         space = lab.namespace("r")
         router = lab.router("r", [socket_port("local", "edge", ["127.0.0.1"], source_check="tag"),
                                   ("agents", {"agents_max": 2_000}), *POLICIES], space).start()
@@ -129,34 +110,33 @@ def test_a_few_messages_reach_all_listeners(place, sending, listening):
     listeners = [place.listener(each) for each in ("c", listening)]
     place.await_providers(2)
     said = send(place.sender(sending), (30, 100), (1, 5_000))
-    assert [each.words() for each in listeners] == [said] * 2
+    assert [each.expect("received") for each in listeners] == [said] * 2
 
 
 @pytest.mark.timed
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", [pytest.param("c", marks=pytest.mark.smoke), *KINDS[1:]])
 def test_a_burst_of_any_sizes_arrives_whole_and_in_order(place, kind):
     listeners = [place.listener(each) for each in KINDS]
     place.await_providers(3)
     sender = place.sender(kind)
     said = send(sender, (5_000, 100))
-    assert [each.words() for each in listeners] == [said] * 3
+    assert [each.expect("received") for each in listeners] == [said] * 3
     frames = place.counted("to_all")  # all are known to read packs now
     send(sender, (5_000, 100), (1, 10 * 2**20), (3, 1_360), (2, 5_000))
-    assert [each.words() for each in listeners] == \
+    assert [each.expect("received") for each in listeners] == \
         [["10007", str(1_000_000 + 10 * 2**20 + 14_080), "0"]] * 3
     if kind == "c":  # the others may be slower than single frames
         assert place.counted("to_all") - frames < 10 * 2**20 // 1_104 + 5_000
 
 
-@pytest.mark.slow
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_a_thousand_listeners_get_all_with_default_settings(place):
     """One process has all listeners. A sender waits only 2 s for one that has not reported."""
-    with TURNS.alone():
-        crowd = place.start(*place.programs["asyncio"], "crowd", place.address, 0, place.name)
-        place.await_providers(1_000)
-        said = send(place.sender("c"), (100, 100), (1, 100_000))
-        assert [crowd.words() for _ in range(1_000)] == [said] * 1_000
+    crowd = place.agent("asyncio", "crowd", offer=place.name)
+    place.await_providers(1_000)
+    said = send(place.sender("c"), (100, 100), (1, 100_000))
+    assert [crowd.expect("received") for _ in range(1_000)] == [said] * 1_000
 
 
 @pytest.mark.timed
@@ -186,7 +166,7 @@ def test_a_listener_with_a_pattern_is_paced_too(place):
     place.await_providers(1)
     place.name = name
     sender = place.sender("c")
-    assert send(sender, (3_000, 1_000)) == listener.words()
+    assert send(sender, (3_000, 1_000)) == listener.expect("received")
 
 
 @pytest.mark.timed
@@ -195,10 +175,11 @@ def test_closing_waits_until_the_listeners_have_all(place, kind):
     listener = place.listener("c")
     place.await_providers(1)
     sender = place.sender(kind)
-    sender.process.stdin.write("3000 1000\n1 0\n")
-    sender.process.stdin.close()
-    assert sender.process.wait(PATIENCE) == 0
-    assert listener.words() == ["3000", "3000000", "0"]
+    sender.begin("publish", place.name, size=1_000, count=3_000)
+    sender.begin("publish", place.name, count=1)
+    sender.close()
+    assert [sender.outcome().name for _ in range(2)] == ["ok"] * 2
+    assert listener.expect("received") == ["3000", "3000000", "0"]
 
 
 @pytest.mark.timed
@@ -208,7 +189,7 @@ def test_a_policy_takes_one_message_out_of_a_burst(place, kind):
     listeners = [place.listener(each) for each in KINDS[:2]]
     place.await_providers(2)
     send(place.sender(kind), (2_000, 100))
-    assert [each.words() for each in listeners] == [["1999", "199900", "1"]] * 2
+    assert [each.expect("received") for each in listeners] == [["1999", "199900", "1"]] * 2
 
 
 @pytest.mark.timed
@@ -223,11 +204,11 @@ def test_a_stopped_listener_stalls_nobody_and_is_told_what_it_has_missed(place):
         while (line := json.loads(" ".join(command.words()))).get("bytes") != 0:
             yield line
 
-    assert send(sender, (300, 8)) == listener.words()
+    assert send(sender, (300, 8)) == listener.expect("received")
     assert sum("data" in line for line in lines_until_the_empty_message()) == 300
     with command.stopped():
         send(sender, (40, 1_000_000))  # more than the sender keeps
-        assert listener.words()[::2] == ["341", "0"]
+        assert listener.expect("received")[::2] == ["341", "0"]
     lines = []
     while sum(line.get("missed", 1) for line in lines) < 41:
         lines.append(json.loads(" ".join(command.words())))
@@ -238,26 +219,19 @@ def test_a_stopped_listener_stalls_nobody_and_is_told_what_it_has_missed(place):
 @pytest.mark.slow
 @pytest.mark.parametrize("release", releases.RELEASES)
 @pytest.mark.parametrize("kind", KINDS[:2])
-def test_earlier_clients_listen_and_send_beside_new_ones(place, request, tmp_path, release, kind):
-    checkout = releases.clients_of(release, request)
-    library, is_first = checkout / "build-release/tools/client/c", release == releases.FIRST
-    place.programs = place.programs | {"earlier-c": [
-        "env", f"LD_LIBRARY_PATH={library}",
-        compile_c(tmp_path / "to_all", *["-DEARLIER_RELEASE"] * is_first, SOURCES / "to_all.c",
-                  library / "libposthaste.so.1", headers=checkout / "tools/client/c")]}
-    earlier = {"client": checkout / "tools/client"}
+def test_earlier_clients_listen_and_send_beside_new_ones(place, request, release, kind):
+    place.programs = place.programs | earlier_programs_of(releases.clients_of(release, request))
     # The socket of a client of the first release holds these, and it takes no long message.
-    bursts = [(100, 100)] if is_first else [(2_000, 100), (1, 100_000)]
-    listeners = [place.listener(kind), place.listener("blocking", **earlier),
-                 place.listener("earlier-c")]
+    bursts = [(100, 100)] if release == releases.FIRST else [(2_000, 100), (1, 100_000)]
+    listeners = [place.listener(each) for each in (kind, "earlier-blocking", "earlier-c")]
     place.await_providers(3)
     said = send(place.sender(kind), *bursts)
-    assert [each.words() for each in listeners] == [said] * 3
-    for sending in ("blocking", "earlier-c"):
+    assert [each.expect("received") for each in listeners] == [said] * 3
+    for sending in ("earlier-blocking", "earlier-c"):
         place.name += "/more"
         listener = place.listener(kind)
         place.await_providers(1)
-        assert send(place.sender(sending, **earlier), *bursts) == listener.words()
+        assert send(place.sender(sending), *bursts) == listener.expect("received")
 
 
 @pytest.mark.parametrize("kind", KINDS[:2])
@@ -274,7 +248,7 @@ def test_a_router_of_the_earlier_release_carries_a_burst_and_keeps_its_policy(
         listener = there.listener(kind)
         there.await_providers(1)
         send(here.sender(kind), (2_000, 100), (1, 100_000))
-        assert listener.words() == ["2000", "299900", "1"]
+        assert listener.expect("received") == ["2000", "299900", "1"]
         raw = lab.agent(hosts.hosts["b"], "10.61.1.2", there.address)
         raw.register(capabilities=[here.name + "/raw"])
         here.name += "/raw"
@@ -303,6 +277,6 @@ def test_listeners_at_other_routers_get_all_under_loss_and_on_a_narrow_path(lab,
         "nft", "table ip lab { chain in { type filter hook input priority 0; "
         "ip length > 1100 drop; }; }"), check=True)
     said = send(first.sender("c"), (5_000, 100), (20, 1_300), (1, 500_000))
-    assert [each.words() for each in listeners] == [said] * 2
+    assert [each.expect("received") for each in listeners] == [said] * 2
     first.stop()
     second.stop()

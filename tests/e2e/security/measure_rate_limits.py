@@ -6,13 +6,18 @@ import concurrent.futures
 
 import pytest
 
-from e2e.security.test_rate_limits import (  # noqa: F401
-    BYTES, MESSAGES, LimitedAgent, hosts_of_a_router, shown)
+from e2e.security.test_rate_limits import BYTES, MESSAGES, shown
 from e2e.security.test_secrets import both_clients_of_both_releases, change  # noqa: F401
 from lab import clock
 from lab.namespaces import wait_until
+from testkit.agents.driver import Agent
 
 SECONDS = 8  # that the limit takes for what is sent, of which one passes at once
+
+
+def ask(sender, to, count, size):
+    sender.write(sender.command("request", to, size=size) * count)
+    assert all(sender.outcome().name == "ok" for _ in range(count))
 
 
 @pytest.mark.parametrize("key, limit, command, by_name, size", [
@@ -27,12 +32,16 @@ def test_share_of_the_limit(hosts, clients, key, limit, command, by_name, size):
 
     def share(number):
         name = f"sink/{number}"
-        sender = LimitedAgent(hosts, "a", *clients[number]).registered()
-        receiver = LimitedAgent(hosts, "b", *clients[number], capabilities=[name]).registered()
+        sender = Agent(hosts, "a", *clients[number]).registered()
+        receiver = Agent(hosts, "b", *clients[number], capabilities=[name]).registered()
         hosts.await_capability(name)
         began = clock.now()
-        sender.order(command, name if by_name else receiver.id, count, size)
-        assert sender.lines.get(timeout=130) == "sent", clients[number]
+        to = name if by_name else receiver.id
+        if command == "ask":
+            ask(sender, to, count, size)
+        else:
+            sender.burst(to, count, size)
+            assert sender.outcome().name == "ok", clients[number]
         seconds = clock.now() - began
         assert command == "ask" or receiver.has_got(count)
         return (SECONDS - 1) / seconds
@@ -48,30 +57,29 @@ def test_share_of_the_limit(hosts, clients, key, limit, command, by_name, size):
 @pytest.mark.parametrize("count, size", [(1_600, 100), (160, 5_000)])
 def test_messages_to_all(hosts, count, size):
     change(hosts.router, ("port edge0", {MESSAGES: count // SECONDS}))
-    sender = LimitedAgent(hosts, "a", "python").registered()
-    receivers = [LimitedAgent(hosts, "a", language, capabilities=["news"]).registered()
+    sender = Agent(hosts, "a", "python").registered()
+    receivers = [Agent(hosts, "a", language, capabilities=["news"]).registered()
                  for language in ("python", "c")]
     hosts.await_capability("news")
     began = clock.now()
-    sender.order("all", "news", count, size)
+    sender.begin("publish", "news", size=size, count=count)
     assert all(receiver.has_got(count) for receiver in receivers)
     print(f"\n{count} of {size} bytes to all: {(SECONDS - 1) / (clock.now() - began):.2f}")
 
 
 def test_neighbour_of_limited_senders(hosts, clients):
     change(hosts.router, ("port edge0", {MESSAGES: 1_000}))
-    neighbour, echo = (LimitedAgent(hosts, host, "c").registered() for host in "ab")
-    pairs = [[LimitedAgent(hosts, host, *kind).registered() for host in "ab"] for kind in clients]
+    neighbour, echo = (Agent(hosts, host, "c").registered() for host in "ab")
+    pairs = [[Agent(hosts, host, *kind).registered() for host in "ab"] for kind in clients]
 
     def round_trip():
         began = clock.now()
-        neighbour.order("ask", echo.id, 400, 100)
-        neighbour.expect("sent")
+        ask(neighbour, echo.id, 400, 100)
         return (clock.now() - began) / 400 * 1e6
 
     alone = round_trip()
     for sender, receiver in pairs:
-        sender.order("send", receiver.id, 5_000, 1_000)
+        sender.burst(receiver.id, 5_000, 1_000)
     wait_until(lambda: shown(hosts.router)["agents_kept"] == len(pairs), 30)
     beside = round_trip()
     assert all(receiver.has_got(5_000) for _, receiver in pairs)

@@ -15,8 +15,8 @@ from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import Laboratory, client, program
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
-from testkit.client_peers import Caller, Provider, earlier_programs_of, padded, programs_of
-from testkit.hosts import CLIENT
+from testkit.agents.driver import (
+    Peer, arguments, earlier_programs_of, kill_all, padded, programs_of, spawn)
 from testkit.steady_cluster import steady_cluster
 
 PACKED, ACKNOWLEDGE, REPORT, EXTENDED, PROBE, PART, FINAL = 32, 64, 128, 256, 1024, 32768, 32768
@@ -64,21 +64,18 @@ class Teams:
         self.cluster.await_route(agent.id, number)
         return agent
 
-    def start(self, kind, tenant, number, role, *words):
-        process = subprocess.Popen(self.cluster.hosts[number].command(*map(str, (
-            "env", f"PYTHONPATH={CLIENT}", f"PEER_SECRET_FILE={self.files[tenant]}",
-            *self.programs[kind], role, f"10.{number}.1.1", *["0"] * kind.endswith("c"), *words))),
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True)
-        self.lab.processes.append(process)
+    def start(self, kind, tenant, number, role, **options):
+        words = arguments(role, f"10.{number}.1.1", secret_file=self.files[tenant], **options)
+        process = spawn(self.lab, self.cluster.hosts[number], *self.programs[kind], *words)
         self.started.append(process)
-        return process
+        return Peer(process).registered()
 
     def caller(self, kind, tenant, number):
-        return Caller(self.start(kind, tenant, number, "call"))
+        return self.start(kind, tenant, number, "call")
 
     def provider(self, kind, tenant, number, name, count=1):
         mode = "receiving" if kind.startswith("earlier") else ""
-        provider = Provider(self.start(kind, tenant, number, "provide", name, mode))
+        provider = self.start(kind, tenant, number, "provide", offer=name, mode=mode)
         self.await_providers(name, count)
         return provider
 
@@ -89,13 +86,6 @@ class Teams:
                 (row["capability"], row["providers"]) == (name, count)
                 for row in shown["capabilities"])
         wait_until(lambda: all(map(known, self.routers.values())), what=f"{name} is offered")
-
-    def end_programs(self):
-        while self.started:
-            process = self.started.pop()
-            process.kill()
-            process.wait()
-            process.stdin.close()
 
     def reload(self, tenant, **keys):
         for router in self.routers.values():
@@ -134,7 +124,7 @@ def teams_of_one_test(shared, request):
     if "earlier-" in request.node.name and "earlier-c" not in shared.programs:
         shared.programs |= earlier_programs_of(request.getfixturevalue("earlier_clients"))
     yield shared
-    shared.end_programs()
+    kill_all(shared.started)
 
 
 def slow(*values):
@@ -380,8 +370,9 @@ def test_a_receiver_learns_the_tenant_of_a_sender(teams, kind):
     assert tenant_of(uuid.uuid4()) == "UnknownAgent"
 
 
-@pytest.mark.timed
-def test_the_first_message_of_a_new_agent_passes(teams):
+@pytest.mark.virtual
+def test_the_first_message_of_a_new_agent_passes(lab, build):
+    teams = Teams(lab, build, {})
     receiver = teams.raw("billing", 2)
     for _ in range(10):
         assert passes(teams.new_agent("vault", 1), receiver) == 0

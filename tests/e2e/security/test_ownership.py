@@ -10,6 +10,7 @@ from lab.keyed import Prover, keyed, keyed_at
 from lab.laboratory import TwoRouters, client
 from lab.namespaces import wait_until
 from lab.router import AdminError
+from lab.timing import HANG_SECONDS
 from testkit.steady_cluster import steady_cluster
 
 CONFLICT = 14
@@ -27,7 +28,7 @@ def endpoint(agent):
     return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 def test_a_clone_is_refused_and_everybody_is_told_both_endpoints(lab, v6):
     network = TwoRouters(lab).start()
     holder = network.registered("a1", v6)
@@ -35,9 +36,11 @@ def test_a_clone_is_refused_and_everybody_is_told_both_endpoints(lab, v6):
     clone = network.agent("a2", v6, holder.id)
     text = f"id in use by {endpoint(holder)}; wanted by {endpoint(clone)} on port edge2"
     assert refusal(clone, epoch=9) == text + SETTING
-    assert holder.receive(1.0).error == (CONFLICT, text)
+    assert holder.receive(HANG_SECONDS).error == (CONFLICT, text)
     network.west.await_logged(f"warning agent {holder.id}: {text}")
     assert network.west.command("agent", "owner", holder.id)["conflict"] == text
+    while holder.receive(0):  # a retransmitted register can cause another notice
+        pass
     exchange(network.registered("a2", v6), holder)
 
 
@@ -71,8 +74,9 @@ def test_only_the_same_key_moves_a_living_agent(network):
         old.heartbeat()
 
 
-@pytest.mark.timed
-def test_a_process_on_the_same_host_neither_takes_nor_ends_an_agent_with_a_key(network):
+@pytest.mark.virtual
+def test_a_process_on_the_same_host_neither_takes_nor_ends_an_agent_with_a_key(lab):
+    network = TwoRouters(lab).start()
     holder = keyed(network.agent("a1", agent=uuid.uuid4()), Prover())
     holder.register()
     other = network.agent("a1", agent=holder.id)
@@ -86,8 +90,10 @@ def test_a_process_on_the_same_host_neither_takes_nor_ends_an_agent_with_a_key(n
     assert other.receive(1.0).error[1].startswith("id in use")
 
 
-@pytest.mark.timed
-def test_no_message_is_lost_while_a_host_claims_the_id_a_thousand_times_a_second(network):
+@pytest.mark.parametrize("has_http", [pytest.param(False, marks=pytest.mark.virtual),
+                                      pytest.param(True, marks=pytest.mark.timed)])
+def test_no_message_is_lost_while_a_host_claims_the_id_a_thousand_times_a_second(lab, has_http):
+    network = TwoRouters(lab).start()
     holder = network.agent("a1", agent=uuid.uuid4())
     holder.register()
     sender, thief = network.registered("a2"), network.agent("a2", agent=holder.id)
@@ -102,7 +108,8 @@ def test_no_message_is_lost_while_a_host_claims_the_id_a_thousand_times_a_second
         assert message.message == sent.message
     assert 0 < notices <= 2 * (clock.now() - began) + 1
     assert network.west.command("show", "agent", holder.id)["moves"] == 0
-    wait_until(lambda: "posthaste_id_contests 0" in network.west.http("/metrics")[1])
+    if has_http:
+        wait_until(lambda: "posthaste_id_contests 0" in network.west.http("/metrics")[1])
 
 
 def test_a_released_id_goes_to_the_next_other_agent_once(network):

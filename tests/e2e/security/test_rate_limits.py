@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Rate limits, with single frames and with the client libraries. No test judges how fast a sender
 is, only that it is not too fast; measure_rate_limits.py does the former."""
-import pathlib
 import socket
 import struct
 import uuid
 
 import pytest
 
-from e2e.messaging.test_client_identity import PATIENCE, Agent
 from e2e.operations.test_trace import recorder  # noqa: F401
 from e2e.security.test_identity import NEXT_SECRET, SECRET
 from e2e.security.test_secrets import both_clients_of_both_releases, change  # noqa: F401
@@ -17,33 +15,18 @@ from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
-from testkit.hosts import TwoHosts
+from testkit.agents.driver import PATIENCE, Agent
 
 PACKED, ACKNOWLEDGE, REPORT = 32, 64, 128
 MESSAGES, BYTES = "agent_messages_per_second", "agent_bytes_per_second"
-
-
-class LimitedAgent(Agent):
-    PROGRAM = pathlib.Path(__file__).parents[2] / "testkit/limited_agent.py"
-
-    def order(self, *words):
-        print(*words, file=self.process.stdin, flush=True)
-
-    def has_got(self, count):
-        self.order("count", count)
-        return self.expect("got") == str(count)
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab, build):
-    return TwoHosts(lab, build)
 
 
 def plain(hosts, host, secret=""):
     """An agent that sends single frames."""
     address = hosts.addresses[host]
     agent = hosts.lab.agent(hosts.hosts[host], address[:-1] + "2", address)
-    agent.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 2**21)
+    if hosts.lab.clock.is_real:
+        agent.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 2**21)
     agent = keyed(agent, Prover(secret)) if secret else agent
     agent.register()
     return agent
@@ -155,7 +138,7 @@ def test_a_tenant_is_limited_as_a_whole_and_shown_by_its_line(hosts, tmp_path, r
     assert passes(second) == 5
 
 
-@pytest.mark.timed
+@pytest.mark.virtual
 def test_a_flood_leaves_its_neighbour_the_errors_of_the_port(hosts):
     change(hosts.router, ("port edge0", {BYTES: 1, "error_rate": 2}))
     flooder, neighbour, receiver = plain(hosts, "a"), plain(hosts, "a"), plain(hosts, "b")
@@ -194,15 +177,15 @@ def test_two_workers_share_the_limit_of_an_agent(lab):
     (MESSAGES, 200, 500, 8), (BYTES, 50_000, 1, 120_000)], ids=["short", "long"])
 def test_clients_slow_down_and_lose_nothing(hosts, clients, key, limit, count, size):
     change(hosts.router, ("port edge0", {key: limit}))
-    pairs = [(LimitedAgent(hosts, "a", *kind), LimitedAgent(hosts, "a", *kind)) for kind in clients]
+    pairs = [(Agent(hosts, "a", *kind), Agent(hosts, "a", *kind)) for kind in clients]
     for sender, receiver in pairs:
         sender.registered()
         receiver.registered()
     began = clock.now()
     for sender, receiver in pairs:
-        sender.order("send", receiver.id, count, size)
+        sender.burst(receiver.id, count, size)
     for sender, receiver in pairs:
-        sender.expect("sent")
+        assert sender.outcome().name == "ok"
         assert receiver.has_got(count)
     assert clock.now() - began > 0.7  # a second's worth and one frame pass at once
     assert {row["agent"] for row in shown(hosts.router)["agents"]} >= {
@@ -215,29 +198,24 @@ def test_a_limit_holds_beside_tags_access_rules_and_policies(hosts, tmp_path):
            ("tenant shop", {"secret_file": secret, "accept_from": "shop", MESSAGES: 20}),
            ("policy words", {"expression": "forbidden", "action": "drop", "ports": "edge1",
                              "direction": "out"}))
-    sender = LimitedAgent(hosts, "a", "c", secret_file=secret).registered()
-    receiver = LimitedAgent(hosts, "b", "python", secret_file=secret, capabilities=["sink"])
+    sender = Agent(hosts, "a", "c", secret_file=secret).registered()
+    receiver = Agent(hosts, "b", "python", secret_file=secret, capabilities=["sink"])
     receiver.registered()
     hosts.await_capability("sink")
     began = clock.now()
-    sender.order("send", "sink", 40, 5_000)
-    sender.expect("sent")
+    sender.burst("sink", 40, 5_000)
+    assert sender.outcome().name == "ok"
     assert clock.now() - began > 0.9 and receiver.has_got(40)
 
 
-@pytest.mark.timed
+@pytest.mark.slow
 @pytest.mark.parametrize("language", ["python", "c"])
 def test_a_call_that_times_out_says_that_it_was_limited(hosts, language):
     change(hosts.router, ("port edge0", {BYTES: 1}))
-    sender, receiver = LimitedAgent(hosts, "a", language), LimitedAgent(hosts, "b", language)
-    sender.registered().order("late", receiver.registered().id, 500, 30_000)
-    sender.expect("answered")
-
-    def outcome():
-        sender.order("late", receiver.id, 1, 300)
-        return sender.expect("")
+    sender, receiver = Agent(hosts, "a", language), Agent(hosts, "b", language)
+    assert sender.registered().reaches(receiver.registered().id, 500)
     # A process that stands still may reach its timeout before it reads the error.
-    wait_until(lambda: outcome() == "RateLimited", PATIENCE)
+    wait_until(lambda: sender.request(receiver.id, "?", timeout=0.3).name == "RateLimited")
 
 
 WITHOUT_ROOM = """
@@ -262,6 +240,7 @@ while True:
 @pytest.mark.slow
 def test_a_wait_for_room_says_that_it_was_limited(hosts):
     change(hosts.router, ("port edge0", {BYTES: 1}))
-    sender = hosts.script("a", WITHOUT_ROOM, LimitedAgent(hosts, "b", "c").registered().id)
+    receiver = Agent(hosts, "b", "c").registered()
+    sender = hosts.script("a", WITHOUT_ROOM, receiver.id)
     assert sender.communicate(timeout=PATIENCE)[0] == \
-        "not sent: no room for 0 s: rate-limited by the router False\n"
+        f"not sent: no room for 0 s: rate-limited by the router (for {receiver.id}) False\n"

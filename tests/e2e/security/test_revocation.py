@@ -4,7 +4,6 @@
 import pytest
 
 from e2e.forwarding.test_herds import change, metric, new_agent
-from e2e.messaging.test_client_identity import Agent
 from e2e.security.test_identity import NEXT_SECRET, SECRET, site
 from e2e.security.test_ownership import endpoint
 from e2e.security.test_secrets import TOKEN, using
@@ -13,6 +12,7 @@ from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS, assert_in_time
+from testkit.agents.driver import Agent
 from testkit.hosts import TwoHosts
 from testkit.steady_cluster import steady_cluster
 

@@ -9,14 +9,13 @@ import uuid
 
 import pytest
 
-from e2e.messaging.test_client_identity import PATIENCE, Agent
 from e2e.security.test_identity import NEXT_SECRET, SECRET, site
 from e2e.security.test_ownership import endpoint, refusal
 from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
-from testkit.hosts import TwoHosts
+from testkit.agents.driver import PATIENCE, Agent
 from testkit.steady_cluster import steady_cluster
 
 TOKEN = [(f"port edge{number}", {"identity": "token"}) for number in (0, 1)]
@@ -26,11 +25,6 @@ TOKEN = [(f"port edge{number}", {"identity": "token"}) for number in (0, 1)]
 def both_clients_of_both_releases(earlier_clients):
     return [(language, release) for release in (None, earlier_clients)
             for language in ("python", "c")]
-
-
-@pytest.fixture(name="hosts")
-def hosts_of_a_router(lab, build):
-    return TwoHosts(lab, build)
 
 
 def change(router, *sections):
@@ -108,7 +102,7 @@ def test_a_site_goes_from_open_to_token_without_a_failed_request(hosts, clients,
         await_registrations(router, 4)
     assert using(router) == [4]
     assert router.command("show", "refusals") == {"causes": [], "latest": []}
-    assert "needs a token" in Agent(hosts, "a", "python").expect("failed Refused")
+    assert "needs a token" in Agent(hosts, "a", "python").failure("Refused")
 
 
 def test_the_counts_tell_when_the_old_secret_can_go(hosts, clients, tmp_path):
@@ -201,6 +195,7 @@ posthaste.blocking.Agent(sys.argv[1], secret_file=sys.argv[2], on_state=tell).ru
 
 
 @pytest.mark.timed
+@pytest.mark.smoke
 def test_router_and_agent_say_that_a_secret_was_removed(hosts, tmp_path):
     router, ours = hosts.router, write_secrets(tmp_path / "router", SECRET)
     change(router, ("tenant billing", {"secret_file": ours}), *TOKEN)
@@ -261,8 +256,9 @@ def test_each_refusal_has_its_cause(lab):
     assert 'posthaste_refusals_total{cause="no_token"} 1\n' in west.http("/metrics")[1]
 
 
-@pytest.mark.timed
-def test_a_flood_of_refusals_leaves_one_line_and_the_other_causes(lab):
+@pytest.mark.parametrize("has_http", [pytest.param(False, marks=pytest.mark.virtual),
+                                      pytest.param(True, marks=pytest.mark.timed)])
+def test_a_flood_of_refusals_leaves_one_line_and_the_other_causes(lab, has_http):
     network = refuse_for_each_cause(lab)
     west = network.west
     flooder = network.agent("a1")
@@ -273,7 +269,8 @@ def test_a_flood_of_refusals_leaves_one_line_and_the_other_causes(lab):
     shown = west.command("show", "refusals")
     assert {"cause": "no_token", "count": 300} in shown["causes"]
     assert {row["cause"] for row in shown["latest"]} == {row["cause"] for row in shown["causes"]}
-    assert 'posthaste_refusals_total{cause="no_token"} 300\n' in west.http("/metrics")[1]
+    if has_http:
+        assert 'posthaste_refusals_total{cause="no_token"} 300\n' in west.http("/metrics")[1]
     assert wait_until(lambda: west.log_text().count("no_token")) <= 3
 
 
@@ -281,7 +278,7 @@ def test_a_flood_of_refusals_leaves_one_line_and_the_other_causes(lab):
 def test_a_tenant_with_ids_admits_key_files_unless_it_lists_keys(hosts, tmp_path):
     secret = write_secrets(tmp_path / "secret", SECRET)
     change(hosts.router, ("tenant billing", {"secret_file": secret, "ids": "b111*"}), *TOKEN)
-    assert Agent(hosts, "a", "c", secret_file=secret).expect("failed Refused").endswith(
+    assert Agent(hosts, "a", "c", secret_file=secret).failure("Refused").endswith(
         "give the client a key file and no id, or an id that begins with b111")
     listed = Agent(hosts, "a", "python", secret_file=secret, key_file=tmp_path / "one").registered()
     listed.close()
@@ -289,8 +286,8 @@ def test_a_tenant_with_ids_admits_key_files_unless_it_lists_keys(hosts, tmp_path
     def other():
         return Agent(hosts, "a", "c", secret_file=secret, key_file=tmp_path / "two")
     change(hosts.router, ("tenant billing", {"ids": f"b111*, {listed.id}"}))
-    assert "not in the tenant's ids" in other().expect("failed Refused")
+    assert "not in the tenant's ids" in other().failure("Refused")
     change(hosts.router, ("tenant billing", {"ids": "b111*"}),
            ("tenant keys", {"secret_file": write_secrets(tmp_path / "keys", NEXT_SECRET),
                             "ids": "5048*"}))
-    assert "may not use this id" in other().expect("failed Refused")
+    assert "may not use this id" in other().failure("Refused")

@@ -1,35 +1,55 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A provider or a caller that client_peers.py controls; that file describes the lines.
+"""The scripted agent in Python. README.md describes its arguments and its line protocol.
 
-python_peer.py asyncio|blocking provide|call ROUTER [OFFER [MODE]]
-For plain requests and messages it needs only the package of d627855."""
+It also runs with the packages of earlier releases, which lack some attributes."""
 import asyncio
-import functools
+import contextlib
 import inspect
-import os
+import itertools
 import pathlib
+import resource
 import sys
 import threading
 import uuid
+from collections.abc import Iterator
 
 import posthaste
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-from lab.namespaces import wait_until  # noqa: E402
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "tools"))
+from lab.clock import wait_until  # noqa: E402
 
-KIND, ROLE, ROUTER, OFFER, MODE = [*sys.argv[1:], "", ""][:5]
+KIND, ROLE, ROUTERS = sys.argv[1:4]
+PAIRS = [*zip(sys.argv[4::2], sys.argv[5::2])]
+OFFERS = [value for name, value in PAIRS if name == "offer"]
+OPTIONS = dict(PAIRS)
+OFFER, MODE = OPTIONS.pop("offer", ""), OPTIONS.pop("mode", "")
 BLOCKING = KIND == "blocking"
-say = functools.partial(print, flush=True)
+ALPHABET = b"abcdefghijklmnopqrstuvw"
+NUMBERS = itertools.count()
+OUTPUT = threading.Lock()
 
 
-def say_id(state, _):
+def say(*words: object) -> None:
+    with OUTPUT:
+        print(*words, flush=True)
+
+
+def say_id(state: str = "registered", _: object = None) -> None:
     if state == "registered":
-        agent.on_state = None
-        say("id", "x" + agent.id.hex)
+        agent.on_state = lambda *_: None
+        say("registered", "x" + agent.id.hex)
 
 
-agent = (posthaste.blocking.Agent if BLOCKING else posthaste.Agent)(
-    ROUTER, on_state=say_id, secret_file=os.environ.get("PEER_SECRET_FILE"))
+def say_got(message: posthaste.Message) -> list[str]:
+    """Returns the words at the start of the message."""
+    words = message.data[:63].decode().partition(".")[0].split(" ")
+    say("got", words[0], len(message.data), message.conversation, "x" + message.capability,
+        "x" + (message.traceparent or ""))
+    return words
+
+
+def numbered(number: int, size: int) -> bytes:
+    return (b"%08d" % number)[:size] + (ALPHABET * (size // len(ALPHABET) + 1))[8:size]
 
 
 def parts(message, verb, count, size):
@@ -72,9 +92,7 @@ async def async_wait(message):
 
 
 def handle(message):
-    verb, *rest = message.data[:63].decode().partition(".")[0].split(" ")
-    say("got", verb, len(message.data), message.conversation, "x" + message.capability,
-        "x" + (message.traceparent or ""))
+    verb, *rest = say_got(message)
     if MODE == "failing":
         raise RuntimeError("broken")
     if verb == "refuse":
@@ -101,6 +119,11 @@ def provide():
     agent.serve(OFFER, handle, **({"cancellable": True} if MODE == "cancellable" else {}))
     if MODE != "receiving":
         agent.serve(agent.id, handle)
+    serve()
+
+
+def serve() -> None:
+    agent.on_state = say_id
     if not BLOCKING:
         asyncio.run(agent.run())
     elif MODE == "receiving":
@@ -111,6 +134,60 @@ def provide():
                     message.reply(answer)
     else:
         agent.run()
+
+
+class Subscriber:
+    count = size = missed = 0
+
+    def __init__(self, owner: posthaste.Agent | posthaste.blocking.Agent) -> None:
+        self.agent = owner
+        owner.serve(OFFER, self.take if BLOCKING else self.take_in_loop)
+
+    def take(self, message: posthaste.Message) -> None:
+        self.missed += getattr(message, "missed", 0)
+        data = message.data
+        if not data:
+            say("received", self.count, self.size, getattr(self.agent, "missed", 0))
+        elif data != numbered(self.missed + self.count, max(len(data), 8)):
+            say("wrong", data[:20], self.count, self.missed)
+        self.count, self.size = self.count + 1, self.size + len(data)
+
+    async def take_in_loop(self, message: posthaste.Message) -> None:
+        self.take(message)
+
+
+def subscribe() -> None:
+    Subscriber(agent)
+    serve()
+
+
+async def crowd() -> None:
+    resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
+    subscribers = [Subscriber(posthaste.Agent(ROUTERS)) for _ in range(1_000)]
+    for subscriber in subscribers:
+        await subscriber.agent.open()
+    await asyncio.Event().wait()
+
+
+def echo(closing: threading.Event) -> None:
+    with contextlib.suppress(posthaste.Closed):
+        for message in agent:
+            if message.wants_reply:
+                message.reply(message.data)
+            else:
+                say_got(message)
+    if not closing.is_set():
+        say("taken")
+
+
+def publish(to: str, messages: Iterator[bytes]) -> None:
+    for data in messages:
+        agent.send(to, data, to_all=True)
+
+
+async def async_publish(to: str, messages: Iterator[bytes]) -> None:
+    for data in messages:
+        await agent.send(to, data, to_all=True)
 
 
 def say_outcome(outcome, source=None):
@@ -139,7 +216,8 @@ class Caller:
             return asyncio.run_coroutine_threadsafe(awaited(), self.loop).result()
         return value
 
-    def obey(self, verb, to, data, options):
+    def obey(self, verb, to, data, options, count=0):
+        burst = (numbered(next(NUMBERS), len(data)) for _ in range(count))
         if verb == "request":
             say_outcome(self.result(agent.request(to, data, **options)))
         elif verb == "gather":
@@ -156,6 +234,11 @@ class Caller:
             self.posted.append(
                 agent.post(to, data, **options) if BLOCKING else asyncio.run_coroutine_threadsafe(
                     agent.send(to, data, acknowledge=True, **options), self.loop))
+        elif verb == "burst":
+            for each in burst:
+                self.obey("post", to, each, options)
+        elif verb == "publish":
+            say_outcome(self.result((publish if BLOCKING else async_publish)(to, burst)))
         elif verb == "flush":
             while self.posted:
                 self.posted.pop().result()
@@ -169,20 +252,41 @@ class Caller:
             self.result(agent.close())
 
     def run(self):
+        for name in OFFERS:
+            agent.serve(name, say_got)
         self.result(agent.open())
+        say_id()
+        closing = threading.Event()
+        if ROLE == "echo":
+            threading.Thread(target=echo, args=[closing], daemon=True).start()
         for line in sys.stdin:
-            verb, to, text, size, timeout_ms, conversation, repeat, trace, *headers = (
-                bytes.fromhex(word[1:]).decode() for word in line.split())
+            words = [bytes.fromhex(word[1:]) for word in line.split()]
+            data = words.pop(2)
+            verb, to, size, timeout_ms, conversation, repeat, trace, count, *headers = (
+                word.decode() for word in words)
             options = {"timeout": int(timeout_ms) / 1000, "conversation": int(conversation),
                        "repeat": repeat, "traceparent": trace,
                        "headers": dict(zip(headers[::2], headers[1::2]))}
             try:
-                self.obey(verb, to, text.encode().ljust(int(size), b"."),
-                          {name: value for name, value in options.items() if value})
+                self.obey(verb, to, data.ljust(int(size), b"."),
+                          {name: value for name, value in options.items() if value}, int(count))
             except (posthaste.PosthasteError, ValueError) as error:
                 say_outcome(error)
+        closing.set()
         self.result(agent.close())
 
 
+def call() -> None:
+    Caller().run()
+
+
 if __name__ == "__main__":
-    provide() if ROLE == "provide" else Caller().run()
+    try:
+        agent = (posthaste.blocking.Agent if BLOCKING else posthaste.Agent)(
+            *ROUTERS.split(","), on_conflict=lambda text: say("conflict", text),
+            on_state=lambda *_: None, **OPTIONS)  # without on_state, the library logs refusals
+        {"call": call, "echo": call, "provide": provide, "subscribe": subscribe,
+         "crowd": lambda: asyncio.run(crowd())}[ROLE]()
+    except posthaste.PosthasteError as failure:
+        say("failed", type(failure).__name__, failure)
+        sys.exit(1)

@@ -1,14 +1,35 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A provider or a caller that client_peers.py controls; that file describes the lines.
+/* The scripted agent in C. README.md describes its arguments and its line protocol.
  * With EARLIER_RELEASE it needs only the library of release 0.1.0. */
+#include <inttypes.h>
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "tests/e2e/c_client/steps.h"
 
-enum { HEADERS_MAX = 64 };
+enum { HEADERS_MAX = 64, OFFERS_MAX = 1024, DIGITS = 8, TEXT_BYTES = 64 };
 
 static ph_agent* agent;
-static char** arguments; /* behind the port */
+static const char* offers[OFFERS_MAX + 1];
+static const char* mode = "";
+static char last_notice[1024];
+static atomic_bool closing;
+static bool has_published;
+
+#ifdef EARLIER_RELEASE
+#define OPTIONS(command) (command)->trace
+#define handle(request, verb, rest) ph_reply(agent, request, (request)->data, (request)->bytes)
+#define ph_agent_missed(agent) UINT64_C(0)
+#define ph_capability(message) (offers[0] != NULL ? offers[0] : "")
+#define ph_finish(agent, timeout, ...) ph_flush(agent, PATIENCE_MS)
+#define ph_header_value(message, name) NULL
+#define ph_may_have_arrived(error) true
+#define ph_missed(message) 0
+#define ph_request_in ph_request_traced
+#define ph_send_in ph_send_traced
+#else
+#define OPTIONS(command) &(command)->context
+#endif
 
 static void print_hex(const void* data, size_t bytes) {
     fputs(" x", stdout);
@@ -18,25 +39,18 @@ static void print_hex(const void* data, size_t bytes) {
     }
 }
 
-static void open_and_say_id(void) {
-    const char* const secret = getenv("PEER_SECRET_FILE");
-    agent = secret == NULL ? open_agent()
-                           : ph_open_as(routers, &options, &(ph_identity){.secret_file = secret});
-    CHECK(agent != NULL);
-    const ph_id id = ph_agent_id(agent);
-    fputs("id", stdout);
-    print_hex(id.bytes, sizeof id.bytes);
-    putchar('\n');
-}
-
 /* The text, and then dots up to this size. */
-static char* padded(const char* text, size_t* bytes) {
-    const size_t length = strlen(text);
+static char* padded(const char* text, size_t length, size_t* bytes) {
     *bytes = *bytes > length ? *bytes : length;
     char* const data = malloc(*bytes + 1);
     CHECK(data != NULL);
-    memset(stpcpy(data, text), '.', *bytes - length);
+    memset(mempcpy(data, text, length), '.', *bytes - length);
     return data;
+}
+
+/* The content of a numbered message after its number. */
+static char filling(size_t at) {
+    return (char)('a' + at % 23);
 }
 
 #ifndef EARLIER_RELEASE
@@ -48,7 +62,7 @@ static bool send_parts(const ph_message* request, const char* numbers) {
         char number[24];
         snprintf(number, sizeof number, "%ld", i);
         size_t bytes = strtoul(rest, NULL, 10);
-        char* const data = padded(number, &bytes);
+        char* const data = padded(number, strlen(number), &bytes);
         const ph_header headers[] = {{"part", number}, {NULL, NULL}};
         const ph_error error = ph_reply_part(agent, request, data, bytes, i == 1 ? headers : NULL);
         free(data);
@@ -68,7 +82,7 @@ static void* end_after_a_line(void* unused) {
 }
 
 static void handle(const ph_message* request, const char* verb, const char* rest) {
-    if (arguments[1] != NULL && strcmp(arguments[1], "failing") == 0) {
+    if (strcmp(mode, "failing") == 0) {
         CHECK(ph_fail(agent, request, "broken") == PH_OK);
 #ifdef PH_CODE_HEADER /* 0.2.0 lacks it */
     } else if (strcmp(verb, "refuse") == 0) {
@@ -92,8 +106,7 @@ static void handle(const ph_message* request, const char* verb, const char* rest
         }
         puts("cancelled");
     } else {
-        CHECK(strcmp(verb, "withdraw") != 0 ||
-              ph_withdraw(agent, arguments[0], PATIENCE_MS) == PH_OK);
+        CHECK(strcmp(verb, "withdraw") != 0 || ph_withdraw(agent, offers[0], PATIENCE_MS) == PH_OK);
         ph_header headers[HEADERS_MAX + 1] = {{NULL, NULL}}, header = {NULL, NULL};
         for (size_t i = 0; i < HEADERS_MAX && ph_next_header(request, &header); ++i) {
             CHECK(ph_header_value(request, header.name) == header.value);
@@ -102,37 +115,70 @@ static void handle(const ph_message* request, const char* verb, const char* rest
         CHECK(ph_reply_with(agent, request, request->data, request->bytes, headers) == PH_OK);
     }
 }
-#else
-#define ph_header_value(message, name) NULL
-#define handle(request, verb, rest) ph_reply(agent, request, (request)->data, (request)->bytes)
-#define ph_capability(message) arguments[0]
 #endif
 
+/* Copies the start of the message into the zeroed `text`, and terminates its first word. */
+static void say_got(const ph_message* message, char text[TEXT_BYTES]) {
+    char trace[PH_TRACEPARENT_BYTES];
+    memcpy(text, message->data, message->bytes < TEXT_BYTES ? message->bytes : TEXT_BYTES - 1);
+    text[strcspn(text, " .")] = 0;
+    printf("got %s %zu %" PRIu64 " x%s x%s\n",
+           text,
+           message->bytes,
+           message->conversation,
+           ph_capability(message),
+           ph_traceparent(message, trace) ? trace : "");
+}
+
 static void provide(void) {
-    const char* const offers[] = {arguments[0], NULL};
-    options.capabilities = offers;
-    open_and_say_id();
     for (ph_message* message; (message = ph_receive(agent, -1)) != NULL; ph_free(message)) {
-        char text[64] = "", trace[PH_TRACEPARENT_BYTES];
-        memcpy(text, message->data, message->bytes < 63 ? message->bytes : 63);
-        char* const rest = text + strcspn(text, " .");
-        *rest = 0;
-        printf("got %s %zu %llu x%s x%s\n",
-               text,
-               message->bytes,
-               (unsigned long long)message->conversation,
-               ph_capability(message),
-               ph_traceparent(message, trace) ? trace : "");
+        char text[TEXT_BYTES] = "";
+        say_got(message, text);
         CHECK(strcmp(text, "pause") != 0 || getchar() == '\n');
         if (strcmp(text, "header") == 0) {
             const char* const value = ph_header_value(message, "a");
             printf("header x%s\n", value != NULL ? value : "");
         }
         if (ph_wants_reply(message)) {
-            handle(message, text, rest + 1);
+            handle(message, text, text + strlen(text) + 1);
         }
     }
-    ph_close(agent);
+}
+
+static void* echo(void* unused) {
+    for (ph_message* message; (message = ph_receive(agent, -1)) != NULL; ph_free(message)) {
+        if (ph_wants_reply(message)) {
+            ph_reply(agent, message, message->data, message->bytes);
+        } else {
+            say_got(message, (char[TEXT_BYTES]){0});
+        }
+    }
+    if (!closing) {
+        puts("taken");
+    }
+    return unused;
+}
+
+static void subscribe(void) {
+    uint64_t count = 0, bytes = 0, told = 0;
+    for (ph_message* message; (message = ph_receive(agent, -1)) != NULL; ph_free(message)) {
+        told += ph_missed(message);
+        if (message->bytes == 0) {
+            printf("received %" PRIu64 " %" PRIu64 " %" PRIu64 "\n",
+                   count++,
+                   bytes,
+                   ph_agent_missed(agent));
+            continue;
+        }
+        char text[DIGITS + 1] = "";
+        CHECK(message->bytes >= DIGITS && strcmp(ph_capability(message), offers[0]) == 0);
+        memcpy(text, message->data, DIGITS);
+        CHECK(strtoul(text, NULL, 10) == told + count++);
+        for (size_t at = DIGITS; at < message->bytes; ++at) {
+            CHECK(message->data[at] == (uint8_t)filling(at));
+        }
+        bytes += message->bytes;
+    }
 }
 
 /* --- the caller --- */
@@ -141,6 +187,7 @@ struct command {
     const char* verb;
     const char* to;
     int timeout_ms;
+    size_t count;
     size_t bytes;
     char* data;
     const char* trace;
@@ -165,16 +212,19 @@ static char* next_word(char** line) {
 }
 
 static void read_command(char* line, struct command* command) {
-    char* word[8];
-    for (size_t i = 0; i < 8; ++i) {
+    char* word[9];
+    for (size_t i = 0; i < 9; ++i) {
         CHECK((word[i] = next_word(&line)) != NULL);
     }
     *command = (struct command){.verb = word[0],
                                 .to = word[1],
                                 .bytes = strtoul(word[3], NULL, 10),
                                 .timeout_ms = (int)strtol(word[4], NULL, 10),
-                                .trace = word[7]};
-    command->data = padded(word[2], &command->bytes);
+                                .trace = word[7],
+                                .count = strtoul(word[8], NULL, 10)};
+    /* The data may contain zero bytes, so its length comes from that of the encoded word. */
+    const size_t length = (size_t)(word[3] - word[2]) / 2 - 1;
+    command->data = padded(word[2], length, &command->bytes);
 #ifndef EARLIER_RELEASE
     command->context = (ph_context){strtoull(word[5], NULL, 10),
                                     command->trace,
@@ -189,16 +239,8 @@ static void read_command(char* line, struct command* command) {
 #endif
 }
 
-#ifndef EARLIER_RELEASE
-#define OPTIONS(command) &(command)->context
-#else
-#define OPTIONS(command) (command)->trace
-#define ph_request_in ph_request_traced
-#define ph_send_in ph_send_traced
-#define ph_may_have_arrived(error) true
-#endif
-
 static void say_outcome(ph_error error, const ph_id* from, const ph_message* message) {
+    flockfile(stdout);
     printf("%d %d", error, ph_may_have_arrived(error));
     print_hex(from, from != NULL ? sizeof *from : 0);
     if (message != NULL) {
@@ -211,6 +253,7 @@ static void say_outcome(ph_error error, const ph_id* from, const ph_message* mes
 #endif
     }
     putchar('\n');
+    funlockfile(stdout);
 }
 
 static void say_and_free(ph_error error, ph_message* message) {
@@ -257,6 +300,19 @@ static void use_stream(const struct command* command) {
 }
 #endif
 
+static void send_numbered(const struct command* command, ph_address to, ph_flags flags) {
+    static unsigned number;
+    for (size_t at = DIGITS; at < command->bytes; ++at) {
+        command->data[at] = filling(at);
+    }
+    for (size_t i = 0; i < command->count; ++i) {
+        char text[16];
+        snprintf(text, sizeof text, "%08u", number++);
+        memcpy(command->data, text, command->bytes < DIGITS ? command->bytes : DIGITS);
+        CHECK(ph_send(agent, to, command->data, command->bytes, flags) == PH_OK);
+    }
+}
+
 static void obey(const struct command* command) {
     const ph_address to = ph_to(command->to);
     const char* const data = command->data;
@@ -270,6 +326,12 @@ static void obey(const struct command* command) {
     } else if (strcmp(command->verb, "post") == 0) {
         CHECK(ph_send_in(agent, to, data, command->bytes, OPTIONS(command), PH_ACKNOWLEDGE) ==
               PH_OK);
+    } else if (strcmp(command->verb, "burst") == 0) {
+        send_numbered(command, to, PH_ACKNOWLEDGE);
+    } else if (strcmp(command->verb, "publish") == 0) {
+        send_numbered(command, ph_to_all(command->to), PH_ONCE);
+        has_published = true;
+        say_and_free(PH_OK, NULL);
     } else if (strcmp(command->verb, "flush") == 0) {
         say_and_free(ph_flush(agent, command->timeout_ms), NULL);
     } else if (strcmp(command->verb, "close") == 0) {
@@ -290,7 +352,6 @@ static void obey(const struct command* command) {
 
 static void call(void) {
     char* line = NULL;
-    open_and_say_id();
     for (size_t size = 0; getline(&line, &size, stdin) > 0;) {
         struct command command;
         read_command(line, &command);
@@ -301,12 +362,80 @@ static void call(void) {
 #ifndef EARLIER_RELEASE
     use_stream(&(struct command){.verb = "leave"});
 #endif
-    ph_close(agent);
+    CHECK(!has_published || ph_finish(agent, -1, NULL, NULL) == PH_OK);
+}
+
+static void call_and_echo(void) {
+    pthread_t thread;
+    CHECK(pthread_create(&thread, NULL, echo, NULL) == 0);
+    call();
+    closing = true;
+    ph_end(agent);
+    CHECK(pthread_join(thread, NULL) == 0);
+}
+
+static void notify(void* unused, ph_error what, const char* text) {
+    (void)unused;
+    snprintf(last_notice, sizeof last_notice, "%s", text);
+    if (what == PH_CONFLICT) {
+        printf("conflict %s\n", text);
+    }
+}
+
+static void read_options(char** words, ph_identity* identity) {
+    options.capabilities = offers;
+    for (size_t offered = 0; words[0] != NULL; words += 2) {
+        const char *const name = words[0], *const value = words[1];
+        if (strcmp(name, "id") == 0) {
+            options.id = ph_to(value).id;
+        } else if (strcmp(name, "key_file") == 0) {
+            identity->key_file = value;
+        } else if (strcmp(name, "secret_file") == 0) {
+            identity->secret_file = value;
+        } else if (strcmp(name, "mode") == 0) {
+            mode = value;
+        } else {
+            CHECK(strcmp(name, "offer") == 0 && offered < OFFERS_MAX);
+            offers[offered++] = value;
+        }
+    }
+}
+
+/* The Python exception that corresponds to an errno of ph_open_as(). */
+static const char* exception_name(int error) {
+    return error == EADDRINUSE  ? "IdInUse"
+           : error == EACCES    ? "Refused"
+           : error == EINVAL    ? "IdentityError"
+           : error == ETIMEDOUT ? "NoAnswer"
+                                : "OSError";
 }
 
 int main(int count, char** words) {
-    CHECK(count >= 4);
-    arguments = words + 4;
-    RUN(words, provide);
-    RUN(words, call);
+    CHECK(count >= 3 && count % 2 == 1);
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    ph_identity identity = {.notify = notify};
+    read_options(words + 3, &identity);
+    agent = ph_open_as(words[2], &options, &identity);
+    if (agent == NULL) {
+        printf("failed %s %s\n", exception_name(errno), last_notice);
+        return 1;
+    }
+    const ph_id id = ph_agent_id(agent);
+    flockfile(stdout);
+    fputs("registered", stdout);
+    print_hex(id.bytes, sizeof id.bytes);
+    putchar('\n');
+    funlockfile(stdout);
+    if (strcmp(words[1], "provide") == 0) {
+        provide();
+    } else if (strcmp(words[1], "subscribe") == 0) {
+        subscribe();
+    } else if (strcmp(words[1], "echo") == 0) {
+        call_and_echo();
+    } else {
+        CHECK(strcmp(words[1], "call") == 0);
+        call();
+    }
+    ph_close(agent);
+    return 0;
 }

@@ -1,28 +1,28 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Processes of echo_agent.py in a site, with the clients of this release and the earlier one."""
-import json
-import pathlib
-import sys
+"""Echo agents in a site, with the clients of this release and an earlier one."""
+import subprocess
 
 from lab.namespaces import wait_until
 from lab.site import R3, new_id
+from testkit.agents.driver import Peer, arguments, program_in, spawn
 
-HERE = pathlib.Path(__file__).resolve().parent
 NEW, EARLIER = ("python", "c"), ("earlier-python", "earlier-c")
 ALL = NEW + EARLIER
 PATIENCE = 20.0  # far below a lease, and below the time for which an id's moves can be frozen
 
 
-class Echo:
-    def __init__(self, process, output, agent):
-        self.process, self.output, self.id = process, output, agent
+class Echo(Peer):
+    """Its output includes stderr, and stays in the queue so that it can be checked repeatedly."""
 
-    def said(self):
-        """The first word of each line."""
-        return [line.split()[0] for line in self.output.read_text().splitlines()]
+    def output(self) -> str:
+        with self.said.mutex:
+            return "".join(self.said.queue)
+
+    def events(self) -> list[str]:
+        return [line.partition(" ")[0] for line in self.output().splitlines()]
 
     def awaits(self, word):
-        wait_until(lambda: word in self.said(), PATIENCE, self.output.read_text)
+        wait_until(lambda: word in self.events(), PATIENCE, self.output)
         return self
 
 
@@ -30,24 +30,19 @@ class Echoes:
     """Starts them. `asker` sends them requests."""
 
     def __init__(self, site, build, earlier):
-        self.site = site
-        self.folders = {
-            False: (HERE.parents[1] / "tools/client", build.resolve() / "tools/client/c"),
-            True: (earlier / "tools/client", earlier / "build-release/tools/client/c")}
+        self.site, self.build, self.earlier = site, build, earlier
         self.asker = site.agent(R3, host=9)
 
     def launch(self, client, *routers, host=1, agent=None, **options):
         agent = agent or new_id()
-        package, library = self.folders[client in EARLIER]
+        program = program_in(client.removeprefix("earlier-"), self.build,
+                             self.earlier if client in EARLIER else None)
         space = self.site.host(host) if isinstance(host, int) else host
         options = {"id": agent, "secret_file": self.site.secret_files["a"], **options}
-        output = self.site.lab.folder / f"echo{len(self.site.lab.processes)}.txt"
-        with output.open("wb") as file:
-            process = self.site.lab.spawn(space.command(
-                "env", f"PYTHONPATH={package}", f"LD_LIBRARY_PATH={library}", sys.executable, "-B",
-                HERE / "echo_agent.py", client.removeprefix("earlier-"), ",".join(routers),
-                json.dumps(options, default=str), "forever"), file)
-        return Echo(process, output, agent)
+        command = *program, *arguments("echo", ",".join(routers), **options)
+        echo = Echo(spawn(self.site.lab, space, *command, stderr=subprocess.STDOUT))
+        echo.id = agent
+        return echo
 
     def start(self, clients, *routers, **options):
         """One agent of each client."""
@@ -63,5 +58,5 @@ class Echoes:
         """They are reached, and none has ended or was told of a conflict."""
         for each in agents:
             self.asker.reaches(each.id, PATIENCE)
-        assert all(each.said() == ["registered"] for each in agents), [
-            each.output.read_text() for each in agents]
+        assert all(each.events() == ["registered"] for each in agents), [
+            each.output() for each in agents]

@@ -1,52 +1,40 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Providers and callers of each kind behind one interface: python_peer.py and c_client/peer.c.
-
-Each first says its id. A provider says "got" for each message, and acts on its first word:
-
-    count N SIZE      answers in N parts; the second has a header. Says "stopped" if it ends early
-    break N SIZE      fails after the parts
-    close N SIZE      closes its agent after the parts
-    interrupt N SIZE  as count, while another thread reads a line and then closes the agent
-    wait              says the time that remains, and then how the handler ended
-    withdraw          withdraws its offer, and answers
-    refuse            fails with the text "not now" and the code "busy"
-    header            says the value of the header "a"
-    pause             reads a line of its input
-    any other         answers with the same data and headers
-
-A caller reads commands and says their outcomes, with words in hexadecimal behind an x."""
+"""Starts and controls the scripted agents. README.md describes the line protocol."""
 from __future__ import annotations
 
 import contextlib
+import functools
 import itertools
 import pathlib
 import queue
+import random
 import signal
 import sys
 import threading
 import uuid
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from subprocess import PIPE, Popen
-from typing import NamedTuple
+from typing import Any, NamedTuple, Self
 
 import pytest
 
-from lab.namespaces import wait_until
-from testkit.c_programs import SOURCES, compile_c, program_of
-from testkit.hosts import TwoHosts
+from lab.laboratory import Laboratory
+from lab.namespaces import Namespace, wait_until
+from testkit.c_programs import compile_c, program_of
+from testkit.hosts import CLIENT, TwoHosts
 from testkit.python_programs import PATIENCE
 
 KINDS = ["asyncio", "blocking", "c"]
 PAIRS = [("asyncio", "blocking"), ("blocking", "c"), ("c", "asyncio")]  # each kind in each role
 EACH_PAIR = pytest.mark.parametrize(  # the pair without C costs twice as much as another
     "calling, providing", [pytest.param(*PAIRS[0], marks=pytest.mark.slow), *PAIRS[1:]])
-PYTHON_PEER = pathlib.Path(__file__).with_name("python_peer.py")
+HERE = pathlib.Path(__file__).resolve().parent
 NUMBERS = itertools.count()
 # The errors of the C library, by the names of Python's exceptions.
 C_ERRORS = {"0": "ok", "1": "UnknownAgent", "2": "NoProvider", "3": "NoProvider", "7": "Refused",
             "11": "TooLarge", "16": "Forbidden", "100": "NoAnswer", "101": "Failed",
             "102": "Closed", "105": "ValueError", "110": "Gone", "111": "NoAnswer",
-            "112": "Unsupported", "116": "Forbidden"}
+            "112": "Unsupported", "116": "Forbidden", "8": "RateLimited", "115": "RateLimited"}
 
 
 class Outcome(NamedTuple):
@@ -69,18 +57,54 @@ def padded(text: object, size: int) -> bytes:
     return str(text).encode().ljust(size, b".")
 
 
+def arguments(role: str, routers: str, capabilities: Iterable[str] = (),
+              **options: object) -> list[object]:
+    offers = [("offer", name) for name in capabilities]
+    return [role, routers, *itertools.chain(*offers, *options.items())]
+
+
+def spawn(lab: Laboratory, space: Namespace, *command: object, **options: Any) -> Popen[str]:
+    process = Popen(space.command(*map(str, command)), stdin=PIPE, stdout=PIPE, text=True,
+                    start_new_session=True, **options)
+    lab.processes.append(process)
+    return process
+
+
+def kill_all(processes: list[Popen[str]]) -> None:
+    for process in processes:
+        process.kill()
+        process.wait()
+        process.stdin.close()
+    processes.clear()
+
+
 class Peer:
+    """A running agent in any role. `said` holds its unread output lines."""
+
     def __init__(self, process: Popen[str]) -> None:
         self.process = process
         self.said: queue.Queue[str] = queue.Queue()
         threading.Thread(target=self._read, daemon=True).start()
-        self.id = str(uuid.UUID(self.expect("id")[0][1:]))
 
     def _read(self) -> None:
         with self.process.stdout as lines:
             for line in lines:
                 self.said.put(line)
         self.said.put("ended")
+
+    def registered(self) -> Self:
+        self.id = str(uuid.UUID(self.expect("registered")[0][1:]))
+        return self
+
+    def failure(self, exception: str) -> str:
+        """The cause of a failed start."""
+        name, *cause = self.expect("failed")
+        assert name == exception, [name, *cause]
+        return " ".join(cause)
+
+    def close(self) -> None:
+        self.process.stdin.close()
+        assert self.process.wait(PATIENCE) == 0
 
     def words(self) -> list[str]:
         return self.said.get(timeout=2 * PATIENCE).rstrip("\n").split(" ")
@@ -108,27 +132,29 @@ class Peer:
         finally:
             self.process.send_signal(signal.SIGCONT)
 
-
-class Provider(Peer):
     def got(self) -> Got:
         word, size, conversation, capability, trace = self.expect("got")
         return Got(word, int(size), int(conversation), capability[1:], trace[1:])
 
+    def has_got(self, count: int) -> bool:
+        """Whether the next `count` messages are all different."""
+        return len({self.got().word for _ in range(count)}) == count
 
-class Caller(Peer):
     @staticmethod
     def command(verb: str, to: str = "", text: object = "", size: int = 0, *,
                 timeout: float = PATIENCE, conversation: int = 0, repeat: str = "", trace: str = "",
-                headers: dict[str, str] | None = None) -> str:
-        words = (verb, to, text, size, round(timeout * 1000), conversation, repeat, trace,
+                count: int = 0, headers: dict[str, str] | None = None) -> str:
+        words = (verb, to, text, size, round(timeout * 1000), conversation, repeat, trace, count,
                  *itertools.chain(*(headers or {}).items()))
-        return " ".join("x" + str(word).encode().hex() for word in words) + "\n"
+        return " ".join("x" + (word if isinstance(word, bytes) else str(word).encode()).hex()
+                        for word in words) + "\n"
 
     def begin(self, verb: str, *words, **options) -> None:
         self.write(self.command(verb, *words, **options))
 
     def outcome(self) -> Outcome:
         name, arrived, *words = self.words()
+        assert arrived in ("0", "1"), [name, arrived, *words]
         source, data, *headers = [bytes.fromhex(word[1:]) for word in words] + [b""]
         texts = [each.decode() for each in headers]
         return Outcome(C_ERRORS.get(name, name), arrived == "1",
@@ -163,6 +189,35 @@ class Caller(Peer):
         self.write("".join(self.command("post", to, number, size, **options)
                            for number, size in enumerate(sizes)) + self.command("flush"))
 
+    def burst(self, to: str, count: int, size: int) -> None:
+        """Like post(), but the agent generates the messages, so the driver does not block."""
+        self.begin("burst", to, size=size, count=count, timeout=2 * PATIENCE)
+        self.begin("flush", timeout=2 * PATIENCE)
+
+    def ask(self, to: str, size: int = 100) -> None:
+        """Begins a request with random data, for is_echoed()."""
+        self._asked = random.Random(next(NUMBERS)).randbytes(size)
+        self.begin("request", to, self._asked)
+
+    def is_echoed(self) -> bool:
+        answer = self.outcome()
+        assert answer.name == "ok", answer
+        return answer.data == self._asked
+
+    def reaches(self, to: str, size: int = 100) -> bool:
+        self.ask(to, size)
+        return self.is_echoed()
+
+
+class Agent(Peer):
+    """An agent in the role "echo" on one of two hosts. `checkout` selects an earlier release."""
+
+    def __init__(self, hosts: TwoHosts, host: str, language: str,
+                 checkout: pathlib.Path | None = None, **options: Any) -> None:
+        program = program_in(language, hosts.library.parents[2], checkout)
+        super().__init__(hosts.start(host, *program, *arguments("echo", "ROUTER", **options),
+                                     stdin=PIPE))
+
 
 class Peers:
     """Starts callers on the host a, and providers on b. `name` is a capability for one test."""
@@ -176,23 +231,19 @@ class Peers:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for process in self.started:
-            process.kill()
-            process.wait()
-            process.stdin.close()
+        kill_all(self.started)
 
-    def _start(self, host: str, kind: str, role: str, *words: str) -> Popen[str]:
-        port = [0] if kind in ("c", "earlier-c") else []
-        self.started.append(self.hosts.start(host, *self.programs[kind], role, "ROUTER", *port,
-                                             *words, stdin=PIPE))
-        return self.started[-1]
+    def _start(self, host: str, kind: str, role: str, **options: str) -> Peer:
+        self.started.append(self.hosts.start(host, *self.programs[kind],
+                                             *arguments(role, "ROUTER", **options), stdin=PIPE))
+        return Peer(self.started[-1]).registered()
 
-    def caller(self, kind: str) -> Caller:
-        return Caller(self._start("a", kind, "call"))
+    def caller(self, kind: str) -> Peer:
+        return self._start("a", kind, "call")
 
-    def provider(self, kind: str, mode: str = "", offer: str = "") -> Provider:
+    def provider(self, kind: str, mode: str = "", offer: str = "") -> Peer:
         """mode: "failing"; in Python also "cancellable", or "receiving" for one without run()."""
-        provider = Provider(self._start("b", kind, "provide", offer or self.name, mode))
+        provider = self._start("b", kind, "provide", offer=offer or self.name, mode=mode)
         self.await_workers()
         return provider
 
@@ -211,23 +262,37 @@ class Peers:
             yield
 
 
-def python_peer(folder: pathlib.Path) -> list[object]:
-    """With bytecode in the folder, since compiling would be most of a test's time."""
-    return ["env", "-u", "PYTHONDONTWRITEBYTECODE", sys.executable, "-X",
-            f"pycache_prefix={folder}", PYTHON_PEER]
+def python_of(client: pathlib.Path, cache: pathlib.Path | None) -> list[object]:
+    """Python with a client package. A bytecode cache pays off when several tests share it."""
+    return ["env", "-u", "PYTHONDONTWRITEBYTECODE", f"PYTHONPATH={client}", sys.executable,
+            f"-Xpycache_prefix={cache}" if cache else "-B"]
 
 
-def programs_of(build: pathlib.Path, folder: pathlib.Path) -> dict[str, list[object]]:
-    """The command of each kind of peer."""
-    return {"asyncio": [*python_peer(folder), "asyncio"],
-            "blocking": [*python_peer(folder), "blocking"],
-            "c": [program_of("peer", build)]}
+def programs_of(build: pathlib.Path, cache: pathlib.Path | None = None) -> dict[str, list[object]]:
+    """The command of each kind of agent."""
+    python = [*python_of(CLIENT, cache), HERE / "agent.py"]
+    return {"asyncio": [*python, "asyncio"], "blocking": [*python, "blocking"],
+            "c": [program_of("agent", build)]}
+
+
+@functools.cache
+def compiled_with(headers: pathlib.Path, library: pathlib.Path) -> pathlib.Path:
+    is_first_release = "ph_context" not in (headers / "posthaste.h").read_text()
+    return compile_c(library.with_name("agent"), *["-DEARLIER_RELEASE"] * is_first_release,
+                     HERE / "agent.c", library, headers=headers)
 
 
 def earlier_programs_of(checkout: pathlib.Path) -> dict[str, list[object]]:
-    """The same with the libraries that earlier_release.clients_of() has made."""
-    client, library = checkout / "tools/client", checkout / "build-release/tools/client/c"
-    program = compile_c(checkout / "peer", "-DEARLIER_RELEASE", SOURCES / "peer.c",
-                        library / "libposthaste.so.1", headers=client / "c")
-    return {"earlier-blocking": ["env", f"PYTHONPATH={client}", *python_peer(checkout), "blocking"],
-            "earlier-c": ["env", f"LD_LIBRARY_PATH={library}", program]}
+    """The commands with the libraries of any release, from earlier_release.clients_of()."""
+    client = checkout / "tools/client"
+    library = checkout / "build-release/tools/client/c/libposthaste.so.1"
+    env = ["env", f"LD_LIBRARY_PATH={library.parent}", f"POSTHASTE_LIBRARY={library}"]
+    return {"earlier-blocking": [*env, *python_of(client, checkout), HERE / "agent.py", "blocking"],
+            "earlier-c": [*env, compiled_with(client / "c", library)]}
+
+
+def program_in(language: str, build: pathlib.Path, checkout: pathlib.Path | None) -> list[object]:
+    kind = {"python": "blocking", "c": "c"}[language]
+    if checkout:
+        return earlier_programs_of(checkout)[f"earlier-{kind}"]
+    return programs_of(build)[kind]
