@@ -448,7 +448,7 @@ class Agent(Base):
             until = deadline(timeout)
             while (result := self._send(*(*message, (room := self._future())[1]))) < 0:
                 if time.monotonic() >= until:
-                    raise no_room(result, message[1], timeout)
+                    raise no_room(result, timeout)
                 await asyncio.wait([room[0]], timeout=left(until))
         self._sent_bytes += len(message[2]) + MESSAGE_OVERHEAD
         self._sends_left -= 1

@@ -580,12 +580,12 @@ def gathered(connection: Connection, ticket: int,
     return results
 
 
-def no_room(result: int, to: uuid.UUID | str, timeout: float | None) -> NoAnswer:
+def no_room(result: int, timeout: float | None) -> NoAnswer:
     """The error of a message that has found no room in time, after this result of _send()."""
     text = f"not sent: no room for {timeout} s"
     limited = result == -native.RATE_LIMITED
-    return with_delivery(concerning(RateLimited(f"{text}: {RateLimited.REASON}") if limited else
-                                    NoAnswer(text), to), False)
+    return with_delivery(RateLimited(f"{text}: {RateLimited.REASON}") if limited else
+                         NoAnswer(text), False)
 
 
 def no_part(to: uuid.UUID | str, part_timeout: float | None, begun: bool) -> NoAnswer:

@@ -466,7 +466,7 @@ class Agent(Base):
         until = deadline(timeout)
         while (result := self._send(*(*message, (room := Outcome(self)).settle))) < 0:
             if time.monotonic() >= until:
-                raise no_room(result, message[1], timeout)
+                raise no_room(result, timeout)
             self.wait(lambda: room.done, until - time.monotonic())
 
     def receive(self, timeout: float | None = None) -> Message | None:
