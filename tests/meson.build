@@ -36,6 +36,7 @@ add_test_setup(
   timeout_multiplier: 60,  # half an hour for each program, which only catches a hang
 )
 
+scripted_agent = files('testkit/agents/agent.c')
 if not get_option('router')
   subdir('unit/tools')
   subdir('e2e/c_client')

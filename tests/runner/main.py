@@ -255,7 +255,7 @@ def skip_rest(report: Report) -> None:
     skip_timed_cases(report)
     report.count("rest", Cases(skipped=tuple(
         Skip(name, "they need further builds or programs (run: tools/test --rest)", deferred=True)
-        for name in ("sanitizers", "fuzzers", "emulated cards", "benchmarks",
+        for name in ("sanitizers", "fuzzers", "emulated NICs", "benchmarks",
                      "the largest simulations"))))
 
 

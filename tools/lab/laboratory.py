@@ -134,13 +134,6 @@ class Laboratory:
         self.namespaces.clear()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def start_over(self) -> None:
-        """Leaves the laboratory as it was made."""
-        self.close()
-        self.routers.clear()
-        self.processes.clear()
-        self.folder.mkdir(mode=0o700)
-
 
 def port(interface, role, addresses, **keys):
     """The section of an af_packet port named after its interface."""

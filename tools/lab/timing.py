@@ -6,10 +6,6 @@ HANG_SECONDS = 60.0
 limits_allowed = True
 
 
-class Late(AssertionError):
-    """The result was right, but it came after its time limit. Only this failure can be excused."""
-
-
 def require_limits_allowed(limit: float, what: object) -> None:
     if not limits_allowed:
         raise AssertionError(f"{what}: a quick test cannot have a time limit ({limit} s); remove "
@@ -25,4 +21,4 @@ def assert_in_time(seconds: float, limit: float, what: str) -> None:
     """Call it after the checks of the result, so that lateness cannot hide a wrong result."""
     require_limits_allowed(limit, what)
     if seconds > limit:
-        raise Late(f"{what} took {seconds:.3f} s, more than {limit:.3f} s")
+        raise AssertionError(f"{what} took {seconds:.3f} s, more than {limit:.3f} s")

@@ -32,7 +32,7 @@ static void expect_part(ph_stream* stream, ph_error error, const char* text) {
 
 /* The router publishes a change after it has acknowledged it. */
 static void await_providers(size_t wanted) {
-    const time_t until = time(NULL) + 10;
+    const time_t until = time(NULL) + PATIENCE_MS / 1000;
     for (size_t count = SIZE_MAX; count != wanted;) {
         ph_provider* providers = NULL;
         CHECK(ph_providers(caller, "job", PATIENCE_MS, &providers, &count) == PH_OK);

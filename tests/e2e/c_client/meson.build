@@ -4,7 +4,7 @@ foreach name : ['agent', 'between', 'calls', 'closing', 'kernel', 'layout', 'lea
                 'offers', 'own_names', 'process', 'system', 'wakeups']
   c_client_programs += executable(
     'c-client-' + name,
-    name == 'agent' ? files('../../testkit/agents/agent.c') : name + '.c',
+    name == 'agent' ? scripted_agent : name + '.c',
     c_args: ['-D_GNU_SOURCE'],
     dependencies: [client, threads],
     include_directories: root,

@@ -63,13 +63,15 @@ def declarations_of(earlier):
 def layout_program(earlier):
     """The source of a program that prints each size, offset and constant of a release."""
     includes, text = declarations_of(earlier)
-    values = sorted(set(re.findall(r"\bPH_\w+", text)) - {"PH_NO_INTERRUPTS"})
+    strings = re.findall(r'#define (PH_\w+) "', text)
+    values = sorted(set(re.findall(r"\bPH_\w+", text)) - {"PH_NO_INTERRUPTS", *strings})
     for name, body in re.findall(r"typedef struct (\w+) \{(.*?)\}", text, flags=re.S):
         values.append(f"sizeof({name})")
         for line in body.split(";")[:-1]:
             member = (re.search(r"\(\*(\w+)\)", line) or re.search(r"(\w+)(\[\w+\])?$", line))[1]
             values += [f"offsetof({name}, {member})", f"sizeof((({name}*)0)->{member})"]
     return "\n".join([*includes, "#include <stdio.h>", "int main(void) {",
+                      *(f"puts({name});" for name in strings),
                       *(f'printf("{value} %zu\\n", (size_t){value});' for value in values), "}"])
 
 
@@ -127,8 +129,8 @@ def test_the_shared_library_needs_only_the_c_library(library):
 
 
 def test_names_types_and_layouts_of_the_earlier_release_are_kept(library, earlier, tmp_path):
-    public = {name for name in names("--dynamic", earlier.library / "libposthaste.so")
-              if name.startswith("ph_")}
+    exported = names("--dynamic", earlier.library / "libposthaste.so")
+    public = without_binding(name for name in exported if name.startswith("ph_"))
     assert public <= names("--dynamic", library / "libposthaste.so")
     assert "[libposthaste.so.1]" in output_of("readelf", "-d", library / "libposthaste.so")
     (tmp_path / "all.c").write_text(layout_program(earlier))

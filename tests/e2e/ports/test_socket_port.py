@@ -289,7 +289,7 @@ def start_beside_an_appliance(cluster):
 
 
 @pytest.mark.parametrize("appliance", [
-    "of today", pytest.param("of the earlier release", marks=pytest.mark.slow)])
+    "of today", pytest.param("of the earlier release", marks=pytest.mark.prerelease)])
 def test_socket_routers_form_a_cluster_with_an_appliance(lab, appliance, request):
     cluster = Cluster(lab, 3, {"profile": "lan"})
     if appliance != "of today":
