@@ -10,7 +10,7 @@ from fields import (
     fragment_of, is_posted, is_request, name_of, partial_details)
 from frames import Frame
 from harness import ACK, ACKNOWLEDGE, HEARTBEAT, MESSAGE, REGISTER, ROUTER
-from registry import extended
+from registry import alone, extended
 from stage import ANN, BOB, LONG_MS, OTHER, OTHER_NAME, Stage
 
 
@@ -55,6 +55,7 @@ def final_and_other_errors_end_a_request(stage: Stage) -> None:
 
 
 @extended
+@alone  # the client retries for only 150 ms
 def missing_destination_is_tried_again_and_not_delivered(stage: Stage) -> None:
     check_refused(stage, UNKNOWN_AGENT)
     assert sum(is_request(frame) for frame in stage.history) > 1, "it was not tried again"

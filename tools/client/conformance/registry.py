@@ -10,6 +10,7 @@ from stage import Stage
 SCENARIOS: list[Callable[[Bench], None]] = []
 EXTENDED_SCENARIOS: dict[str, Callable[[Stage], None]] = {}
 WITH_ONE_ROUTER: set[Callable[[Stage], None]] = set()
+ALONE: set[Callable[[Stage], None]] = set()
 
 
 def scenario(check: Callable[[Bench], None]) -> Callable[[Bench], None]:
@@ -28,4 +29,10 @@ def extended(check: Callable[[Stage], None]) -> Callable[[Stage], None]:
 def with_one_router(check: Callable[[Stage], None]) -> Callable[[Stage], None]:
     """The client of this extended scenario knows only the first router."""
     WITH_ONE_ROUTER.add(check)
+    return check
+
+
+def alone(check: Callable[[Stage], None]) -> Callable[[Stage], None]:
+    """This extended scenario races a short timer of the client, so no other runs meanwhile."""
+    ALONE.add(check)
     return check

@@ -42,7 +42,7 @@ from harness import (
     ACK, ACKNOWLEDGE, DEREGISTER, ECHO, FRAGMENT, HEARTBEAT, INFORM, MESSAGE, NAMESPACE, PATIENCE,
     PEER, REGISTER, REPORT, REQUEST, ROUTER, WANT_ERROR, Bench)
 from proofs import ROUTER_PUBLIC, check_proofs, check_tag, session_key
-from registry import EXTENDED_SCENARIOS, SCENARIOS, WITH_ONE_ROUTER, scenario
+from registry import ALONE, EXTENDED_SCENARIOS, SCENARIOS, WITH_ONE_ROUTER, scenario
 from stage import Stage
 
 THREADS = 6  # for the extended scenarios, which mostly wait for the client's timers
@@ -476,8 +476,10 @@ def run(command: list[str], only: str = "", skip: str = "") -> dict[str, str]:
     names = [*filter(is_chosen, EXTENDED_SCENARIOS)]
     with tempfile.TemporaryDirectory() as cache, ThreadPoolExecutor(THREADS) as pool:
         run_one = functools.partial(run_extended, command, cache)
-        for batch in names[:1], names[1:]:  # the first one fills the cache
-            results.update(zip(batch, pool.map(run_one, batch)))
+        serial = {name: run_one(name) for name in names  # the first one fills the cache
+                  if name == names[0] or EXTENDED_SCENARIOS[name] in ALONE}
+        results.update(zip(names, pool.map(
+            lambda name: serial[name] if name in serial else run_one(name), names)))
     return results
 
 
