@@ -82,6 +82,7 @@ if __name__ == "__main__":
 from benchmark.clients.programs import Libraries, earlier_libraries
 from benchmark.common.options import command_parser, names_of
 from benchmark.messages import rivals, rows, servers, table
+from benchmark.messages.table import size_text
 from benchmark.messages.turns import Runner, Turn
 from lab.laboratory import ROOT, Laboratory
 from testing import earlier_release
@@ -151,11 +152,6 @@ def parse() -> argparse.Namespace:
         if not path.is_file():
             parser.error(f"{path} is missing; tools/bench messages builds it")
     return options
-
-
-def size_text(size: int) -> str:
-    return next(f"{size // unit} {name}" for unit, name in ((1 << 20, "MiB"), (1 << 10, "KiB"),
-                                                            (1, "bytes")) if size % unit == 0)
 
 
 def heading(buffer: int) -> str:

@@ -20,6 +20,11 @@ def three_digits(value: float) -> str:
     return f"{value:.{0 if value >= 100 else 1 if value >= 10 else 2}f}"
 
 
+def size_text(size: int) -> str:
+    return next(f"{size // unit} {name}" for unit, name in ((1 << 20, "MiB"), (1 << 10, "KiB"),
+                                                            (1, "bytes")) if size % unit == 0)
+
+
 def unit_of(figure: str, value: float) -> tuple[float, str]:
     units = UNITS.get(figure, TIMES)
     return next((each for each in units if value >= each[0]), units[-1])

@@ -1,0 +1,177 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""`tools/bench report` stores, resumes and renders a run. Sample data replaces the benchmarks."""
+import re
+import shutil
+from xml.etree import ElementTree
+
+import pytest
+
+from benchmark import bench_messages, bench_report
+from benchmark.messages import rivals, servers, table
+from benchmark.messages.turns import Turn
+from benchmark.report import forward_tables, markdown, message_tables, pages, plots, steps
+from benchmark.report.results import ReportError, Results, this_machine
+from e2e.benchmarks.commands import command
+from lab.laboratory import ROOT
+
+
+def forward_sample(given):
+    times = {forward_tables.MIX: 100, "l3fwd_exact": 80, "burst_1": 400, "zipf": 50,
+             "small_table": 62.5}
+    ratios = {"rate_to_l3fwd_exact": 0.8, "burst_1_time": 4, "zipf_rate": 2,
+              "small_table_rate": 0.8, **dict.fromkeys(forward_tables.OVERLOAD, 0.9)}
+    loads = [{"offered_mframes_per_s": load, "median_us": load / 2, "p99_us": load * 3,
+              "mean_burst": load, "loss": loss} for load, loss in ((1, 0), (8, 0), (9, 0.00002))]
+    return {
+        "options": {"agents": int(given["agents"]), "capabilities": 10, "providers": 5, "burst": 64,
+                    "hugepages": "hugepages" in given, "repeat": 3, "seconds": 1,
+                    "vector_lanes": 8},
+        "rows": {key: {"ns_per_frame": ns, "ns_least": ns - 1, "ns_most": ns + 1,
+                       "mframes_per_s": 1e3 / ns} for key, ns in times.items()},
+        "ratios": {key: {"value": value} for key, value in ratios.items()},
+        "nic_model": {"trial_ms": 20, "interruption_us": 20, "omits": ["the wire"], "results": [
+            {"rx_ring": 512, "zero_loss_mframes_per_s": 8, "zero_loss_least": 7,
+             "zero_loss_most": 9, "interrupted_share": 0.01, "loads": loads}]}}
+
+
+def messages_sample(given):
+    """Posthaste is twice as good as the others, except for its p99 latency."""
+    def turns(us, p99_us, lost=0):
+        return [Turn(per_second=1e8 / us, median_us=us + more, p99_us=p99_us, longest_us=us,
+                     server_us=us, of_highest=90 / us, lost=lost) for more in (-10, 0, 10)]
+
+    titles = {"nats": "nats-server", "valkey": "Redis", "zeromq": "ZeroMQ"}
+    systems = {name: rivals.Rival(title, "1.2", None, None) for name, title in titles.items()
+               if name in given.get("beside", titles)}
+    lines = []
+    for row in map(message_tables.ROWS.get, given["only"].split(",")):
+        others = {name: turns(200, 1000) for name in systems if row.applies_to(name)}
+        ways = {"": others.pop("nats")} if others else {}
+        lines += table.results(row, turns(100, 4000, lost=row.name == "all"), ways, others)
+    buffers = bench_messages.buffers_of(given["buffers"], servers.LARGE_BUFFER)
+    return bench_messages.for_json(dict.fromkeys(buffers, lines), systems, "nats-server")
+
+
+class Bench:
+    def __init__(self, folder):
+        self.results, self.ran, self.failing = Results(folder), [], None
+
+    def run_step(self, step, _build):
+        if step.name == self.failing:
+            raise ReportError("the step failed")
+        self.ran.append(step.name)
+        given = dict(word[2:].partition("=")[::2] for word in step.arguments)
+        return (forward_sample if step.benchmark == "forward" else messages_sample)(given)
+
+    def measure(self, *arguments):
+        self.ran = []
+        steps.measure(bench_report.parse(list(arguments)), self.results)
+        return self.results.load()
+
+    def blocks(self, *arguments):
+        return pages.blocks_of(self.measure(*arguments))[pages.PERFORMANCE]
+
+
+@pytest.fixture
+def bench(tmp_path, monkeypatch):
+    made = Bench(tmp_path / "results")
+    monkeypatch.setattr(steps, "run_step", made.run_step)
+    monkeypatch.setattr(steps, "digest", lambda program: "first")
+    monkeypatch.setattr(steps, "versions_of", lambda options: {"Posthaste": "9.9"})
+    return made
+
+
+def test_only_the_marked_blocks_of_the_real_pages_change(bench):
+    for page, text in pages.texts(bench.measure(), ROOT).items():
+        assert markdown.BLOCK.sub("", text) == markdown.BLOCK.sub("", (ROOT / page).read_text())
+        assert "| 10.0 Mpps | DPDK l3fwd, exact match: 12.5 Mpps | 0.80× | l3fwd |" in text
+        assert "400 clients | 4.00 ms | NATS: 1.00 ms | 0.25× | NATS |" in text
+        assert "1,000 requests/s | 100 µs | NATS: 200 µs | 2.00× | Posthaste |" in text
+        assert this_machine()["cpu"] in " ".join(text.split())
+
+
+def test_every_row_is_published_with_defeats_and_losses(bench):
+    blocks = bench.blocks()
+    assert sum(blocks[name].count("\n") - 1 for name in ("latency", "throughput", "cpu", "tls")) \
+        == sum(len(row.lines) for row in message_tables.ROWS.values())
+    assert "NATS performs better in 4 of" in blocks["nats"]
+    assert "- 400 clients, p99: 1.00 ms, against Posthaste's 4.00 ms" in blocks["nats"]
+    assert "copies delivered | 1.00 M/s (1.00–1.00); 3 lost |" in blocks["throughput"]
+    assert "| 9.00 Mpps | 4.50 µs | 27.0 µs | 9.0 frames | 0.002% |" in blocks["load"]
+    assert "| Bursts of 1 frame | 400 ns (399–401) | 0.25× |" in blocks["variants"]
+
+
+def test_tables_have_only_what_was_measured(bench):
+    assert "| Speedup, default buffers | Redis 1.2 | ZeroMQ 1.2 |" in bench.blocks()["latency"]
+    blocks = bench.blocks("--beside=nats", "--buffers=large", "--only=request", "--small-pages")
+    assert blocks["latency"].splitlines() == [
+        "| Workload | Posthaste | nats-server 1.2 | Speedup |", "|---|---:|---:|---:|",
+        "| Back-to-back requests | 100 µs (90.0–110) | 200 µs (190–210) | 2.00× |"]
+    assert blocks["tls"] == "Not measured in this run."
+    assert "Not measured in this run: 400 clients;" in " ".join(blocks["nats"].split())
+    assert "4 KiB pages" in " ".join(blocks["forwarding"].split())
+
+
+def test_every_variant_has_a_title_and_the_benchmarks_baseline():
+    source = (ROOT / "tools/benchmark/forward/variants.cpp").read_text()
+    header = (ROOT / "tools/benchmark/forward/variants.h").read_text()
+    for constant, name in re.findall(r'(k\w+Key) = ("\w+")', header):
+        source = source.replace("{" + constant, "{" + name)
+    baselines = dict(re.findall(r'\{"(\w+)",\s+"[^"]+",\s+[\w<>]+(?:,\s+"(\w*)")?', source))
+    assert baselines == {key: next(iter(group)) if position else ""
+                         for group in forward_tables.VARIANTS for position, key in enumerate(group)}
+
+
+def test_a_run_resumes_and_repeats_only_outdated_steps(bench, monkeypatch):
+    bench.failing = "messages-node"
+    with pytest.raises(ReportError, match="the step failed"):
+        bench.measure()
+    with pytest.raises(ReportError, match="lacks messages-node;"):
+        bench.results.load()
+    bench.failing = None
+    bench.measure()
+    assert bench.ran == ["messages-node"]
+    bench.measure("--seconds=2", "--skip=many")
+    assert bench.ran == ["forward", "messages-request"]
+    monkeypatch.setattr(steps, "digest", lambda program: "rebuilt")
+    assert list(bench.measure().steps) == bench.ran
+
+
+def test_results_of_another_machine_are_refused(bench):
+    bench.measure()
+    bench.results.write("variants", bench.results.read("variants")
+                        | {"machine": this_machine() | {"cpu": "Z80"}})
+    for action in (bench.measure, bench.results.load):
+        with pytest.raises(ReportError, match=r"variants.json is from another machine \(cpu is Z8"):
+            action()
+
+
+@pytest.mark.parametrize("markers", ["", "a", "a a /", "a / a /", "a / b /"])
+def test_missing_unclosed_duplicate_and_unknown_markers_are_refused(markers):
+    text = "".join("<!-- /report -->\n" if name == "/" else f"<!-- report: {name} -->\nold\n"
+                   for name in markers.split())
+    with pytest.raises(ReportError, match="<!-- report: "):
+        markdown.replace_blocks("page", text, {"a": "new"})
+
+
+def test_the_plots_have_the_measured_points(bench):
+    run = bench.measure("--agents=500,20")
+    assert plots.latency_by_load(run).endswith("\n1 0.5\n8 4.0\n9 4.5\ne\n1 3\n8 24\n9 27\ne\n")
+    assert plots.throughput_by_size(run).endswith("\n20 10.0\n500 10.0\ne\n20 12.5\n500 12.5\ne\n")
+
+
+@pytest.mark.slow  # gnuplot comes with tools/bootstrap --rest
+@pytest.mark.skipif(not shutil.which("gnuplot"), reason="gnuplot is not installed")
+def test_render_needs_no_build_and_is_repeatable(bench, tmp_path):
+    root = tmp_path / "pages"
+    (root / pages.DOCS).mkdir(parents=True)
+    for page in (pages.README, pages.PERFORMANCE):
+        shutil.copyfile(ROOT / page, root / page)
+    first = {name: (root / name).read_text() for name in pages.update(bench.measure(), root)}
+    plot = root / re.search(r"\]\((\S+\.svg)\)", first[pages.README])[1]
+    assert "zero loss: 8.00 Mpps" in "".join(ElementTree.parse(plot).getroot().itertext())
+    plot.unlink()
+    done = command("report")(tmp_path / "no-build", "--render", "--pages", root,
+                             "--results", bench.results.folder)
+    assert done.returncode == 0, done.stderr
+    assert first == {name: (root / name).read_text() for name in first}

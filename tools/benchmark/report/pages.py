@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Puts the tables and plots of a run into the README and the performance page."""
+import pathlib
+
+from benchmark.report import forward_tables, message_tables, plots, summary
+from benchmark.report.markdown import replace_blocks
+from benchmark.report.results import Run
+
+DOCS = "tools/docs"
+README, PERFORMANCE = "README.md", "tools/docs/performance.md"
+LATENCY_PLOT, SIZE_PLOT = "latency-by-load.svg", "throughput-by-table-size.svg"
+
+
+def blocks_of(run: Run) -> dict[str, dict[str, str]]:
+    """By page and by the name in the block's marker."""
+    latency = "![Median and p99 forwarding latency by offered load]"
+    sizes = "![Throughput of Posthaste and l3fwd by table size]"
+    return {
+        README: {"results": f"{summary.headlines(run)}\n\n{latency}({DOCS}/{LATENCY_PLOT})"},
+        PERFORMANCE: {
+            "results": summary.headlines(run),
+            "machine": summary.machine(run),
+            "forwarding": forward_tables.rivals(run.steps["forward"]),
+            "sizes": f"{sizes}({SIZE_PLOT})\n\n{forward_tables.sizes(run)}",
+            "load": f"{latency}({LATENCY_PLOT})\n\n{forward_tables.latency_by_load(run)}",
+            "variants": forward_tables.variants(run.steps["variants"]),
+            "overload": forward_tables.overload(run.steps["forward"]),
+            **message_tables.blocks(run)}}
+
+
+def texts(run: Run, root: pathlib.Path) -> dict[str, str]:
+    return {page: replace_blocks(page, (root / page).read_text("utf-8"), blocks)
+            for page, blocks in blocks_of(run).items()}
+
+
+def update(run: Run, root: pathlib.Path) -> list[str]:
+    """Writes nothing unless everything could be rendered. Returns the names of the files."""
+    files = texts(run, root) | {f"{DOCS}/{LATENCY_PLOT}": plots.draw(plots.latency_by_load(run)),
+                                f"{DOCS}/{SIZE_PLOT}": plots.draw(plots.throughput_by_size(run))}
+    for name, text in files.items():
+        (root / name).write_text(text, "utf-8")
+    return list(files)

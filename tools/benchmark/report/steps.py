@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Divides a run into benchmark commands, and runs those that have no stored result."""
+from __future__ import annotations
+
+import argparse
+import datetime
+import functools
+import hashlib
+import itertools
+import json
+import pathlib
+import shlex
+import subprocess
+import sys
+import time
+import tomllib
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from benchmark.report.message_tables import ROWS
+from benchmark.report.results import Json, ReportError, Results, this_machine
+
+SCRIPTS = pathlib.Path(__file__).resolve().parents[1]
+ROUTER = "controlplane/posthaste"
+PROGRAMS = {"forward": ("tools/benchmark/posthaste-bench",),
+            "messages": (ROUTER, "tools/gate/posthaste-gate", "tools/client/c/libposthaste.so.1",
+                         "tools/benchmark/messages/message-load")}
+ROWS_PER_STEP = 6  # they share a router, which takes long to start
+
+
+class Step(NamedTuple):
+    name: str
+    benchmark: str
+    arguments: list[str]
+
+
+def flags(**values: object) -> list[str]:
+    return [f"--{name.replace('_', '-')}" + ("" if value is True else f"={value}")
+            for name, value in values.items() if value is not None and value is not False]
+
+
+def forward_steps(options: argparse.Namespace) -> Iterator[Step]:
+    common = flags(traffic="requests", no_replay=True, counted_frames=0, repeat=options.runs,
+                   hugepages=not options.small_pages)
+    brief = common + flags(nic_model="off", testpmd="off")
+    *smaller, agents = options.agents
+    yield Step("forward", "forward", common + flags(
+        agents=agents, seconds=options.seconds, overload=True, nic_model="full",
+        reference=options.reference))
+    yield Step("variants", "forward", brief + flags(
+        agents=agents, seconds=options.variant_seconds, variants=options.variants,
+        reference=options.reference))
+    for size in smaller:
+        yield Step(f"size-{size}", "forward",
+                   brief + flags(agents=size, seconds=options.variant_seconds))
+
+
+def message_steps(options: argparse.Namespace) -> Iterator[Step]:
+    """A row's step does not depend on which rows are chosen, so other steps stay valid."""
+    common = flags(repeat=options.runs, buffers=options.buffers, nats_server=options.nats_server,
+                   valkey_server=options.valkey_server, nats_py=options.nats_py,
+                   beside=options.beside and ",".join(options.beside))
+    chosen = set(options.only or ROWS) - set(options.skip)
+    for _, group in itertools.groupby(ROWS.values(), lambda row: (row.servers, row.tls, row.node)):
+        while names := [row.name for row in itertools.islice(group, ROWS_PER_STEP)]:
+            if only := ",".join(name for name in names if name in chosen):
+                yield Step(f"messages-{names[0]}", "messages", common + flags(only=only))
+
+
+@functools.cache
+def digest(program: pathlib.Path) -> str:
+    if not program.is_file():
+        raise ReportError(f"{program} is missing; tools/bench report builds it")
+    with program.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+def inputs_of(step: Step, build: pathlib.Path) -> Json:
+    return {"arguments": step.arguments,
+            "programs": {name: digest(build / name) for name in PROGRAMS[step.benchmark]}}
+
+
+def versions_of(options: argparse.Namespace) -> dict[str, str]:
+    """Those that the benchmarks do not report themselves."""
+    commands = {"Posthaste": [options.build / ROUTER, "--version"],
+                "DPDK": ["pkg-config", "--modversion", "libdpdk"]}
+    versions = {name: subprocess.check_output(command, text=True).removeprefix("posthaste").strip()
+                for name, command in commands.items()}
+    if options.nats_py and (project := options.nats_py.parent / "pyproject.toml").is_file():
+        if version := tomllib.loads(project.read_text("utf-8")).get("project", {}).get("version"):
+            versions["nats.py"] = version
+    return versions
+
+
+def run_step(step: Step, build: pathlib.Path) -> Json:
+    command = [sys.executable, str(SCRIPTS / f"bench_{step.benchmark}.py"),
+               *flags(build=build, json=True), *step.arguments]
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
+        try:
+            text = process.communicate()[0]
+        except KeyboardInterrupt:
+            process.terminate()  # after SIGKILL, its servers would keep running
+            process.wait()
+            raise
+    if process.returncode != 0:
+        raise ReportError(f"step {step.name} failed: {shlex.join(command)}")
+    output: Json = json.loads(text)
+    if step.benchmark == "forward" and "l3fwd_exact" not in output["rows"]:
+        raise ReportError("\n".join([f"step {step.name} has no result for l3fwd",
+                                     *(note for note in output["notes"] if "l3fwd" in note)]))
+    return output
+
+
+def measure(options: argparse.Namespace, results: Results) -> None:
+    steps = {step.name: step for step in (*forward_steps(options), *message_steps(options))}
+    inputs = {name: inputs_of(step, options.build) for name, step in steps.items()}
+    machine = this_machine()
+    missing = results.begin(machine, versions_of(options), inputs)
+    print(f"report: {len(missing)} of {len(steps)} steps to measure", file=sys.stderr)
+    for name in missing:
+        began = time.monotonic()
+        output = run_step(steps[name], options.build)
+        results.write(name, {"machine": machine, "inputs": inputs[name],
+                             "date": datetime.date.today().isoformat(), "output": output})
+        print(f"report: {name} took {time.monotonic() - began:.0f} s", file=sys.stderr)
