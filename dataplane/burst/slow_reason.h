@@ -35,7 +35,7 @@ inline constexpr routing::Term kSlowReasons[] = {
     {"invalid", "Frames that are malformed, or not for this port."},
     {"headers",
      "Frames with IP options, padding, several segments or a VLAN tag of 0. Errors from other "
-     "routers. Frames to IPv6 without a UDP checksum. Batches addressed to a capability."},
+     "routers. Frames to IPv6 without a UDP checksum."},
     {"sender",
      "Frames from an agent not registered at that endpoint, or with an invalid tag. All messages "
      "on a port with rate limits and source_check = off."},

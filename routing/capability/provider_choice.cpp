@@ -22,6 +22,14 @@ constexpr std::uint64_t kDrawApart = 0xd6e8feb86659fd93;
 // Points of removed providers that one walk passes at most.
 constexpr std::uint32_t kRemovedPointsMax = ProviderSet::kScan * ProviderRing::kPoints;
 
+std::uint64_t draw_of(const Ask& ask) noexcept {
+    return ask.key ^ ask.chosen_before * kDrawApart;
+}
+
+std::uint32_t drawn_index(std::uint64_t draw, std::uint32_t size) noexcept {
+    return scaled(static_cast<std::uint32_t>(mix(draw) >> 32), size);
+}
+
 }  // namespace
 
 // Walks along the rings of base and layer as if they were one, so that the walk ends where it does
@@ -66,10 +74,7 @@ std::uint32_t ProviderSet::nearest(std::uint64_t key,
 class ProviderChoice {
   public:
     ProviderChoice(const ProviderSet& set, const Ask& ask, ChoiceContext& context) noexcept
-        : set_(set),
-          ask_(ask),
-          context_(context),
-          draw_(ask.key ^ ask.chosen_before * kDrawApart) {}
+        : set_(set), ask_(ask), context_(context), draw_(draw_of(ask)) {}
 
     [[nodiscard]] const Provider* sticky() noexcept;
     // For all other strategies.
@@ -309,7 +314,7 @@ const Provider* ProviderChoice::drawn(const ProviderPool& pool) noexcept {
     }
     std::uint32_t from = 0;
     for (std::uint32_t i = 0; i < ProviderSet::kTries && budget_ > 0; ++i, --budget_) {
-        from = scaled(static_cast<std::uint32_t>(mix(draw_ + i * kMixStep) >> 32), size);
+        from = drawn_index(draw_ + i * kMixStep, size);
         if (const Provider& choice = member(pool, from); available(choice)) {
             return &choice;
         }
@@ -330,7 +335,7 @@ const Provider* ProviderChoice::drawn_beside(const ProviderPool& pool,
     }
     std::uint32_t from = 0;
     for (std::uint32_t i = 0; i < ProviderSet::kTries; ++i) {
-        from = scaled(static_cast<std::uint32_t>(mix(~draw_ + i * kMixStep) >> 32), others);
+        from = drawn_index(~draw_ + i * kMixStep, others);
         // Draws from the others only: the last provider takes the index of `first`.
         const Provider& at = member(pool, from);
         const Provider& choice = &at == &first ? member(pool, others) : at;
@@ -404,6 +409,26 @@ std::uint32_t ProviderSet::prefetch_choice(std::uint64_t key, bool local_only) c
         prefetch_line(numbered(winner));
     }
     return winner;
+}
+
+// Only the base is considered, so with a layer the choice may read other rows.
+void ProviderSet::prefetch_draws(const Ask& ask) const noexcept {
+    const bool local_only = ask.local_only || (ask.local_first && local_running_ != 0);
+    ProviderPool pool = base_->totals.running(local_only);
+    if (ask.strategy == Strategy::priority && !base_->groups.empty()) {
+        pool = base_->groups.front();
+        pool.remote_count = local_only ? 0 : pool.remote_count;
+    }
+    if (pool.size() == 0) {
+        return;
+    }
+    const std::uint32_t first = drawn_index(draw_of(ask), pool.size());
+    prefetch_line(rows_ + pool.at(first));
+    if (ask.strategy == Strategy::least_loaded) {
+        prefetch_line(rows_ + pool.at(drawn_index(~draw_of(ask), pool.size() - 1)));
+    } else if (ask.strategy == Strategy::weighted && base_->columns(local_only) != nullptr) {
+        prefetch_line(base_->columns(local_only) + first);
+    }
 }
 
 const Provider* ProviderSet::choose_with_care(const Ask& ask,

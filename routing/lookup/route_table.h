@@ -195,6 +195,13 @@ class RouteTable {
                                                          const AgentId& id,
                                                          RouteLine::Copy& copy) noexcept;
 
+    // Prefetches the first two lines that find_beyond() reads.
+    static void prefetch_beyond(const RouteLine* home) noexcept {
+        const bool is_upper_pair = (reinterpret_cast<std::uintptr_t>(home) & 2 * sizeof *home) != 0;
+        prefetch_line(beside(home));
+        prefetch_line(home + (is_upper_pair ? -2 : 2));
+    }
+
     // Whether this CPU has the instructions of POSTHASTE_AVX2.
     [[nodiscard]] static bool has_avx2() noexcept;
 

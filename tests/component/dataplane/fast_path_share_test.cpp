@@ -3,6 +3,7 @@
 // others. fast_path_test.cpp compares what it does with them.
 #include <gtest/gtest.h>
 
+#include "routing/frame/client_flags.h"
 #include "tests/component/dataplane/fast_path_frames.h"
 
 using namespace posthaste;
@@ -61,6 +62,12 @@ const Way kWays[] = {
     {"with a known name", [](Scene& s) { s.spec = named(to_capability("a"), "a"); }},
     {"to the least loaded", [](Scene& s) {
         s.spec = to_capability("a", To::any, 78, routing::Strategy::least_loaded); }},
+    {"a batch for a provider", [](Scene& s) {
+        s.spec.addressing_strategy = 0x80;
+        s.spec.flags |= routing::flag::packed; }},
+    {"a retransmission for a subscriber", [](Scene& s) {
+        s.spec.addressing_strategy = 0x80;
+        s.spec.flags |= routing::flag::part; }},
     {"a policy elsewhere", [](Scene& s) { s.state.policies = policy_at(kTagged, kIn); }},
     {"tags elsewhere", [](Scene& s) { s.state.ports[kTagged].source_check = SourceCheck::tag; }},
     {"a small MTU elsewhere", [](Scene& s) {
@@ -70,6 +77,8 @@ const Way kWays[] = {
     {"registration", [](Scene& s) { s.spec = control_spec(routing::Type::register_agent); },
      "control"},
     {"for another host", [](Scene& s) { s.spec.destination_mac = mac(99); }, "invalid"},
+    {"for a provider, but no batch", [](Scene& s) { s.spec.addressing_strategy = 0x80; },
+     "invalid"},
     {"IP options", [](Scene& s) { s.spec.ipv4_options = {1, 1, 1, 1}; }, "headers"},
     {"from another host", [](Scene& s) { s.spec.source_mac = mac(99); }, "sender"},
     {"without its tag", [](Scene& s) { s.state.ports[kEdge].source_check = SourceCheck::tag; },

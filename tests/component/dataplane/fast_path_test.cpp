@@ -131,7 +131,7 @@ FrameSpec any_outer_headers(Draw& draw, const Ingress& ingress, const routing::F
 }
 
 void address_to_capability(Draw& draw, bool may_multicast, FrameSpec& spec) {
-    const char* const name = draw.of({"a", "a", "a", "b", "nobody"});
+    const char* const name = draw.of({"a", "a", "a", "b", "one", "nobody"});
     spec.destination = routing::capability_id(name);
     spec.destination.bytes[8] ^= draw.odd(4) ? 0x40 : 0;  // then it is no capability's id
     spec.addressing_strategy = draw.of<std::uint8_t>({1, 1, 1, 1, 1, 0x11, 0x21, 0x31});
@@ -172,6 +172,9 @@ FrameSpec any_spec(Draw& draw,
         // No choice depends on the load, which may come before or after it in the stages.
         const auto load = static_cast<std::uint8_t>(is_provider(spec.source) ? 0 : draw.below(200));
         spec.payload = {static_cast<std::uint8_t>(routing::Tlv::load), 6, 0, load, 0, 0, 0, 0};
+    }
+    if (draw.one_in(8)) {  // valid in batches and retransmissions for a provider
+        spec.addressing_strategy |= 0x80;
     }
     if (draw.odd(25)) {
         spec.source = draw.of({spec.destination, routing::kRouterId, routing::AgentId{}});
@@ -327,6 +330,7 @@ class TwoRouters {
             give_key(*router, kSender);
             router->provide("a", {kReceiver, kReceiverIpv6, kRemote, kNeighbours});
             expiring_set_ = router->provide("b", {kReceiver, kNeighbours + 1});
+            router->provide("one", {kNeighbours});
         }
     }
 

@@ -33,6 +33,21 @@ with posthaste.blocking.Agent(sys.argv[1]) as agent:
         agent.request("greet/hello", bytes(size), traceparent=TRACE, timeout=60)
 """
 
+POST = """
+import asyncio, posthaste, sys
+async def main():
+    received = asyncio.Queue()
+    provider = posthaste.Agent(sys.argv[1])
+    provider.serve("log/lines", received.put)
+    async with provider, posthaste.Agent(sys.argv[1]) as sender:
+        for _ in range(30):
+            for _ in range(100):
+                await sender.post("log/lines", bytes(100), conversation="log")
+            for _ in range(100):
+                await received.get()
+asyncio.run(main())
+"""
+
 
 def shares(router):
     shown = router.command("show", "fast-path")
@@ -49,6 +64,12 @@ def test_frames_of_both_client_libraries_take_it_with_default_settings(hosts):
     hosts.await_capability("greet/hello")
     hosts.run("a", sys.executable, "-c", ASK, "ROUTER")
     assert_fast(hosts.router, ["edge0", "edge1"])
+
+
+def test_batches_to_a_capability_take_it(hosts):
+    hosts.run("a", sys.executable, "-c", POST, "ROUTER")
+    assert hosts.router.ports()["edge0"]["received"] < 3000, "the messages were batched"
+    assert_fast(hosts.router, ["edge0"])
 
 
 @pytest.mark.slow
