@@ -53,7 +53,7 @@ RxBacklog::RxBacklog(std::uint32_t ring_frames)
       chosen_(std::make_unique<LaneMask[]>(slots_ / kBurstMax)) {}
 
 bool RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
-    const std::uint32_t most = pool_is_short ? 0 : half_ + std::min(spared(), half_);
+    const std::uint32_t most = pool_is_short ? 0 : std::min(limit() + spared(), 2 * half_);
     while (size() < most + kBurstMax) {
         if (tail_ + kBurstMax > slots_) {
             std::copy(&frames_[head_], frames_.get() + tail_, &frames_[kFront]);
@@ -76,6 +76,9 @@ bool RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_
 std::span<rte_mbuf* const> RxBacklog::take_oldest(unsigned most) noexcept {
     const std::span<rte_mbuf* const> oldest(frames_.get() + head_, std::min(most, size()));
     const auto end = static_cast<std::uint32_t>(head_ + oldest.size());
+    if (size() - spared() > half_) {
+        pressure_ += oldest.size() * (size() >= 2 * half_ ? kSustainedRings : 1);
+    }
     const LaneMask marked = LaneMask::first(std::min(end, classified_) - head_);
     for (const ShedClass of : kCountedClasses) {
         of_class_[static_cast<std::size_t>(of)] -=
@@ -84,7 +87,7 @@ std::span<rte_mbuf* const> RxBacklog::take_oldest(unsigned most) noexcept {
     head_ = end;
     classified_ = std::max(classified_, end);
     if (size() == 0) {
-        since_empty_ = 0;
+        since_empty_ = pressure_ = 0;
         head_ = classified_ = tail_ = kFront;
         classifier_.restart();
     }
@@ -111,7 +114,8 @@ RxBacklog::Surplus RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken
         return {};
     }
     classify(now_ms);
-    const std::uint32_t most = std::min(std::max(size() - spared(), half_) - half_, kBurstMax);
+    const std::uint32_t most = std::min(std::max(size() - spared(), limit()) - limit(), kBurstMax);
+    with_highest = with_highest && is_overloaded();
     const auto highest = static_cast<std::size_t>(classifier_.highest());
     ByClass quota{};
     unsigned count = 0;

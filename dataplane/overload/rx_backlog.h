@@ -3,10 +3,12 @@
 //
 // Few drivers tell how full their ring is, and a full burst says nothing about it. So a worker
 // counts for itself: when a queue has not been empty for a while, it reads ahead into this FIFO
-// until the queue is empty. Frames beyond half the size of the ring are the surplus, which is shed.
-// The ring itself stays nearly empty then, so that no frame of a higher priority is lost in it.
-// Spared frames do not count. They have another half of the ring's size here, and beyond that they
-// wait in the ring.
+// until the queue is empty. Frames beyond a limit are the surplus, which is shed. The ring itself
+// stays nearly empty then, so that no frame of a higher priority is lost in it.
+//
+// The limit is the size of the ring, so a burst that fits the ring loses nothing. Under sustained
+// overload it is half of that, and only then is the highest priority present shed. Spared frames do
+// not count. Frames beyond the size of the ring wait in the ring.
 //
 // One lcore owns it. Memory is allocated in the constructor only.
 #pragma once
@@ -49,7 +51,7 @@ class alignas(64) RxBacklog {
     };
 
     // Takes messages of the surplus: the newest ones of the lowest classes. Those of the highest
-    // class that has arrived lately are taken only `with_highest`.
+    // class that has arrived lately are taken only `with_highest`, under sustained overload.
     [[nodiscard]] Surplus take_surplus(std::span<rte_mbuf*, kBurstMax> taken,
                                        bool with_highest,
                                        std::uint32_t now_ms) noexcept;
@@ -59,6 +61,18 @@ class alignas(64) RxBacklog {
 
     // The first slot in use. Marks are read in blocks that may begin before the oldest frame.
     static constexpr std::uint32_t kFront = kBurstMax;
+    // Overload is sustained once this many rings of frames were forwarded while over half a ring
+    // waited, or one ring of frames while a whole ring waited. At 90% load, the backlog of a pause
+    // that filled the ring is halved after five rings.
+    static constexpr std::uint64_t kSustainedRings = 8;
+
+    [[nodiscard]] bool is_overloaded() const noexcept {
+        return pressure_ > kSustainedRings * 2 * half_;
+    }
+
+    [[nodiscard]] std::uint32_t limit() const noexcept {
+        return is_overloaded() ? half_ : 2 * half_;
+    }
 
     void classify(std::uint32_t now_ms) noexcept;
     void take_newest(ByClass quota, unsigned count, rte_mbuf** taken) noexcept;
@@ -71,6 +85,7 @@ class alignas(64) RxBacklog {
     std::uint32_t half_;
     std::uint64_t look_after_;  // frames without an empty poll
     std::uint64_t since_empty_ = 0;
+    std::uint64_t pressure_ = 0;  // in frames; see kSustainedRings
     std::uint32_t slots_;
     unsigned full_poll_ = 0;  // a poll with fewer frames has emptied the queue
     std::uint32_t head_ = kFront;

@@ -106,9 +106,10 @@ bool SocketReader::read_batch() noexcept {
             errors_due_tsc_ = 0;
         }
         filled_ = static_cast<unsigned>(std::max(got, 0));
+        const bool is_overloaded =
+            sockets_[turn_]->note_batch(std::span(messages_).first(filled_), filled_ < asked_);
+        flags_ = checksum_flags_ | (is_overloaded ? 0 : kQueueHasRoom);
     }
-    const bool is_crowded = filled_ == asked_ && sockets_[turn_]->is_half_full();
-    flags_ = checksum_flags_ | (is_crowded ? 0 : kQueueHasRoom);
     return filled_ > 0;
 }
 

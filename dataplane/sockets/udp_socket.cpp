@@ -14,6 +14,8 @@
 #include <cstring>
 #include <string_view>
 
+#include "dataplane/trains/queue_room.h"
+
 namespace posthaste::dataplane {
 
 using routing::Family;
@@ -175,9 +177,18 @@ void UdpSocket::set_options(bool is_shared) noexcept {
     }
 }
 
-bool UdpSocket::is_half_full() const noexcept {
+bool UdpSocket::note_batch(std::span<const mmsghdr> batch, bool is_empty) noexcept {
+    if (is_empty) {
+        read_since_empty_ = 0;
+        return false;
+    }
+    constexpr unsigned kOverheadMin = 512;  // the kernel also charges sk_buff and skb_shared_info
+    for (const mmsghdr& datagram : batch) {
+        read_since_empty_ += datagram.msg_len + kOverheadMin;
+    }
     const auto memory = memory_of_socket(fd_);
-    return memory[SK_MEMINFO_RMEM_ALLOC] > memory[SK_MEMINFO_RCVBUF] / 2;
+    return stays_half_full(
+        memory[SK_MEMINFO_RMEM_ALLOC], read_since_empty_, memory[SK_MEMINFO_RCVBUF]);
 }
 
 std::uint32_t UdpSocket::unsent_bytes() const noexcept {

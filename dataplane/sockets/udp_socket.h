@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <tl/expected.hpp>
 
@@ -56,7 +57,8 @@ class UdpSocket {
     // Whether the kernel knows UDP_SEGMENT. One that does not would send a train as one datagram.
     [[nodiscard]] bool has_gso() const noexcept { return has_gso_; }
 
-    [[nodiscard]] bool is_half_full() const noexcept;  // the receive buffer
+    // Call it after each read. Returns whether the receive buffer stays half full.
+    [[nodiscard]] bool note_batch(std::span<const mmsghdr> batch, bool is_empty) noexcept;
 
     [[nodiscard]] std::uint32_t unsent_bytes() const noexcept;  // in the send buffer
 
@@ -78,6 +80,7 @@ class UdpSocket {
     routing::IpAddress address_;
     std::uint16_t port_;
     bool has_gso_ = false;
+    std::uint64_t read_since_empty_ = 0;  // bytes of the receive buffer
     bool is_shared_ = false;
 };
 

@@ -79,6 +79,7 @@ std::uint32_t PacketRing::take_slot(tpacket2_hdr& slot, std::span<std::uint8_t> 
             take_copy({}, slot.tp_len);  // `parse` drops and counts the truncated frame
         }
     }
+    read_ = filled_slot(1) == nullptr ? Read{} : Read{read_.slots + 1, read_.bytes + slot.tp_len};
     __atomic_store_n(&slot.tp_status, TP_STATUS_KERNEL, __ATOMIC_RELEASE);
     next_ = index_of(1);
     return bytes;
@@ -108,16 +109,16 @@ bool PacketRing::take_copy(std::span<std::uint8_t> out, std::uint32_t frame_byte
     return bytes == static_cast<ssize_t>(frame_bytes);
 }
 
-// Whether the ring and the socket's buffer are both less than half full.
+// False if the ring or the socket's buffer stays half full.
 bool PacketRing::has_room() const noexcept {
     if (filled_slot(1) == nullptr) {
         return true;
     }
     std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
     socklen_t size = sizeof memory;
-    return filled_slot(count_ / 2) == nullptr &&
+    return (read_.slots <= count_ / 2 || filled_slot(count_ / 2) == nullptr) &&
            getsockopt(options_.socket, SOL_SOCKET, SO_MEMINFO, memory.data(), &size) == 0 &&
-           memory[SK_MEMINFO_RMEM_ALLOC] < memory[SK_MEMINFO_RCVBUF] / 2;
+           !stays_half_full(memory[SK_MEMINFO_RMEM_ALLOC], read_.bytes, memory[SK_MEMINFO_RCVBUF]);
 }
 
 }  // namespace posthaste::dataplane

@@ -48,6 +48,11 @@ class alignas(64) PacketRing {
     [[nodiscard]] Counters& counters() noexcept { return counters_; }
 
   private:
+    struct Read {
+        std::uint64_t slots = 0;
+        std::uint64_t bytes = 0;
+    };
+
     // Of the slot that lies `ahead` of the next one.
     [[nodiscard]] std::size_t index_of(std::size_t ahead) const noexcept {
         return next_ + ahead - (next_ + ahead < count_ ? 0 : count_);
@@ -66,6 +71,7 @@ class alignas(64) PacketRing {
     Options options_;
     std::size_t count_;  // of slots
     std::size_t next_ = 0;
+    Read read_;  // since the ring was last empty
     // Of the frame or train that was taken last.
     std::optional<std::uint16_t> vlan_tag_;
     std::uint64_t flags_ = 0;

@@ -8,8 +8,16 @@
 
 namespace posthaste::dataplane {
 
-// In `ol_flags` of a received frame: the kernel's queue was less than half full when the frame left
-// it, so the frame is not shed. No port turns LRO on, so no driver sets this bit.
+// In `ol_flags` of a received frame: the kernel's queue was not overloaded when the frame left it,
+// so the frame is not shed. No port turns LRO on, so no driver sets this bit.
 inline constexpr std::uint64_t kQueueHasRoom = RTE_MBUF_F_RX_LRO;
+
+// Whether a queue is over half full although half of its capacity was read since it was last empty.
+// A burst that fits the queue cannot cause that.
+[[nodiscard]] constexpr bool stays_half_full(std::uint64_t waiting,
+                                             std::uint64_t read,
+                                             std::uint64_t capacity) noexcept {
+    return waiting > capacity / 2 && read > capacity / 2;
+}
 
 }  // namespace posthaste::dataplane

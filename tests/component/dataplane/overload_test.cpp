@@ -92,6 +92,16 @@ class overload : public testing::TestWithParam<Polling> {
         }
     }
 
+    // Sustained overload: refills the ring after each turn, in groups of eight frames.
+    template <typename Offer>
+    void keep_ring_full(const Offer& offer_eight) {
+        for (std::uint64_t all = 0; all < std::uint64_t{11} * kRxRing; step()) {
+            for (; all + 8 - router.port(kEdge).received.read() < kRxRing; all += 8) {
+                offer_eight();
+            }
+        }
+    }
+
     RingRouter router{options()};
     std::uint64_t offered = 0;
     std::uint64_t last_delivered = 0;
@@ -109,6 +119,39 @@ TEST_P(overload, nothing_is_shed_while_the_ring_is_half_full) {
     step_until_idle();
     EXPECT_EQ(router.drops(kEdge, routing::Drop::shed), 0U);
     EXPECT_EQ(delivered[kLow], offered);
+}
+
+TEST_P(overload, bursts_that_fit_the_ring_are_delivered_whole_at_any_priority) {
+    for (unsigned burst = 0; burst < 12; ++burst) {
+        const std::array priorities = {kLow, kNormal, kHigh, kCritical};
+        for (unsigned i = 0; i < kRxRing - 1; ++i) {
+            offer(priorities.at(i % (1 + burst % 4)));
+        }
+        step_until_idle();
+    }
+    EXPECT_EQ(delivered[kLow] + delivered[kNormal] + delivered[kHigh] + delivered[kCritical],
+              offered);
+}
+
+TEST_P(overload, nothing_is_shed_after_a_pause_at_90_percent_load) {
+    offer(kHigh);
+    offer(kNormal, kRxRing - 2);
+    for (unsigned forwarded = 0, sent = step(); sent != 0; sent = step()) {
+        for (; sent > 0; --sent) {
+            offer(kNormal, ++forwarded % 10 == 0 ? 0 : 1);
+        }
+    }
+    EXPECT_GT(offered, 9 * kRxRing);
+    EXPECT_EQ(delivered[kNormal] + delivered[kHigh], offered);
+}
+
+TEST_P(overload, a_burst_after_an_overload_is_delivered_whole) {
+    keep_ring_full([this] { offer(kNormal, 8); });
+    step_until_idle();
+    EXPECT_GT(router.drops(kEdge, routing::Drop::shed), 0U);
+    offer(kLow, kRxRing - 1);
+    step_until_idle();
+    EXPECT_EQ(delivered[kLow], kRxRing - 1);
 }
 
 TEST_P(overload, the_lowest_priority_is_shed_and_every_turn_forwards_a_burst) {
@@ -140,7 +183,7 @@ TEST_P(overload, the_lowest_priority_is_shed_and_every_turn_forwards_a_burst) {
 }
 
 TEST_P(overload, critical_messages_and_registrations_are_never_shed) {
-    offer(kCritical, kRxRing - 2);
+    keep_ring_full([this] { offer(kCritical, 8); });
     router.arrive(kEdge, build(control_spec(routing::Type::register_agent)));
     step_until_idle();
     EXPECT_EQ(delivered[kCritical], offered);
@@ -148,10 +191,11 @@ TEST_P(overload, critical_messages_and_registrations_are_never_shed) {
 }
 
 TEST_P(overload, the_sender_of_a_shed_message_gets_the_error_that_it_asked_for) {
-    offer(kNormal, kRxRing - 1, routing::flag::want_error);
+    keep_ring_full([this] { offer(kNormal, 8, routing::flag::want_error); });
     step_until_idle();
     EXPECT_GT(errors, 0U);
-    EXPECT_EQ(errors, router.drops(kEdge, routing::Drop::shed));
+    EXPECT_EQ(errors + router.port(kEdge).answers_suppressed.read(),
+              router.drops(kEdge, routing::Drop::shed));
 }
 
 TEST_P(overload, frames_that_were_read_ahead_do_not_wait_at_a_port_that_is_down) {
@@ -168,16 +212,13 @@ TEST_P(overload, frames_that_were_read_ahead_do_not_wait_at_a_port_that_is_down)
 }
 
 TEST_P(overload, one_sender_that_waits_for_reports_is_spared) {
-    offer(kNormal, kRxRing - 1, kAcknowledge);
-    while (offered < 4 * kRxRing) {
-        offer(kNormal, step(), kAcknowledge);
-    }
+    keep_ring_full([this] { offer(kNormal, 8, kAcknowledge); });
     step_until_idle();
     EXPECT_EQ(delivered[kNormal], offered);
 }
 
 TEST_P(overload, the_reports_of_a_whole_window_are_spared) {
-    offer(kNormal, kRxRing - 1, kReport);
+    keep_ring_full([this] { offer(kNormal, 8, kReport); });
     step_until_idle();
     EXPECT_EQ(delivered[kNormal], offered);
 }
@@ -188,7 +229,7 @@ TEST_P(overload, the_next_sender_is_spared_when_the_first_has_ended) {
         offer(kNormal, step(), kAcknowledge);
     }
     const auto received = [this] { return router.port(kEdge).received.read(); };
-    for (std::uint64_t all = offered; all < 4 * kRxRing; step()) {
+    for (std::uint64_t all = offered; all < std::uint64_t{13} * kRxRing; step()) {
         for (; all - received() < kRxRing - 1; ++all) {
             offer_of_stranger(kNormal, kAcknowledge, 0);
         }
@@ -198,27 +239,29 @@ TEST_P(overload, the_next_sender_is_spared_when_the_first_has_ended) {
 }
 
 TEST_P(overload, many_senders_that_wait_for_reports_are_shed) {
-    for (unsigned i = 0; i < kRxRing - 1; ++i) {
-        offer_of_stranger(kNormal, kAcknowledge, i % 8);
-    }
+    keep_ring_full([this] {
+        for (unsigned i = 0; i < 8; ++i) {
+            offer_of_stranger(kNormal, kAcknowledge, i);
+        }
+    });
     router.turn();
     EXPECT_GT(router.drops(kEdge, routing::Drop::shed), 0U);
 }
 
 TEST_P(overload, a_higher_priority_of_another_sender_ends_the_sparing) {
-    for (unsigned i = 0; i < kRxRing / 8 - 1; ++i) {
+    keep_ring_full([this] {
         offer(kNormal, 7, kAcknowledge);
         offer_of_stranger(kHigh, 0, 0);
-    }
+    });
     router.turn();
     EXPECT_GT(router.drops(kEdge, routing::Drop::shed), 0U);
 }
 
 TEST_P(overload, a_sender_is_spared_among_a_few_frames_of_others) {
-    for (unsigned i = 0; i < kRxRing / 8 - 1; ++i) {
-        offer_of_stranger(kNormal, kAcknowledge, i);
+    keep_ring_full([this] {
+        offer_of_stranger(kNormal, kAcknowledge, static_cast<unsigned>(offered));
         offer(kNormal, 7, kAcknowledge);
-    }
+    });
     router.turn();
     EXPECT_EQ(router.drops(kEdge, routing::Drop::shed), 0U);
 }

@@ -98,7 +98,7 @@ TEST(silence, a_worker_allocates_nothing_after_its_constructor) {
     const std::uint64_t at_start = allocations;
     EXPECT_GT(at_start, 0U);  // the count works
     std::uint64_t by_worker = 0;
-    for (std::uint32_t turn = 0; turn < 200; ++turn) {
+    for (std::uint32_t turn = 0; turn < 212; ++turn) {
         for (const FrameBytes& bytes : frames) {
             router.arrive(kEdge, bytes);
         }

@@ -3,8 +3,6 @@
 import contextlib
 import errno
 import os
-import pathlib
-import signal
 import socket
 import struct
 
@@ -16,6 +14,7 @@ from lab.laboratory import behind_nat, client, port
 from lab.namespaces import link, wait_until
 from lab.router import af_packet
 from lab.timing import HANG_SECONDS
+from testkit.pausing import paused
 
 pytestmark = pytest.mark.real_root  # for SO_RCVBUFFORCE
 
@@ -98,17 +97,8 @@ class Network:
             while len(witness.recv(70_000)) <= 1518:
                 pass
 
-    @contextlib.contextmanager
     def stopped(self):
-        def states():
-            tasks = pathlib.Path(f"/proc/{self.router.process.pid}/task").glob("*/stat")
-            return {task.read_text().rpartition(") ")[2][0] for task in tasks}
-        self.router.signal(signal.SIGSTOP)
-        try:
-            wait_until(lambda: states() == {"T"}, what="the router stands still")
-            yield
-        finally:
-            self.router.signal(signal.SIGCONT)
+        return paused(self.router.process.pid)
 
 
 def send_train(sender, datagrams):
@@ -302,17 +292,30 @@ def test_the_window_of_one_sender_is_not_shed_after_a_stop(lab, sizes, calls):
     net.expect(sent)
 
 
-@pytest.mark.timed
-def test_a_flood_of_trains_is_shed_and_high_priority_gets_through(lab):
+def test_trains_that_fit_the_ring_are_not_shed(lab):
     net = Network(lab)
     sender = net.sender()
     with net.stopped():
-        for _ in range(RING - 32):
-            net.send(sender, [0] * 8)
-        urgent = net.send(sender, [0] * 8, priority=8)
-    got = []
-    while len(got) < len(urgent):
-        message = net.receiver.receive(2.0)
-        got += [message.message] if message.priority == 8 else []
-    assert got == [message.message for message in urgent]
-    assert net.router.drops("shed") > 0
+        sent = net.send(sender, [0] * 8, priority=8)
+        sent += [message for _ in range(RING - 32) for message in net.send(sender, [0] * 16)]
+    net.expect(sent)
+
+
+@pytest.mark.timed
+def test_a_flood_of_trains_is_shed_and_high_priority_gets_through(lab):
+    net = Network(lab)
+    sender, sink = net.sender(), net.sender()
+    flood = [client.Message(sink.id, sender.id, b"").encode()] * 64
+    urgent = []
+
+    def fill_the_ring():
+        handled = net.router.ports()["edge0"]["received"]
+        with net.stopped():
+            while 16 * len(urgent) - handled < 64 * (RING - 32):
+                for _ in range(15):
+                    send_train(sender, flood)
+                urgent.extend(net.send(sender, [0] * 64, priority=8))
+        return net.router.drops("shed") > 0
+
+    wait_until(fill_the_ring, what="the router sheds")
+    net.expect(urgent)

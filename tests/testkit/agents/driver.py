@@ -8,7 +8,6 @@ import itertools
 import pathlib
 import queue
 import random
-import signal
 import sys
 import threading
 import uuid
@@ -22,6 +21,7 @@ from lab.laboratory import Laboratory
 from lab.namespaces import Namespace, wait_until
 from testkit.c_programs import compile_c, program_of
 from testkit.hosts import CLIENT, TwoHosts
+from testkit.pausing import paused
 from testkit.python_programs import PATIENCE
 
 KINDS = ["asyncio", "blocking", "c"]
@@ -119,18 +119,8 @@ class Peer:
         self.process.stdin.write(text)
         self.process.stdin.flush()
 
-    @contextlib.contextmanager
-    def stopped(self) -> Iterator[None]:
-        def states() -> set[str]:
-            return {path.read_text().rpartition(") ")[2][0]
-                    for path in pathlib.Path(f"/proc/{self.process.pid}/task").glob("*/stat")}
-
-        self.process.send_signal(signal.SIGSTOP)
-        try:
-            wait_until(lambda: states() == {"T"}, what="all threads have stopped")
-            yield
-        finally:
-            self.process.send_signal(signal.SIGCONT)
+    def stopped(self) -> contextlib.AbstractContextManager[None]:
+        return paused(self.process.pid)
 
     def got(self) -> Got:
         word, size, conversation, capability, trace = self.expect("got")
