@@ -72,7 +72,10 @@ struct DataplaneConfig {  // [dataplane]
     std::uint16_t punt_ring = 256;    // per worker and class
     std::uint16_t inject_ring = 512;  // per worker
     std::uint32_t idle_sleep_us = 0;  // 0: poll without pause
-    bool shed = true;                 // drop low priorities first from a ring over half full
+    bool shed = true;                 // drop low priorities first under overload
+
+    // The default of rx_descriptors for a router with NICs.
+    [[nodiscard]] static std::uint16_t nic_rx_descriptors() noexcept;
 
     friend bool operator==(const DataplaneConfig&, const DataplaneConfig&) = default;
 };

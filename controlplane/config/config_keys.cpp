@@ -93,10 +93,12 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 0,
          .max = 16'777'216,
          .help = "Number of mbufs in each NUMA node's frame pool. 0: computed automatically."}),
-    field<&DataplaneConfig::rx_descriptors>({.name = "rx_descriptors",
-                                             .min = 32,
-                                             .max = 32'768,
-                                             .help = "Descriptors per receive queue."}),
+    field<&DataplaneConfig::rx_descriptors>(
+        {.name = "rx_descriptors",
+         .min = 32,
+         .max = 32'768,
+         .help = "Descriptors per receive queue. With a PCI NIC the default is 2048, unless mbufs "
+                 "or [eal] memory_mb is set."}),
     field<&DataplaneConfig::tx_descriptors>({.name = "tx_descriptors",
                                              .min = 32,
                                              .max = 32'768,
@@ -133,9 +135,10 @@ constexpr KeyRow kGeneralKeys[] = {
          .help = "Time that an idle worker sleeps between polls. A worker whose ports are all "
                  "af_packet or sockets sleeps until a frame arrives. 0: busy polling.",
          .socket_default = "50"}),
-    field<&DataplaneConfig::shed>({.name = "shed",
-                                   .help = "Load shedding: drop low-priority messages first while "
-                                           "a receive ring is more than half full."}),
+    field<&DataplaneConfig::shed>(
+        {.name = "shed",
+         .help = "Load shedding: drop low-priority messages first under "
+                 "overload. A burst that fits the receive ring is not shed."}),
 
     field<&AgentsConfig::agents_max>(
         {.name = "agents_max",

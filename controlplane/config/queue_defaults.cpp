@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "controlplane/config/config_findings.h"
+#include "controlplane/config/port_cards.h"
 #include "dataplane/ports/input_queues.h"
 
 namespace posthaste::controlplane {
@@ -19,9 +20,19 @@ std::optional<std::string> xdp_interface_of(const PortConfig& port) {
 
 }  // namespace
 
+// tools/docs/performance.md has the measurement.
+std::uint16_t DataplaneConfig::nic_rx_descriptors() noexcept {
+    return 2'048;
+}
+
 void apply_queue_defaults(Config& config, const Findings& findings) {
     if (config.dataplane.mbufs != 0 || config.eal.memory_mb != 0) {
         return;
+    }
+    const auto has_nic = [](const PortConfig& port) { return !cards_of(port).empty(); };
+    if (std::ranges::any_of(config.ports, has_nic) &&
+        !findings.has_key(findings.line_of(SectionKind::dataplane), "rx_descriptors")) {
+        config.dataplane.rx_descriptors = DataplaneConfig::nic_rx_descriptors();
     }
     for (PortConfig& port : config.ports) {
         const auto interface = xdp_interface_of(port);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The default of `queues` for an af_xdp port: all queues of its interface on this machine.
+// Defaults of receive queues that depend on the ports: larger rings for NICs, and for an af_xdp
+// port all queues of its interface on this machine.
 #pragma once
 
 #include "controlplane/config/config.h"

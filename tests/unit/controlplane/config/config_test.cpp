@@ -306,6 +306,18 @@ TEST(load_config, a_pipe_is_read_to_its_end) {
     EXPECT_EQ(config->ports.size(), 1U);
 }
 
+TEST(parse_config, nics_get_larger_receive_rings_unless_the_file_fixes_rings_or_memory) {
+    const auto ring = [](const std::string& device, const std::string& more) {
+        const auto config = parse_config(
+            "[port e0]\ndevice = " + device + "\naddresses = 10.0.0.1/24\n" + more, "a.ini");
+        return config ? config->dataplane.rx_descriptors : 0;
+    };
+    EXPECT_EQ(ring("0000:03:00.0", ""), 2'048);
+    EXPECT_EQ(ring("net_null0", ""), 512);
+    EXPECT_EQ(ring("0000:03:00.0", "[dataplane]\nrx_descriptors = 512\n"), 512);
+    EXPECT_EQ(ring("0000:03:00.0", "[eal]\nmemory_mb = 512\n"), 512);
+}
+
 TEST(log_level, texts_and_levels_are_each_others_inverse) {
     for (const LogLevel level :
          {LogLevel::error, LogLevel::warning, LogLevel::notice, LogLevel::info, LogLevel::debug}) {
