@@ -17,7 +17,7 @@ set tics nomirror out scale 0.5,0 textcolor "black"
 set grid ytics linetype 1 linecolor "#e1e4e8"
 set key below Left reverse samplen 2
 set rmargin 6
-set xlabel offset 0,0.7
+set bmargin 5.5
 set style line 1 linecolor "#0072b2" linewidth 2.5 pointtype 7 pointsize 0.8
 set style line 2 linecolor "#d55e00" linewidth 2 pointtype 5 pointsize 0.7
 set style line 3 linecolor "#6e7781" linewidth 2 pointtype 9 pointsize 0.8
