@@ -20,7 +20,15 @@ Each variant changes one thing, and is compared with the same traffic without it
   zipf         senders, receivers and capabilities by Zipf's law; the busiest receivers provide
   small_table  zipf with `table = no`, and a route cache of at most a tenth of the full table's
                memory, which fills for 5 s first
+  batches      each reply becomes a batch for one provider, as the client libraries send it
+  no_source_check  header-only messages to ids with `source_check = off`; also compared with l3fwd
+               at the same frame size and number of destinations
 Changes of tables and admission to the route cache run on the worker's core, and are not timed.
+
+The request mix also runs on a modelled NIC, with Poisson arrivals, tail drop and checksum offload
+(modelled_nic.h). Its results exclude the generator's time. Each repetition finds the zero-loss
+throughput in eight trials, in the manner of RFC 2544. Latency is then measured at 1% to 110% of
+the median result (load_sweep.h). The output lists what the model leaves out.
 
 --overload offers 30 % low, 60 % normal and 10 % high priority, and then normal priority alone
 (overload.h). A frame that is shed has still cost the generator's time.
@@ -56,14 +64,20 @@ PORT_KINDS = ("pcap", *KINDS)
 PROGRAM = "tools/benchmark/posthaste-bench"
 
 
+def folder_or_commit(word: str) -> pathlib.Path | str:
+    is_folder = os.path.isdir(word)
+    return pathlib.Path(word).resolve() if is_folder else word or rival_builds.REFERENCE_RELEASE
+
+
 def parser_of_own_options() -> argparse.ArgumentParser:
     parser = command_parser("forward", __doc__, add_help=False, allow_abbrev=False)
     parser.add_argument("--no-replay", action="store_true", help="do not run the program itself")
     parser.add_argument("--ports", type=names_of("kind", PORT_KINDS), default=",".join(PORT_KINDS),
                         metavar="KIND,...", help="on which the program itself runs (%(default)s)")
-    parser.add_argument("--reference", nargs="?", const="", metavar="BUILD",
-                        help=f"compare each row with release {rival_builds.REFERENCE_RELEASE} "
-                        f"({rival_builds.REFERENCE[:7]}), or with this build folder")
+    parser.add_argument("--reference", nargs="?", const="", type=folder_or_commit,
+                        metavar="RELEASE|COMMIT|BUILD",
+                        help="compare each row with a release (default: "
+                        f"{rival_builds.REFERENCE_RELEASE}), a later commit or a build folder")
     parser.add_argument("--earlier", nargs="?", const="", metavar="BUILD",
                         help=f"also run the release {earlier_release.RELEASE[:7]}, or the program "
                         "of this build folder: on the capture, and as root on heartbeats with tags")
@@ -87,10 +101,13 @@ def peek(words: list[str]) -> argparse.Namespace:
 def rival_options(own: argparse.Namespace, known: argparse.Namespace) -> list[str]:
     """Compiles the rivals, and returns the options that name them to posthaste-bench."""
     words = []
-    if own.reference is not None:
-        worker = (pathlib.Path(own.reference) / rival_builds.WORKER if own.reference
-                  else rival_builds.reference_worker())
-        words.append(f"--reference-worker={worker}")
+    if isinstance(own.reference, pathlib.Path):
+        words.append(f"--reference-worker={own.reference / rival_builds.WORKER}")
+    elif own.reference is not None:
+        commit = rival_builds.commit_of(own.reference)
+        words.append(f"--reference-worker={rival_builds.reference_worker(commit)}")
+        words += [f"--reference-release={release}"
+                  for release, name in earlier_release.RELEASES.items() if name == commit]
     if known.l3fwd is None and (known.traffic == "requests" or known.variants is not None):
         if program := rival_builds.l3fwd():
             words.append(f"--l3fwd={program}")
@@ -102,9 +119,10 @@ def rival_options(own: argparse.Namespace, known: argparse.Namespace) -> list[st
 
 def builds_for_ports(own: argparse.Namespace) -> dict[str, pathlib.Path]:
     builds = {"posthaste": own.build}
-    if own.reference is not None:
-        builds["reference"] = pathlib.Path(own.reference
-                                           or earlier_release.build_of(rival_builds.REFERENCE))
+    if isinstance(own.reference, pathlib.Path):
+        builds["reference"] = own.reference
+    elif own.reference is not None:
+        builds["reference"] = earlier_release.build_of(rival_builds.commit_of(own.reference))
     return builds
 
 

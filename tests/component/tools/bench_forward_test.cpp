@@ -109,6 +109,14 @@ TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
                                    "some_heartbeats",
                                    "from_router",
                                    "avx2",
+                                   "burst_4",
+                                   "burst_8",
+                                   "burst_16",
+                                   "burst_32",
+                                   "one_provider",
+                                   "batches",
+                                   "weighted",
+                                   "no_source_check",
                                    "cold",
                                    "changes",
                                    "zipf",
@@ -124,6 +132,7 @@ TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
     EXPECT_GT(report["ratios"].at("small_table_hits")["value"].get<double>(), 0);
     EXPECT_EQ(report["ratios"].at("hash_alone_fast_path")["goal"], 0.99);
     EXPECT_TRUE(report["ratios"].contains("heartbeats_time"));
+    EXPECT_EQ(report.at("nic_model").at("results").size(), 1U);
     EXPECT_EQ(report["added_settings"]["tags"], Json({"[port port0] source_check = tag"}));
     EXPECT_LT(report["flow_cache_hits_per_frame"].at("router").get<double>(), 0.001);
     EXPECT_LT(report["flow_cache_hits_per_frame"].at("tags").get<double>(), 0.001);
@@ -181,6 +190,28 @@ TEST(bench_forward, accounts_for_the_frames_that_overload_a_worker) {
     EXPECT_NEAR(report["ratios"].at("overload_high_share")["value"].get<double>(),
                 share("high_delivered"),
                 0.001);
+}
+
+// The program itself checks that every offered frame is delivered, missed or shed.
+TEST(bench_forward, a_pause_overflows_a_small_ring_of_the_modelled_nic) {
+    const Json report =
+        figures({"--traffic", "requests", "--rx-rings", "32,4000", "--pause-us", "2000"});
+    const Json& results = report.at("nic_model").at("results");
+    ASSERT_EQ(results.size(), 2U);
+    EXPECT_EQ(results[1].at("rx_ring"), 4'096);
+    EXPECT_LT(results[0].at("zero_loss_mframes_per_s"), results[1].at("zero_loss_mframes_per_s"));
+    EXPECT_GT(results[0].at("loads").back().at("frames").at("missed"), 0);
+    const Json& quarter_load = results[1].at("loads").at(2);
+    EXPECT_EQ(quarter_load.at("loss"), 0);
+    EXPECT_GT(quarter_load.at("p99_us"), 1'000) << "latency includes the wait in the ring";
+}
+
+TEST(bench_forward, says_what_the_modelled_nic_leaves_out) {
+    const Finished run = forward_bench({"--nic-model", "throughput"});
+    ASSERT_EQ(run.status, 0) << run.err;
+    EXPECT_NE(run.out.find("zero-loss throughput"), std::string::npos) << run.out;
+    EXPECT_NE(run.out.find("the driver, PCIe"), std::string::npos) << run.out;
+    EXPECT_EQ(run.out.find("p99"), std::string::npos) << run.out;
 }
 
 TEST(bench_forward, prints_a_table_for_people) {
@@ -242,6 +273,8 @@ TEST(bench_forward, refuses_what_it_does_not_know) {
     EXPECT_EQ(forward_bench({"--payload", "1401"}).status, 2);
     EXPECT_EQ(forward_bench({"--variants", "tags,other"}).status, 2);
     EXPECT_EQ(forward_bench({"--vector-lanes", "4"}).status, 2);
+    EXPECT_EQ(forward_bench({"--rx-rings", "512,0"}).status, 2);
+    EXPECT_EQ(forward_bench({"--pause-us", "10000"}).status, 2);
     EXPECT_EQ(bench({"--no-such-option"}).status, 2);
     EXPECT_EQ(bench({"--help"}).status, 0);
 }

@@ -38,7 +38,7 @@ def test_variants_and_real_ports_are_compared_with_a_reference(build, port):
         if "is left out" in note:
             pytest.skip(note)
     ratios = report["ratios"]
-    for row in ("router", "some_heartbeats", port):
+    for row in ("router", "some_heartbeats", "zero_loss", port):
         assert ratios[f"{row}_to_reference"]["value"] > 0
         assert ratios[f"{row}_to_reference"]["goal_is"] == "at least"
 
@@ -47,11 +47,13 @@ def test_variants_and_real_ports_are_compared_with_a_reference(build, port):
                     reason="needs the sources of l3fwd (Debian: dpdk-doc)")
 def test_l3fwd_is_compiled_and_routes_every_flow(build):
     """The benchmark itself fails if l3fwd has no route for a frame."""
-    done = forward(build, "--traffic", "requests", "--json", "--no-replay", "--testpmd", "off")
+    done = forward(build, "--traffic", "requests", "--json", "--no-replay", "--testpmd", "off",
+                   "--variants", "no_source_check", "--nic-model", "off")
     assert done.returncode == 0, done.stderr
     report = json.loads(done.stdout)
     assert {"l3fwd_exact", "l3fwd_fib"} <= set(report["rows"]), report["notes"]
     assert report["ratios"]["rate_to_l3fwd_exact"]["goal"] == 1.5
+    assert report["ratios"]["no_source_check_to_l3fwd"]["value"] > 0
 
 
 def test_the_replay_can_be_left_out(build):
@@ -59,6 +61,12 @@ def test_the_replay_can_be_left_out(build):
                    "--l3fwd", "off")
     assert done.returncode == 0, done.stderr
     assert "whole router" in done.stdout and "capture" not in done.stdout
+
+
+def test_an_unknown_reference_is_refused(build):
+    done = forward(build, "--reference", "9.9.9")
+    assert done.returncode == 1
+    assert "--reference 9.9.9 is not a build folder, a release or a commit" in done.stderr
 
 
 def test_an_earlier_release_needs_the_replay(build):

@@ -89,6 +89,23 @@ TEST(forward_plan, goals_follow_the_vector_width_of_each_scenario) {
     EXPECT_EQ(goals(8), (std::vector{1.35, 1.2, 1.0, 1.35}));
 }
 
+TEST(forward_plan, one_provider_is_compared_with_the_same_number_of_agents) {
+    const RigOptions rig = plan_forward({.variants = {"one_provider"}}).value().rig;
+    const Population baseline = population_in(rig.scenarios.at(1), rig.population);
+    const Population single = population_in(rig.scenarios.at(2), rig.population);
+    EXPECT_EQ(baseline.agents, 10'000U);
+    EXPECT_EQ(baseline.providers, 100U);
+    EXPECT_EQ(single.agents, 10'000U);
+    EXPECT_EQ(single.providers, 1U);
+}
+
+TEST(forward_plan, the_modelled_nic_sheds_and_has_the_default_ring_of_a_nic) {
+    const Scenario nic = plan_forward({.nic_model = "full"}).value().rig.scenarios.back();
+    EXPECT_TRUE(nic.on_modelled_nic);
+    EXPECT_TRUE(nic.config.dataplane.shed);
+    EXPECT_EQ(nic.rx_ring, nic.config.dataplane.nic_rx_descriptors());
+}
+
 TEST(slices, a_ratio_holds_while_the_core_changes_its_speed) {
     unsigned taken = 0;
     const auto costing = [&taken](double ns) {

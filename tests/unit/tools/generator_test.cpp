@@ -11,8 +11,10 @@
 
 #include "routing/capability/capability_name.h"
 #include "routing/frame/frame.h"
+#include "routing/frame/pack.h"
 #include "routing/identity/tag_hash.h"
 #include "tests/support/frame_builder.h"
+#include "tools/benchmark/forward/forward_plan.h"
 
 using namespace posthaste;
 using namespace posthaste::tools;
@@ -88,6 +90,18 @@ TEST(generator, messages_of_one_kind_are_sound_whatever_their_size) {
             ASSERT_EQ(test::udp_checksum_field(frame), test::full_udp_checksum(frame));
         }
     }
+}
+
+TEST(generator, a_third_of_the_batches_variant_are_valid_batches_for_a_provider) {
+    const ForwardPlan plan = plan_forward({.variants = {"batches"}}).value();
+    Generator generator(small(plan.rig.scenarios.back().traffic.kinds));
+    double batches = 0;
+    while (generator.frames_left() > 0) {
+        const test::FrameBytes frame = generator.next_frame();
+        ASSERT_EQ(test::parse(frame, rules_for({})).drop, Drop::none);
+        batches += routing::is_provider_pack(header_in(frame)) ? 1 : 0;
+    }
+    EXPECT_NEAR(batches / kTapeFrames, 0.333, 0.03);
 }
 
 TEST(generator, every_agent_and_no_other_is_a_destination) {

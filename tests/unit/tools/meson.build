@@ -60,6 +60,7 @@ test(
     [
       'forward_plan_test.cpp',
       'generator_test.cpp',
+      'nic_model_test.cpp',
       'testpmd_test.cpp',
     ],
     dependencies: [benchmark_parts, gtest_main, test_frames],

@@ -95,6 +95,7 @@ std::string table_of(const Report& report) {
     for (const Ratio& ratio : report.ratios) {
         text += line_of(ratio);
     }
+    text += report.details;
     for (const std::string& note : report.notes) {
         text += note + "\n";
     }

@@ -45,6 +45,7 @@ struct Report {
     std::vector<Ratio> ratios;
     std::vector<std::string> notes;
     nlohmann::ordered_json more = nlohmann::ordered_json::object();  // top-level keys
+    std::string details{};  // lines after the ratios, in the table only
 
     [[nodiscard]] const Row* row(const std::string& key) const;
 };

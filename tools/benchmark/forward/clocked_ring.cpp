@@ -11,8 +11,8 @@
 
 namespace posthaste::tools {
 
-ClockedRing::ClockedRing(const dataplane::Port& device, rte_mempool* pool)
-    : fill_(device.rx_descriptors()),
+ClockedRing::ClockedRing(const dataplane::Port& device, unsigned capacity, rte_mempool* pool)
+    : fill_(capacity),
       pool_(pool),
       ethdev_(device.ethdev()),
       queues_(device.rx_queues(), this),
@@ -29,7 +29,7 @@ ClockedRing::~ClockedRing() {
 void ClockedRing::offer(double frames_per_cycle) {
     rte_pktmbuf_free_bulk(buffers_.data(), static_cast<unsigned>(buffers_.size()));
     buffers_.resize(frames_per_cycle == 0 ? 0 : fill_.capacity());
-    // The memory plan has buffers for the ring.
+    // set_rx_ring() has sized the pool.
     CHECK(buffers_.empty() ||
           rte_pktmbuf_alloc_bulk(pool_, buffers_.data(), fill_.capacity()) == 0);
     fill_.offer(frames_per_cycle, rte_rdtsc());

@@ -63,7 +63,7 @@ class RingFill {
 // writes the frames. Only one queue may be polled.
 class ClockedRing {
   public:
-    ClockedRing(const dataplane::Port& device, rte_mempool* pool);
+    ClockedRing(const dataplane::Port& device, unsigned capacity, rte_mempool* pool);
     ~ClockedRing();
     ClockedRing(const ClockedRing&) = delete;
     ClockedRing& operator=(const ClockedRing&) = delete;

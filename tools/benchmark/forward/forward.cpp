@@ -112,6 +112,9 @@ void add_comparison_options(CLI::App& command, ForwardOptions& options) {
                     options.reference_worker,
                     "forward-worker of another build, which runs each scenario, too")
         ->check(CLI::ExistingFile);
+    command.add_option("--reference-release",
+                       options.reference_release,
+                       "the release of --reference-worker, which selects the goals");
     command
         .add_option("--vector-lanes",
                     options.vector_lanes,
@@ -125,6 +128,44 @@ void add_comparison_options(CLI::App& command, ForwardOptions& options) {
         ->capture_default_str()
         ->check(CLI::Range(0U, 100'000U))
         ->take_last();
+}
+
+void add_nic_options(CLI::App& command, ForwardOptions& options) {
+    command
+        .add_option("--nic-model",
+                    options.nic_model,
+                    "measure on a modelled NIC: zero-loss throughput, or (full) also latency by "
+                    "offered load; auto: full for the request mix, --rx-rings or --pause-us")
+        ->capture_default_str()
+        ->check(CLI::IsMember({"auto", "off", "throughput", "full"}));
+    command
+        .add_option("--rx-rings",
+                    options.rx_rings,
+                    "receive ring sizes of the modelled NIC, separated by commas and rounded up to "
+                    "powers of two; --overload uses the first; default: each build's size for NICs")
+        ->delimiter(',')
+        ->check(CLI::Range(32U, 32'768U));
+    command
+        .add_option("--pause-us",
+                    options.pauses_us,
+                    "on the modelled NIC, pause the worker for this many microseconds every 10 ms; "
+                    "separate several values by commas")
+        ->delimiter(',')
+        ->check(CLI::Range(0U, 4'000U));
+    command
+        .add_option("--trial-ms",
+                    options.trial_ms,
+                    "length of a trial on the modelled NIC; default: one slice")
+        ->check(CLI::Range(10U, 10'000U));
+}
+
+ForwardOptions with_nic_model(ForwardOptions options) {
+    if (options.nic_model == "auto") {
+        const bool wanted =
+            options.has_requests() || !options.rx_rings.empty() || !options.pauses_us.empty();
+        options.nic_model = wanted ? "full" : "off";
+    }
+    return options;
 }
 
 tl::expected<ForwardOptions, std::string> with_vector_lanes(ForwardOptions options) {
@@ -149,6 +190,7 @@ void add_forward(CLI::App& app, ForwardOptions& options) {
     };
     add_scenario_options(*command, options);
     add_comparison_options(*command, options);
+    add_nic_options(*command, options);
     add("--agents", options.agents, "agents in the table")->check(CLI::Range(1U, 50'000'000U));
     command
         ->add_option("--seconds", options.seconds, "length of one repetition: 1, with variants 0.2")
@@ -207,7 +249,7 @@ void add_forward(CLI::App& app, ForwardOptions& options) {
 }
 
 tl::expected<std::string, std::string> run_forward(const ForwardOptions& given) {
-    const auto plan = with_vector_lanes(given).and_then(plan_forward);
+    const auto plan = with_vector_lanes(with_nic_model(given)).and_then(plan_forward);
     if (!plan.has_value()) {
         return tl::unexpected(plan.error());
     }

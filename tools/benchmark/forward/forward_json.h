@@ -36,6 +36,8 @@ void visit_options(Options& options, Visit visit) {
     visit("identity", options.identity);
     visit("vector_lanes", options.vector_lanes);
     visit("counted_frames", options.counted_frames);
+    visit("nic_model", options.nic_model);
+    visit("rx_rings", options.rx_rings);
 }
 
 [[nodiscard]] inline nlohmann::ordered_json options_of(const ForwardOptions& options) {

@@ -162,6 +162,17 @@ void add_two_workers(ForwardPlan& plan) {
     compare_rate(plan, "two_workers_gain", "two workers: gain over one", 0);
 }
 
+// The key of the default ring has no size in it, since another build may have another default.
+void add_modelled_nics(ForwardPlan& plan) {
+    const std::vector<unsigned>& rings = plan.options.rx_rings;
+    for (const unsigned frames : rings.empty() ? std::vector{0U} : rings) {
+        Scenario& scenario = add_scenario(
+            plan, frames == 0 ? "nic" : "nic_" + std::to_string(frames), "modelled NIC");
+        scenario.on_modelled_nic = true;
+        set_rx_ring(scenario, frames);
+    }
+}
+
 }  // namespace
 
 tl::expected<ForwardPlan, std::string> plan_forward(const ForwardOptions& given) {
@@ -193,9 +204,13 @@ tl::expected<ForwardPlan, std::string> plan_forward(const ForwardOptions& given)
     if (options.workers == 2) {
         add_two_workers(plan);
     }
+    if (options.nic_model == "full" || options.nic_model == "throughput") {
+        add_modelled_nics(plan);
+    }
     if (options.overload) {
         for (Scenario& scenario :
              overload_scenarios(plan.rig.scenarios[0], !options.one_priority)) {
+            set_rx_ring(scenario, options.rx_rings.empty() ? 0 : options.rx_rings[0]);
             plan.rig.scenarios.push_back(std::move(scenario));
         }
     }

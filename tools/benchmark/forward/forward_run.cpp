@@ -8,9 +8,11 @@
 #include <cstdio>
 #include <functional>
 #include <iterator>
+#include <sstream>
 #include <vector>
 
 #include "tools/benchmark/forward/forward_json.h"
+#include "tools/benchmark/forward/load_sweep.h"
 #include "tools/benchmark/forward/overload.h"
 #include "tools/benchmark/forward/rivals.h"
 #include "tools/benchmark/forward/slices.h"
@@ -44,6 +46,10 @@ class ForwardRun {
     tl::expected<Report, std::string> measure(const Group& group, const Schedule& schedule);
     tl::expected<void, std::string> measure_scenario(std::size_t scenario);
     tl::expected<void, std::string> measure_overload(std::size_t first);
+    tl::expected<void, std::string> measure_modelled_nic();
+    tl::expected<void, std::string> add_subjects(std::size_t scenario,
+                                                 std::vector<SweepSubject>& subjects);
+    [[nodiscard]] double reference_goal(const Scenario& scenario) const;
     void add_gains(const Report& slices);
     void add_counters(std::size_t scenario);
     void add_absolute_figures();
@@ -55,6 +61,7 @@ class ForwardRun {
     unsigned other_core_;
     Rig& rig_;
     std::unique_ptr<Dialogue> reference_;  // null: none
+    bool reference_has_nic_model_ = false;
     Report report_;
 };
 
@@ -67,7 +74,12 @@ tl::expected<Report, std::string> ForwardRun::run() {
     const std::size_t sliced = rig_.scenarios().size() - overloads;
     auto done = start_reference();
     for (std::size_t i = 0; done.has_value() && i < sliced; ++i) {
-        done = measure_scenario(i);
+        if (!rig_.scenarios()[i].on_modelled_nic) {
+            done = measure_scenario(i);
+        }
+    }
+    if (done.has_value() && !rig_.nic_scenarios().empty()) {
+        done = measure_modelled_nic();
     }
     if (done.has_value() && options_.overload) {
         done = measure_overload(sliced);
@@ -127,8 +139,18 @@ tl::expected<void, std::string> ForwardRun::add_reference(const Scenario& scenar
                                  scenario.title + ": rate to the reference",
                                  key,
                                  scenario.key,
-                                 options_.has_requests() ? goal_to_reference(scenario) : 0});
-    return reference_->ask("load " + scenario.key).map([](const std::string&) {});
+                                 reference_goal(scenario)});
+    return reference_->ask("load " + scenario.key).map([this](const std::string& answer) {
+        reference_has_nic_model_ = answer.find(kRingAnswer) != std::string::npos;
+    });
+}
+
+double ForwardRun::reference_goal(const Scenario& scenario) const {
+    if (!options_.has_requests()) {
+        return 0;
+    }
+    return options_.reference_release == "1.1.0" ? goal_to_release_1_1(scenario)
+                                                 : goal_to_reference(scenario);
 }
 
 // Adds the ratios to the report, and the rows that it lacks. Returns the rows with all slices.
@@ -166,6 +188,8 @@ tl::expected<void, std::string> ForwardRun::measure_scenario(std::size_t scenari
         if (!started.has_value()) {
             return started;
         }
+    } else if (rig_.scenarios()[scenario].key == kNoSourceCheckKey) {
+        rivals.start_for_one_lookup(scenario);
     }
     std::ranges::move(rivals.contestants, std::back_inserter(group->contestants));
     std::ranges::move(rivals.comparisons, std::back_inserter(group->comparisons));
@@ -175,6 +199,55 @@ tl::expected<void, std::string> ForwardRun::measure_scenario(std::size_t scenari
             add_gains(slices);
             add_counters(scenario);
         });
+}
+
+// For each pause: this build, and then the reference.
+tl::expected<void, std::string> ForwardRun::add_subjects(std::size_t scenario,
+                                                         std::vector<SweepSubject>& subjects) {
+    std::vector<SweepSubject> builds;
+    builds.push_back({.rx_ring = rig_.scenarios()[scenario].rx_ring,
+                      .run = std::bind_front(&Rig::trial, &rig_, scenario)});
+    if (reference_has_nic_model_) {
+        const std::string load = "load " + rig_.scenarios()[scenario].key;
+        const auto ring = ask_for<unsigned>(*reference_, load, kRingAnswer);
+        if (!ring.has_value()) {
+            return tl::unexpected(ring.error());
+        }
+        const auto ask_for_trial = [this, load](const NicTrial& trial) {
+            std::ostringstream command;
+            command << "trial " << trial;
+            return reference_->ask(load).and_then([&](const std::string&) {
+                return ask_for<NicResult>(*reference_, command.str(), kTrialAnswer);
+            });
+        };
+        builds.push_back({.is_reference = true, .rx_ring = *ring, .run = ask_for_trial});
+    }
+    for (const unsigned pause : options_.pauses_us.empty() ? std::vector{0U} : options_.pauses_us) {
+        for (const SweepSubject& build : builds) {
+            subjects.emplace_back(build).pause_us = pause;
+        }
+    }
+    return {};
+}
+
+tl::expected<void, std::string> ForwardRun::measure_modelled_nic() {
+    if (reference_ != nullptr && !reference_has_nic_model_) {
+        report_.notes.emplace_back(
+            "the reference build has no modelled NIC; pass its commit to --reference instead");
+    }
+    const std::vector<std::size_t> scenarios = rig_.nic_scenarios();
+    std::vector<SweepSubject> subjects;
+    auto done = rig_.load(scenarios);
+    for (std::size_t i = 0; done.has_value() && i < scenarios.size(); ++i) {
+        done = add_subjects(scenarios[i], subjects);
+    }
+    const double slice_ms = 1e3 * Schedule::sliced(options_.repeat, *options_.seconds).seconds;
+    const SweepOptions sweep{.repetitions = options_.repeat,
+                             .trial_ms = options_.trial_ms != 0 ? options_.trial_ms : slice_ms,
+                             .frame_ns = report_.rows[0].cost(),
+                             .with_latency = options_.nic_model == "full",
+                             .goal_to_reference = reference_goal(rig_.scenarios()[scenarios[0]])};
+    return done.and_then([&] { return sweep_loads(subjects, sweep, report_); });
 }
 
 // Shedding needs time to settle, so these repetitions are not divided into slices.

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // forward-worker: runs the scenarios of `posthaste-bench forward` in slices for that program, so
 // that two builds of the router can be compared. rival_builds.py links it with the libraries of
-// release 0.2.0; see release_calls.h.
+// an earlier release; see release_calls.h.
 //
-// Its argument has the options as JSON. It speaks slice_protocol.h, with two more commands:
-// "load KEY" chooses the scenario, and "close" checks that no frame was lost.
+// Its argument has the options as JSON. It speaks slice_protocol.h, with three more commands:
+//   load KEY         chooses the scenario, and prints kRingAnswer with the size of its ring
+//   trial NIC_TRIAL  runs it on the modelled NIC, and prints kTrialAnswer with the NicResult
+//   close            checks that no frame was lost
 #include <algorithm>
 #include <iostream>
 #include <stdexcept>
@@ -32,7 +34,7 @@ std::size_t load_scenario(Rig& rig, const std::string& key) {
         throw std::runtime_error("this build has no scenario " + key);
     }
     const auto index = static_cast<std::size_t>(found - rig.scenarios().begin());
-    succeeded(rig.load({index}));
+    succeeded(rig.load(found->on_modelled_nic ? rig.nic_scenarios() : std::vector{index}));
     return index;
 }
 
@@ -48,6 +50,10 @@ void serve_slices(ForwardOptions options) {
     while (std::cout << kSlicePrompt << std::flush && std::cin >> command) {
         if (command == "load" && std::cin >> argument) {
             loaded = load_scenario(*rig, argument);
+            std::cout << kRingAnswer << ' ' << rig->scenarios()[*loaded].rx_ring << '\n';
+        } else if (NicTrial trial; command == "trial" && loaded && std::cin >> trial) {
+            const NicResult result = rig->trial(*loaded, trial);
+            std::cout << kTrialAnswer << ' ' << result << '\n';
         } else if (command == "run" && loaded && std::cin >> argument) {
             const double ns = rig->slice(*loaded, std::stod(argument));
             std::cout << kSliceAnswer << ' ' << ns << '\n';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The calls into the router that differ between this tree and the reference release, 0.2.0.
-// rival_builds.py defines POSTHASTE_REFERENCE_RELEASE when it compiles for that one.
+// The calls into the router that differ between this tree and earlier releases.
+// rival_builds.py defines POSTHASTE_REFERENCE_RELEASE when it compiles for release 0.2.0.
 #pragma once
 
 #include <array>
@@ -20,6 +20,17 @@
 #endif
 
 namespace posthaste::tools {
+
+// The receive ring of a NIC. Up to release 1.1.0, NICs had no default of their own.
+template <typename DataplaneConfig>
+[[nodiscard]] unsigned nic_ring_frames(const DataplaneConfig& config) noexcept {
+    if constexpr (requires { config.nic_rx_descriptors(); }) {
+        if (config.rx_descriptors == DataplaneConfig{}.rx_descriptors) {
+            return config.nic_rx_descriptors();
+        }
+    }
+    return config.rx_descriptors;
+}
 
 // What a worker reads.
 struct WorkerTables {

@@ -19,6 +19,7 @@
 #include "controlplane/workers/port_views.h"
 #include "controlplane/workers/worker_options.h"
 #include "tools/benchmark/forward/instructions.h"
+#include "tools/benchmark/forward/modelled_nic.h"
 #include "tools/benchmark/forward/slice_protocol.h"
 #include "tools/benchmark/forward/tenants.h"
 
@@ -33,7 +34,8 @@ constexpr double kAdmissionSecondsPerAgent = 5e-6;  // of forwarding, to fill a 
 
 bool share_tables(const Scenario& a, const Scenario& b) {
     return a.layout == b.layout && a.config.lookup == b.config.lookup &&
-           a.has_large_sets == b.has_large_sets && a.has_changes == b.has_changes;
+           a.has_large_sets == b.has_large_sets && a.has_changes == b.has_changes &&
+           a.has_few_agents == b.has_few_agents && a.has_one_provider == b.has_one_provider;
 }
 
 // The plan with the largest pool. A worker uses only the few mbufs of its cache, so a larger pool
@@ -218,7 +220,7 @@ tl::expected<void, std::string> Rig::load(const std::vector<std::size_t>& wanted
         if (auto added = add_router(i); !added.has_value()) {
             return added;
         }
-        if (scenarios()[i].has_partial_table()) {
+        if (scenarios()[i].has_partial_table() && !scenarios()[i].on_modelled_nic) {
             select(i);
             forward(cycles_in(kAdmissionSecondsPerAgent * options_.population.agents));
         }
@@ -241,7 +243,8 @@ tl::expected<void, std::string> Rig::open_devices(const Scenario& scenario) {
         }
         const dataplane::Port& device = *(devices_[port.device] = std::move(*opened));
         if (port.device == clocked_device()) {
-            ring_ = std::make_unique<ClockedRing>(device, pool_.get());
+            // The overload scenarios are last. An earlier one may open this device as an idle port.
+            ring_ = std::make_unique<ClockedRing>(device, scenarios().back().rx_ring, pool_.get());
         } else if (port.device != null_device(kIngressPort)) {
             continue;
         }
@@ -322,9 +325,9 @@ tl::expected<void, std::string> Rig::add_router(std::size_t index) {
         queues.push_back(controlplane::device_queues(*devices_.at(device_of(config, port)),
                                                      config.dataplane.workers));
         queues.back().rx_queues = port.queues;
-        if (port.device == clocked_device()) {
-            queues.back().rx_ring_frames = ring_->fill().capacity();
-        }
+    }
+    if (scenario.rx_ring != 0) {
+        queues[kIngressPort].rx_ring_frames = scenario.rx_ring;
     }
     GeneratorOptions frames = generator_options(scenario, options_.population);
     for (unsigned id = 0; id < config.dataplane.workers; ++id) {
@@ -444,6 +447,37 @@ double Rig::slice(std::size_t scenario, double seconds) noexcept {
     return forward(cycles_in(seconds)).ns_per_frame();
 }
 
+std::vector<std::size_t> Rig::nic_scenarios() const {
+    std::vector<std::size_t> found;
+    for (std::size_t i = 0; i < scenarios().size(); ++i) {
+        if (scenarios()[i].on_modelled_nic) {
+            found.push_back(i);
+        }
+    }
+    return found;
+}
+
+NicResult Rig::trial(std::size_t scenario, const NicTrial& wanted) {
+    select(scenario);
+    const ModelledNic::Wiring wiring{.ingress = selected_->ingress,
+                                     .egress = selected_->egress,
+                                     .rx_ring = selected_->scenario->rx_ring,
+                                     .pool = pool_.get(),
+                                     .generator = selected_->generators[0].get()};
+    // Half the saturation load refills the CPU caches without triggering load shedding.
+    const NicTrial half_load{.load = 0.5e3 / wanted.frame_ns,
+                             .length_ns = wanted.length_ns * kWarmUpShare,
+                             .frame_ns = wanted.frame_ns};
+    NicResult result;
+    for (const NicTrial& each : {half_load, wanted}) {
+        qsbr_.online(0);
+        result = ModelledNic(wiring, each).run(*selected_->workers[0]);
+        qsbr_.offline(0);
+        control_cycle();
+    }
+    return result;
+}
+
 void Rig::run_until_idle() noexcept {
     qsbr_.online(0);
     while (selected_->workers[0]->run_once(rte_rdtsc()) > 0) {
@@ -506,7 +540,7 @@ Rig::Turned Rig::generate(std::uint64_t cycles) noexcept {
 }
 
 tl::expected<void, std::string> Rig::check_frames(const Router& router) {
-    const bool may_shed = router.scenario->config.ports[kIngressPort].device == clocked_device();
+    const bool may_shed = router.scenario->rx_ring != 0;
     for (const auto& worker : router.workers) {
         worker->drain(rte_rdtsc());
         if (const std::string lost = losses_of(worker->counters(), may_shed); !lost.empty()) {

@@ -24,6 +24,7 @@
 #include "tools/benchmark/forward/clocked_ring.h"
 #include "tools/benchmark/forward/cold_frames.h"
 #include "tools/benchmark/forward/generator.h"
+#include "tools/benchmark/forward/nic_trial.h"
 #include "tools/benchmark/forward/scenario.h"
 #include "tools/benchmark/forward/tables.h"
 
@@ -81,6 +82,9 @@ class Rig {
     // Selects a scenario, and measures one slice of it. Returns nanoseconds per frame.
     [[nodiscard]] double slice(std::size_t scenario, double seconds) noexcept;
 
+    // Selects a scenario on the modelled NIC, warms up, and runs one trial.
+    [[nodiscard]] NicResult trial(std::size_t scenario, const NicTrial& wanted);
+
     // Runs the first worker until it has no frames left. Its ingress must run empty.
     void run_until_idle() noexcept;
     // Receives and sends, with only `work` in between. The generator writes the headers on receive.
@@ -92,13 +96,16 @@ class Rig {
     // mean of at least so many frames.
     [[nodiscard]] double own_instructions(unsigned frames);
 
-    // Checks that every received frame was sent, and that all mbufs are free. Frames from ring()
+    // Checks that every received frame was sent, and that all mbufs are free. Frames from a ring
     // may be shed. Afterwards only the destructor may be called.
     [[nodiscard]] tl::expected<void, std::string> close();
 
     [[nodiscard]] const std::vector<Scenario>& scenarios() const noexcept {
         return options_.scenarios;
     }
+
+    // The scenarios on the modelled NIC. Their trials alternate, so load them together.
+    [[nodiscard]] std::vector<std::size_t> nic_scenarios() const;
 
     // Of the first worker of a loaded scenario.
     [[nodiscard]] const dataplane::WorkerCounters& counters(std::size_t scenario) const noexcept {
@@ -109,9 +116,9 @@ class Rig {
         return routers_.at(scenario).workers[0]->lookups();
     }
 
-    // Mean of the first scenario.
-    [[nodiscard]] unsigned frame_bytes() const noexcept {
-        return routers_.at(0).generators[0]->mean_frame_bytes();
+    // Mean of a loaded scenario.
+    [[nodiscard]] unsigned frame_bytes(std::size_t scenario = 0) const noexcept {
+        return routers_.at(scenario).generators[0]->mean_frame_bytes();
     }
 
     // Of the selected scenario.

@@ -14,19 +14,32 @@ from testing import earlier_release
 
 HERE = pathlib.Path(__file__).resolve().parent
 REFERENCE_RELEASE = "0.2.0"
-REFERENCE = earlier_release.RELEASES[REFERENCE_RELEASE]
 WORKER = "tools/benchmark/forward-worker"
 WORKER_SOURCES = [f"common/{name}.cpp" for name in ("eal", "machine", "report")] + [
     f"forward/{name}.cpp" for name in (
         "clocked_ring", "forward_plan", "forward_worker", "generator", "instructions",
-        "matched_names", "overload", "population", "rig", "scenario", "tables", "tenants",
-        "traffic", "variants")]
-WORKER_TARGET = f"""
+        "matched_names", "modelled_nic", "overload", "population", "rig", "scenario", "tables",
+        "tenants", "traffic", "variants")]
+REFERENCE_WORKER = "tools/benchmark/reference-worker"
+# The worker needs only this part of the control plane library, which is slow to compile.
+CONFIG_SOURCE = re.compile(
+    r"'((?:config/\w+|policy/policy_rules|ports/multicast|ports/port_options)\.cpp)'")
+WORKER_TARGET = """
+reference_needs = [crypto, hyperscan, iniparser, nlohmann_json, threads, worker_setup]
+reference_config = static_library(
+  'reference_config',
+  {config_sources},
+  cpp_args: '-ffunction-sections',
+  dependencies: reference_needs,
+  override_options: control_optimization,
+)
 executable(
-  'forward-worker',
-  {WORKER_SOURCES},
-  cpp_args: '-DPOSTHASTE_REFERENCE_RELEASE',
-  dependencies: benchmark_needs,
+  'reference-worker',
+  {sources},
+  cpp_args: {defines},
+  link_args: '-Wl,--gc-sections',
+  link_with: [reference_config, files_lib],
+  dependencies: reference_needs,
   override_options: lcore_optimization,
 )
 """
@@ -40,10 +53,31 @@ def update(path: pathlib.Path, text: str) -> None:
         path.write_text(text, "utf-8")
 
 
-def reference_worker() -> pathlib.Path:
-    """forward-worker with this tree's benchmark, and the router's libraries of the reference
-    release. These have the sources and the compiler options of that release."""
-    name = earlier_release.full_name(REFERENCE)
+def commit_of(reference: str) -> str:
+    """The full commit name of a release or a git revision."""
+    if reference in earlier_release.RELEASES:
+        return earlier_release.full_name(earlier_release.RELEASES[reference])
+    try:
+        return earlier_release.full_name(reference)
+    except earlier_release.MissingCommit as error:
+        raise RuntimeError(f"--reference {reference} is not a build folder, a release or a "
+                           f"commit: {error}") from error
+
+
+def worker_target(tree: pathlib.Path) -> str:
+    """The Meson rules for the worker, in the source tree of an earlier commit."""
+    rules = (tree / "controlplane/meson.build").read_text("utf-8")
+    library = rules.partition("\ncontrolplane_lib = ")[2].partition("\n)")[0]
+    has_current_api = (tree / "routing/lookup/cache_admission.h").exists()
+    return WORKER_TARGET.format(
+        config_sources=[f"../../controlplane/{path}" for path in CONFIG_SOURCE.findall(library)],
+        sources=WORKER_SOURCES,
+        defines=[] if has_current_api else ["-DPOSTHASTE_REFERENCE_RELEASE"])
+
+
+def reference_worker(name: str) -> pathlib.Path:
+    """forward-worker with this tree's benchmark, and the router's libraries of the commit with
+    this full name. These have the sources and the compiler options of that commit."""
     folder = earlier_release.cache_home() / "posthaste" / f"{name}-worker"
     folder.parent.mkdir(parents=True, exist_ok=True)
     with open(folder.with_suffix(".lock"), "wb") as lock:
@@ -56,9 +90,9 @@ def reference_worker() -> pathlib.Path:
         for source in (*headers, *(HERE.parent / it for it in WORKER_SOURCES)):
             update(benchmark / source.relative_to(HERE.parent), source.read_text("utf-8"))
         targets = run("git", "-C", HERE, "show", f"{name}:tools/benchmark/meson.build").stdout
-        update(benchmark / "meson.build", targets + WORKER_TARGET)
-        tree.run("bash", "tools/build_release", WORKER)
-    return folder / "build-release" / WORKER
+        update(benchmark / "meson.build", targets + worker_target(folder))
+        tree.run("bash", "tools/build_release", REFERENCE_WORKER)
+    return folder / "build-release" / REFERENCE_WORKER
 
 
 def l3fwd() -> pathlib.Path | None:

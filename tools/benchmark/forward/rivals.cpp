@@ -54,21 +54,33 @@ tl::expected<void, std::string> Rivals::start_for_two_workers() {
     return add_testpmd({"csum"}, false).and_then([this] { return add_testpmd({"csum"}, true); });
 }
 
+void Rivals::start_for_one_lookup(std::size_t scenario) {
+    const Scenario& of = rig_.scenarios()[scenario];
+    const std::string key = of.key + "_l3fwd";
+    if (options_.l3fwd != "off" &&
+        add_l3fwd_row(key, true, plan_.rig.population.receivers(), scenario)) {
+        comparisons.push_back(
+            {of.key + "_to_l3fwd", of.title + ": relative to l3fwd", key, of.key});
+    }
+}
+
 void Rivals::compare_with_last(std::string key, double goal) {
     const Contestant& rival = contestants.back();
     comparisons.push_back(
         {std::move(key), "rate to " + rival.title, rival.key, std::string(kPlainKey), goal});
 }
 
-void Rivals::add_l3fwd(bool exact_match) {
-    const std::uint32_t flows = std::min(options_.agents, kL3fwdFlowsMax);
-    const std::string key = exact_match ? "l3fwd_exact" : "l3fwd_fib";
+bool Rivals::add_l3fwd_row(const std::string& key,
+                           bool exact_match,
+                           std::uint32_t destinations,
+                           std::size_t scenario) {
+    const std::uint32_t flows = std::min(destinations, kL3fwdFlowsMax);
     const std::string title =
         (exact_match ? "l3fwd, exact match, " : "l3fwd, FIB, ") + std::to_string(flows) + " flows";
     auto started = start_l3fwd({.program = options_.l3fwd,
                                 .exact_match = exact_match,
                                 .flows = flows,
-                                .frame_bytes = rig_.frame_bytes(),
+                                .frame_bytes = rig_.frame_bytes(scenario),
                                 .core = options_.core,
                                 .hugepages = options_.hugepages});
     if (!started.has_value()) {
@@ -76,11 +88,19 @@ void Rivals::add_l3fwd(bool exact_match) {
             title + ": left out, since it does not start on the router's kind of pages" +
             (options_.hugepages ? " (its two rows need 500 free hugepages of 2 MiB). " : ". ") +
             started.error());
-        return;
+        return false;
     }
     const std::shared_ptr<Dialogue> l3fwd = std::move(*started);
     contestants.push_back(
         {key, title, [l3fwd](double seconds) { return ask_for_slice(*l3fwd, seconds); }});
+    return true;
+}
+
+void Rivals::add_l3fwd(bool exact_match) {
+    const std::string key = exact_match ? "l3fwd_exact" : "l3fwd_fib";
+    if (!add_l3fwd_row(key, exact_match, options_.agents, 0)) {
+        return;
+    }
     compare_with_last("rate_to_" + key, exact_match && options_.has_requests() ? 1.5 : 0);
     if (exact_match && !options_.hugepages) {
         notes.emplace_back(

@@ -2,11 +2,15 @@
 #include "tools/benchmark/forward/scenario.h"
 
 #include <algorithm>
+#include <bit>
 #include <fstream>
 #include <sstream>
 
 #include "controlplane/config/config_table.h"
 #include "controlplane/config/ini_scan.h"
+#include "controlplane/config/memory_plan.h"
+#include "tools/benchmark/forward/modelled_nic.h"
+#include "tools/benchmark/forward/release_calls.h"
 
 namespace posthaste::tools {
 
@@ -70,6 +74,15 @@ std::string null_device(std::size_t port) {
     return "net_null" + std::to_string(port) + (port == kIngressPort ? "" : ",no-rx=1");
 }
 
+void set_rx_ring(Scenario& scenario, unsigned frames) {
+    Config& config = scenario.config;
+    scenario.rx_ring = std::bit_ceil(frames != 0 ? frames : nic_ring_frames(config.dataplane));
+    // The ring itself, the one and a half rings that a worker may read ahead, and a margin, since a
+    // worker stops reading ahead when less than an eighth of the pool is free.
+    config.dataplane.mbufs = controlplane::plan_memory(config).frame_mbufs + 3 * scenario.rx_ring +
+                             2 * ModelledNic::kGeneratedFrames;
+}
+
 PortConfig& add_idle_port(Config& config) {
     const std::size_t index = config.ports.size();
     PortConfig& port = config.ports.emplace_back();
@@ -116,6 +129,13 @@ Population population_in(const Scenario& scenario, const Population& plain) noex
     if (scenario.has_large_sets) {
         population.capabilities = (plain.capabilities + 9) / 10;
         population.providers = std::min(plain.providers * 10, plain.receivers());
+    }
+    if (scenario.has_few_agents) {
+        population.agents = std::min(plain.agents, kFewAgents);
+        population.providers = std::min(population.providers, population.receivers());
+    }
+    if (scenario.has_one_provider) {
+        population.providers = 1;
     }
     return population;
 }

@@ -15,6 +15,8 @@
 
 namespace posthaste::tools {
 
+inline constexpr std::uint32_t kFewAgents = 10'000;
+
 struct Scenario {
     std::string key;
     std::string title;
@@ -26,6 +28,10 @@ struct Scenario {
     bool has_cold_frames = false;    // they pass ColdFrames
     bool has_large_sets = false;     // a tenth of the capabilities, with ten times the providers
     bool has_changes = false;        // routes and providers change while frames are forwarded
+    bool has_few_agents = false;     // at most kFewAgents
+    bool has_one_provider = false;   // of each capability
+    bool on_modelled_nic = false;    // measured by Rig::trial(), not in slices
+    unsigned rx_ring = 0;            // frames; 0: the ingress has no ring. See set_rx_ring().
     unsigned vector_lanes = 0;       // as in WorkerOptions
     // The ports of the paths to the other router, if there are several. A port may have more than
     // one.
@@ -41,6 +47,10 @@ struct Scenario {
 // addresses of the benchmark. Tables grow if the population needs it.
 [[nodiscard]] tl::expected<controlplane::Config, std::string> bench_config(
     const std::string& ini_path, const Population& population);
+
+// Gives the ingress a receive ring, and enlarges the pool for it. `frames` is rounded up to a power
+// of two. 0: the configured size, or this build's default for NICs.
+void set_rx_ring(Scenario& scenario, unsigned frames);
 
 // Adds a port that receives nothing.
 controlplane::PortConfig& add_idle_port(controlplane::Config& config);

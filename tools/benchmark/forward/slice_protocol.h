@@ -9,6 +9,9 @@ namespace posthaste::tools {
 
 inline constexpr const char* kSlicePrompt = "slice> ";
 inline constexpr const char* kSliceAnswer = "ns:";
+// Only from forward-worker.
+inline constexpr const char* kRingAnswer = "ring:";
+inline constexpr const char* kTrialAnswer = "trial:";
 
 // Other rows have used the processor's caches. So before each slice, a row runs untimed for this
 // share of the slice's length.

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
-#include <cstdlib>
-#include <cstring>
 
 namespace posthaste::tools {
 
@@ -46,15 +44,7 @@ Row by_repetition(const Row& slices, const Schedule& schedule) {
 }
 
 tl::expected<double, std::string> ask_for_slice(Dialogue& process, double seconds) {
-    const auto answer = process.ask("run " + std::to_string(seconds));
-    if (!answer.has_value()) {
-        return tl::unexpected(answer.error());
-    }
-    const std::size_t at = answer->rfind(kSliceAnswer);
-    if (at == std::string::npos) {
-        return tl::unexpected("a slice has no time: " + *answer);
-    }
-    return std::strtod(answer->c_str() + at + std::strlen(kSliceAnswer), nullptr);
+    return ask_for<double>(process, "run " + std::to_string(seconds), kSliceAnswer);
 }
 
 }  // namespace posthaste::tools

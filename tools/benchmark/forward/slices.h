@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <sstream>
 #include <string>
 #include <tl/expected.hpp>
 #include <vector>
@@ -38,6 +39,23 @@ struct Schedule {
 
 // The same row with the median slice of each repetition.
 [[nodiscard]] Row by_repetition(const Row& slices, const Schedule& schedule);
+
+// Sends a command, and reads the value that follows `label` in the answer.
+template <typename Value>
+[[nodiscard]] tl::expected<Value, std::string> ask_for(Dialogue& process,
+                                                       const std::string& command,
+                                                       const std::string& label) {
+    const auto answer = process.ask(command);
+    if (!answer.has_value()) {
+        return tl::unexpected(answer.error());
+    }
+    const std::size_t at = answer->rfind(label);
+    std::istringstream text(at == std::string::npos ? "" : answer->substr(at + label.size()));
+    if (Value value{}; text >> value) {
+        return value;
+    }
+    return tl::unexpected("unexpected answer to \"" + command + "\": " + *answer);
+}
 
 // One slice of a process that speaks slice_protocol.h.
 [[nodiscard]] tl::expected<double, std::string> ask_for_slice(Dialogue& process, double seconds);

@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 
+#include "routing/frame/client_flags.h"
 #include "routing/frame/frame.h"
 #include "routing/identity/tag_hash.h"
 #include "tools/benchmark/forward/population.h"
@@ -74,6 +75,10 @@ routing::WireHeader header_for(const FrameKind& kind, const Traffic& traffic, co
         header.performative = 0x08;
     } else if (kind.purpose == Purpose::report) {
         flags |= kReportFlag;
+    }
+    if (kind.is_batch) {  // a payload of zeros is a sequence of empty records
+        flags |= routing::flag::packed;
+        header.addressing_strategy = 0x80;  // see is_provider_pack()
     }
     header.flags = flags;
     return header;

@@ -30,6 +30,7 @@ struct FrameKind {
     Extension extension = Extension::none;
     unsigned weight = 1;  // kinds are drawn at random, in proportion to their weights
     std::uint8_t priority = 5;
+    bool is_batch = false;  // of messages to a capability, addressed to one provider
 };
 
 // As the client libraries send it. It always has a tag.

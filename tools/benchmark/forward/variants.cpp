@@ -145,8 +145,36 @@ void heartbeats_alone(Scenario& scenario) {
     scenario.traffic.kinds = {kHeartbeatKind};
 }
 
-void bursts_of_one(Scenario& scenario) {
-    scenario.config.dataplane.burst = 1;
+template <std::uint16_t kFrames>
+void in_bursts_of(Scenario& scenario) {
+    scenario.config.dataplane.burst = kFrames;
+}
+
+void with_few_agents(Scenario& scenario) {
+    scenario.has_few_agents = true;
+    std::uint32_t& capacity = scenario.config.agents.agents_max;
+    capacity = std::min(capacity, controlplane::AgentsConfig{}.agents_max);
+}
+
+void with_one_provider(Scenario& scenario) {
+    with_few_agents(scenario);
+    scenario.has_one_provider = true;
+}
+
+void with_batches(Scenario& scenario) {
+    for (FrameKind& kind : scenario.traffic.kinds) {
+        kind.is_batch = kind.purpose == Purpose::reply;
+    }
+}
+
+void with_weighted_strategy(Scenario& scenario) {
+    scenario.traffic.strategy = routing::Strategy::weighted;
+}
+
+// The job of l3fwd: one lookup per frame, and no payload to read.
+void without_source_check(Scenario& scenario) {
+    scenario.traffic.kinds = {{Purpose::message, 0}};
+    scenario.config.ports[kIngressPort].source_check = dataplane::SourceCheck::off;
 }
 
 void from_other_router(Scenario& scenario) {
@@ -191,7 +219,7 @@ void rte_hash_alone(Scenario& scenario) {
     scenario.config.lookup.cache_kb = 0;
 }
 
-constexpr std::array<Variant, 31> kVariants = {{
+constexpr std::array<Variant, 40> kVariants = {{
     {"trace", "with trace context", with_trace_context, kPlainKey, kLikePlain},
     {"requests", "requests alone", requests_alone, ""},
     {"names", "requests with names", requests_with_names, "requests", kLikePlain},
@@ -215,7 +243,16 @@ constexpr std::array<Variant, 31> kVariants = {{
     {"ways_back", "the same through one-way rules", with_one_way_rules, "partners"},
     {"some_heartbeats", "3 % heartbeats", some_heartbeats},
     {"heartbeats", "heartbeats with a tag, alone", heartbeats_alone, kPlainKey, 0, true},
-    {"burst_1", "bursts of 1", bursts_of_one, kPlainKey, 0, true},
+    {"burst_1", "bursts of 1", in_bursts_of<1>, kPlainKey, 0, true},
+    {"burst_4", "bursts of 4", in_bursts_of<4>},
+    {"burst_8", "bursts of 8", in_bursts_of<8>},
+    {"burst_16", "bursts of 16", in_bursts_of<16>},
+    {"burst_32", "bursts of 32", in_bursts_of<32>},
+    {"few_agents", "10,000 agents", with_few_agents},
+    {"one_provider", "10,000 agents, one provider", with_one_provider, "few_agents"},
+    {"batches", "a third of the frames are batches", with_batches},
+    {"weighted", "weighted strategy", with_weighted_strategy},
+    {kNoSourceCheckKey, "messages to ids, no source check", without_source_check},
     {"avx2", "vectors of AVX2", with_avx2},
     {"cold", "frames outside the CPU's cache", with_cold_frames},
     {"large_sets", "sets of ten times the providers", with_large_sets},
@@ -243,6 +280,18 @@ double goal_to_reference(const Scenario& scenario) {
         return 1.55;
     }
     return scenario.key == "some_heartbeats" ? 1.4 : 1.2;
+}
+
+double goal_to_release_1_1(const Scenario& scenario) {
+    const std::string& key = scenario.key;
+    if (key == kPlainKey || key == "avx2") {
+        return scenario.vector_lanes == 16 ? 1.1 : 1.03;
+    }
+    if (scenario.on_modelled_nic || key == "weighted" ||
+        (key.starts_with("burst_") && key != "burst_1")) {
+        return 1.1;
+    }
+    return key == "batches" ? 1.4 : key == "one_provider" ? 1.25 : 0.97;
 }
 
 Scenario scenario_of(const Variant& variant, const Scenario& plain) {

@@ -13,6 +13,7 @@ namespace posthaste::tools {
 // The key of the scenario that all variants start from.
 inline constexpr std::string_view kPlainKey = "router";
 inline constexpr std::string_view kHashAloneKey = "hash_alone";
+inline constexpr std::string_view kNoSourceCheckKey = "no_source_check";
 
 struct Variant {
     std::string_view name;  // also the key of its row
@@ -27,6 +28,8 @@ struct Variant {
 
 // For the rate of the mix of requests or of a variant, to its rate in release 0.2.0.
 [[nodiscard]] double goal_to_reference(const Scenario& scenario);
+// The same, relative to release 1.1.0 on a Xeon.
+[[nodiscard]] double goal_to_release_1_1(const Scenario& scenario);
 
 [[nodiscard]] Scenario scenario_of(const Variant& variant, const Scenario& plain);
 

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// ModelledNic: replaces the receive function of one device and the transmit function of another
+// for one trial. Frames arrive with verified checksums. Latency runs from a frame's arrival in the
+// ring to the worker's transmit call.
+//
+// The model runs on the worker's core, so its clock stops while it generates frames and records
+// results. ClockedRing, in contrast, runs in real time and includes the generator's cost.
+#pragma once
+
+#include <rte_ethdev.h>
+
+#include <cstdint>
+#include <vector>
+
+#include "dataplane/worker.h"
+#include "tools/benchmark/forward/generator.h"
+#include "tools/benchmark/forward/nic_timing.h"
+
+namespace posthaste::tools {
+
+class ModelledNic {
+  public:
+    // Frames are generated this many at a time, so they leave the L1 cache before they are read.
+    static constexpr unsigned kGeneratedFrames = 256;
+
+    struct Wiring {
+        std::uint16_t ingress;  // ethdev numbers; only queue 0 may be used
+        std::uint16_t egress;
+        unsigned rx_ring;
+        rte_mempool* pool;
+        Generator* generator;
+    };
+
+    ModelledNic(const Wiring& wiring, const NicTrial& trial);
+    ~ModelledNic();
+    ModelledNic(const ModelledNic&) = delete;
+    ModelledNic& operator=(const ModelledNic&) = delete;
+
+    // Runs the worker until all frames have arrived and it is idle. Call it once.
+    [[nodiscard]] NicResult run(dataplane::Worker& worker) noexcept;
+
+  private:
+    static std::uint16_t receive(void* self, rte_mbuf** frames, std::uint16_t wanted);
+    static std::uint16_t transmit(void* self, rte_mbuf** frames, std::uint16_t count);
+    void stop_clock() noexcept;
+    void start_clock() noexcept;
+    void generate() noexcept;
+
+    struct rte_eth_fp_ops ingress_driver_;
+    struct rte_eth_fp_ops egress_driver_;
+    void* queue_ = this;
+    void* no_callback_ = nullptr;
+    Wiring wiring_;
+    double length_ns_;
+    double ns_per_cycle_;
+    std::uint64_t started_tsc_ = 0;  // at the last start_clock()
+    ModelClock clock_;
+    PoissonRing ring_;
+    LatencyHistogram latencies_;
+    std::vector<rte_mbuf*> ready_;  // generated frames, the next one last
+    std::vector<rte_mbuf*> sent_;   // buffers for generate()
+    std::uint64_t bursts_ = 0;
+};
+
+}  // namespace posthaste::tools
