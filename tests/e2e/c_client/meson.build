@@ -11,15 +11,17 @@ foreach name : ['agent', 'between', 'calls', 'closing', 'kernel', 'layout', 'lea
     override_options: unoptimized + 'c_std=c11',
   )
 endforeach
-c_client_programs += executable(
-  'c-client-transport',
-  'transport.c',
-  c_args: ['-D_GNU_SOURCE'],
-  objects: client_lib.extract_all_objects(recursive: false),
-  dependencies: client_dependencies,
-  include_directories: [root, client_folder],
-  override_options: unoptimized + 'c_std=c11',
-)
+foreach name : ['transport', 'yielding']
+  c_client_programs += executable(
+    'c-client-' + name,
+    name + '.c',
+    c_args: ['-D_GNU_SOURCE'],
+    objects: client_lib.extract_all_objects(recursive: false),
+    dependencies: client_dependencies,
+    include_directories: [root, client_folder],
+    override_options: unoptimized + 'c_std=c11',
+  )
+endforeach
 c_client_programs += shared_module(
   'name-server',
   'name_server.c',

@@ -44,3 +44,8 @@ def test_a_blocked_notify_callback_does_not_block_the_agent(build):
 def test_notify_gets_the_reason_before_a_refused_call_returns(build, name, text):
     with RefusingRouter(UNAUTHORISED, lambda frame: text in frame.data) as router:
         run_scenario(program_of("wakeups", build), name, router)
+
+
+def test_callers_yield_only_if_they_are_many_and_slow(build):
+    with MockRouter() as router:
+        run_scenario(program_of("yielding", build), "many_callers", router)

@@ -67,6 +67,7 @@ struct polling {
     uint64_t last_wait;     /* for how long the previous one has waited */
     uint64_t spin, spin_at; /* for how long it may stay awake, and from when on */
     unsigned sleepers;      /* callers that wait, and do not read */
+    bool call_was_fast;     /* the last wait for an answer; false before the first */
 };
 
 enum { STATES_MAX = 16 };

@@ -16,6 +16,11 @@ static const uint64_t kLongGrace = 5 * MS;
 static const uint64_t kQuiet = 100 * MS; /* without a datagram; then a caller stops reading */
 static const uint64_t kSlice = 20 * MS; /* then it looks whether the signal handlers have changed */
 
+enum { MANY_CALLERS = 32 };
+
+static const uint64_t kSlowCall = 10 * MS;
+static atomic_uint waiting_callers; /* threads of the process that read until an answer comes */
+
 /* One wait of a caller that reads. */
 struct reader {
     ph_agent* agent;
@@ -27,12 +32,27 @@ struct reader {
     struct system_wait wait;
     uint64_t now, heard_at;
     uint64_t wasted; /* by the last spin, if nothing came in time */
+    bool yields;     /* once, before it first sleeps */
 };
+
+/* A provider needs far more CPU time than each of its callers, but the scheduler gives all threads
+ * equal shares. On an overloaded host it thus stays in the run queue, with its requests, while the
+ * callers of other providers run again and again. A caller that yields takes its turn after it.
+ * A yield can also lose a time slice to an unrelated program, so few or fast callers avoid it. */
+static void begin_call(struct reader* reader) {
+    const ph_agent* const agent = reader->agent;
+    const bool is_fast = agent->polling.call_was_fast && agent->core->deliveries.busy_timeout == 0;
+    reader->yields = ++waiting_callers > MANY_CALLERS && !is_fast;
+}
 
 static void end_reading(struct reader* reader) {
     struct polling* const polling = &reader->agent->polling;
     const bool only_asks =
         polling->reader->topic == FOR_ANSWER && reader->agent->core->offers.wanted.count == 0;
+    if (polling->reader->topic == FOR_ANSWER) {
+        --waiting_callers;
+        polling->call_was_fast = polling->last_wait < kSlowCall;
+    }
     polling->reader = NULL;
     polling->callers_read = allows_grace(reader->agent);
     const uint64_t waits = polling->last_wait < kQuiet ? GRACE_WAITS * polling->last_wait : 0;
@@ -84,6 +104,10 @@ static bool poll_unlocked(struct reader* reader, uint64_t time, uint64_t awake) 
     pthread_mutex_unlock(&reader->agent->lock);
     pthread_cleanup_push(cancelled, reader);
     allow_cancel(reader->cancel_state);
+    if (reader->yields) {
+        reader->yields = false;
+        sched_yield();
+    }
     int count = spin(reader, awake);
     count = count != 0 ? count : poll_for(reader, time - earlier(time, reader->wasted));
     signalled = count < 0 && errno == EINTR;
@@ -132,12 +156,15 @@ bool read_until_woken(struct waiter* waiter) {
     const uint64_t begun = now_us();
     struct reader reader;
     reader.agent = agent;
-    reader.masked = false;
+    reader.masked = reader.yields = false;
     reader.now = reader.heard_at = begun;
     bool uninterrupted = true;
     reader.cancel_state = hold_cancel();
     assert(polling->reader == NULL);
     polling->reader = waiter;
+    if (waiter->topic == FOR_ANSWER) {
+        begin_call(&reader);
+    }
     if (waiter->has_work) {
         polling->callers_read = true;
         polling->reader_until = begun;
