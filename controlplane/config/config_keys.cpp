@@ -97,7 +97,7 @@ constexpr KeyRow kGeneralKeys[] = {
         {.name = "rx_descriptors",
          .min = 32,
          .max = 32'768,
-         .help = "Descriptors per receive queue. With a PCI NIC the default is 2048, unless mbufs "
+         .help = "Descriptors per receive queue. With a PCI NIC the default is 1024, unless mbufs "
                  "or [eal] memory_mb is set."}),
     field<&DataplaneConfig::tx_descriptors>({.name = "tx_descriptors",
                                              .min = 32,

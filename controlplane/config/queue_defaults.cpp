@@ -22,7 +22,7 @@ std::optional<std::string> xdp_interface_of(const PortConfig& port) {
 
 // tools/docs/performance.md has the measurement.
 std::uint16_t DataplaneConfig::nic_rx_descriptors() noexcept {
-    return 2'048;
+    return 1'024;
 }
 
 void apply_queue_defaults(Config& config, const Findings& findings) {

@@ -312,7 +312,7 @@ TEST(parse_config, nics_get_larger_receive_rings_unless_the_file_fixes_rings_or_
             "[port e0]\ndevice = " + device + "\naddresses = 10.0.0.1/24\n" + more, "a.ini");
         return config ? config->dataplane.rx_descriptors : 0;
     };
-    EXPECT_EQ(ring("0000:03:00.0", ""), 2'048);
+    EXPECT_EQ(ring("0000:03:00.0", ""), 1'024);
     EXPECT_EQ(ring("net_null0", ""), 512);
     EXPECT_EQ(ring("0000:03:00.0", "[dataplane]\nrx_descriptors = 512\n"), 512);
     EXPECT_EQ(ring("0000:03:00.0", "[eal]\nmemory_mb = 512\n"), 512);
