@@ -84,10 +84,11 @@ std::span<rte_mbuf* const> RxBacklog::take_oldest(unsigned most) noexcept {
         of_class_[static_cast<std::size_t>(of)] -=
             (marked & lanes_marked(&marks_[head_], bit_of(of))).count();
     }
+    lower_shed_ -= std::min(lower_shed_, end - head_);
     head_ = end;
     classified_ = std::max(classified_, end);
     if (size() == 0) {
-        since_empty_ = pressure_ = 0;
+        since_empty_ = pressure_ = lower_shed_ = 0;
         head_ = classified_ = tail_ = kFront;
         classifier_.restart();
     }
@@ -115,7 +116,7 @@ RxBacklog::Surplus RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken
     }
     classify(now_ms);
     const std::uint32_t most = std::min(std::max(size() - spared(), limit()) - limit(), kBurstMax);
-    with_highest = with_highest && is_overloaded();
+    with_highest = with_highest && is_overloaded() && lower_shed_ < half_;
     const auto highest = static_cast<std::size_t>(classifier_.highest());
     ByClass quota{};
     unsigned count = 0;
@@ -127,6 +128,7 @@ RxBacklog::Surplus RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken
     if (count > 0) {
         take_newest(quota, count, taken.data());
     }
+    lower_shed_ = std::min(lower_shed_ + count - quota[highest], 2 * half_);
     return {.count = count, .has_highest = quota[highest] != 0};
 }
 

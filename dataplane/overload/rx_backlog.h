@@ -86,6 +86,9 @@ class alignas(64) RxBacklog {
     std::uint64_t look_after_;  // frames without an empty poll
     std::uint64_t since_empty_ = 0;
     std::uint64_t pressure_ = 0;  // in frames; see kSustainedRings
+    // Lower-priority frames shed, less frames forwarded. While this is high, the highest priority
+    // piles up here because the queue is read quickly, so it is not shed.
+    std::uint32_t lower_shed_ = 0;
     std::uint32_t slots_;
     unsigned full_poll_ = 0;  // a poll with fewer frames has emptied the queue
     std::uint32_t head_ = kFront;
