@@ -159,7 +159,7 @@ constexpr std::array kPortCommands{
             Access::monitor,
             {},
             kRateOptions,
-            "Show throughput by port: frames, bits and drops per second.",
+            "Show throughput and drops per second, by port and by worker.",
             call<PortCommands>([](PortCommands& ports, const Arguments& a) {
                 return ports.show_rates(a.number("seconds", 1));
             })},
@@ -407,6 +407,16 @@ RateSample PortCommands::port_totals() const {
             for (std::size_t reason = 0; reason < routing::kDropCount; ++reason) {
                 totals.drops[reason] += port.drops[reason].read();
             }
+        }
+    }
+    for (const auto& worker : parts_.workers) {
+        WorkerRateTotals& totals = sample.workers.emplace_back();
+        totals.busy_cycles = worker->counters().busy_cycles.read();
+        totals.total_cycles = worker->counters().total_cycles.read();
+        for (const PortCounters& port : worker->counters().port) {
+            totals.received += port.received.read();
+            totals.transmitted += port.transmitted.read();
+            totals.dropped += port.dropped.read();
         }
     }
     return sample;

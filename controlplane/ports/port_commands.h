@@ -93,7 +93,8 @@ class PortCommands final : public Module {
 
     // {interval_ms, ports: [{port, received_per_second, transmitted_per_second,
     // dropped_per_second, missed_per_second, rx_bits_per_second, tx_bits_per_second}], drops:
-    // [{port, reason, dropped_per_second}]}
+    // [{port, reason, dropped_per_second}], workers: [{worker, busy_percent, received_per_second,
+    // transmitted_per_second, dropped_per_second}]}
     [[nodiscard]] Outcome show_rates(unsigned seconds);
 
     // [{ago_ms: end of the interval, interval_ms, received_per_second, transmitted_per_second,

@@ -1,9 +1,33 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/ports/rates.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace posthaste::controlplane {
+
+namespace {
+
+Json worker_rates(const RateSample& begin, const RateSample& end) {
+    const std::uint64_t ms = end.at_ms - begin.at_ms;
+    Json rows = Json::array();
+    for (std::size_t i = 0; i < begin.workers.size(); ++i) {
+        const WorkerRateTotals& from = begin.workers[i];
+        const WorkerRateTotals& to = end.workers[i];
+        // The two cycle counters are not read at the same instant.
+        const std::uint64_t cycles = to.total_cycles - from.total_cycles;
+        const std::uint64_t busy = std::min(to.busy_cycles - from.busy_cycles, cycles);
+        rows.push_back(
+            {{"worker", i},
+             {"busy_percent", cycles == 0 ? 0 : (busy * 100 + cycles / 2) / cycles},
+             {"received_per_second", per_second(to.received - from.received, ms)},
+             {"transmitted_per_second", per_second(to.transmitted - from.transmitted, ms)},
+             {"dropped_per_second", per_second(to.dropped - from.dropped, ms)}});
+    }
+    return rows;
+}
+
+}  // namespace
 
 std::uint64_t per_second(std::uint64_t count, std::uint64_t ms) noexcept {
     return ms == 0 ? 0 : (count * 1'000 + ms - 1) / ms;
@@ -60,7 +84,10 @@ Json Rates::until(const RateSample& now,
              {"tx_bits_per_second",
               per_second((to.transmitted_bytes - from.transmitted_bytes) * 8, ms)}});
     }
-    return {{"interval_ms", ms}, {"ports", std::move(ports)}, {"drops", std::move(drops)}};
+    return {{"interval_ms", ms},
+            {"ports", std::move(ports)},
+            {"drops", std::move(drops)},
+            {"workers", worker_rates(*begin, now)}};
 }
 
 }  // namespace posthaste::controlplane

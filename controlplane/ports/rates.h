@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rates: keeps the port counters of the last minute, and computes rates from them. Pure.
+// Rates: keeps the port and worker counters of the last minute, and computes rates. Pure.
 #pragma once
 
 #include <array>
@@ -23,9 +23,18 @@ struct PortTotals {
     std::uint64_t stuck = 0;   // PortStats::tx_stuck
 };
 
+struct WorkerRateTotals {
+    std::uint64_t busy_cycles = 0;
+    std::uint64_t total_cycles = 0;
+    std::uint64_t received = 0;
+    std::uint64_t transmitted = 0;
+    std::uint64_t dropped = 0;
+};
+
 struct RateSample {
     std::uint64_t at_ms = 0;
     std::vector<PortTotals> ports;
+    std::vector<WorkerRateTotals> workers{};
 };
 
 // Rounded up, so that only nothing is 0.

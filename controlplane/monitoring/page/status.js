@@ -8,6 +8,7 @@ const PATIENCE_MS = 5000;
 const CHART_MS_MIN = 120000;
 const FOUND_MAX = 100;
 const SEARCH_REQUESTS = 50; // in one refresh
+const BUSY_PERCENT = 80; // above this, the bar of a worker changes colour
 const SERIES = ["received", "transmitted", "dropped"];
 
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
@@ -207,6 +208,19 @@ function showPorts(ports) {
   ]);
 }
 
+function showWorkers(workers) {
+  fill("workers", workers.map((worker) => {
+    const { busy_percent: load, received_per_second: received, dropped_per_second: lost } = worker;
+    const name = `Worker ${worker.worker}`;
+    const bar = Object.assign(element("meter", ""),
+      { max: 100, high: BUSY_PERCENT, value: load, ariaLabel: `${name} load` });
+    return element("li", "", `${name} `,
+      element("strong", load > BUSY_PERCENT ? "warning" : "", `${load}%`), bar,
+      element("div", received ? "received" : "none", `${received.toLocaleString()}/s`),
+      lost ? element("div", "dropped", `${lost.toLocaleString()}/s dropped`) : "");
+  }));
+}
+
 function showBonds(members) {
   byId("bonds-section").hidden = members.length === 0;
   showTable("bonds", members, [
@@ -315,6 +329,7 @@ async function showAll() {
   showMap(version.node, ports, nodesOfRouters(routers, peers ?? []));
   showPorts(ports);
   showBonds(bonds);
+  showWorkers(rates.workers);
   showDrops(drops.drops, rates.drops);
   showTable("left", fast.left.sort((a, b) => b.frames - a.frames),
     [["Port", "port", "port"], ["Reason", "reason"], ["Total", "frames", "number"]]);

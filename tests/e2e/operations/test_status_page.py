@@ -12,6 +12,7 @@ from lab.browser import page_of, set_screen
 from lab.cluster import Cluster
 from lab.laboratory import TwoRouters
 from lab.namespaces import wait_until
+from lab.replay import replay_sections
 
 MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>'
 # Names of the greatest length, in wide letters.
@@ -146,6 +147,21 @@ def test_the_page_has_the_members_of_a_bond(lab):
         await_text(page, "bonds", "e0no_link")
         await_text(page, "findings", "member e0 has no link")
         assert_readable(page)
+
+
+@pytest.mark.slow
+def test_one_busy_worker_stands_out_among_32(lab):
+    sections = [*replay_sections(lab.folder), ("dataplane", {"workers": 32}),
+                ("port edge", {"workers": 21})]
+    router = lab.router("r", sections, lab.namespace("r"), lends=True, idle_sleep_us=10_000)
+    with page_of(router.start()) as page:
+        wait_until(lambda: texts(page, "#workers li:nth-child(22) .warning"), pause=0.1)
+        assert len(texts(page, "#workers meter")) == 32
+        (busy,) = texts(page, "#workers li:has(.received)")
+        assert busy.startswith("Worker 21 ")
+        assert_readable(page)
+        assert page.find_element("id", "workers").size["height"] < 400
+    assert router.stop() == 0
 
 
 def assert_readable(page):

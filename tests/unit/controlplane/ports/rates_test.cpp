@@ -20,6 +20,18 @@ TEST(rates, are_averages_over_the_time_asked_for) {
               R"([{"port":"edge0","reason":"shed","dropped_per_second":1}])");
 }
 
+TEST(rates, each_worker_has_its_own_load_and_throughput) {
+    Rates rates;
+    const WorkerRateTotals before{100, 1'000, 10, 10, 0};
+    const WorkerRateTotals after{850, 2'000, 210, 190, 20};
+    rates.add({1'000, {}, {before, before}});
+    const Json workers = rates.until({3'000, {}, {before, after}}, 1, {})["workers"];
+    EXPECT_EQ(workers[0]["busy_percent"], 0);
+    EXPECT_EQ(workers[1].dump(),
+              R"({"worker":1,"busy_percent":75,"received_per_second":100,)"
+              R"("transmitted_per_second":90,"dropped_per_second":10})");
+}
+
 TEST(rates, missed_frames_are_forgotten_after_a_minute_and_survive_a_new_device) {
     Rates rates;
     const auto missed_at = [&rates](std::uint64_t second, std::uint64_t total) {
