@@ -18,6 +18,7 @@
 #include "controlplane/handover/handover_module.h"
 #include "controlplane/listen/listen_config.h"
 #include "controlplane/listen/next_steps.h"
+#include "controlplane/ports/replay_report.h"
 #include "controlplane/process/eal.h"
 #include "controlplane/process/log.h"
 #include "controlplane/reload/reload_module.h"
@@ -314,11 +315,13 @@ int EventLoop::close() {
     close_memif_listeners();
     const Conservation law = router_.stop();
     log_notice(law.to_text());
+    const bool is_written =
+        report_replay(router_.config(), workers_, *router_.modules().find<PortCommands>());
     if (!law.holds()) {
         log_error("the frame counters do not add up: this is a bug in the router");
         return 1;
     }
-    return 0;
+    return exit_when_idle_ms_ && !is_written ? 1 : 0;
 }
 
 }  // namespace posthaste::controlplane

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // posthaste: reads the options and the configuration, and runs the router.
 //
-// Exit codes: 0 success; 1 the file is malformed, or the start failed; 2 the configuration or
-// the command line is invalid.
+// Exit codes: 0 success; 1 the file is malformed, the start failed, or a replay could not write its
+// output; 2 the configuration or the command line is invalid.
 #include <cpuid.h>
 #include <unistd.h>
 #include <csignal>

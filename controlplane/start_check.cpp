@@ -33,6 +33,7 @@
 #include "controlplane/monitoring/http_service.h"
 #include "controlplane/numa/node_planner.h"
 #include "controlplane/policy/policy_rules.h"
+#include "controlplane/ports/capture_files.h"
 #include "controlplane/process/eal.h"
 #include "controlplane/process/file_locks.h"
 #include "controlplane/process/instance.h"
@@ -319,6 +320,23 @@ std::string queue_warnings(const Config& config) {
     return warnings;
 }
 
+std::string address_and_capture_warnings(const Config& config, Machine machine) {
+    constexpr std::uint64_t kCheckedFrames = 100'000;  // keeps the check of a large capture quick
+    std::string warnings;
+    for (const PortConfig& port : config.ports) {
+        const std::string prefix = config.path + ": warning: [port " + port.name + "] ";
+        if (const std::string excess = excess_addresses_warning(port); !excess.empty()) {
+            warnings += prefix + excess + '\n';
+        }
+        if (machine != Machine::other) {
+            for (const std::string& text : capture_input_problems(port.device, kCheckedFrames)) {
+                warnings += prefix + text + '\n';
+            }
+        }
+    }
+    return warnings;
+}
+
 // Divides the plan among the nodes of this machine. Returns the warnings about them.
 std::string place_here(const Config& config, Machine machine, MemoryPlan& plan) {
     const Placement placement =
@@ -387,6 +405,7 @@ Answer check_file(const Options& options) {
     if (!errors.empty()) {
         return {kExitMeaning, {}, errors};
     }
+    warnings += address_and_capture_warnings(*config, machine);
     for (const std::string& text : impersonation_warnings(*config)) {
         warnings += config->path + ": warning: " + text + "\n";
     }

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "routing/frame/port_sources.h"
+
 namespace posthaste::controlplane {
 
 using routing::Family;
@@ -96,6 +98,26 @@ std::uint8_t virtual_router_id(const PortConfig& port) {
 
 std::uint16_t udp_port_of(const Config& config, const PortConfig& port) {
     return port.udp_port != 0 ? port.udp_port : config.dataplane.udp_port;
+}
+
+std::string excess_addresses_warning(const PortConfig& port) {
+    std::string excess;
+    for (const Family family : {Family::ipv4, Family::ipv6}) {
+        const std::optional<IpAddress>& shared = shared_address_of(port, family);
+        std::size_t count = shared ? 1 : 0;
+        for (const Prefix& own : port.addresses) {
+            if (own.address.family == family && own.address != shared &&
+                ++count > routing::kPortAddressesMax) {
+                excess += (excess.empty() ? "" : ", ") + own.address.to_text();
+            }
+        }
+    }
+    if (excess.empty()) {
+        return {};
+    }
+    return "messages to " + excess + " are dropped: a port serves only its first " +
+           std::to_string(routing::kPortAddressesMax) +
+           " addresses of each IP version, including a virtual IP";
 }
 
 bool sockets_overlap(const IpAddress& a, const IpAddress& b) {

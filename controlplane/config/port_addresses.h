@@ -50,6 +50,9 @@ inline constexpr std::uint16_t kNoPort = 0xffff;
 // The UDP port on which the port receives.
 [[nodiscard]] std::uint16_t udp_port_of(const Config& config, const PortConfig& port);
 
+// Names the addresses for which the workers have no room. Empty if there are none.
+[[nodiscard]] std::string excess_addresses_warning(const PortConfig& port);
+
 // Whether sockets on these addresses cannot have the same UDP port.
 [[nodiscard]] bool sockets_overlap(const routing::IpAddress& a, const routing::IpAddress& b);
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "controlplane/config/port_addresses.h"
 #include "controlplane/config/port_devices.h"
 #include "controlplane/ports/bond_keeper.h"
 #include "controlplane/ports/bond_options.h"
@@ -125,6 +126,9 @@ tl::expected<void, std::string> Ports::open_device(std::size_t index) {
 
 tl::expected<void, std::string> Ports::configure(const Config& config, std::uint64_t now_ms) {
     for (std::size_t i = 0; i < ports_.size(); ++i) {
+        if (const std::string excess = excess_addresses_warning(config.ports[i]); !excess.empty()) {
+            log_warning("port " + config.ports[i].name + ": " + excess);
+        }
         if (ports_[i].applied != config.ports[i]) {
             ports_[i].applied = config.ports[i];
             auto groups = multicast_groups(config, config.ports[ports_[i].owner]);
