@@ -34,13 +34,15 @@ local tlv_types = {
     [4] = "auth-tag", [5] = "error", [6] = "redirect-endpoint", [7] = "order", [8] = "part",
     [9] = "limit", [10] = "router-address", [11] = "detour-offer",
     [12] = "struck", [13] = "begin-again", [14] = "policy-age",
-    [15] = "about-agent", [16] = "tenant",
+    [15] = "about-agent", [16] = "tenant", [17] = "path-proof",
     [32] = "agent-name", [35] = "load", [36] = "capability", [37] = "pattern", [38] = "provider",
     [39] = "cursor", [40] = "query-flags",
     [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",
     [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature", [48] = "since",
+    [49] = "router-condition", [50] = "heartbeat-ms", [51] = "retry-ms", [52] = "age-ms",
+    [60] = "lead",
     [64] = "piece", [65] = "pacing", [66] = "status", [67] = "progress", [68] = "void",
-    [75] = "left out",
+    [75] = "left out", [255] = "removed",
 }
 local states = { [1] = "running", [2] = "draining", [3] = "stopped" }
 
@@ -422,17 +424,17 @@ local function begins_frame(buffer, at)
     return buffer:len() >= at + kHeaderBytesMin and buffer(at, 2):uint() == kMagic
 end
 
--- Returns its summary.
-local function add_frame(buffer, packet, root)
+-- Returns its summary. `wire_bytes` includes what the snap length has cut off.
+local function add_frame(buffer, packet, root, wire_bytes)
     local on_detour = detoured[buffer(3, 1):uint()]
     local kind = on_detour or buffer(3, 1):uint()
     local tree = root:add(posthaste, buffer())
     add_fixed(buffer, tree, kind)
     local header_bytes = bit.band(buffer(2, 1):uint(), 0x0f) * 16
-    local payload_bytes = on_detour and math.max(0, buffer:reported_len() - header_bytes) or
+    local payload_bytes = on_detour and math.max(0, wire_bytes - header_bytes) or
         buffer(10, 2):uint()
     local told = { capabilities = {} }
-    if header_bytes < kHeaderBytesMin or header_bytes + payload_bytes ~= buffer:reported_len() then
+    if header_bytes < kHeaderBytesMin or header_bytes + payload_bytes ~= wire_bytes then
         tree:add_proto_expert_info(unsound, "Lengths disagree with UDP")
     elseif header_bytes <= buffer:len() then  -- a capture may have only the start of the frame
         if header_bytes > kHeaderBytesMin then
@@ -451,14 +453,31 @@ local function add_frame(buffer, packet, root)
     return summary .. (on_detour and ", on a detour" or "")
 end
 
--- On loopback, a capture has a whole train of shared datagrams as one.
-local function add_shared_frames(buffer, packet, root)
+local function frame_bytes(buffer, at)
+    local bytes = bit.band(buffer(at + 2, 1):uint(), 0x0f) * 16 + buffer(at + 10, 2):uint()
+    return math.max(bytes, kHeaderBytesMin)
+end
+
+-- Whether there is room for a header at this offset, but the snap length has cut it off.
+local function is_cut_off(buffer, at)
+    return buffer:len() < at + kHeaderBytesMin and buffer:reported_len() >= at + kHeaderBytesMin
+end
+
+-- A capture on the sending host, or after GRO, shows a whole GSO batch as one datagram.
+local function is_gso_batch(buffer)
+    local second = frame_bytes(buffer, 0)
+    return not detoured[buffer(3, 1):uint()] and
+        (begins_frame(buffer, second) or is_cut_off(buffer, second))
+end
+
+-- The frames of a shared datagram or a GSO batch.
+local function add_frames(buffer, packet, root)
     local summaries, at = {}, 0
     while begins_frame(buffer, at) do
-        local bytes = bit.band(buffer(at + 2, 1):uint(), 0x0f) * 16 + buffer(at + 10, 2):uint()
+        local bytes = math.min(frame_bytes(buffer, at), buffer:reported_len() - at)
         local from = at
-        at = math.min(at + math.max(bytes, kHeaderBytesMin), buffer:len())
-        table.insert(summaries, add_frame(buffer(from, at - from):tvb(), packet, root))
+        at = math.min(at + bytes, buffer:len())
+        table.insert(summaries, add_frame(buffer(from, at - from):tvb(), packet, root, bytes))
         from = at
         while at < buffer:len() and buffer(at, 1):uint() == 0 do
             at = at + 1
@@ -466,6 +485,9 @@ local function add_shared_frames(buffer, packet, root)
         if at > from then
             root:add(f.padding, buffer(from, at - from))
         end
+    end
+    if at < buffer:len() and not is_cut_off(buffer, at) then
+        root:add(posthaste, buffer(at)):add_proto_expert_info(unsound, "Lengths disagree with UDP")
     end
     return table.concat(summaries, "; ")
 end
@@ -476,7 +498,8 @@ function posthaste.dissector(buffer, packet, root)
     end
     packet.cols.protocol = "Posthaste"
     local is_shared = bit.band(buffer(6, 1):uint(), 4) ~= 0
-    packet.cols.info = (is_shared and add_shared_frames or add_frame)(buffer, packet, root)
+    packet.cols.info = (is_shared or is_gso_batch(buffer)) and add_frames(buffer, packet, root) or
+        add_frame(buffer, packet, root, buffer:reported_len())
     return buffer:len()
 end
 

@@ -2,6 +2,7 @@
 """The golden captures are what make_golden.py makes, and other tools read them as we do."""
 import json
 import pathlib
+import re
 import struct
 
 import pytest
@@ -175,3 +176,33 @@ def test_the_dissector_names_the_flags_and_tlvs_of_extended_frames(tmp_path):
     assert read("posthaste.tlv", "run number floor request incarnation")[0] == (
         "1", "2", "3", "0x0000000000000004", "0x00000005")
     assert read("_ws.expert", "message") == [("",)] * 3
+
+
+@pytest.mark.slow
+def test_the_dissector_splits_a_gso_batch(tmp_path):
+    batch = b"".join(struct.pack("!HBB6xH52x", 0x5048, 0x14, 1, size) + b"x" * size
+                     for size in (100, 100, 7))
+
+    def captured(payload, snap_length=None):
+        whole = bytes(Ether(src="02:00:00:00:00:01", dst="02:00:00:00:00:02") / IP(src="10.0.0.9")
+                      / UDP(sport=5000, dport=4747) / payload)
+        packet = Ether(whole[:snap_length])
+        packet.wirelen = len(whole)
+        return packet
+    path = tmp_path / "batch.pcap"
+    wrpcap(str(path), [captured(batch), captured(batch, 128), captured(batch, 300),
+                       captured(batch[:-1]), captured(batch + b"x")])
+    fields = "posthaste.payload_bytes", "_ws.expert.message"
+    assert read_fields(path.read_bytes(), fields, (), DISSECTOR) == [
+        ["100,100,7", ""], ["100", ""], ["100,100", ""],
+        *[["100,100,7", "Lengths disagree with UDP"]] * 2]
+
+
+def test_the_dissector_has_a_name_for_every_tlv_in_the_sources():
+    root = HERE.parents[1]
+    header = (root / "routing/frame/message.h").read_text()
+    router = re.search(r"enum class Tlv .*?};", header, re.S)
+    client = "".join(path.read_text() for path in (root / "tools/client/c").rglob("*.[ch]"))
+    used = {*re.findall(r"\w = (\d+),", router[0]), *re.findall(r"\bTLV_\w+ = (\d+)", client)}
+    named = re.search(r"local tlv_types = {.*?}", DISSECTOR.read_text(), re.S)
+    assert len(used) > 40 and used <= set(re.findall(r"\[(\d+)]", named[0]))
