@@ -168,7 +168,7 @@ class CardCheck {
         }
         // The card lacks the legacy interrupts that uio_pci_generic needs, or its driver does.
         commands = {"apt-get install \"linux-headers-$(uname -r)\" dpdk-kmods-dkms",
-                    "modprobe igb_uio"};
+                    "modprobe igb_uio wc_activate=1"};  // ENA is slow without write combining
         return "igb_uio";
     }
 

@@ -154,7 +154,9 @@ def module_without_iommu(card: pathlib.Path, modules: list[str]) -> str:
         return "uio_pci_generic"
     if NO_IOMMU_MODE.exists() and NO_IOMMU_MODE.read_text().strip() == "Y":
         return "vfio-pci"
-    if subprocess.run(["modprobe", "--quiet", "igb_uio"], check=False).returncode != 0:
+    # ENA is slow without write combining. The module is loaded only once, for all NICs.
+    load = ["modprobe", "--quiet", "igb_uio", "wc_activate=1"]
+    if subprocess.run(load, check=False).returncode != 0:
         raise Refused(f"{card.name} cannot work with uio_pci_generic, and this kernel has no "
                       "igb_uio; turn the IOMMU on, or install that module: apt-get install "
                       '"linux-headers-$(uname -r)" dpdk-kmods-dkms')

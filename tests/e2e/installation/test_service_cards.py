@@ -68,6 +68,12 @@ def test_without_igb_uio_the_card_stays_with_the_kernel_and_the_package_is_named
     assert not host.bound
 
 
+def test_igb_uio_is_loaded_with_write_combining(host):
+    host.script("modprobe", 'echo "$@" >>"$0.log"')
+    host.prepare(ENA, "ena")
+    assert (host.folder / "modprobe.log").read_text() == "--quiet igb_uio wc_activate=1\n"
+
+
 def test_vfio_serves_without_an_iommu_if_that_mode_is_on(host):
     service_steps.NO_IOMMU_MODE.write_text("Y\n")
     assert host.prepare(ENA, "ena") == ["vfio-pci"]

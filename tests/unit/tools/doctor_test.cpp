@@ -194,7 +194,7 @@ TEST_F(doctor, without_an_iommu_the_module_depends_on_card_and_kernel) {
 TEST_F(doctor, cards_that_cannot_use_uio_pci_generic_get_igb_uio) {
     card(kFirst, {"0x1d0f", "0xec20", "ena"}, "ena", "eth1");
     card(kSecond, {"0x8086", "0x1572", "i40e"}, "uio_pci_generic");
-    EXPECT_HAS(complaints(), "dpdk-kmods-dkms\n$ modprobe igb_uio\n");
+    EXPECT_HAS(complaints(), "dpdk-kmods-dkms\n$ modprobe igb_uio wc_activate=1\n");
     EXPECT_HAS(complaints(), "--bind=igb_uio " + kFirst);
     EXPECT_HAS(complaints(), "problem card: bound to uio_pci_generic; DPDK needs igb_uio");
     bind(kSecond, "igb_uio");
