@@ -55,6 +55,7 @@ from benchmark.forward import rival_builds
 from benchmark.forward.findings import Findings
 from benchmark.forward.heartbeat_bench import measure_heartbeats
 from benchmark.forward.ports_bench import KINDS, measure_ports
+from benchmark.forward.recording import record
 from benchmark.forward.replay_bench import ReplayOptions, measure_replay
 from lab.laboratory import Laboratory
 from lab.namespaces import run
@@ -83,6 +84,10 @@ def parser_of_own_options() -> argparse.ArgumentParser:
                         "of this build folder: on the capture, and as root on heartbeats with tags")
     parser.add_argument("--heartbeat-agents", type=int, default=16_384, metavar="N",
                         help="agents with keys, for --earlier (%(default)s)")
+    parser.add_argument("--devices", nargs=2, default=["0000:03:00.0", "0000:03:00.1"],
+                        metavar=("IN", "OUT"), help="NICs in the router.ini that --record writes")
+    parser.add_argument("--cores", default="1-2", metavar="LIST",
+                        help="cores in that file: the control thread, then workers (%(default)s)")
     return parser
 
 
@@ -94,6 +99,8 @@ def peek(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--traffic")
     parser.add_argument("--variants", nargs="*")
     parser.add_argument("--l3fwd")
+    parser.add_argument("--senders")
+    parser.add_argument("--record", type=pathlib.Path)
     parser.add_argument("--testpmd", default="dpdk-testpmd")
     return parser.parse_known_args(words)[0]
 
@@ -170,6 +177,9 @@ def main() -> int:
                   f"  tools/bootstrap && tools/build_release {PROGRAM}")
             return 0
     try:
+        if known.record and not known.help:
+            bench += [] if known.senders else ["--senders=many"]
+            return record(bench, known.record, own.cores, own.devices)
         bench += [] if known.help else rival_options(own, known)
         if known.help or not replays:
             os.execv(bench[0], bench)

@@ -119,16 +119,20 @@ def capture_device(lab: Laboratory) -> str:
     return f"net_pcap0,rx_pcap={lab.folder / 'frames.pcap'},infinite_rx=1"
 
 
+def recorded_ports(devices: list[str]) -> Settings:
+    """The ports of the recorded senders and receivers."""
+    return {f"port port{number}": {"device": device, "role": "edge", "mac": BOX_MAC,
+                                   "addresses": f"10.0.{number}.1/24"}
+            for number, device in enumerate(devices)}
+
+
 def stored_settings(store: pathlib.Path, options: ReplayOptions, build: str,
                     devices: list[str]) -> Settings:
     """For a router with the recorded agents, which are on two ports with these devices."""
     settings = worker_settings(options, build)
     settings["agents"] = {"agents_max": max(options.agents + 1, 100_000)}
     settings["store"] = {"path": store}
-    for number, device in enumerate(devices):
-        settings[f"port port{number}"] = {"device": device, "role": "edge", "mac": BOX_MAC,
-                                          "addresses": f"10.0.{number}.1/24"}
-    return settings
+    return settings | recorded_ports(devices)
 
 
 def start_replay(lab: Laboratory, options: ReplayOptions, build: str) -> MeasuredRouter:

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <fstream>
 #include <thread>
 #include <unordered_map>
@@ -11,11 +12,35 @@
 
 #include "controlplane/config/config.h"
 #include "controlplane/store/store.h"
+#include "routing/frame/message.h"
 #include "tools/benchmark/forward/generator.h"
 
 namespace posthaste::tools {
 
 namespace {
+
+// The first bytes of an id are evenly distributed.
+std::uint16_t udp_port_of_sender(const routing::AgentId& sender) {
+    constexpr std::uint32_t kFirstPort = 1'024;
+    std::uint32_t seed = 0;
+    std::memcpy(&seed, &sender, sizeof seed);
+    return static_cast<std::uint16_t>(kFirstPort + seed % (65'536 - kFirstPort));
+}
+
+// The generator uses one source port for all senders. Updates the checksum as in RFC 1624.
+void set_sender_port(std::vector<std::uint8_t>& frame) {
+    std::uint8_t* const message = frame.data() + Link{}.message_at();
+    routing::WireHeader header{};
+    std::memcpy(&header, message, sizeof header);
+    const std::uint16_t port = udp_port_of_sender(header.source);
+    std::uint8_t* const udp = message - 8;
+    const int checksum = ((udp[6] << 8 | udp[7]) + kAgentUdpPort + 0xffff - port) % 0xffff;
+    const routing::Be16 wire_port(port);
+    const routing::Be16 wire_checksum(
+        static_cast<std::uint16_t>(checksum == 0 ? 0xffff : checksum));
+    std::memcpy(udp, &wire_port, sizeof wire_port);
+    std::memcpy(udp + 6, &wire_checksum, sizeof wire_checksum);
+}
 
 // In the classic format of libpcap.
 tl::expected<void, std::string> write_capture(const std::string& path, Generator generator) {
@@ -26,7 +51,8 @@ tl::expected<void, std::string> write_capture(const std::string& path, Generator
     };
     put(std::array<std::uint32_t, 6>{0xa1b2c3d4, 2 | 4 << 16, 0, 0, 65'535, 1});
     while (generator.frames_left() > 0) {
-        const std::vector<std::uint8_t> frame = generator.next_frame();
+        std::vector<std::uint8_t> frame = generator.next_frame();
+        set_sender_port(frame);
         const auto bytes = static_cast<std::uint32_t>(frame.size());
         put(std::array<std::uint32_t, 4>{0, 0, bytes, bytes});
         put(frame);
@@ -44,7 +70,8 @@ controlplane::StoredAgent stored_agent(const Population& population, std::uint32
             .port = "port" + std::to_string(route.endpoint.port),
             .ip = route.endpoint.ip,
             .mac = route.endpoint.mac,
-            .udp_port = route.endpoint.udp_port,
+            .udp_port = population.is_sender(number) ? udp_port_of_sender(route.agent)
+                                                     : route.endpoint.udp_port,
             .lease_ms = controlplane::AgentsConfig{}.lease_max_ms};
 }
 
