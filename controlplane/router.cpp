@@ -221,7 +221,8 @@ void Router::add_routes() {
     auto& io = get<FrameIo>();
     Neighbours& neighbours = get<NeighboursModule>().neighbours();
     auto& lookups = add<LookupModule>({config_, clock_, fib, rib, get<Workers>(), io});
-    add<AccessModule>({fib, rib, *publisher_, lookups.fib_maintenance()});
+    add<AccessModule>(
+        {fib, rib, *publisher_, lookups.fib_maintenance(), config_.dataplane.workers});
     auto& routes = add<RoutesModule>(
         {config_, clock_, fib, rib, events_, neighbours, lookups.fib_maintenance()});
     auto& paths = add<PathsModule>({config_,

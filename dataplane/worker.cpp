@@ -66,6 +66,14 @@ std::vector<TxBacklog> make_backlogs(const WorkerOptions& options) {
 
 }  // namespace
 
+std::shared_ptr<IngressStates> make_ingress_states(std::size_t ports, std::uint64_t seed) {
+    auto states = std::make_shared<IngressStates>(ports);
+    for (IngressState& state : *states) {
+        state.errors = routing::FairRate(0, seed);
+    }
+    return states;
+}
+
 Worker::Worker(const WorkerOptions& options,
                const routing::Published<ForwardingState>& forwarding,
                routing::Fib& fib,
@@ -87,7 +95,10 @@ Worker::Worker(const WorkerOptions& options,
       policy_inbox_([](void* idle) { static_cast<IdleWait*>(idle)->wake(); }, &idle_),
       poll_time_(options.clock.cycles_per_ms, options.shares_core),
       shed_budget_(rte_get_tsc_hz() / 1'000, options.shed_saved_ms),
-      ingress_(options.tx.size()),
+      ingress_owner_(options.ingress != nullptr
+                         ? options.ingress
+                         : make_ingress_states(options.tx.size(), options.conversation_seed)),
+      ingress_(*ingress_owner_),
       tx_(make_backlogs(options)),
       punts_(make_punt_rings(options.punt_ring, options.tx.size())),
       inject_(options.inject_ring),
@@ -100,9 +111,7 @@ Worker::Worker(const WorkerOptions& options,
         rx_.emplace_back(options.shed ? queue.frames : 0);
         sorters_.push_back(queue.vlans.empty() ? nullptr : std::make_unique<Sorters>(queue));
     }
-    for (IngressState& ingress : ingress_) {
-        ingress.errors = routing::FairRate(0, options.conversation_seed);
-    }
+    burst_.worker = options.id;
     now_begins_tsc_ = options.clock.origin_tsc;
     if (options.policy_inboxes != nullptr) {
         options.policy_inboxes->at(options.id) = &policy_inbox_;

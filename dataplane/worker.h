@@ -11,6 +11,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -59,6 +60,19 @@ struct RxQueue {
     std::vector<VlanPort> vlans{};  // further ports on its device
 };
 
+// The limits on a port's replies. All workers share them, so that a sender gets the same replies
+// however its traffic is spread over the queues.
+struct alignas(64) IngressState {
+    routing::FairRate errors;
+    Herd herd;
+};
+
+using IngressStates = std::vector<IngressState>;  // by port
+
+// `seed` is secret.
+[[nodiscard]] std::shared_ptr<IngressStates> make_ingress_states(std::size_t ports,
+                                                                 std::uint64_t seed);
+
 struct WorkerOptions {
     unsigned id = 0;  // also its reader number in the QsbrDomain
     CoarseClock clock;
@@ -78,6 +92,7 @@ struct WorkerOptions {
     WakeEvent* control = nullptr;  // wakes the control thread; null: that thread polls the rings
     rte_mempool* pool = nullptr;   // for copies of frames; null: no copies
     std::shared_ptr<PolicyInboxes> policy_inboxes{};  // of all workers; null: it is the only one
+    std::shared_ptr<IngressStates> ingress{};         // the same
     std::uint32_t conversations = 131'072;            // entries of the flow cache
     std::uint64_t conversation_seed = 0;    // secret, so that senders cannot choose hash collisions
     std::uint32_t negative_ttl_ms = 1'000;  // of the NegativeCache
@@ -87,12 +102,6 @@ struct WorkerOptions {
     unsigned vector_lanes = 0;  // of the fast path, 8 or 16; 0: widest_vector_lanes()
 
     std::int64_t shed_saved_ms = ShedBudget::kSavedMs;  // 0: the budget allows nothing; for tests
-};
-
-// What a worker keeps of the port where a burst came in.
-struct alignas(64) IngressState {
-    routing::FairRate errors;
-    Herd herd;
 };
 
 class alignas(64) Worker {
@@ -244,8 +253,9 @@ class alignas(64) Worker {
     std::vector<std::unique_ptr<Sorters>> sorters_;  // the same; null: the device has one port
     ShedBudget shed_budget_;
     bool pool_is_short_ = false;
-    std::vector<IngressState> ingress_;  // by port
-    std::vector<TxBacklog> tx_;          // by port
+    std::shared_ptr<IngressStates> ingress_owner_;
+    std::span<IngressState> ingress_;  // by port
+    std::vector<TxBacklog> tx_;        // by port
     PuntRings punts_;
     SpscRing<Injected> inject_;
     SpscRing<routing::AgentId> discovery_ring_;

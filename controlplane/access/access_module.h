@@ -23,6 +23,7 @@ class AccessModule final : public Module {
         routing::Rib& rib;
         Publisher& publisher;
         FibMaintenance& maintenance;
+        unsigned workers;
     };
 
     static const ModuleInterface kInterface;
@@ -49,7 +50,8 @@ class AccessModule final : public Module {
   private:
     Parts parts_;
     routing::AccessRules rules_;
-    std::shared_ptr<routing::AccessCounts> counts_ = std::make_shared<routing::AccessCounts>();
+    std::shared_ptr<routing::AccessCounts> counts_ =
+        std::make_shared<routing::AccessCounts>(parts_.workers);
     std::shared_ptr<routing::WaysBack> ways_;            // null until there is a rule
     std::shared_ptr<const routing::AccessTable> table_;  // null while there is none
     std::shared_ptr<const routing::NameOwners> owners_;  // null while no name is exclusive

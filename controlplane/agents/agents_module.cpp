@@ -36,7 +36,7 @@ RegistrarOptions registrar_options(const Config& config) {
     options.registrations = share_limits(config, config.agents.registrations_per_second);
     for (const PortConfig& port : config.ports) {
         options.ports.push_back(port.name);
-        options.error_rate.push_back(error_share(config, port));
+        options.error_rate.push_back(error_share(port));
         options.regexes.push_back(port.regex_patterns);
     }
     return options;
@@ -462,17 +462,18 @@ void AgentsModule::set_unreachable(const ClosedPort& closed, std::uint64_t now_m
 
 // Agents that a worker has turned away cannot renew their leases before they come back.
 void AgentsModule::hold_leases_of_herds(std::uint64_t now_ms) {
-    herds_back_at_ms_.resize(parts_.workers.size() * parts_.config.ports.size());
-    auto seen = herds_back_at_ms_.begin();
-    for (const auto& worker : parts_.workers) {
-        for (std::size_t port = 0; port < parts_.config.ports.size(); ++port) {
-            const auto at_ms = static_cast<std::uint32_t>(worker->herd(port).back_at_ms.read());
-            if (std::exchange(*seen++, at_ms) != at_ms) {
-                const auto ahead_ms =
-                    static_cast<std::int32_t>(at_ms - static_cast<std::uint32_t>(now_ms));
-                rib_.hold_leases(static_cast<std::uint16_t>(port),
-                                 now_ms + static_cast<std::uint64_t>(std::max(ahead_ms, 0)));
-            }
+    if (parts_.workers.size() == 0) {
+        return;
+    }
+    const dataplane::Worker& any = parts_.workers[0];  // all share the herds
+    herds_back_at_ms_.resize(parts_.config.ports.size());
+    for (std::size_t port = 0; port < herds_back_at_ms_.size(); ++port) {
+        const auto at_ms = static_cast<std::uint32_t>(any.herd(port).back_at_ms.read());
+        if (std::exchange(herds_back_at_ms_[port], at_ms) != at_ms) {
+            const auto ahead_ms =
+                static_cast<std::int32_t>(at_ms - static_cast<std::uint32_t>(now_ms));
+            rib_.hold_leases(static_cast<std::uint16_t>(port),
+                             now_ms + static_cast<std::uint64_t>(std::max(ahead_ms, 0)));
         }
     }
 }

@@ -125,7 +125,7 @@ class AgentsModule final : public Module {
     std::array<TableAlarm, 3> alarms_;  // in the order of watch_names()
     ShareReports shares_;
     std::vector<std::uint32_t> hosts_learnt_;      // by hash: the rest of it, plus the time
-    std::vector<std::uint32_t> herds_back_at_ms_;  // as last read, by worker and port
+    std::vector<std::uint32_t> herds_back_at_ms_;  // as last read, by port
     bool has_started_ = false;
     bool draining_ = false;
 };

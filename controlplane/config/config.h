@@ -233,8 +233,8 @@ struct PortConfig {  // [port NAME]
     dataplane::SourceCheck source_check = dataplane::SourceCheck::strict;
     IdentityMode identity = IdentityMode::open;
     bool require_cookie = false;
-    bool keyless_moves = false;        // its agents without a key yield to any register of their id
-    std::uint32_t error_rate = 1'000;  // error frames per second
+    bool keyless_moves = false;  // its agents without a key yield to any register of their id
+    std::uint32_t error_rate = 10'000;            // error frames per second
     std::uint64_t agent_messages_per_second = 0;  // 0: no limit
     std::uint64_t agent_bytes_per_second = 0;
     bool enforce = true;  // these two

@@ -157,7 +157,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .min = 0,
          .max = 10'000'000,
          .reloadable = true,
-         .help = "Maximum number of error replies per second. 0: none are sent."}),
+         .help = "Maximum number of error replies per second: half for messages, half for "
+                 "registrations and queries. 0: none are sent."}),
     field<&PortConfig::regex_patterns>(
         {.name = "regex_patterns",
          .reloadable = true,

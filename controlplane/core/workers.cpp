@@ -4,6 +4,7 @@
 #include <rte_launch.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "controlplane/config/queue_owners.h"
@@ -11,6 +12,8 @@
 #include "controlplane/numa/node_planner.h"
 #include "controlplane/process/eal.h"
 #include "controlplane/process/log.h"
+#include "routing/base/per_worker.h"
+#include "routing/lookup/key_hash.h"
 
 namespace posthaste::controlplane {
 
@@ -20,6 +23,19 @@ int run_worker(void* argument) {
     const std::unique_ptr<LcoreEntry> entry(static_cast<LcoreEntry*>(argument));
     entry->worker->run(*entry->stop);
     return 0;
+}
+
+// Runs `job` on an idle lcore and waits for it. False: it has not run.
+bool run_on_idle_lcore(unsigned lcore, std::function<void()> job) {
+    const auto call = [](void* argument) {
+        (*static_cast<std::function<void()>*>(argument))();
+        return 0;
+    };
+    if (rte_eal_remote_launch(call, &job, lcore) != 0) {
+        return false;
+    }
+    rte_eal_wait_lcore(lcore);
+    return true;
 }
 
 double seconds_of_cycles(const ControlClock& clock, std::uint64_t cycles) {
@@ -101,21 +117,35 @@ tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> de
     if (const std::string idle = workers_without_queue(config); !idle.empty()) {
         log_warning(idle);
     }
+    if (config.dataplane.workers > routing::kWorkerSlots) {
+        return tl::unexpected("[dataplane] workers: the maximum is " +
+                              std::to_string(routing::kWorkerSlots));
+    }
     const auto policy_inboxes = std::make_shared<dataplane::PolicyInboxes>();
+    const auto ingress =
+        dataplane::make_ingress_states(devices.size(), routing::KeyHash::random_key().words[0]);
+    const bool has_several_nodes = !parts_.plan.nodes.shares.empty();
     for (unsigned id = 0; id < config.dataplane.workers; ++id) {
         dataplane::WorkerOptions options = worker_options(config);
         options.policy_inboxes = policy_inboxes;
+        options.ingress = ingress;
         assign_queues(options, id, config, devices);
         options.clock = parts_.clock.coarse();
         // It copies frames into the pool that fills its first queue, and watches that pool.
         options.pool =
             parts_.pools.frames_of(config.ports[options.rx.empty() ? 0 : options.rx.front().port]);
         options.control = options.sockets.empty() ? nullptr : &wake_control_;
-        workers_.push_back(std::make_unique<dataplane::Worker>(options,
-                                                               parts_.publisher.published(),
-                                                               parts_.tables.fib(),
-                                                               providers,
-                                                               parts_.tables.qsbr()));
+        const auto construct = [&] {
+            workers_.push_back(std::make_unique<dataplane::Worker>(options,
+                                                                   parts_.publisher.published(),
+                                                                   parts_.tables.fib(),
+                                                                   providers,
+                                                                   parts_.tables.qsbr()));
+        };
+        // A thread has its own malloc arena, and a page comes from the node that first writes it.
+        if (!has_several_nodes || !run_on_idle_lcore(lcore_of_worker(id), construct)) {
+            construct();
+        }
     }
     stalls_.resize(workers_.size());
     return {};

@@ -64,10 +64,11 @@ void for_each_rate_limit(const routing::RateLimits* limits, const Use& use) {
         const routing::RateSection& section = *limits->sections[at];
         for (std::size_t i = 0; i < section.limits.size(); ++i) {
             if (section.limits[i].per_second != 0) {
+                const auto& workers = section.state->workers;
                 use(section,
                     section.limits[i],
-                    section.state->refused[i].load(),
-                    section.state->counted[i].load());
+                    workers.sum([i](const auto& own) { return own.refused[i].read(); }),
+                    workers.sum([i](const auto& own) { return own.counted[i].read(); }));
             }
         }
     }

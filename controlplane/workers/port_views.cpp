@@ -18,7 +18,7 @@ dataplane::PortView view_of(const Config& all, std::size_t index, const PortStat
     view.source_check = config.source_check;
     view.wants_keys = config.wants_keys();
     view.ethdev = status.ethdev;
-    view.error_rate = error_share(all, config);
+    view.error_rate = error_share(config);
     view.speaks_lacp = is_lacp(config);
     view.mtu = status.mtu;
     view.up = status.up;
@@ -48,14 +48,8 @@ dataplane::PortView view_of(const Config& all, std::size_t index, const PortStat
 
 }  // namespace
 
-std::uint32_t error_share(const Config& config, const PortConfig& port) {
-    const auto parent = std::ranges::find(config.ports, port.parent, &PortConfig::name);
-    const PortConfig& of_device = port.parent.empty() ? port : *parent;
-    const std::size_t listed =
-        of_device.workers.empty() ? config.dataplane.workers : of_device.workers.size();
-    const auto polling =
-        static_cast<std::uint32_t>(std::min<std::size_t>(listed, of_device.queues));
-    return std::max<std::uint32_t>(port.error_rate / (polling + 1), port.error_rate > 0 ? 1 : 0);
+std::uint32_t error_share(const PortConfig& port) {
+    return std::max<std::uint32_t>(port.error_rate / 2, port.error_rate > 0 ? 1 : 0);
 }
 
 PortStatus status_of(const dataplane::Port& port) {
@@ -75,8 +69,7 @@ dataplane::ForwardingState configured_state(const Config& config,
 void write_configured(dataplane::ForwardingState& forwarding,
                       const Config& config,
                       std::span<const PortStatus> ports) {
-    forwarding.registrations_per_worker = std::max<std::uint32_t>(
-        config.agents.registrations_per_second / config.dataplane.workers, 1);
+    forwarding.registrations_per_second = config.agents.registrations_per_second;
     forwarding.local_first = config.capabilities.local_first;
     forwarding.fan_out_max = config.capabilities.fan_out_max;
     forwarding.ports.reserve(ports.size());

@@ -23,9 +23,9 @@ struct PortStatus {
 // What the device tells now. The other members have their defaults.
 [[nodiscard]] PortStatus status_of(const dataplane::Port& port);
 
-// The error rate of a port for each of its workers and the control thread, which share it
-// evenly.
-[[nodiscard]] std::uint32_t error_share(const Config& config, const PortConfig& port);
+// Half of a port's error rate. The workers share one half and the control thread has the other, so
+// that a flood of messages cannot suppress the errors of registrations.
+[[nodiscard]] std::uint32_t error_share(const PortConfig& port);
 
 // Settings and ports. `ports` is indexed like those of `config`. The caller adds next hops and
 // policies, and calls prepare().

@@ -117,6 +117,7 @@ struct Burst : BurstLanes {
     Revisit revisit = Revisit::none;
     std::uint32_t now_ms = 0;          // coarse monotonic milliseconds, modulo 2^32
     std::uint32_t received_bytes = 0;  // sum over received lanes
+    unsigned worker = 0;               // that owns the burst
 
     // Whether the frames have not yet passed the ingress policies, nor waited at the control
     // thread.

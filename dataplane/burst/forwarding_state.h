@@ -46,7 +46,7 @@ struct PortView {
     routing::PortRules rules;
     Role role = Role::edge;
     SourceCheck source_check = SourceCheck::strict;
-    std::uint32_t error_rate = 0;  // error frames a second, this worker's share
+    std::uint32_t error_rate = 0;  // error frames a second, of all workers together
     std::uint16_t ethdev = 0;      // DPDK port id
     std::uint16_t mtu = 1500;      // of the IP packet, in bytes
     bool up = false;               // false: workers neither poll the port nor send to it
@@ -100,7 +100,7 @@ struct ForwardingState {
 
     std::uint64_t version = 0;
     std::uint32_t heartbeat_ms = 0;  // that acks tell idle agents; 0: one second, which is not told
-    std::uint32_t registrations_per_worker = 100'000;  // a second: the rate at which a herd returns
+    std::uint32_t registrations_per_second = 100'000;  // the rate at which a herd returns
     bool draining = false;                             // shutting down: acks of heartbeats say so
     bool gives_agents_away = false;  // cut off, and another router is not: acks say "draining" too
     bool acks_omit_condition = false;

@@ -25,7 +25,7 @@ void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept
         const routing::WireHeader& header = fast.header(lane);
         const routing::MeteredFrame frame{
             header, {burst.message[lane] + header.header_bytes(), header.payload_length}};
-        burst.rate[lane] = limits.judge(frame, burst.ingress, senders[lane], now);
+        burst.rate[lane] = limits.judge(frame, burst.ingress, senders[lane], now, burst.worker);
         if (burst.rate[lane].is_refusal()) {
             refused.set(lane);
         }

@@ -71,14 +71,19 @@ POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noe
         const unsigned place = relayed ? 64U + fast.senders.next_hop(lane).router() : burst.ingress;
         const routing::TenantIndex from = access.index_of(fast.sender_tenant[lane]);
         if (for_answers.has(lane)) {
-            ways.open(way[lane], WaysBack::opener(place, from, false), burst.now_ms, header.source);
+            ways.open(way[lane],
+                      WaysBack::opener(place, from, false),
+                      burst.now_ms,
+                      header.source,
+                      burst.worker);
         }
         if (routing::way_back::opens_conversation(
                 header, tenants[fast.destinations.entry[lane]] != 0)) [[unlikely]] {
             ways.open(namer.within(way[lane], header.conversation),
                       WaysBack::opener(place, from, true),
                       burst.now_ms,
-                      header.source);
+                      header.source,
+                      burst.worker);
         }
     }
 }

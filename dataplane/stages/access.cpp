@@ -154,7 +154,7 @@ void disallow(Burst& burst, unsigned lane, Drop why, const ForwardingState& forw
     const bool is_again = burst.to_capability.has(lane) ? burst.revisit == Revisit::egress
                                                         : burst.revisit != Revisit::none;
     if (verdict == AccessVerdict::refused || !is_again) {
-        access.counts().add(note.from, note.to, verdict);
+        access.counts().add(note.from, note.to, verdict, burst.worker);
     }
     if (verdict == AccessVerdict::refused) {
         note.outcome = AccessOutcome::refused;
@@ -168,7 +168,7 @@ void disallow(Burst& burst, unsigned lane, Drop why, const ForwardingState& forw
 void refuse_answer(Burst& burst, unsigned lane, const AccessTable& access) noexcept {
     AccessNote& note = burst.access[lane];
     note = {.from = note.to, .to = note.from, .outcome = AccessOutcome::refused};
-    access.counts().add(note.from, note.to, AccessVerdict::refused);
+    access.counts().add(note.from, note.to, AccessVerdict::refused, burst.worker);
     const bool is_extended = (header_in(burst, lane).flags & routing::flag::extended) != 0;
     burst.drop(lane, is_extended ? Drop::revoked : Drop::access);
 }
@@ -321,7 +321,11 @@ void open_way_to_target(const Burst& burst,
         for (const WaysBack::Way way :
              {is_far ? namer.from_router(sender->router, target) : namer.from_agent(source, target),
               namer.redirect(source, target)}) {
-            ways.open(way, WaysBack::opener(burst.ingress, note.from, false), burst.now_ms, source);
+            ways.open(way,
+                      WaysBack::opener(burst.ingress, note.from, false),
+                      burst.now_ms,
+                      source,
+                      burst.worker);
         }
     }
 }
@@ -419,7 +423,7 @@ bool may_get_copy(const Burst& burst,
     const TenantIndex to = access.index_of(recipient.tenant);
     const AccessVerdict verdict = access.rules().judge(from, to);
     if (verdict != AccessVerdict::allowed) {
-        access.counts().add(from, to, verdict);
+        access.counts().add(from, to, verdict, burst.worker);
     }
     return verdict != AccessVerdict::refused;
 }
@@ -449,13 +453,15 @@ void open_way_back(const Burst& burst,
                 routing::way_back::serves_request(header) ? ways.namer().for_reports(way) : way,
                 WaysBack::opener(place, from, false),
                 burst.now_ms,
-                header.source);
+                header.source,
+                burst.worker);
         }
         if (routing::way_back::opens_conversation(header, recipient.tenant != 0)) {
             ways.open(ways.namer().within(way, header.conversation),
                       WaysBack::opener(place, from, true),
                       burst.now_ms,
-                      header.source);
+                      header.source,
+                      burst.worker);
         }
     };
     if (recipient.kind == routing::RouteKind::local) {

@@ -73,8 +73,11 @@ void answer_herd(Burst& burst,
                    (is_request(burst, lane, routing::Type::register_agent) ||
                     is_request(burst, lane, routing::Type::deregister))) {
             const auto wait_ms =
-                herd.schedule.take(burst.now_ms, forwarding.registrations_per_worker);
-            herd.back_at_ms.set(burst.now_ms + herd.schedule.wait_ms());
+                herd.schedule.take(burst.now_ms, forwarding.registrations_per_second);
+            const std::uint32_t back_at_ms = burst.now_ms + herd.schedule.wait_ms();
+            if (herd.back_at_ms.read() != back_at_ms) {
+                herd.back_at_ms.set(back_at_ms);
+            }
             if (wait_ms && answers && tx.reserve()) {
                 std::array<std::uint8_t, routing::kTlvHeadBytes + sizeof(std::uint32_t)> told{};
                 routing::TlvWriter(told).put_u32(routing::Tlv::retry_ms, *wait_ms);

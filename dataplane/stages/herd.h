@@ -15,7 +15,7 @@
 
 namespace posthaste::dataplane {
 
-// What a worker knows of the herd of one port.
+// The herd of one port. All workers share it.
 struct Herd {
     routing::RetrySchedule schedule;
     // For the control thread: when the last who was turned away may come back, modulo 2^32.

@@ -52,7 +52,8 @@ void limit_rates(Burst& burst,
             burst.rate[lane] = limits->judge(metered_frame_in(burst, lane),
                                              burst.ingress,
                                              rate_sender_of(burst, lane, port, fib),
-                                             now);
+                                             now,
+                                             burst.worker);
             burst.metered.set(lane);
         }
         if (burst.rate[lane].is_refusal()) {
@@ -73,7 +74,8 @@ void charge_copies(const Burst& burst,
                             static_cast<std::uint32_t>((recipients - 1) / kRecipientsPerCharge),
                             burst.ingress,
                             rate_sender_of(burst, lane, forwarding.ports[burst.ingress], fib),
-                            limits.ticks_at(burst.now_ms));
+                            limits.ticks_at(burst.now_ms),
+                            burst.worker);
     }
 }
 

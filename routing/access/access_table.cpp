@@ -5,20 +5,33 @@
 
 namespace posthaste::routing {
 
-void AccessCounts::add(TenantIndex from, TenantIndex to, AccessVerdict verdict) noexcept {
+void AccessCounts::add(TenantIndex from,
+                       TenantIndex to,
+                       AccessVerdict verdict,
+                       unsigned worker) noexcept {
+    auto& counts = shards_[worker % shards_.size()].counts;
     const std::size_t first = verdict == AccessVerdict::refused ? 0 : 2;
-    counts_[to][first].fetch_add(1, std::memory_order_relaxed);
-    counts_[from][first + 1].fetch_add(1, std::memory_order_relaxed);
+    counts[to][first].fetch_add(1, std::memory_order_relaxed);
+    counts[from][first + 1].fetch_add(1, std::memory_order_relaxed);
 }
 
 AccessCounts::Totals AccessCounts::of(TenantIndex tenant) const noexcept {
-    const auto& counts = counts_[tenant];
-    return {counts[0], counts[1], counts[2], counts[3]};
+    Totals totals;
+    for (const Shard& shard : shards_) {
+        const auto& counts = shard.counts[tenant];
+        totals.refused_to += counts[0];
+        totals.refused_from += counts[1];
+        totals.counted_to += counts[2];
+        totals.counted_from += counts[3];
+    }
+    return totals;
 }
 
 void AccessCounts::reset(TenantIndex tenant) noexcept {
-    for (std::atomic<std::uint64_t>& count : counts_[tenant]) {
-        count = 0;
+    for (Shard& shard : shards_) {
+        for (std::atomic<std::uint64_t>& count : shard.counts[tenant]) {
+            count = 0;
+        }
     }
 }
 

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "routing/access/access_rules.h"
 #include "routing/access/ways_back.h"
@@ -15,7 +16,7 @@
 
 namespace posthaste::routing {
 
-// Frames that a rule does not allow, by TenantIndex. All lcores add to them.
+// Frames that a rule does not allow, by TenantIndex. Each worker has its own counters.
 class AccessCounts {
   public:
     struct Totals {
@@ -25,13 +26,19 @@ class AccessCounts {
         std::uint64_t counted_from = 0;
     };
 
-    void add(TenantIndex from, TenantIndex to, AccessVerdict verdict) noexcept;
+    explicit AccessCounts(unsigned workers = 1) : shards_(workers) {}
+
+    void add(TenantIndex from, TenantIndex to, AccessVerdict verdict, unsigned worker) noexcept;
     [[nodiscard]] Totals of(TenantIndex tenant) const noexcept;
     // For an index that another tenant gets.
     void reset(TenantIndex tenant) noexcept;
 
   private:
-    std::array<std::array<std::atomic<std::uint64_t>, 4>, kTenantIndexes> counts_{};
+    struct alignas(64) Shard {
+        std::array<std::array<std::atomic<std::uint64_t>, 4>, kTenantIndexes> counts;
+    };
+
+    std::vector<Shard> shards_;
 };
 
 class AccessTable {

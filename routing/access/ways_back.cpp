@@ -54,7 +54,8 @@ bool WaysBack::is_open_beside(Way way, std::uint32_t now_ms) const noexcept {
 void WaysBack::put(Way way,
                    std::uint64_t wanted,
                    std::uint32_t now_ms,
-                   const AgentId& sender) noexcept {
+                   const AgentId& sender,
+                   unsigned worker) noexcept {
     const std::size_t home = way & mask_;
     for (std::size_t tries = 0; tries < kLineEntries; ++tries) {
         std::array<std::uint64_t, kLineEntries> line{};
@@ -84,7 +85,9 @@ void WaysBack::put(Way way,
         if (std::atomic_ref<std::uint64_t>(words_[home ^ at])
                 .compare_exchange_strong(seen, wanted, std::memory_order_relaxed)) {
             if (replaces || seen == 0) {
-                (replaces ? replaced_ : filled_).fetch_add(1, std::memory_order_relaxed);
+                Inserts& inserts = inserts_[worker];
+                (replaces ? inserts.replaced : inserts.filled)
+                    .fetch_add(1, std::memory_order_relaxed);
             }
             return;
         }
@@ -132,7 +135,8 @@ std::size_t WaysBack::victim(const std::array<std::uint64_t, kLineEntries>& line
 
 std::uint64_t WaysBack::used() const noexcept {
     const std::uint64_t cleared = cleared_.load(std::memory_order_relaxed);
-    return std::max(filled_.load(std::memory_order_relaxed), cleared) - cleared;
+    const std::uint64_t filled = inserts_.sum([](const Inserts& own) { return own.filled.load(); });
+    return std::max(filled, cleared) - cleared;
 }
 
 void WaysBack::sweep(std::size_t entries, std::uint32_t now_ms) noexcept {

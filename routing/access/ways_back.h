@@ -16,6 +16,7 @@
 
 #include "routing/base/agent_id.h"
 #include "routing/base/mix.h"
+#include "routing/base/per_worker.h"
 #include "routing/base/prefetch.h"
 
 namespace posthaste::routing {
@@ -115,10 +116,14 @@ class WaysBack {
     }
 
     // Writes at most once in a tick for a way that is open.
-    void open(Way way, Opener by, std::uint32_t now_ms, const AgentId& sender = {}) noexcept {
+    void open(Way way,
+              Opener by,
+              std::uint32_t now_ms,
+              const AgentId& sender = {},
+              unsigned worker = 0) noexcept {
         const std::uint64_t wanted = word_of(way, by, now_ms);
         if (load(way & mask_) != wanted) {
-            put(way, wanted, now_ms, sender);
+            put(way, wanted, now_ms, sender, worker);
         }
     }
 
@@ -129,7 +134,7 @@ class WaysBack {
 
     // Ways that had to make room before their end.
     [[nodiscard]] std::uint64_t replaced() const noexcept {
-        return replaced_.load(std::memory_order_relaxed);
+        return inserts_.sum([](const Inserts& own) { return own.replaced.load(); });
     }
 
     // --- control thread ---
@@ -178,7 +183,11 @@ class WaysBack {
     }
 
     [[nodiscard]] bool is_open_beside(Way way, std::uint32_t now_ms) const noexcept;
-    void put(Way way, std::uint64_t wanted, std::uint32_t now_ms, const AgentId& sender) noexcept;
+    void put(Way way,
+             std::uint64_t wanted,
+             std::uint32_t now_ms,
+             const AgentId& sender,
+             unsigned worker) noexcept;
     [[nodiscard]] std::size_t victim(const std::array<std::uint64_t, kLineEntries>& line,
                                      std::size_t home,
                                      std::uint32_t by,
@@ -193,11 +202,15 @@ class WaysBack {
         return std::atomic_ref<std::uint8_t>(marks()[at]);
     }
 
+    struct Inserts {
+        std::atomic<std::uint64_t> filled;
+        std::atomic<std::uint64_t> replaced;
+    };
+
     std::uint64_t* words_;
     std::size_t mask_;
     Namer namer_;
-    alignas(64) std::atomic<std::uint64_t> filled_{0};
-    std::atomic<std::uint64_t> replaced_{0};
+    PerWorker<Inserts> inserts_;
     std::atomic<std::uint64_t> cleared_{0};
     std::size_t swept_ = 0;
 };

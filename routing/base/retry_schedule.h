@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // RetrySchedule: gives each request that is turned away its own time to come back, so that a herd
-// returns at the rate at which it can be served. Owned by one thread.
+// returns at the rate at which it can be served. Any thread may use it.
 //
-// Time is an argument: milliseconds modulo 2^32 that never go back.
+// Time is as for TimedValue.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
-#include <utility>
+
+#include "routing/base/timed_value.h"
 
 namespace posthaste::routing {
 
@@ -21,26 +22,32 @@ class RetrySchedule {
     // nullopt: all times up to kWaitMaxMs are given out. That also limits the rate of answers.
     [[nodiscard]] std::optional<std::uint32_t> take(std::uint32_t now_ms,
                                                     std::uint32_t per_second) noexcept {
-        const std::uint64_t passed_ns = (now_ms - std::exchange(last_ms_, now_ms)) * kMsNs;
-        ahead_ns_ -= std::min(ahead_ns_, passed_ns);
-        const std::uint32_t wait_ms = this->wait_ms();
-        if (wait_ms >= kWaitMaxMs) {
-            return std::nullopt;
+        const std::uint64_t step_ns = 1'000 * kMsNs / std::max(per_second, 1U);
+        for (;;) {
+            const TimedValue::Reading seen = ahead_ns_.read(now_ms);
+            const std::uint64_t ahead_ns =
+                seen.value - std::min(seen.value, seen.elapsed_ms * kMsNs);
+            const bool is_full = wait_ms_of(ahead_ns) >= kWaitMaxMs;
+            if (ahead_ns_.replace(seen, is_full ? ahead_ns : ahead_ns + step_ns)) {
+                return is_full ? std::nullopt : std::optional(wait_ms_of(ahead_ns));
+            }
         }
-        ahead_ns_ += 1'000 * kMsNs / std::max(per_second, 1U);
-        return wait_ms;
     }
 
     // From the last take() until all who were given a time have come back.
     [[nodiscard]] std::uint32_t wait_ms() const noexcept {
-        return kWaitMinMs + static_cast<std::uint32_t>(ahead_ns_ / kMsNs);
+        return wait_ms_of(ahead_ns_.read(0).value);
     }
 
   private:
     static constexpr std::uint64_t kMsNs = 1'000'000;
+    static_assert((kWaitMaxMs + 1'000) * kMsNs <= TimedValue::kValueMax);
 
-    std::uint64_t ahead_ns_ = 0;
-    std::uint32_t last_ms_ = 0;
+    [[nodiscard]] static std::uint32_t wait_ms_of(std::uint64_t ahead_ns) noexcept {
+        return kWaitMinMs + static_cast<std::uint32_t>(ahead_ns / kMsNs);
+    }
+
+    TimedValue ahead_ns_;
 };
 
 }  // namespace posthaste::routing

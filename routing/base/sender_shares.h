@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Shares of a limit for any number of tenants and agents, in fixed memory. One thread owns an
-// object.
+// Shares of a limit for any number of tenants and agents, in fixed memory. Threads may share an
+// object. A flood over the limit only reads it, so writes do not grow with the traffic.
 //
 // The more a sender and its tenant have used of late, the more it must leave free. So the heaviest
-// user is refused first, and the others find what it had to leave. Time is as for TokenBucket.
+// user is refused first, and the others find what it had to leave. Time is as for TimedValue.
 #pragma once
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <bit>
 #include <cstdint>
 
 #include "routing/base/address.h"
 #include "routing/base/agent_id.h"
 #include "routing/base/mix.h"
-#include "routing/base/token_bucket.h"
+#include "routing/base/timed_value.h"
 
 namespace posthaste::routing {
 
@@ -38,7 +39,8 @@ struct ShareUser {
 // An overloaded worker has no time to look up the senders of the frames that it sheds.
 inline constexpr ShareUser kShedFrames{ShareUser::shed_frames};
 
-// Counts that are halved every second.
+// Counts that are halved every second. Concurrent updates may lose a count, which shifts a share
+// slightly but never the limit.
 class RecentUse {
   public:
     // `seed` is secret, so that a sender cannot choose the counters of another.
@@ -53,20 +55,33 @@ class RecentUse {
         const auto owed = [places](std::uint32_t used) {
             return std::min(used / kUsesForOne, places / 4);
         };
-        return owed(groups_[user.group % kCounters]) + owed(std::min(*one, *other));
+        return owed(get(groups_[user.group % kCounters])) + owed(std::min(get(*one), get(*other)));
     }
 
     // The first refusals count too, so that a flood owes a place also under a low limit.
     void note(const ShareUser& user, bool is_granted) noexcept {
-        groups_[user.group % kCounters] += is_granted ? 1 : 0;
+        if (is_granted) {
+            std::uint32_t& used = groups_[user.group % kCounters];
+            set(used, get(used) + 1);
+        }
         for (std::uint32_t* const used : counters_of(user)) {
-            *used += is_granted || *used < 2 * kUsesForOne ? 1 : 0;
+            if (is_granted || get(*used) < 2 * kUsesForOne) {
+                set(*used, get(*used) + 1);
+            }
         }
     }
 
   private:
     static constexpr std::uint32_t kUsesForOne = 12;
     static constexpr std::uint32_t kCounters = 1'024;
+
+    [[nodiscard]] static std::uint32_t get(std::uint32_t& count) noexcept {
+        return std::atomic_ref<std::uint32_t>(count).load(std::memory_order_relaxed);
+    }
+
+    static void set(std::uint32_t& count, std::uint32_t value) noexcept {
+        std::atomic_ref<std::uint32_t>(count).store(value, std::memory_order_relaxed);
+    }
 
     // The lower one counts, since another sender may have one of them too.
     [[nodiscard]] std::array<std::uint32_t*, 2> counters_of(const ShareUser& user) noexcept {
@@ -76,46 +91,71 @@ class RecentUse {
     }
 
     void age(std::uint32_t now_ms) noexcept {
-        if (const std::uint32_t seconds = std::min((now_ms - aged_at_ms_) / 1'000, 31U)) {
-            aged_at_ms_ = now_ms;
+        const TimedValue::Reading seen = aged_.read(now_ms);
+        const std::uint32_t seconds =
+            std::min((seen.is_set() ? seen.elapsed_ms : now_ms) / 1'000, 31U);
+        if (seconds != 0 && aged_.replace(seen, 0)) {
             for (std::uint32_t i = 0; i < kCounters; ++i) {
-                groups_[i] >>= seconds;
-                senders_[i] >>= seconds;
+                set(groups_[i], get(groups_[i]) >> seconds);
+                set(senders_[i], get(senders_[i]) >> seconds);
             }
         }
     }
 
     std::uint64_t seed_;
-    std::uint32_t aged_at_ms_ = 0;
+    TimedValue aged_;  // only its time is used
     std::array<std::uint32_t, kCounters> groups_{};
     std::array<std::uint32_t, kCounters> senders_{};
 };
 
-// A TokenBucket with such shares. A single sender gets the whole rate, and 6/7 of the burst.
+// A token bucket for one second's worth, with such shares. A single sender gets the whole rate, and
+// 6/7 of the burst.
 class FairRate {
   public:
     explicit FairRate(std::uint32_t rate = 0, std::uint64_t seed = 0) noexcept
-        : bucket_(rate), use_(seed) {}
+        : rate_(rate), use_(seed) {}
 
-    void set_rate(std::uint32_t rate) noexcept { bucket_.set_rate(rate); }
+    void set_rate(std::uint32_t per_second) noexcept {
+        if (per_second != rate()) {
+            std::atomic_ref<std::uint32_t>(rate_).store(per_second, std::memory_order_relaxed);
+        }
+    }
 
-    [[nodiscard]] std::uint32_t rate() const noexcept { return bucket_.rate(); }
+    [[nodiscard]] std::uint32_t rate() const noexcept {
+        return std::atomic_ref<std::uint32_t>(rate_).load(std::memory_order_relaxed);
+    }
 
     // The user gets at most so many events now.
     [[nodiscard]] std::uint32_t left_for(const ShareUser& user, std::uint32_t now_ms) noexcept {
-        const std::uint32_t tokens = bucket_.tokens(now_ms);
+        const auto tokens = static_cast<std::uint32_t>(refilled(level_.read(now_ms)) / kEvent);
         return tokens - std::min(tokens, use_.owed_by(user, rate(), now_ms));
     }
 
     // True: the event is allowed.
     [[nodiscard]] bool take(const ShareUser& user, std::uint32_t now_ms) noexcept {
-        const bool is_granted = left_for(user, now_ms) > 0 && bucket_.take(now_ms);
-        use_.note(user, is_granted);
-        return is_granted;
+        const std::uint32_t owed = use_.owed_by(user, rate(), now_ms);
+        for (;;) {
+            const TimedValue::Reading seen = level_.read(now_ms);
+            const std::uint64_t level = refilled(seen);
+            const bool is_granted = level / kEvent > owed;
+            if (!is_granted || level_.replace(seen, level - kEvent)) {
+                use_.note(user, is_granted);
+                return is_granted;
+            }
+        }
     }
 
   private:
-    TokenBucket bucket_;
+    static constexpr std::uint64_t kEvent = 1'000;  // so the level rises by rate_ each millisecond
+
+    [[nodiscard]] std::uint64_t refilled(const TimedValue::Reading& seen) const noexcept {
+        const std::uint64_t per_ms = rate();
+        const std::uint64_t full = std::min(per_ms * kEvent, TimedValue::kValueMax);
+        return seen.is_set() ? std::min(seen.value + per_ms * seen.elapsed_ms, full) : full;
+    }
+
+    mutable std::uint32_t rate_;
+    TimedValue level_;
     RecentUse use_;
 };
 

@@ -22,6 +22,10 @@ inline constexpr RateTicks kRateBurst = 1'000 * kRateTicksPerMs;
     return static_cast<double>(kRateBurst) / static_cast<double>(per_second);
 }
 
+[[nodiscard]] constexpr RateTicks rate_cost(std::uint32_t count, double ticks_each) noexcept {
+    return static_cast<RateTicks>(count * ticks_each) + 1;
+}
+
 class RateBucket {
   public:
     // The time until a frame may pass. 0: now.
@@ -30,7 +34,10 @@ class RateBucket {
     }
 
     void take(std::uint32_t count, double ticks_each, RateTicks now) noexcept {
-        const auto cost = static_cast<RateTicks>(count * ticks_each) + 1;
+        charge(rate_cost(count, ticks_each), now);
+    }
+
+    void charge(RateTicks cost, RateTicks now) noexcept {
         RateTicks seen = full_at();
         while (!full_at_.compare_exchange_weak(
             seen, std::max(seen, now) + cost, std::memory_order_relaxed)) {
@@ -52,6 +59,33 @@ class RateBucket {
 
   private:
     std::atomic<RateTicks> full_at_{0};
+};
+
+// Tokens that one worker has taken in advance from a bucket that all workers use.
+//
+// A batch is a span of time, so the bucket is written about 64,000 times a second at most, and
+// 64 workers together hold at most 0.1% of it. A frame that costs more is charged exactly.
+class TokenBatch {
+  public:
+    static constexpr RateTicks kTicks = kRateTicksPerMs / 64;
+
+    [[nodiscard]] RateTicks wait(const RateBucket& bucket,
+                                 RateTicks cost,
+                                 RateTicks now) const noexcept {
+        return cost <= left_ ? 0 : bucket.wait(now);
+    }
+
+    void charge(RateBucket& bucket, RateTicks cost, RateTicks now) noexcept {
+        if (cost > left_) {
+            const RateTicks taken = std::max(cost - left_, kTicks);
+            bucket.charge(taken, now);
+            left_ += taken;
+        }
+        left_ -= cost;
+    }
+
+  private:
+    RateTicks left_ = 0;
 };
 
 }  // namespace posthaste::routing

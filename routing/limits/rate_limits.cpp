@@ -46,8 +46,10 @@ class RateBill {
     struct Item {
         const RateSection* section;
         RateBucket* bucket;
+        TokenBatch* batch;  // null: the bucket belongs to one agent
         RateScope scope;
         RateMeasure measure;
+        RateTicks cost;
         RateTicks wait;
 
         [[nodiscard]] std::size_t index() const noexcept {
@@ -58,26 +60,42 @@ class RateBill {
     [[gnu::always_inline]] RateBill(const RatePayer& payer,
                                     std::uint32_t messages,
                                     std::uint32_t bytes,
-                                    RateTicks now) noexcept
+                                    RateTicks now,
+                                    unsigned worker) noexcept
         : amounts_{messages, bytes}, now_(now) {
         if (payer.of_port != nullptr) {
-            add(*payer.of_port, RateScope::agent_of_port, payer.meter->of_port);
+            RateSection::State& state = *payer.of_port->state;
+            add(*payer.of_port,
+                RateScope::agent_of_port,
+                payer.meter->of_port,
+                payer.meter == &state.common ? &state.workers[worker].batches : nullptr);
         }
         if (payer.of_tenant != nullptr) {
-            add(*payer.of_tenant, RateScope::agent_of_tenant, payer.meter->of_tenant);
-            add(*payer.of_tenant, RateScope::tenant, payer.of_tenant->state->common.of_tenant);
+            RateSection::State& state = *payer.of_tenant->state;
+            add(*payer.of_tenant, RateScope::agent_of_tenant, payer.meter->of_tenant, nullptr);
+            add(*payer.of_tenant,
+                RateScope::tenant,
+                state.common.of_tenant,
+                &state.workers[worker].batches);
         }
     }
 
-    void add(const RateSection& section, RateScope scope, RateBuckets& buckets) noexcept {
+    void add(const RateSection& section,
+             RateScope scope,
+             RateBuckets& buckets,
+             RateSection::Batches* batches) noexcept {
         for (const RateMeasure measure : {RateMeasure::messages, RateMeasure::bytes}) {
             const auto at = static_cast<std::size_t>(measure);
-            if (section.limits[RateSection::index_of(scope, measure)].per_second == 0 ||
-                amounts_[at] == 0) {
+            const RateLimit& limit = section.limits[RateSection::index_of(scope, measure)];
+            if (limit.per_second == 0 || amounts_[at] == 0) {
                 continue;
             }
             Item& item = items_[count_++];
-            item = {&section, &buckets[at], scope, measure, buckets[at].wait(now_)};
+            TokenBatch* const batch = batches == nullptr ? nullptr : &(*batches)[at];
+            const RateTicks cost = rate_cost(amounts_[at], limit.ticks_each);
+            const RateTicks wait =
+                batch == nullptr ? buckets[at].wait(now_) : batch->wait(buckets[at], cost, now_);
+            item = {&section, &buckets[at], batch, scope, measure, cost, wait};
             const Item*& worst = section.enforce ? refusing_ : counting_;
             if (item.wait > (worst == nullptr ? 0 : worst->wait)) {
                 worst = &item;
@@ -95,9 +113,11 @@ class RateBill {
     void pay() noexcept {
         for (const Item& item : std::span(items_).first(count_)) {
             if (item.section->enforce || counting_ == nullptr) {
-                item.bucket->take(amounts_[static_cast<std::size_t>(item.measure)],
-                                  item.section->limits[item.index()].ticks_each,
-                                  now_);
+                if (item.batch == nullptr) {
+                    item.bucket->charge(item.cost, now_);
+                } else {
+                    item.batch->charge(*item.bucket, item.cost, now_);
+                }
             }
         }
     }
@@ -124,11 +144,12 @@ std::uint32_t told_wait_ms(const RateBill::Item& item) noexcept {
 
 RateVerdict note_excess(const RateBill::Item& item,
                         RateSender sender,
-                        AgentMeters& meters) noexcept {
+                        AgentMeters& meters,
+                        unsigned worker) noexcept {
     const RateLimitName limit{item.scope, item.measure, sender.tenant};
     const bool refuses = item.section->enforce;
-    RateSection::State& state = *item.section->state;
-    (refuses ? state.refused : state.counted)[item.index()].fetch_add(1, std::memory_order_relaxed);
+    RateSection::WorkerState& state = item.section->state->workers[worker];
+    (refuses ? state.refused : state.counted)[item.index()].add(1);
     if (sender.agent_slot != RateSender::kStranger) {
         AgentMeter& meter = meters.at(sender.agent_slot);
         meter.last_limit.store(std::bit_cast<std::uint32_t>(limit), std::memory_order_relaxed);
@@ -151,7 +172,8 @@ RateTicks RateLimits::ticks_at(std::uint32_t now_ms) const noexcept {
 RateVerdict RateLimits::judge(const MeteredFrame& frame,
                               std::uint16_t port,
                               RateSender sender,
-                              RateTicks now) const noexcept {
+                              RateTicks now,
+                              unsigned worker) const noexcept {
     const RatePayer payer(*this, port, sender);
     if (payer.meter == nullptr) {
         return {};
@@ -161,14 +183,15 @@ RateVerdict RateLimits::judge(const MeteredFrame& frame,
         return {};
     }
     FrameCost cost(frame, ledger->fragments);
-    RateBill bill(payer, cost.messages(), frame.bytes(), now);
+    RateBill bill(payer, cost.messages(), frame.bytes(), now, worker);
     if (bill.refusing() == nullptr) [[likely]] {
         bill.pay();
         cost.settle();
-        return bill.counting() == nullptr ? RateVerdict{}
-                                          : note_excess(*bill.counting(), sender, *ledger->meters);
+        return bill.counting() == nullptr
+                   ? RateVerdict{}
+                   : note_excess(*bill.counting(), sender, *ledger->meters, worker);
     }
-    RateVerdict verdict = note_excess(*bill.refusing(), sender, *ledger->meters);
+    RateVerdict verdict = note_excess(*bill.refusing(), sender, *ledger->meters, worker);
     const std::uint32_t error_rate = ports[port].error_rate;
     if ((frame.header.flags & flag::want_error) != 0 && error_rate != 0 &&
         meter.errors.wait(now) == 0) {
@@ -183,9 +206,10 @@ void RateLimits::charge_again(const WireHeader& header,
                               std::uint32_t times,
                               std::uint16_t port,
                               RateSender sender,
-                              RateTicks now) const noexcept {
+                              RateTicks now,
+                              unsigned worker) const noexcept {
     if (const RatePayer payer(*this, port, sender); payer.meter != nullptr) {
-        RateBill(payer, times, times * MeteredFrame{header, {}}.bytes(), now).pay();
+        RateBill(payer, times, times * MeteredFrame{header, {}}.bytes(), now, worker).pay();
     }
 }
 

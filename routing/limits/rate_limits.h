@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // RateLimits: the limits of all ports and tenants, as workers apply them. Immutable once published;
-// the buckets and counters that it refers to are atomic, and outlast a reload.
+// the buckets and counters that it refers to are atomic or per worker, and outlast a reload.
 #pragma once
 
 #include <array>
@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "routing/base/counter.h"
+#include "routing/base/per_worker.h"
 #include "routing/limits/agent_meters.h"
 #include "routing/limits/frame_cost.h"
 #include "routing/limits/rate_verdict.h"
@@ -28,12 +30,19 @@ struct RateLimit {
 struct RateSection {
     static constexpr std::size_t kLimits = 4;
 
+    using Batches = std::array<TokenBatch, 2>;  // by RateMeasure
+
+    struct WorkerState {
+        Batches batches;                       // from State::common
+        std::array<Counter, kLimits> refused;  // frames
+        std::array<Counter, kLimits> counted;
+    };
+
     struct State {
         // Of a port: shared by senders that are not registered here. Of a tenant: `of_tenant` has
         // its limits as a whole.
         AgentMeter common;
-        std::array<std::atomic<std::uint64_t>, kLimits> refused{};  // frames
-        std::array<std::atomic<std::uint64_t>, kLimits> counted{};
+        PerWorker<WorkerState> workers;
     };
 
     [[nodiscard]] static std::size_t index_of(RateScope scope, RateMeasure measure) noexcept {
@@ -80,14 +89,16 @@ struct RateLimits {
     [[nodiscard]] RateVerdict judge(const MeteredFrame& frame,
                                     std::uint16_t port,
                                     RateSender sender,
-                                    RateTicks now) const noexcept;
+                                    RateTicks now,
+                                    unsigned worker) const noexcept;
 
     // Charges a frame that has passed `times` more, also into debt.
     void charge_again(const WireHeader& header,
                       std::uint32_t times,
                       std::uint16_t port,
                       RateSender sender,
-                      RateTicks now) const noexcept;
+                      RateTicks now,
+                      unsigned worker) const noexcept;
 
     // A frame goes to this agent. If it asks for a report, the agent may send that for free.
     void allow_report(const WireHeader& header, std::uint32_t agent_slot) const noexcept;

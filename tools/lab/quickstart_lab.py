@@ -29,7 +29,7 @@ import posthaste.blocking  # noqa: E402  (lab.laboratory has put its folder on t
 
 KEPT = "posthaste"  # names of what --keep leaves begin so
 STATE = pathlib.Path("/run/posthaste-quickstart.json")
-ERRORS_MAX = 200  # a port sends no more than 1000 errors a second
+ERRORS_MAX = 200  # well below a port's error_rate
 STAMP = struct.Struct("!IQ")  # sequence number, time of sending in ns
 PAYLOAD_BYTES = 256
 CAPABILITY = "demo/reverse"

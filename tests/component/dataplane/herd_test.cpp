@@ -30,7 +30,7 @@ class herd : public testing::Test {
   protected:
     herd() {
         dataplane::ForwardingState state = small_world();
-        state.registrations_per_worker = 100;
+        state.registrations_per_second = 100;
         state.ports[kEdge].error_rate = 1;
         router_.publish(state);
     }

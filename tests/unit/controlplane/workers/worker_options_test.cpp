@@ -74,7 +74,7 @@ TEST(port_views, join_the_keys_of_the_file_with_the_status_of_each_port) {
     EXPECT_TRUE(edge.up && edge.wants_tags() && edge.wants_keys && edge.rules.partial_checksums);
     EXPECT_EQ(edge.ethdev, 4);
     EXPECT_EQ(edge.mtu, 1'400);
-    EXPECT_EQ(edge.error_rate, 300U) << "two workers and the control thread";
+    EXPECT_EQ(edge.error_rate, 450U) << "the control thread has the other half";
     EXPECT_EQ(edge.rules.vlan, 7);
     EXPECT_EQ(edge.rules.udp_port, 5'000);
     EXPECT_EQ(edge.rules.ipv4_count, 1);

@@ -22,3 +22,10 @@ TEST(retry_schedule, begins_anew_after_a_pause_also_where_the_clock_wraps) {
     EXPECT_EQ(schedule.take(0xffff'ff00 + 400, 100), RetrySchedule::kWaitMinMs + 600);
     EXPECT_EQ(schedule.take(5'000, 100), RetrySchedule::kWaitMinMs);
 }
+
+TEST(retry_schedule, a_worker_whose_clock_lags_continues_the_schedule) {
+    RetrySchedule schedule;
+    for (std::uint32_t i = 0; i < 10; ++i) {
+        EXPECT_EQ(schedule.take(5'000 - i % 2, 100), RetrySchedule::kWaitMinMs + 10 * i);
+    }
+}

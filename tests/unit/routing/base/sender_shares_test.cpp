@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <thread>
 #include <vector>
 
 namespace {
@@ -54,4 +56,20 @@ TEST(sender_shares, many_ids_take_nothing_from_a_modest_tenant) {
 TEST(sender_shares, floods_get_equal_parts) {
     const auto granted = granted_to(500, {{.burst = 20}, {}});
     EXPECT_NEAR(granted[0], granted[1], 400);
+}
+
+TEST(sender_shares, threads_with_different_clocks_share_one_limit) {
+    FairRate rate(10'000);
+    ASSERT_TRUE(rate.take({}, 5'000));
+    std::atomic<unsigned> granted = 1;
+    const auto flood = [&](std::uint32_t now_ms) {
+        for (unsigned i = 0; i < 20'000; ++i) {
+            granted += rate.take({}, now_ms) ? 1 : 0;
+        }
+    };
+    std::thread lagging(flood, 4'990U);
+    flood(5'000);
+    lagging.join();
+    EXPECT_GE(granted.load(), 8'500U);
+    EXPECT_LE(granted.load(), 10'000U);
 }

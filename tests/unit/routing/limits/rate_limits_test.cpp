@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <vector>
 
@@ -101,6 +102,55 @@ TEST(rate_bucket, a_large_frame_leaves_a_debt_that_can_be_forgiven) {
     bucket.forgive(0);
     EXPECT_NE(bucket.wait(0), 0U);
     EXPECT_EQ(bucket.wait(kRateTicksPerMs), 0U);
+}
+
+struct BatchedTraffic {
+    std::uint64_t passed = 0;
+    std::uint64_t bucket_writes = 0;
+};
+
+// Each of 64 workers sends one frame. Then `busy` of them send all they can for one second.
+BatchedTraffic send_in_batches(std::uint64_t rate, unsigned busy) {
+    RateBucket bucket;
+    std::array<TokenBatch, 64> batches{};
+    const RateTicks cost = rate_cost(1, rate_ticks_each(rate));
+    BatchedTraffic traffic;
+    const auto send = [&](TokenBatch& batch, RateTicks now) {
+        if (batch.wait(bucket, cost, now) != 0) {
+            return false;
+        }
+        const RateTicks before = bucket.full_at();
+        batch.charge(bucket, cost, now);
+        traffic.bucket_writes += bucket.full_at() != before ? 1 : 0;
+        return ++traffic.passed < 3 * rate;
+    };
+    for (TokenBatch& batch : batches) {
+        send(batch, 0);
+    }
+    for (RateTicks now = 0; now <= kRateBurst; now += kRateTicksPerMs) {
+        for (bool more = true; more;) {
+            more = false;
+            for (unsigned worker = 0; worker < busy; ++worker) {
+                more = send(batches[worker], now) || more;
+            }
+        }
+    }
+    return traffic;
+}
+
+TEST(token_batch, the_limit_holds_at_any_rate_with_busy_and_idle_workers) {
+    for (const std::uint64_t rate : {1U, 30U, 5'000U, 70'000U, 500'000U}) {
+        for (const unsigned busy : {1U, 32U}) {
+            const std::uint64_t passed = send_in_batches(rate, busy).passed;
+            EXPECT_GE(passed, 2 * rate - rate / 500) << busy;
+            EXPECT_LE(passed, 2 * rate + rate / 500) << busy;
+        }
+    }
+}
+
+TEST(token_batch, few_frames_write_the_shared_bucket) {
+    const BatchedTraffic traffic = send_in_batches(1'000'000, 32);
+    EXPECT_LT(traffic.bucket_writes, traffic.passed / 10);
 }
 
 }  // namespace
