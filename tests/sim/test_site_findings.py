@@ -65,7 +65,7 @@ def test_it_no_longer_happens_that(build, name):
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_site_of_a_seed_survives_its_fault(build, seed):
-    run(build, seed, [SEEDS[seed]] * 2).check()
+    run(build, seed, [SEEDS[seed]] * 2, scenario=Scenario.with_few_workers(seed)).check()
 
 
 @pytest.mark.parametrize("seconds", [0.2, 0.5, 0.8, 1.2, 1.6, 2.4, 3.2])

@@ -23,6 +23,7 @@ RING = (Agent("worker1", (SHARED,), 1, WORK), Agent("worker2", (R2, R3, R1), 1, 
         Agent("moving", (R1, R2, R3), MOVING_HOSTS[0]), Agent("third", (R3, R2, R1), 2),
         Agent("hidden", (R2, R1, R3), NAT, tenant="b"), Agent("sharing", (SHARED,), 2, tenant="b"))
 PEERS_MAX = 12
+WORKERS = (1, 1, 1, 1, 1, 2, 2, 3, 4, 8)  # mostly few, since each one slows the simulation
 SIZES = (60, 100, 100, 100, 100, 300, 700, 1_300, 5_000, 20_000)
 
 
@@ -33,6 +34,8 @@ class Scenario:
     sockets: tuple[int, ...] = ()
     rack: bool = False
     workers: int = 1
+    edge_queues: int = 1
+    fabric_queues: int = 1
     tick: float = KERNEL_TICK
     latency: float = 0.000_05
     store: bool = True
@@ -44,11 +47,20 @@ class Scenario:
 
     @classmethod
     def of(cls, seed: int) -> Scenario:
+        dice = random.Random(f"workers {seed}")
+        workers = dice.choice(WORKERS)
+        return dataclasses.replace(cls.with_few_workers(seed), workers=workers,
+                                   edge_queues=dice.randint(1, workers + 1),
+                                   fabric_queues=dice.randint(1, workers))
+
+    @classmethod
+    def with_few_workers(cls, seed: int) -> Scenario:
+        """The seed's site with one or two workers. Regression tests depend on these draws."""
         dice = random.Random(f"site {seed}")
         sockets = dice.choice(((), (), (), (), (1, 2), ROUTERS))
         return cls(agents=300 if dice.random() < 0.02 else dice.randint(len(RING), 30),
                    sockets=sockets, rack=not sockets and dice.random() < 0.2,
-                   workers=2 if dice.random() < 0.2 else 1,
+                   workers=(workers := 2 if dice.random() < 0.2 else 1), edge_queues=workers,
                    tick=CARD_TICK if dice.random() < 0.05 else KERNEL_TICK,
                    latency=dice.choice((0.000_01, 0.000_05, 0.000_3, 0.002)),
                    store=dice.random() < 0.8, tags=dice.random() < 0.7, policy=dice.random() < 0.7,
@@ -66,7 +78,8 @@ class Scenario:
         changes: dict[str, Any] = {
             "dataplane": {"workers": self.workers}, "lookup": {"table": self.route_table},
             "cluster": {"routers_max": 8},
-            "port edge": {"queues": self.workers, "source_check": "tag" if self.tags else None}}
+            "port fabric": {"queues": self.fabric_queues},
+            "port edge": {"queues": self.edge_queues, "source_check": "tag" if self.tags else None}}
         changes |= {} if self.store else {"store": None}
         changes |= {} if self.policy else {"policy passwords": None}
         changes |= {f"tenant {tenant}": dict.fromkeys(("accept_from", *RATE_LIMITS))
