@@ -88,6 +88,15 @@ ph_core* new_peer(std::minstd_rand& numbers, std::uint64_t now) {
     return ph_core_new_with(&options, &host, 1, now);
 }
 
+constexpr std::array<int, 4> kPriorities{
+    PH_MESSAGE_NORMAL, PH_MESSAGE_LOW, PH_MESSAGE_HIGH, PH_MESSAGE_CRITICAL};
+
+// A payload that begins with the byte 0 to 3 selects its priority.
+ph_message_priority priority_for(Bytes payload) {
+    const bool selects = !payload.empty() && payload[0] < kPriorities.size();
+    return static_cast<ph_message_priority>(kPriorities[selects ? payload[0] : 0]);
+}
+
 // A core and the program that uses it.
 struct Agent {
     explicit Agent(ph_core* made) : core(made) { CHECK(core != nullptr); }
@@ -102,7 +111,8 @@ struct Agent {
 
     void call(Action action, Bytes bytes, std::uint64_t now) {
         const std::string text(bytes.begin(), bytes.end());
-        const ph_address any = ph_to("a"), all = ph_to_all("a");
+        const ph_address any = ph_with_priority(ph_to("a"), priority_for(bytes));
+        const ph_address all = ph_with_priority(ph_to_all("a"), priority_for(bytes));
         if (action == Action::offer) {
             ph_core_offer(core, text.c_str(), now);
         } else if (action == Action::withdraw) {
@@ -114,7 +124,8 @@ struct Agent {
         } else if (action == Action::stream) {
             stream = ph_core_stream(core, &any, text.data(), text.size(), nullptr, kTimeout, now);
         } else if (action == Action::gather) {
-            gather = ph_core_gather(core, "a", text.data(), text.size(), nullptr, kTimeout, now);
+            gather = ph_core_gather_with_priority(
+                core, "a", text.data(), text.size(), nullptr, priority_for(bytes), kTimeout, now);
         } else if (action == Action::read) {
             ph_message* part = nullptr;
             ph_core_next_part(core, stream, &part, now);
@@ -165,7 +176,7 @@ class Scene {
             return;
         }
         const auto peer = static_cast<std::uint8_t>(1 + (what >> 2 & 3U));
-        const ph_address to = ph_to_agent({{peer}});
+        const ph_address to = ph_with_priority(ph_to_agent({{peer}}), priority_for(bytes));
         switch (what & 3U) {
             case 0:
                 receive(bytes, peer, (what & 0x20) != 0);
@@ -279,6 +290,7 @@ class Scene {
         while (const std::size_t bytes = ph_core_output(agent.core, &datagram)) {
             CHECK(bytes >= kHeader && bytes <= kDatagramMax);
             CHECK(datagram[0] == 0x50 && datagram[1] == 0x48);
+            CHECK(std::ranges::count(kPriorities, datagram[6] >> 4) == 1);
             const std::size_t header = (datagram[2] & 15U) * 16U;
             CHECK(header + (datagram[10] << 8 | datagram[11]) == bytes);
             in_flight_.push_back({&agent, Frame(datagram, datagram + bytes)});

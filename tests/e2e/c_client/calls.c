@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* ph_wait_for(), ph_conversation(), ph_fail_with() and headers on messages, for test_c_calls.py. */
+/* ph_wait_for(), ph_conversation(), ph_fail_with(), headers and priorities, for test_c_calls.py. */
 #include "tests/e2e/c_client/steps.h"
 
 static const ph_header kHeaders[] = {{"a", "b"}, {NULL, NULL}};
@@ -95,6 +95,45 @@ static void only_its_message_has_the_headers(ph_address to, ph_flags flags) {
     CHECK(with == 1);
 }
 
+static const ph_message_priority kPriorities[] = {
+    PH_MESSAGE_LOW, PH_MESSAGE_CRITICAL, PH_MESSAGE_NORMAL, PH_MESSAGE_HIGH};
+
+static void batches_keep_order_and_priority(ph_address to, ph_flags flags) {
+    for (uint8_t i = 0; i < 60; ++i) {
+        to = ph_with_priority(to, kPriorities[i / 5 % 4]);
+        CHECK(ph_send(caller, to, &i, 1, flags) == PH_OK);
+    }
+    for (uint8_t i = 0; i < 60; ++i) {
+        ph_message* const message = ph_receive(provider, PATIENCE_MS);
+        CHECK(message != NULL && message->data[0] == i);
+        CHECK(ph_priority_of(message) == kPriorities[i / 5 % 4]);
+        ph_free(message);
+    }
+}
+
+static void a_reply_inherits(ph_message_priority priority) {
+    ph_stream* const stream = ask(ph_wait_for(ph_with_priority(ph_to("job"), priority)), "request");
+    ph_message* message = receive("request");
+    CHECK(ph_priority_of(message) == priority && ph_reply(provider, message, "a", 1) == PH_OK);
+    ph_free(message);
+    CHECK(ph_next_part_within(stream, PATIENCE_MS, &message) == PH_OK);
+    CHECK(has_text(message, "a") && ph_priority_of(message) == priority);
+    ph_free(message);
+    ph_close_stream(stream);
+}
+
+static void priorities_are_kept(void) {
+    batches_keep_order_and_priority(ph_to_agent(ph_agent_id(provider)), PH_ACKNOWLEDGE);
+    batches_keep_order_and_priority(ph_to_all("job"), PH_ONCE);
+    for (int i = 0; i < 4; ++i) {
+        a_reply_inherits(kPriorities[i]);
+    }
+    const ph_address all = ph_with_priority(ph_to_all("job"), PH_MESSAGE_HIGH);
+    CHECK(ph_send(caller, all, "", 0, PH_ACKNOWLEDGE) == PH_INVALID);
+    CHECK(ph_send(caller, ph_with_priority(all, (ph_message_priority)2), "", 0, PH_ONCE) ==
+          PH_INVALID);
+}
+
 static void calls(void) {
     caller = open_agent();
     calls_wait_for_their_provider();
@@ -106,6 +145,7 @@ static void calls(void) {
     }
     const ph_context context = {.headers = kHeaders};
     CHECK(ph_send_in(caller, ph_to_all("job"), "", 0, &context, PH_ONCE) == PH_INVALID);
+    priorities_are_kept();
     ph_close(provider);
     ph_close(caller);
 }

@@ -45,6 +45,27 @@ test("headers, trace context and conversation reach the handler", async (t) => {
   assert.ok(a.conversation === sameA.conversation && a.conversation !== b.conversation);
 });
 
+test("every call has a priority, and replies inherit it", async (t) => {
+  const seen = [];
+  const { name, caller } = await pair(t, (message) => {
+    seen.push([message.text(), message.priority]);
+    return Buffer.alloc(5000);
+  });
+  for (const priority of [undefined, "low", "high", "critical"]) {
+    const options = { ...PATIENT, priority }, expected = priority ?? "normal";
+    await caller.send(name, expected, { ...options, toAll: true });
+    await caller.send(name, expected, { ...options, acknowledge: true });
+    await (await caller.post(name, expected, options)).arrived;
+    const replies = [await caller.request(name, expected, options),
+      ...(await caller.gather(name, expected, options)).values()];
+    for await (const part of caller.stream(name, expected, options)) replies.push(part);
+    assert.deepEqual(replies.map((reply) => reply.priority), Array(3).fill(expected));
+  }
+  await until(() => seen.length === 24);
+  for (const [expected, priority] of seen) assert.equal(priority, expected);
+  await assert.rejects(caller.request(name, "", { priority: 50 }), TypeError);
+});
+
 test("errors have their types, and say whether the message has arrived", async (t) => {
   const { name, caller, provider } = await pair(t, async (message) => {
     if (message.text() === "number") return 5;

@@ -27,6 +27,37 @@ def test_one_task_has_many_posts_on_their_way_and_learns_the_end_of_each(hosts):
 
 
 @BOTH_AGENTS
+def test_every_call_has_a_priority_and_replies_inherit_it(hosts, blocking):
+    provider = Provider(hosts, """
+        def handle(message):
+            say(message.data[:8].decode().strip(), message.priority)
+            return message.data
+        """)
+    assert with_agent(hosts, blocking, """
+        await agent.send("job", b"send", priority="low")
+        await agent.send("job", b"ack", acknowledge=True, priority="high")
+        await agent.send("job", b"all", to_all=True, priority="critical")
+        await agent.post("job", b"post", priority="low")
+        say((await agent.request("job", b"default")).priority)
+        say((await agent.request("job", b"short", priority="critical")).priority)
+        say((await agent.request("job", b"long".ljust(50_000), priority="high")).priority)
+        async for part in agent.stream("job", b"stream", priority="low"):
+            say(part.priority)
+        for answer in (await agent.gather("job", b"gather", priority="high")).values():
+            say(answer.priority)
+        try:
+            await agent.send("job", b"", priority=50)
+        except ValueError as error:
+            say(error)
+        """.replace("async for", "for" if blocking else "async for"), provider.id) == [
+        "normal", "critical", "high", "low", "high",
+        "a message priority is one of low, normal, high, critical"]
+    assert {provider.line() for _ in range(9)} == {
+        "send low", "ack high", "all critical", "post low", "default normal", "short critical",
+        "long high", "stream low", "gather high"}
+
+
+@BOTH_AGENTS
 def test_messages_have_headers(hosts, blocking):
     provider = Provider(hosts, """
         def handle(message): say(len(message.data), dict(message.headers))

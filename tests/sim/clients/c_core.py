@@ -48,6 +48,8 @@ PROTOTYPES = {
     "withdraw_for_good": (c_int, P, c_char_p, TIME),
     "ph_core_providers": (TIME, P, c_char_p, TIME, TIME),
     "ph_core_gather": (TIME, P, c_char_p, P, SIZE, P, TIME, TIME),
+    "ph_core_gather_with_priority": (TIME, P, c_char_p, P, SIZE, P, c_int, TIME, TIME),
+    "ph_with_priority": (Address, Address, c_int), "ph_priority_of": (c_int, P),
     "ph_core_next_gathered": (c_bool, P, TIME, P), "ph_core_finish": (None, P, TIME, TIME),
     "send_with_receipt": (TIME, P, P, P, SIZE, P, TIME, TIME), "ph_wait_for": (Address, Address),
     "next_event_is_undelivered": (c_bool, P), "serve_a_binding": (None, P),
@@ -173,7 +175,7 @@ class CCore:
     def _arguments(self, call):
         to = Address(Id(*call.to)) if isinstance(call.to, bytes) else \
             self.c.ph_to_any(call.to.encode(), STRATEGIES.index(call.strategy))
-        to = self.c.ph_wait_for(to) if call.waits else to
+        to = self.c.ph_with_priority(self.c.ph_wait_for(to) if call.waits else to, call.priority)
         context = Context(call.conversation or 0, None,
                           header_list(call.headers) if call.headers else None,
                           REPEATS.index(call.repeat))
@@ -186,8 +188,11 @@ class CCore:
         self._start(start, call, now)
 
     def gather(self, call, now):
-        self._start(lambda core, _, *rest: self.c.ph_core_gather(core, call.to.encode(), *rest),
-                    call, now)
+        def start(core, _, data, size, context, *times):
+            message = core, call.to.encode(), data, size, context
+            return self.c.ph_core_gather(*message, *times) if call.priority == 5 else \
+                self.c.ph_core_gather_with_priority(*message, call.priority, *times)
+        self._start(start, call, now)
 
     def _start(self, start, call, now):
         call.handle = start(*self._arguments(call), micro(call.timeout), micro(now))

@@ -37,6 +37,7 @@ class Call:
     timeout: float = 30.0
     conversation: int | None = None
     strategy: str = "sticky"
+    priority: int = 5
     repeat: str = "if-gone"
     repeats_max: int | None = None
     headers: dict = dataclasses.field(default_factory=dict)

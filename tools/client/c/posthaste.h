@@ -109,6 +109,19 @@ ph_address ph_to_provider(ph_id provider, const char* capability);
  * They fail for lack of it only at their timeout, which is 30 s for a message. */
 ph_address ph_wait_for(ph_address to);
 
+/* An overloaded router drops messages of a lower priority first. This is unrelated to the priority
+ * of a provider, which the strategy PH_PRIORITY uses. */
+typedef enum ph_message_priority {
+    PH_MESSAGE_LOW = 1,
+    PH_MESSAGE_NORMAL = 5, /* the default */
+    PH_MESSAGE_HIGH = 8,
+    PH_MESSAGE_CRITICAL = 10
+} ph_message_priority;
+
+/* The same destination, for messages and requests of this priority. Replies inherit it. It does not
+ * change the order of messages. With any other value, calls return PH_INVALID. */
+ph_address ph_with_priority(ph_address to, ph_message_priority priority);
+
 /* A list of headers ends with one whose name is NULL. Names and values have 16 KiB together. */
 typedef struct ph_header {
     const char* name;
@@ -198,6 +211,8 @@ const char* ph_capability(const ph_message* message);
 /* Of a message to all: how many messages of the same sender to this capability were missed right
  * before this one. */
 uint64_t ph_missed(const ph_message* message);
+/* The priority with which a message from the library has arrived, after any cap of its tenant. */
+ph_message_priority ph_priority_of(const ph_message* message);
 
 /* A header of a message from the library, valid until ph_free(). NULL: it has no such header. */
 const char* ph_header_value(const ph_message* message, const char* name);
@@ -355,6 +370,16 @@ ph_error ph_gather(ph_agent* agent,
                    int timeout_ms,
                    ph_gathered** results,
                    size_t* count);
+/* The same with a message priority. */
+ph_error ph_gather_with_priority(ph_agent* agent,
+                                 const char* capability,
+                                 const void* data,
+                                 size_t bytes,
+                                 const ph_context* context,
+                                 ph_message_priority priority,
+                                 int timeout_ms,
+                                 ph_gathered** results,
+                                 size_t* count);
 void ph_free_gathered(ph_gathered* results, size_t count); /* with the answers */
 /* Waits until acknowledged messages and those to all have arrived. Returns the first new error. */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
@@ -544,6 +569,14 @@ uint64_t ph_core_gather(ph_core* core,
                         const ph_context* context,
                         uint64_t timeout,
                         uint64_t now);
+uint64_t ph_core_gather_with_priority(ph_core* core,
+                                      const char* capability,
+                                      const void* data,
+                                      size_t bytes,
+                                      const ph_context* context,
+                                      ph_message_priority priority,
+                                      uint64_t timeout,
+                                      uint64_t now);
 bool ph_core_next_gathered(ph_core* core, uint64_t ticket, ph_gathered* result);
 /* See ph_fail_with(). */
 ph_error ph_core_fail(

@@ -15,7 +15,7 @@ from typing import Any
 
 from . import native
 from .base import OPEN_SECONDS, Base, Conversation, deadline, gathered, no_part, no_room
-from .capability import STICKY, capability as capability_address, destination
+from .capability import STICKY, capability as capability_address, destination, with_priority
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, Posting, interrupts
 from .connection import Done, Result, as_bytes
 from .errors import Closed, NoAnswer, PosthasteError, concerning
@@ -319,7 +319,7 @@ class Agent(Base):
                       strategy: str = "sticky", traceparent: str | None = None,
                       headers: Headers | None = None, repeat: str = "if-gone",
                       wait_for_provider: bool = False,
-                      repeats_max: int = 2) -> Message:
+                      repeats_max: int = 2, priority: str = "normal") -> Message:
         """Asks an agent, or one that has a capability, and returns the answer.
 
         Each request is a conversation of its own, unless `conversation` is given: those of one
@@ -333,13 +333,15 @@ class Agent(Base):
         "if-gone", or "if-silent" for 2 s. repeats_max: to how many further ones at most.
         wait_for_provider: NoProvider and UnknownAgent are raised only at the timeout, so the other
         agent may start later.
+        priority: "low", "normal", "high" or "critical". An overloaded router drops lower ones
+        first. The answer inherits it. It has no part in the choice of a provider.
         headers: text for the provider's `message.headers`.
         traceparent: a W3C trace context for the receiver. If it is sampled, `posthastectl trace`
         follows the message over all routers."""
         future, done = self._future()
         connection, ticket = self._request(
-            native.REQUEST, destination(to, strategy), data, timeout, done, conversation, repeat,
-            wait_for_provider, traceparent, headers, repeats_max)
+            native.REQUEST, destination(to, strategy, False, priority), data, timeout, done,
+            conversation, repeat, wait_for_provider, traceparent, headers, repeats_max)
         try:
             result = await future
         except BaseException:
@@ -351,8 +353,8 @@ class Agent(Base):
                      conversation: Conversation = None, strategy: str = "sticky",
                      traceparent: str | None = None, headers: Headers | None = None,
                      repeat: str = "if-gone", wait_for_provider: bool = False,
-                     part_timeout: float | None = None,
-                     repeats_max: int = 2) -> AsyncGenerator[Message, None]:
+                     part_timeout: float | None = None, repeats_max: int = 2,
+                     priority: str = "normal") -> AsyncGenerator[Message, None]:
         """As request(), but yields the parts of the answer as they come. The provider waits while
         they are not taken. `timeout` is for all of them, and `part_timeout` for the wait for each,
         also the first. Closing the generator cancels the request. After its first part a request
@@ -360,8 +362,9 @@ class Agent(Base):
         news = self._future()
         until, begun = deadline(part_timeout), False
         connection, ticket = self._request(
-            native.STREAM, destination(to, strategy), data, timeout, lambda _: news[1](None),
-            conversation, repeat, wait_for_provider, traceparent, headers, repeats_max)
+            native.STREAM, destination(to, strategy, False, priority), data, timeout,
+            lambda _: news[1](None), conversation, repeat, wait_for_provider, traceparent, headers,
+            repeats_max)
         try:
             while True:
                 news = self._future() if news[0].done() else news
@@ -382,12 +385,13 @@ class Agent(Base):
 
     async def gather(self, capability: str, data: bytes = b"", *, timeout: float | None = 30.0,
                      traceparent: str | None = None, headers: Headers | None = None,
-                     repeat: str = "if-gone") -> dict[uuid.UUID, Message | PosthasteError]:
+                     repeat: str = "if-gone",
+                     priority: str = "normal") -> dict[uuid.UUID, Message | PosthasteError]:
         """Asks each of providers(), and returns its answer or its error by the timeout."""
         future, done = self._future()
         connection, ticket = self._request(
-            native.GATHER, capability_address(capability, STICKY), data, timeout, done, None,
-            repeat, False, traceparent, headers)
+            native.GATHER, with_priority(capability_address(capability, STICKY), priority), data,
+            timeout, done, None, repeat, False, traceparent, headers)
         try:
             if isinstance(error := await future, PosthasteError):
                 raise concerning(error, capability)
@@ -405,7 +409,8 @@ class Agent(Base):
     async def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
                    timeout: float | None = 30.0, conversation: Conversation = None,
                    strategy: str = "sticky", to_all: bool = False, traceparent: str | None = None,
-                   headers: Headers | None = None, wait_for_provider: bool = False) -> None:
+                   headers: Headers | None = None, wait_for_provider: bool = False,
+                   priority: str = "normal") -> None:
         """Sends a message without an answer.
 
         acknowledge: returns when the receiver has it, and sends it again until then; raises
@@ -415,7 +420,7 @@ class Agent(Base):
         The others as for request(); `wait_for_provider` needs `acknowledge`."""
         if not (acknowledge or traceparent or headers or wait_for_provider) and \
                 conversation is None and self._connection is not None and \
-                self._connection.send_short(destination(to, strategy, to_all), data):
+                self._connection.send_short(destination(to, strategy, to_all, priority), data):
             self._sends_left -= 1
             if self._sends_left <= 0 and self._is_turn_over():
                 await self._yield_to_loop()
@@ -423,24 +428,25 @@ class Agent(Base):
         if acknowledge:
             future, done = self._future()
             self._send(native.SEND_AWAITED, to, data, timeout, done, conversation, strategy, to_all,
-                       wait_for_provider, traceparent, headers)
+                       wait_for_provider, traceparent, headers, priority)
             if isinstance(error := await future, Exception):
                 raise self._error_of(error, to, timeout)
             return
         await self._send_when_room((native.SEND, to, data, timeout, None, conversation, strategy,
-                                    to_all, wait_for_provider, traceparent, headers), timeout)
+                                    to_all, wait_for_provider, traceparent, headers, priority),
+                                   timeout)
 
     async def post(self, to: uuid.UUID | str, data: bytes, *, timeout: float | None = 30.0,
                    conversation: Conversation = None, strategy: str = "sticky",
                    traceparent: str | None = None, headers: Headers | None = None,
-                   wait_for_provider: bool = False) -> Posted:
+                   wait_for_provider: bool = False, priority: str = "normal") -> Posted:
         """Begins an acknowledged message. Await the result to wait until it has arrived. The call
         itself waits only while 64 MiB or 100 000 such messages are on their way."""
         posted = Posted(self._losses, to, data := as_bytes(data))
         posted._agent = self
         await self._send_when_room((native.POST, to, data, timeout, posted.settle, conversation,
-                                    strategy, False, wait_for_provider, traceparent, headers),
-                                   timeout)
+                                    strategy, False, wait_for_provider, traceparent, headers,
+                                    priority), timeout)
         return posted
 
     async def _send_when_room(self, message: tuple[Any, ...], timeout: float | None) -> None:

@@ -387,7 +387,7 @@ class Base:
     def _send(self, verb: int, to: uuid.UUID | str, data: bytes, timeout: float | None,
               done: Done | None, conversation: Conversation, strategy: str, to_all: bool,
               waits: bool, traceparent: str | None, headers: Headers | None,
-              room: Done | None = None) -> int:
+              priority: str, room: Done | None = None) -> int:
         """Returns a negative number if there is no room now; room() is called when there may be.
         After SEND, `done` is None."""
         if to_all and (verb != native.SEND or headers):
@@ -398,7 +398,7 @@ class Base:
         connection = self._connection or self._open_connection()
         data = data if type(data) is bytes else as_bytes(data)
         return connection.call(
-            verb, destination(to, strategy, to_all), data, seconds(timeout),
+            verb, destination(to, strategy, to_all, priority), data, seconds(timeout),
             done or functools.partial(self._losses.message_ended, to, data),
             None if conversation is None else self._number_of(conversation), 0,
             WAITS_FOR_PROVIDER if waits else 0, traceparent, headers, room)

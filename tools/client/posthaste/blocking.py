@@ -12,7 +12,7 @@ from typing import Any
 
 from . import native
 from .base import OPEN_SECONDS, Base, Conversation, deadline, gathered, no_part, no_room
-from .capability import STICKY, capability as capability_address, destination
+from .capability import STICKY, capability as capability_address, destination, with_priority
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, Posting, interrupts
 from .connection import Done, Result, as_bytes
 from .errors import Closed, NoAnswer, PosthasteError, concerning
@@ -368,12 +368,12 @@ class Agent(Base):
                 conversation: Conversation = None, strategy: str = "sticky",
                 traceparent: str | None = None, headers: Headers | None = None,
                 repeat: str = "if-gone", wait_for_provider: bool = False,
-                repeats_max: int = 2) -> Message:
+                repeats_max: int = 2, priority: str = "normal") -> Message:
         """As Agent.request() for asyncio."""
         end: list[Result] = []
         connection, ticket = self._request(
-            native.REQUEST, destination(to, strategy), data, timeout, end.append, conversation,
-            repeat, wait_for_provider, traceparent, headers, repeats_max)
+            native.REQUEST, destination(to, strategy, False, priority), data, timeout, end.append,
+            conversation, repeat, wait_for_provider, traceparent, headers, repeats_max)
         try:
             result = self._await_end(end, timeout)
         except BaseException:
@@ -385,14 +385,14 @@ class Agent(Base):
                conversation: Conversation = None, strategy: str = "sticky",
                traceparent: str | None = None, headers: Headers | None = None,
                repeat: str = "if-gone", wait_for_provider: bool = False,
-               part_timeout: float | None = None,
-               repeats_max: int = 2) -> Generator[Message, None, None]:
+               part_timeout: float | None = None, repeats_max: int = 2,
+               priority: str = "normal") -> Generator[Message, None, None]:
         """As Agent.stream() for asyncio."""
         news: list[Result] = []
         until, begun = deadline(part_timeout), False
         connection, ticket = self._request(
-            native.STREAM, destination(to, strategy), data, timeout, news.append, conversation,
-            repeat, wait_for_provider, traceparent, headers, repeats_max)
+            native.STREAM, destination(to, strategy, False, priority), data, timeout, news.append,
+            conversation, repeat, wait_for_provider, traceparent, headers, repeats_max)
         try:
             while True:
                 news.clear()
@@ -410,12 +410,13 @@ class Agent(Base):
 
     def gather(self, capability: str, data: bytes = b"", *, timeout: float | None = 30.0,
                traceparent: str | None = None, headers: Headers | None = None,
-               repeat: str = "if-gone") -> dict[uuid.UUID, Message | PosthasteError]:
+               repeat: str = "if-gone",
+               priority: str = "normal") -> dict[uuid.UUID, Message | PosthasteError]:
         """As Agent.gather() for asyncio."""
         end: list[Result] = []
         connection, ticket = self._request(
-            native.GATHER, capability_address(capability, STICKY), data, timeout, end.append, None,
-            repeat, False, traceparent, headers)
+            native.GATHER, with_priority(capability_address(capability, STICKY), priority), data,
+            timeout, end.append, None, repeat, False, traceparent, headers)
         try:
             if isinstance(error := self._await_end(end, timeout), PosthasteError):
                 raise concerning(error, capability)
@@ -426,38 +427,39 @@ class Agent(Base):
     def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
              timeout: float | None = 30.0, conversation: Conversation = None,
              strategy: str = "sticky", to_all: bool = False, traceparent: str | None = None,
-             headers: Headers | None = None, wait_for_provider: bool = False) -> None:
+             headers: Headers | None = None, wait_for_provider: bool = False,
+             priority: str = "normal") -> None:
         """As Agent.send() for asyncio."""
         if self._greenlet_wait is not None:
             self._greenlet_wait.give_way()
         if not (acknowledge or traceparent or headers or wait_for_provider) and \
                 conversation is None and self._connection is not None and \
-                self._connection.send_short(destination(to, strategy, to_all), data):
+                self._connection.send_short(destination(to, strategy, to_all, priority), data):
             return
         if acknowledge:
             outcome = Outcome(self)
             self._send(native.SEND_AWAITED, to, data, timeout, outcome.settle, conversation,
-                       strategy, to_all, wait_for_provider, traceparent, headers)
+                       strategy, to_all, wait_for_provider, traceparent, headers, priority)
             self.wait(lambda: outcome.done)
             if outcome.error is not None:
                 raise self._error_of(outcome.error, to, timeout)
             return
         message = (native.SEND, to, data, timeout, None, conversation, strategy, to_all,
-                   wait_for_provider, traceparent, headers)
+                   wait_for_provider, traceparent, headers, priority)
         if self._send(*message) < 0:
             self._send_when_room(message, timeout)
 
     def post(self, to: uuid.UUID | str, data: bytes, *, timeout: float | None = 30.0,
              conversation: Conversation = None, strategy: str = "sticky",
              traceparent: str | None = None, headers: Headers | None = None,
-             wait_for_provider: bool = False) -> Outcome:
+             wait_for_provider: bool = False, priority: str = "normal") -> Outcome:
         """Sends an acknowledged message: its result() waits until it has arrived. The call itself
         waits only while 64 MiB or 100 000 such messages are on their way."""
         if self._greenlet_wait is not None:
             self._greenlet_wait.give_way()
         posted = Posted(self, to, data := as_bytes(data))
         message = (native.POST, to, data, timeout, posted.settle, conversation, strategy, False,
-                   wait_for_provider, traceparent, headers)
+                   wait_for_provider, traceparent, headers, priority)
         if self._send(*message) < 0:
             self._send_when_room(message, timeout)
         return posted

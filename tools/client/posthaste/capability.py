@@ -43,9 +43,21 @@ def capability(name: str, strategy: int = TO_ALL) -> bytes:
     return found
 
 
+def with_priority(to: bytes, priority: str) -> bytes:
+    """As ph_with_priority(). Raises ValueError."""
+    if priority not in native.PRIORITIES:
+        raise ValueError("a message priority is one of low, normal, high, critical")
+    made = bytearray(to)
+    made[native.ADDRESSING_AT] |= native.PRIORITIES.index(priority) << native.ADDRESS_PRIORITY_SHIFT
+    return bytes(made)
+
+
 @functools.lru_cache(maxsize=1_000)
-def destination(to: uuid.UUID | str, strategy: str = "sticky", to_all: bool = False) -> bytes:
+def destination(to: uuid.UUID | str, strategy: str = "sticky", to_all: bool = False,
+                priority: str = "normal") -> bytes:
     """The ph_address of an agent or a capability. Raises ValueError."""
+    if priority != "normal":
+        return with_priority(destination(to, strategy, to_all), priority)
     if strategy not in STRATEGIES:
         raise ValueError(f"a strategy is one of {', '.join(STRATEGIES)}")
     if isinstance(to, str):

@@ -22,8 +22,8 @@ from .errors import (
 from .headers import Headers, encode_headers
 from .message import CODE_HEADER, UNBEGUN_HEADER, Handler, Message
 from .native import (
-    ANSWER, BATCH, CALL, DONE, EXTRA, FOR_ID, HANDLED, HELD, LENT, LONG, MESSAGE, RECEIVED,
-    RECORD, TAKE_EVENTS, TAKE_MESSAGES, WAITING, WANTS_REPLY, WITHDRAWN)
+    ANSWER, BATCH, CALL, DONE, EXTRA, FOR_ID, HANDLED, HELD, LENT, LONG, LONG_OR_PRIORITY, MESSAGE,
+    RECEIVED, RECORD, TAKE_EVENTS, TAKE_MESSAGES, WAITING, WANTS_REPLY, WITHDRAWN)
 
 Result = Message | PosthasteError | None
 Done = Callable[[Any], None]  # takes a Result
@@ -269,7 +269,7 @@ class Connection:
                 if name_at != named_at:  # consecutive messages share their name
                     named_at, capability = name_at, text_at(blob, name_at)
                     handler = listener.handler_of(capability)
-                if extra or flags & LONG:
+                if extra or flags & LONG_OR_PRIORITY:
                     message = self._message(blob, record)
                 else:  # a call of __init__() would cost a tenth of a stream's rate
                     message = new(Message)
@@ -289,7 +289,8 @@ class Connection:
                         continue
                 arrived.append(message)
             elif kind == ANSWER or kind == DONE:
-                result = self._result(blob, record) if error or extra or flags & LONG else \
+                result = self._result(blob, record) \
+                    if error or extra or flags & LONG_OR_PRIORITY else \
                     Message(self, key, blob[start:end]) if kind == ANSWER else None
                 if (done := self._waiting.pop(ticket, None)) is not None:
                     done(result)
@@ -368,6 +369,7 @@ class Connection:
         _, _, _, start, end, extra, _, _, flags, key = record
         message = Message(self, key, self._functions.long_data(self._handle, start)
                           if flags & LONG else blob[start:end])
+        message.priority = native.PRIORITIES[flags >> native.RECORD_PRIORITY_SHIFT]
         if extra:
             message.missed, size, _, _, traceparent = EXTRA.unpack_from(blob, extra)
             self._listener.message_follows_gap(message.missed)

@@ -36,6 +36,7 @@ class Message:
     capability = ""  # to which it was addressed; empty: to this agent
     handler: Handler | None = None  # that it is for
     wants_reply = False
+    priority = "normal"  # or "low", "high" or "critical". The answer gets the same
     traceparent: str | None = None  # its W3C trace context. The answer gets the same
     # How many messages of the same sender to all providers of this capability were missed right
     # before this one.

@@ -190,7 +190,20 @@ ph_error ph_gather(ph_agent* agent,
                    int timeout_ms,
                    ph_gathered** results,
                    size_t* count) {
-    const ph_address any = ph_to_any(capability, PH_STICKY);
+    return ph_gather_with_priority(
+        agent, capability, data, bytes, context, PH_MESSAGE_NORMAL, timeout_ms, results, count);
+}
+
+ph_error ph_gather_with_priority(ph_agent* agent,
+                                 const char* capability,
+                                 const void* data,
+                                 size_t bytes,
+                                 const ph_context* context,
+                                 ph_message_priority priority,
+                                 int timeout_ms,
+                                 ph_gathered** results,
+                                 size_t* count) {
+    const ph_address any = ph_with_priority(ph_to_any(capability, PH_STICKY), priority);
     *results = NULL;
     *count = 0;
     ph_error error = prepare_request(agent, &any, bytes, context);
@@ -199,8 +212,8 @@ ph_error ph_gather(ph_agent* agent,
     }
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
-    const uint64_t ticket =
-        ph_core_gather(agent->core, capability, data, bytes, context, timeout_of(timeout_ms), now);
+    const uint64_t ticket = ph_core_gather_with_priority(
+        agent->core, capability, data, bytes, context, priority, timeout_of(timeout_ms), now);
     ph_message* no_answer = NULL;
     if ((error = await_answer(agent, ticket, now, &no_answer)) == PH_OK) {
         error = take_results(agent->core, ticket, results, count);

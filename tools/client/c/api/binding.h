@@ -120,6 +120,11 @@ enum {
     RECORD_WITHDRAWN = 16, /* the id's handler, after this message to the id had arrived */
 };
 
+/* A message priority has two bits: 0 normal, 1 low, 2 high, 3 critical. They are at this place in
+ * the flags of a record or a call. Instead of the call, its ph_address may have them at
+ * PRIORITY_SHIFT. */
+enum { BINDING_PRIORITY_SHIFT = 5 };
+
 /* A batch has this head, then the bytes that its records point to, then the records. */
 struct binding_batch {
     uint32_t records_at;

@@ -166,8 +166,9 @@ static int64_t obey(struct connection* connection, struct arguments* given) {
     int64_t result = 0;
     if (given->verb <= VERB_SEND_AWAITED) {
         const ph_address* const named = given->target;
-        const ph_address to =
+        ph_address to =
             (given->flags & CALL_WAITS_FOR_PROVIDER) != 0 ? ph_wait_for(*named) : *named;
+        to.addressing |= (uint8_t)(given->flags >> BINDING_PRIORITY_SHIFT << PRIORITY_SHIFT);
         result = given->verb <= VERB_GATHER ? ask(core, &to, given)
                                             : send_message(connection, &to, given);
     } else if (given->verb <= VERB_REPLY_PART) {

@@ -73,6 +73,7 @@ static void add_data(struct batch* batch, struct binding_record* record, ph_mess
 static void add_message(struct batch* batch, struct binding_record* record, ph_message* message) {
     const struct block* const block = block_of(message);
     write_key(&(struct key){message->from, message->conversation, message->number}, record->key);
+    record->flags |= (uint8_t)(priority_bits(block->priority) << BINDING_PRIORITY_SHIFT);
     if (block->trace.present || block->header_bytes != 0 || block->missed != 0) {
         struct binding_extra extra = {.missed = ph_missed(message),
                                       .header_bytes = (uint32_t)block->header_bytes};

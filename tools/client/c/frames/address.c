@@ -71,6 +71,11 @@ ph_address ph_wait_for(ph_address to) {
     return to;
 }
 
+ph_address ph_with_priority(ph_address to, ph_message_priority priority) {
+    to.addressing = (uint8_t)(addressing_in(&to) | priority_bits(priority) << PRIORITY_SHIFT);
+    return priority_in(&to) == priority ? to : (ph_address){.addressing = TO_NOWHERE};
+}
+
 /* Reads a number that follows `mark`, if the text goes on with it. */
 static bool read_number(const char** text, char mark, uint16_t* value) {
     if (**text != mark) {

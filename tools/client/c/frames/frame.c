@@ -8,6 +8,9 @@ ph_id router_id(void) {
     return id;
 }
 
+/* Each level counts as the ph_message_priority with which routers shed it. */
+static const uint8_t kPriorityByLevel[16] = {1, 1, 5, 5, 5, 5, 8, 8, 8, 10, 10, 10, 10, 10, 10, 10};
+
 bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes) {
     if (bytes < HEADER || read16(datagram) != 0x5048 || datagram[2] >> 4 != 1) {
         return false;
@@ -19,6 +22,7 @@ bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes) {
     frame->type = datagram[3];
     frame->performative = datagram[4];
     frame->addressing = datagram[5];
+    frame->priority = kPriorityByLevel[datagram[6] >> 4];
     frame->marks = datagram[6] & 15;
     frame->flags = read16(datagram + 8);
     frame->lifetime_ms = read32(datagram + 12);

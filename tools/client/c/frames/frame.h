@@ -30,6 +30,8 @@ enum { TO_AGENT, TO_ANY, TO_ALL, TO_NOWHERE };
 
 enum { WAITS = 0x40 }; /* in an address of ph_wait_for(), and never in a frame */
 
+enum { PRIORITY_SHIFT = 2, PRIORITY_BITS = 3 << PRIORITY_SHIFT }; /* likewise: ph_with_priority() */
+
 enum { TO_PROVIDER = 0x80, TLV_LEAD = 60 }; /* of a pack for a capability, and of its lead */
 
 enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
@@ -116,14 +118,37 @@ static inline bool precedes(uint32_t first, uint32_t second) {
     return (uint32_t)(second - first - 1) < UINT32_MAX / 2;
 }
 
-static inline ph_address without_waiting(ph_address to) {
-    to.addressing &= (uint8_t)~WAITS;
+static inline ph_address without_options(ph_address to) {
+    to.addressing &= (uint8_t) ~(WAITS | PRIORITY_BITS);
     return to;
+}
+
+static inline unsigned addressing_in(const ph_address* to) {
+    return to->addressing & ~(unsigned)PRIORITY_BITS;
+}
+
+/* A ph_message_priority, like every field that has the priority of a message. */
+static inline uint8_t priority_in(const ph_address* to) {
+    static const uint8_t kByBits[] = {
+        PH_MESSAGE_NORMAL, PH_MESSAGE_LOW, PH_MESSAGE_HIGH, PH_MESSAGE_CRITICAL};
+    return kByBits[(to->addressing & PRIORITY_BITS) >> PRIORITY_SHIFT];
+}
+
+/* The reverse; 0 for an unknown value. */
+static inline unsigned priority_bits(unsigned priority) {
+    return priority == PH_MESSAGE_LOW        ? 1
+           : priority == PH_MESSAGE_HIGH     ? 2
+           : priority == PH_MESSAGE_CRITICAL ? 3
+                                             : 0;
+}
+
+static inline uint8_t higher_priority(uint8_t a, uint8_t b) {
+    return a > b ? a : b;
 }
 
 /* Whether it is for a capability of one agent. */
 static inline bool is_for_offer(const ph_address* to) {
-    return to->addressing == TO_AGENT && to->capability[0] != 0;
+    return addressing_in(to) == TO_AGENT && to->capability[0] != 0;
 }
 
 /* A frame; its parts lie in the datagram. */
@@ -137,12 +162,17 @@ struct frame {
     uint8_t type;
     uint8_t performative;
     uint8_t addressing;
-    uint8_t marks; /* the bits beside the priority */
+    uint8_t priority; /* 0: normal */
+    uint8_t marks;    /* the bits beside the priority */
     const uint8_t* tlvs;
     size_t tlv_bytes;
     const uint8_t* data;
     size_t bytes;
 };
+
+static inline uint8_t frame_priority(const struct frame* frame) {
+    return frame->priority != 0 ? frame->priority : (uint8_t)PH_MESSAGE_NORMAL;
+}
 
 static inline unsigned attempt_of(const struct frame* frame) {
     return frame->flags >> ATTEMPT_SHIFT & ATTEMPT_MAX;
@@ -209,8 +239,8 @@ static inline void write_header(const struct frame* frame,
     at[3] = frame->type;
     at[4] = frame->performative;
     at[5] = frame->addressing;
-    at[6] = 5 << 4 | frame->marks; /* normal priority */
-    at[7] = 8;                     /* hop limit */
+    at[6] = (uint8_t)(frame_priority(frame) << 4 | frame->marks);
+    at[7] = 8; /* hop limit */
     write16(at + 8, frame->flags);
     write16(at + 10, (uint16_t)frame->bytes);
     write32(at + 12, frame->lifetime_ms);

@@ -2,12 +2,14 @@
 // Checks the arguments of calls, and puts them into the form that the core takes.
 import { CallFlag, EMPTY, encoder, type Call, type Core } from "./core.js";
 import { Code, TooLarge } from "./errors.js";
-import type { Addresses, Bytes, Data, Headers, RequestOptions } from "./types.js";
+import type { Addresses, Bytes, Data, Headers, Priority, RequestOptions } from "./types.js";
 
 export const MESSAGE_MS = 30_000, ROUTER_MS = 10_000;
 const MESSAGE_BYTES_MAX = 10 * 2 ** 20, HEADERS_BYTES_MAX = 16_384;
 const STRATEGIES = ["sticky", "priority", "weighted", "least-loaded"];
 const REPEATS = ["if-gone", "never", "if-silent"];
+// By their bits in the flags of a call or an event; see BINDING_PRIORITY_SHIFT.
+const PRIORITIES: Priority[] = ["normal", "low", "high", "critical"], PRIORITY_SHIFT = 5;
 
 export const TRACEPARENT_FORM = "a traceparent is 00-TRACE-PARENT-FLAGS, with 32, 16 and 2 " +
   "hexadecimal digits in lower case; no id is all zero";
@@ -57,6 +59,9 @@ function choice(name: string, value: string | undefined, known: string[]): numbe
 export const strategyOf = (options: RequestOptions): number =>
   choice("strategy", options.strategy, STRATEGIES);
 
+export const priorityIn = (flags: number): Priority =>
+  PRIORITIES[flags >> PRIORITY_SHIFT] ?? "normal";
+
 export function textsOf(headers: Headers | undefined, traceparent = ""): Uint8Array | undefined {
   if (!headers && !traceparent) return undefined;
   if (!/^([0-9a-f-]{55})?$/.test(traceparent)) throw new TypeError(TRACEPARENT_FORM);
@@ -87,7 +92,8 @@ export function callOf(core: Core, options: RequestOptions): Call & { timeout: n
   return {
     timeout: milliseconds(options.timeout, MESSAGE_MS),
     number: conversationOf(core, options.conversation),
-    flags: options.waitForProvider ? CallFlag.WaitsForProvider : 0,
+    flags: (options.waitForProvider ? CallFlag.WaitsForProvider : 0) |
+      choice("priority", options.priority, PRIORITIES) << PRIORITY_SHIFT,
     repeat: choice("repeat", options.repeat, REPEATS) + (repeatsMax + 1) * 256, // ph_repeat_up_to()
     texts: textsOf(options.headers, options.traceparent),
   };

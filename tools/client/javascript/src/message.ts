@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A message as the program sees it, and how it is answered.
-import { bytesOf, textsOf } from "./arguments.js";
+import { bytesOf, priorityIn, textsOf } from "./arguments.js";
 import type { Connection } from "./connection.js";
 import { CallFlag, decoder, EMPTY, Flag, idText, Verb, type CoreEvent } from "./core.js";
 import { Closed, NoAnswer, PosthasteError } from "./errors.js";
-import type { Bytes, Data, Headers } from "./types.js";
+import type { Bytes, Data, Headers, Priority } from "./types.js";
 
 const REASON_MAX = 65_536, CODE_MAX = 100;
 
@@ -53,6 +53,11 @@ export class Message {
     return this.#headers ??= Object.fromEntries(
       Array.from(this.#event.extra?.headers.matchAll(/([^\0]*)\0([^\0]*)\0/g) ?? [],
         ([, name = "", value = ""]) => [name, value]));
+  }
+
+  /** As it has arrived, after any cap of its tenant. The answer gets the same. */
+  get priority(): Priority {
+    return priorityIn(this.#event.flags);
   }
 
   /** Its W3C trace context. The answer gets the same. */

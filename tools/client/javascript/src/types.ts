@@ -57,6 +57,9 @@ export interface OpenOptions extends WaitOptions {
   onWarning?: (text: string, cause?: unknown) => void;
 }
 
+/** Of a message. It is unrelated to the priority of a provider. */
+export type Priority = "low" | "normal" | "high" | "critical";
+
 /** The timeout is 30 s by default. */
 export interface MessageOptions extends WaitOptions {
   /**
@@ -66,6 +69,8 @@ export interface MessageOptions extends WaitOptions {
   conversation?: string | bigint | undefined;
   /** How routers choose the provider. */
   strategy?: "sticky" | "priority" | "weighted" | "least-loaded";
+  /** An overloaded router drops lower ones first. Replies inherit it. "normal" by default. */
+  priority?: Priority | undefined;
   headers?: Headers | undefined;
   /** A W3C trace context. */
   traceparent?: string | undefined;
@@ -86,7 +91,7 @@ export interface StreamOptions extends RequestOptions {
 }
 
 export type GatherOptions =
-  Pick<RequestOptions, "timeout" | "signal" | "headers" | "traceparent" | "repeat">;
+  Pick<RequestOptions, "timeout" | "signal" | "headers" | "traceparent" | "repeat" | "priority">;
 
 export interface SendOptions extends MessageOptions {
   /** Resolves when the receiver has the message, and sends it again until then. */

@@ -60,7 +60,7 @@ static bool enqueue(struct send_queue* queue,
                     ph_flags flags) {
     const uint32_t length = (uint32_t)bytes;
     /* What may be refused goes to the core at once. */
-    if ((to->addressing == TO_ALL && flags != PH_ONCE) || message_error(to, bytes) != PH_OK ||
+    if ((addressing_in(to) == TO_ALL && flags != PH_ONCE) || message_error(to, bytes) != PH_OK ||
         to->addressing != queue->to.addressing || is_for_offer(to) || is_for_offer(&queue->to) ||
         bytes > QUEUE_BYTES / 4 || queue->used + sizeof length + bytes > QUEUE_BYTES ||
         flags != queue->flags || !same_id(&to->id, &queue->to.id)) {

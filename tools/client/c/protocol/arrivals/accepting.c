@@ -45,8 +45,10 @@ void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait) {
 static void note_chosen(ph_core* core, const struct frame* frame) {
     struct arrivals* const all = &core->arrivals;
     if ((frame->flags & EXTENDED) != 0 && !same_id(&frame->to, &core->id)) {
-        all->chosen[all->chosen_count++ % CHOSEN_MAX] = (struct chosen){
-            {frame->from, frame->conversation, frame->number}, core->now + 2000 * MS};
+        all->chosen[all->chosen_count++ % CHOSEN_MAX] =
+            (struct chosen){{frame->from, frame->conversation, frame->number},
+                            frame->priority,
+                            core->now + 2000 * MS};
     }
 }
 
@@ -56,7 +58,8 @@ void report_chosen_again(ph_core* core) {
         const struct frame frame = {.from = each->key.from,
                                     .conversation = each->key.conversation,
                                     .number = each->key.number,
-                                    .flags = EXTENDED};
+                                    .flags = EXTENDED,
+                                    .priority = each->priority};
         if (core->now < each->until) {
             report(core, &frame, TAKEN, NULL, 0, 0);
         }

@@ -197,6 +197,16 @@ static bool add_job(ph_core* core, struct arrival* request) {
     return job != NULL;
 }
 
+/* The request of a basic caller needs a job only to pass its priority on to the answer. A binding
+ * adds one in any case. Without memory, the answer has normal priority. */
+static void remember_priority(ph_core* core, const struct arrival* request) {
+    const struct frame* const frame = &request->frame;
+    if (frame->priority != PH_MESSAGE_NORMAL && !core->for_binding &&
+        job_find(core, &frame->from, frame->conversation, frame->number) == NULL) {
+        job_add(core, path_of(request->sender), request->message, NEVER);
+    }
+}
+
 bool inbox_accept(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     if ((frame->flags & PACKED) != 0) {
@@ -213,6 +223,9 @@ bool inbox_accept(ph_core* core, struct arrival* arrival) {
         (has_job && !add_job(core, arrival))) {
         ph_free(arrival->message);
         return false;
+    }
+    if (frame->performative == REQUEST && !has_job) {
+        remember_priority(core, arrival);
     }
     if (arrival->name[0] != 0 && same_id(&frame->to, &core->id)) {
         arrival->message->to = offers_id_of(core, arrival->name);

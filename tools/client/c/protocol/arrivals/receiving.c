@@ -49,7 +49,8 @@ static void probe(ph_core* core, struct arrival* arrival) {
                                     .conversation = frame->conversation,
                                     .number = read64(frame->data + 1),
                                     .flags = EXTENDED,
-                                    .performative = REQUEST};
+                                    .performative = REQUEST,
+                                    .priority = frame->priority};
         const uint64_t hash = hash_key(core, &about.from, about.conversation, about.number);
         if (frame->data[0] == ASK && arrival_is_known(core, &about, hash) &&
             !was_returned(core, &about)) {

@@ -121,7 +121,8 @@ void request_return(ph_core* core,
     const struct frame about = {.from = request->from,
                                 .conversation = request->conversation,
                                 .number = request->number,
-                                .flags = EXTENDED};
+                                .flags = EXTENDED,
+                                .priority = job->priority};
     job->returned = core->callers.has_returned = true;
     list_remove(&job->unanswered);
     report(core, &about, RETURNED, NULL, 0, 0);

@@ -123,7 +123,19 @@ uint64_t ph_core_gather(ph_core* core,
                         const ph_context* context,
                         uint64_t timeout,
                         uint64_t now) {
-    const ph_address to = ph_to_any(capability, PH_STICKY);
+    return ph_core_gather_with_priority(
+        core, capability, data, bytes, context, PH_MESSAGE_NORMAL, timeout, now);
+}
+
+uint64_t ph_core_gather_with_priority(ph_core* core,
+                                      const char* capability,
+                                      const void* data,
+                                      size_t bytes,
+                                      const ph_context* context,
+                                      ph_message_priority priority,
+                                      uint64_t timeout,
+                                      uint64_t now) {
+    const ph_address to = ph_with_priority(ph_to_any(capability, PH_STICKY), priority);
     const struct call call = call_of(context, timeout);
     return request_error(&to, bytes, context) == PH_OK
                ? gather_start(core, &to, data, bytes, &call, now)
@@ -144,7 +156,9 @@ static bool ask_each(ph_core* core, struct gathering* gathering, const ph_messag
         if (same_id(&request->provider, &core->id)) {
             continue;
         }
-        const ph_address to = ph_to_provider(request->provider, gathering->to.capability);
+        const ph_address to =
+            ph_with_priority(ph_to_provider(request->provider, gathering->to.capability),
+                             priority_in(&gathering->to));
         packs_send_to(core, &to.id); /* it takes tickets, too */
         expect(core, request, gathering);
         ++gathering->count;

@@ -49,7 +49,7 @@ ph_error ph_core_next_part(ph_core* core, uint64_t ticket, ph_message** part, ui
 }
 
 ph_error request_error(const ph_address* to, size_t bytes, const ph_context* context) {
-    const ph_address plain = without_waiting(*to);
+    const ph_address plain = without_options(*to);
     struct trace trace;
     if (plain.addressing == TO_ALL ||
         (context != NULL &&
@@ -67,7 +67,7 @@ static struct delivery* request_new(ph_core* core,
                                     size_t bytes,
                                     const struct call* call) {
     const ph_context* const context = &call->context;
-    const ph_address to = without_waiting(*given);
+    const ph_address to = without_options(*given);
     struct sequence* const sequence =
         call->has_conversation ? sequence_get(core, &to, context->conversation) : NULL;
     struct delivery* const request =
@@ -77,6 +77,7 @@ static struct delivery* request_new(ph_core* core,
     if (request != NULL) {
         request->conversation = call->has_conversation ? context->conversation : random_id(core);
         request->performative = REQUEST;
+        request->priority = priority_in(given);
         request->sequence = sequence;
         const unsigned bound = (unsigned)context->repeat / REPEAT_KINDS;
         request->repeats_left = bound != 0 ? bound - 1 : REPEATS_DEFAULT;

@@ -38,6 +38,7 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge) {
             set_timeout(delivery, pack->timeout, core->now);
             delivery->conversation = pack->conversation;
             delivery->number = pack->number;
+            delivery->priority = pack->priority;
             delivery->flags |= PACKED;
             delivery->records = pack->records;
         }
@@ -48,6 +49,7 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge) {
         }
         core->deliveries.packed_bytes -= pack->used;
     } else {
+        path_note_priority(peer, pack->priority);
         const uint16_t flags = HEADER + TAG_ROOM + pack->used > DATAGRAM_MIN
                                    ? size_sent_once(core, peer, pack->conversation, pack->number)
                                    : 0;
@@ -56,6 +58,7 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge) {
                                     .number = pack->number,
                                     .flags = PACKED | EXTENDED | flags,
                                     .type = TYPE_MESSAGE,
+                                    .priority = pack->priority,
                                     .data = pack->bytes,
                                     .bytes = pack->used};
         output_frame(core, &frame);
@@ -88,6 +91,7 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
     const size_t kept = core->out.pads && (pack->uneven || differs) ? RECORD_HEAD : 0;
     if (pack->records != 0 &&
         (pack->used + bytes + 2 + kept > room || pack->conversation != message->conversation ||
+         pack->priority != message->priority ||
          (acknowledge && !is_same_timeout(pack->timeout, message->timeout)))) {
         fill_pack(core, pack, room, acknowledge);
         send_pack(core, peer, acknowledge);
@@ -98,6 +102,7 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
         pack->number = next_ticket(core);
         pack->conversation = message->conversation;
         pack->timeout = message->timeout;
+        pack->priority = message->priority;
         pack->due_at = now - peer->packed_at < PACK_GAP ? now + PACK_WAIT : now;
     }
     peer->packed_at = now;
@@ -173,6 +178,7 @@ static ph_error send_reliably(ph_core* core, const struct outgoing* message, uin
     delivery->conversation = message->conversation;
     delivery->number = number;
     delivery->trace = message->trace;
+    delivery->priority = message->priority;
     delivery->route.start =
         is_for_offer(to) || message->headers != NULL ? WHEN_RECEIVER_IS_KNOWN : AT_ONCE;
     delivery->route.absence = message->waits ? WAIT_IF_ABSENT : FAIL_IF_ABSENT;
@@ -195,6 +201,9 @@ static ph_error send_alone(ph_core* core, struct outgoing* message, struct path*
     struct path* const path = is_long ? path_get(core, &to->id) : NULL;
     if (is_long && path == NULL) {
         return PH_NO_MEMORY;
+    }
+    if (is_long) {
+        path_note_priority(path, message->priority);
     }
     const uint64_t conversation = message->conversation =
         message->has_conversation ? message->conversation : random_id(core);
@@ -222,6 +231,7 @@ static ph_error send_alone(ph_core* core, struct outgoing* message, struct path*
                                 .flags = flags,
                                 .type = TYPE_MESSAGE,
                                 .addressing = provider != NULL ? TO_AGENT : to->addressing,
+                                .priority = message->priority,
                                 .tlvs = tlvs,
                                 .tlv_bytes = tlv_bytes,
                                 .data = message->data,
@@ -273,8 +283,9 @@ ph_error send_start(ph_core* core,
         return PH_INVALID;
     }
     const ph_address* const given = message->to;
-    const ph_address to = without_waiting(*given);
+    const ph_address to = without_options(*given);
     message->to = &to;
+    message->priority = priority_in(given);
     message->conversation = call->context.conversation;
     message->has_conversation = call->has_conversation;
     message->timeout = call->receipt != NO_RECEIPT ? latest(call->timeout, 1) : 0;
@@ -302,10 +313,14 @@ ph_error ph_core_send(ph_core* core,
                       ph_flags flags,
                       uint64_t now) {
     core->now = now;
-    struct outgoing message = {
-        .to = to, .data = data, .bytes = bytes, .acknowledge = (flags & PH_ACKNOWLEDGE) != 0};
-    return (to->addressing & WAITS) == 0 ? send_message(core, &message)
-                                         : ph_core_send_in(core, to, data, bytes, NULL, flags, now);
+    struct outgoing message = {.to = to,
+                               .data = data,
+                               .bytes = bytes,
+                               .acknowledge = (flags & PH_ACKNOWLEDGE) != 0,
+                               .priority = PH_MESSAGE_NORMAL};
+    return (to->addressing & (WAITS | PRIORITY_BITS)) == 0
+               ? send_message(core, &message)
+               : ph_core_send_in(core, to, data, bytes, NULL, flags, now);
 }
 
 ph_error ph_core_send_traced(ph_core* core,

@@ -120,6 +120,7 @@ struct job* job_add(ph_core* core,
     if (job != NULL) {
         *job = (struct job){.holders = 1,
                             .key = {request->from, request->conversation, request->number},
+                            .priority = block_of(request)->priority,
                             .deadline = deadline,
                             .caller = &caller->sender,
                             .came_at = core->now,

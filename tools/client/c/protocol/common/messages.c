@@ -38,6 +38,7 @@ ph_message* message_in(struct block* block,
     stored->block = block;
     if (index == 0) {
         trace_from_frame(&block->trace, frame);
+        block->priority = frame_priority(frame);
     }
     stored->message = (ph_message){.from = frame->from,
                                    .to = frame->to,
@@ -111,6 +112,10 @@ const char* ph_capability(const ph_message* message) {
     return block_of(message)->capability;
 }
 
+ph_message_priority ph_priority_of(const ph_message* message) {
+    return block_of(message)->priority;
+}
+
 bool ph_next_header(const ph_message* message, ph_header* header) {
     const char* const first = (const char*)message->data + message->bytes;
     const char* const at = header->name == NULL ? first : strchr(header->value, 0) + 1;
@@ -135,9 +140,9 @@ bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]) 
 }
 
 ph_error message_error(const ph_address* to, size_t bytes) {
-    const bool has_strategy =
-        (to->addressing & 15) == TO_ANY && to->addressing >> 4 <= PH_LEAST_LOADED;
-    if (to->addressing > TO_ALL && !has_strategy) {
+    const unsigned addressing = addressing_in(to);
+    const bool has_strategy = (addressing & 15) == TO_ANY && addressing >> 4 <= PH_LEAST_LOADED;
+    if (addressing > TO_ALL && !has_strategy) {
         return PH_INVALID;
     }
     return bytes > MESSAGE_MAX ? PH_TOO_LARGE : PH_OK;

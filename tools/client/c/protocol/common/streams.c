@@ -49,7 +49,8 @@ ph_error stream_refusal(struct stream* stream, const struct frame* part) {
     stream->refused = (struct frame){.from = part->from,
                                      .conversation = part->conversation,
                                      .number = part->number,
-                                     .flags = EXTENDED};
+                                     .flags = EXTENDED,
+                                     .priority = part->priority};
     return OVERLOADED;
 }
 

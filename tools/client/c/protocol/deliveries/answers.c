@@ -18,6 +18,7 @@ ph_error answer_start(ph_core* core,
     answer->flags |= last ? 0 : PART;
     answer->job = job_hold(job);
     answer->trace = job != NULL ? job->trace : answer->trace;
+    answer->priority = job != NULL ? job->priority : answer->priority;
     answer->sequence = job != NULL ? job->sequence : NULL;
     answer->deadline = job != NULL ? job->deadline : answer->deadline;
     if (answer->deadline == NEVER || answer->deadline == 0) {

@@ -53,6 +53,7 @@ static struct delivery* piece_new(
     piece->records = records;
     piece->batching.state = BATCHED;
     piece->repeat = batch->repeat;
+    piece->priority = batch->priority;
     piece->patience = batch->patience;
     piece->deadline = batch->deadline;
     piece->sequence = batch->sequence;
@@ -93,6 +94,7 @@ static void send_unacknowledged(ph_core* core, struct delivery* message) {
                                 .flags = EXTENDED,
                                 .type = TYPE_MESSAGE,
                                 .addressing = message->to.addressing,
+                                .priority = message->priority,
                                 .tlvs = tlvs,
                                 .tlv_bytes = write_name(&message->to, tlvs),
                                 .data = message->data,

@@ -33,6 +33,7 @@ struct batch {
     uint64_t salt;         /* of those */
     uint64_t number;       /* of the first message */
     bool acknowledge;
+    uint8_t priority;
     uint64_t timeout;
     uint64_t due_at;
     size_t records, records_max, used, room;
@@ -58,6 +59,7 @@ static void start_batch(ph_core* core, struct batch* batch) {
         delivery->conversation = read64(batch->bytes + 3);
         delivery->number = read64(batch->bytes + 11);
         delivery->flags |= PACKED;
+        delivery->priority = batch->priority;
         delivery->records = (unsigned)batch->records;
         delivery->batching.state = BATCHED;
         delivery->repeat = batch->acknowledge ? PH_IF_GONE : PH_NEVER;
@@ -155,6 +157,7 @@ bool batch_add(ph_core* core, struct outgoing* message) {
                                .to = *to,
                                .conversation = conversation,
                                .acknowledge = message->acknowledge,
+                               .priority = message->priority,
                                .timeout = message->acknowledge ? message->timeout : 0,
                                .room = batch_room(core, origin, to)};
     if (2 * size > like.room) {
@@ -162,8 +165,8 @@ bool batch_add(ph_core* core, struct outgoing* message) {
     }
     size_t others = 0;
     struct batch* batch = find_batch(core, &like, &others);
-    if (batch != NULL &&
-        (batch->used + size > batch->room || !is_same_timeout(batch->timeout, like.timeout))) {
+    if (batch != NULL && (batch->used + size > batch->room || batch->priority != like.priority ||
+                          !is_same_timeout(batch->timeout, like.timeout))) {
         start_batch(core, batch);
         batch = NULL;
     }

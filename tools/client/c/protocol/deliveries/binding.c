@@ -12,6 +12,7 @@ void join_path(struct delivery* delivery, struct path* path) {
     assert(delivery->path == NULL && !is_listed(&delivery->route.in_path));
     delivery->path = path;
     list_append(&path->deliveries, &delivery->route.in_path);
+    path_note_priority(path, delivery->priority);
     ++path->delivery_count;
 }
 

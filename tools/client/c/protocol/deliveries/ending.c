@@ -78,6 +78,7 @@ void job_fail(
         delivery_new(AN_ANSWER, &to, text, strlen(text), job->extended ? headers : NULL);
     if (failure != NULL) {
         failure->performative = FAILURE;
+        failure->priority = job->priority;
         failure->deadline = job->deadline;
         /* So that late errors for the answer match no open attempt. */
         failure->copies.attempt = attempt;

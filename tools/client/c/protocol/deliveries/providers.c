@@ -69,7 +69,7 @@ static void ping(ph_core* core, struct path* peer, uint16_t flags) {
     if (peer->ping != NULL || (peer->pinged_at != 0 && now < peer->pinged_at + kWatch / 2)) {
         return;
     }
-    const struct delivery nothing = {.deadline = now};
+    const struct delivery nothing = {.priority = peer->priority, .deadline = now};
     struct delivery* const probe = probe_new(core, NOTICE, &nothing, &peer->id, 0);
     if (probe != NULL) {
         probe->flags |= flags;

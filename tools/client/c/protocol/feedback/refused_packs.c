@@ -24,6 +24,7 @@ static void add_single(ph_core* core,
         single->conversation = record->conversation;
         single->number = next_ticket(core);
         single->repeat = pack->repeat;
+        single->priority = pack->priority;
         single->patience = pack->patience;
         single->deadline = pack->deadline;
         single->copies.maybe_elsewhere = !is_undelivered(pack);

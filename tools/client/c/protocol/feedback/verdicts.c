@@ -55,6 +55,7 @@ static void divert_answer(ph_core* core, const struct delivery* answer) {
         copy->conversation = answer->conversation;
         copy->number = next_ticket(core);
         copy->performative = answer->performative;
+        copy->priority = answer->priority;
         copy->patience = kCopy;
         copy->deadline = core->now + kCopy;
         delivery_start(core, copy);

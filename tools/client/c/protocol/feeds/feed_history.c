@@ -51,12 +51,14 @@ bool history_add(ph_core* core, struct feed* feed, const struct outgoing* messag
     const bool is_alone = is_long || message->trace.present;
     struct bundle* bundle = feed->newest;
     if (bundle == NULL || bundle->used + 2 + bytes > bundle->size || is_alone ||
-        bundle->long_bytes != 0 || bundle->trace.present || bundle->conversation != conversation) {
+        bundle->long_bytes != 0 || bundle->trace.present || bundle->conversation != conversation ||
+        bundle->priority != message->priority) {
         if ((bundle = add_bundle(core, feed, 2 + bytes, is_alone)) == NULL) {
             return false;
         }
         bundle->conversation = conversation;
         bundle->trace = message->trace;
+        bundle->priority = message->priority;
         bundle->long_bytes = is_long ? bytes : 0;
     }
     uint8_t* const at = write16(bundle->data + bundle->used, is_long ? 0 : (uint16_t)bytes);
@@ -201,6 +203,7 @@ static struct frame frame_at(const struct feed* feed,
                           .flags = EXTENDED | PART,
                           .type = TYPE_MESSAGE,
                           .addressing = member != NULL ? TO_AGENT : TO_ALL,
+                          .priority = cursor->bundle->priority,
                           .tlvs = tlvs,
                           .tlv_bytes = write_name(&feed->to, tlvs)};
 }

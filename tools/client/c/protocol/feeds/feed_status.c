@@ -24,6 +24,7 @@ static void send_status(ph_core* core,
                                 .flags = EXTENDED | PART | PROBE,
                                 .type = TYPE_MESSAGE,
                                 .performative = INFORM,
+                                .priority = feed->priority,
                                 .tlvs = tlvs,
                                 .tlv_bytes = tlv_bytes,
                                 .bytes = size > header ? size - header : 0};

@@ -124,6 +124,8 @@ ph_error feeds_send(ph_core* core, const struct outgoing* message) {
         all->last = feed;
         list_append(&all->by_age, &feed->by_age);
     }
+    const bool is_busy = feed->unsettled || feed->queued != 0;
+    feed->priority = higher_priority(message->priority, is_busy ? feed->priority : 0);
     if (!history_add(core, feed, message)) {
         return PH_NO_MEMORY;
     }
@@ -132,9 +134,9 @@ ph_error feeds_send(ph_core* core, const struct outgoing* message) {
 }
 
 bool feeds_have_room(const ph_core* core, const ph_address* to) {
-    const struct feed* const feed = to->addressing == TO_ALL ? feed_to(core, &to->id) : NULL;
-    return to->addressing != TO_ALL || (core->feeds.queued <= ALL_ON_THE_WAY_MAX &&
-                                        (feed == NULL || feed->queued <= ON_THE_WAY_MAX));
+    const struct feed* const feed = addressing_in(to) == TO_ALL ? feed_to(core, &to->id) : NULL;
+    return addressing_in(to) != TO_ALL || (core->feeds.queued <= ALL_ON_THE_WAY_MAX &&
+                                           (feed == NULL || feed->queued <= ON_THE_WAY_MAX));
 }
 
 void feeds_hurry(ph_core* core, uint64_t now) {

@@ -93,6 +93,7 @@ static void send_report(ph_core* core, struct subscription* subscription) {
                                  .number = (uint64_t)subscription->id << NUMBER_BITS,
                                  .flags = EXTENDED | PART | REPORT,
                                  .type = TYPE_MESSAGE,
+                                 .priority = subscription->priority,
                                  .tlvs = tlvs,
                                  .tlv_bytes = (size_t)(at - tlvs)});
     subscription->report_at = NEVER;
@@ -290,6 +291,8 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame) {
     list_append(&core->subscriptions.by_age, &subscription->by_age);
     stock_use(core, subscription, FEED_PLACES, 1); /* it is the least idle now */
     subscription->heard_at = core->now;
+    subscription->priority = higher_priority(
+        frame->priority, subscription->report_at != NEVER ? subscription->priority : 0);
     follow_offers(core, subscription);
     if (status != NULL) {
         take_status(subscription, status, core->now);

@@ -61,6 +61,7 @@ struct seen {
 /* A message for which a router has chosen this provider. */
 struct chosen {
     struct key key;
+    uint8_t priority;
     uint64_t until; /* later, a sender without its report asks all providers */
 };
 

@@ -148,6 +148,7 @@ struct delivery {
     /* What is sent. */
     enum role role;
     uint8_t performative;
+    uint8_t priority;
     uint16_t flags;
     unsigned records; /* messages in it, if it is packed */
     ph_address to;

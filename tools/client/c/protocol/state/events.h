@@ -95,6 +95,7 @@ struct outgoing {
     size_t bytes;
     uint64_t conversation;
     bool has_conversation, acknowledge;
+    uint8_t priority;
     uint64_t timeout;        /* 0: it is sent while its receiver reports */
     struct receipt* receipt; /* until it has its message id; may be NULL */
     uint64_t ticket;         /* of the receipt */

@@ -53,11 +53,12 @@ static inline uint64_t spread_of(size_t audience) {
 
 /* --- the sender --- */
 
-/* Consecutive messages of one conversation, as records. A long message is alone in its bundle. */
+/* Consecutive messages of one conversation and priority, as records. A long message is alone. */
 struct bundle {
     struct bundle* next;
     uint64_t conversation;
     struct trace trace;
+    uint8_t priority;
     size_t long_bytes;  /* its record has the length 0 */
     unsigned divisions; /* how often its messages were divided anew */
     uint64_t divided_at;
@@ -134,6 +135,7 @@ struct feed {
     struct timer timer;
     ph_address to;
     uint32_t id;
+    uint8_t priority;      /* of statuses: the highest since all messages were last confirmed */
     uint64_t conversation; /* of messages that name none */
     uint64_t began_at;
 
@@ -329,6 +331,7 @@ struct subscription {
     struct stock_part uses[FEED_STOCKS];
     uint32_t id;
     ph_address to;
+    uint8_t priority; /* of the next report: the highest of the frames that it covers */
 
     bool placed; /* it knows where it begins */
     bool left;   /* the agent offers the capability no longer */

@@ -24,6 +24,7 @@ struct job {
     struct link by_age;  /* unlisted: the core has forgotten it */
     atomic_uint holders; /* the core, the message, and the answers */
     atomic_bool cancelled;
+    uint8_t priority;
     struct key key; /* of the request */
     uint64_t deadline;
     bool extended, takes_parts; /* its caller */
@@ -75,6 +76,7 @@ struct block {
     size_t in_a_row; /* its first so many messages wait in the inbox, and none is a request */
     size_t weight;   /* its memory; in the inbox, the part of it that each message counts */
     bool was_served; /* the agent's id, when the block came into the inbox */
+    uint8_t priority;
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
 };

@@ -14,6 +14,7 @@ struct pack {
     uint8_t* bytes;
     size_t used;
     unsigned records;
+    uint8_t priority;
     uint64_t conversation, timeout;
     uint64_t number;   /* of the first message */
     size_t last_bytes; /* of the last message, also of an earlier pack */
@@ -75,6 +76,7 @@ struct path {
 
     bool basic; /* the agent's frames lack the flag EXTENDED */
     bool unpacks;
+    uint8_t priority;                           /* of its probes */
     uint32_t incarnation, previous_incarnation; /* 0: not known */
     bool named;                                 /* frames to the capability need its name */
     uint64_t packed_at;                         /* the last message */
@@ -123,6 +125,11 @@ struct path {
 
 static inline struct path* path_of(const struct sender* sender) {
     return OWNER(sender, struct path, sender);
+}
+
+/* Probes serve all messages of a path, so they have the highest priority since it was last idle. */
+static inline void path_note_priority(struct path* path, uint8_t priority) {
+    path->priority = higher_priority(priority, path->delivery_count != 0 ? path->priority : 0);
 }
 
 /* Whether the messages to a capability may be packed now. */

@@ -31,6 +31,7 @@ struct delivery* delivery_new(enum role role,
     }
     *delivery = (struct delivery){.role = role,
                                   .to = *to,
+                                  .priority = PH_MESSAGE_NORMAL,
                                   .flags = ACKNOWLEDGE | EXTENDED,
                                   .records = 1,
                                   .timeout_error = PH_NO_ANSWER,
@@ -59,6 +60,7 @@ struct delivery* probe_new(ph_core* core,
         probe->conversation = about->conversation;
         probe->number = next_ticket(core);
         probe->performative = INFORM;
+        probe->priority = about->priority;
         probe->flags |= PROBE;
         probe->route.absence = role == FINDER ? about->route.absence : FAIL_IF_ABSENT;
         probe->deadline = later(about->deadline, 1000 * MS);

@@ -145,6 +145,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
                           .type = TYPE_MESSAGE,
                           .performative = delivery->performative,
                           .addressing = addressing_of(delivery),
+                          .priority = delivery->priority,
                           .marks = marks_of(core, delivery),
                           .tlvs = tlvs,
                           .bytes = delivery->fragments.payload_bytes};

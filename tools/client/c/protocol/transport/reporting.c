@@ -17,6 +17,7 @@ static const uint64_t kNearlyDue = 1 * MS; /* such reports leave with those that
 /* For one agent. */
 struct reports {
     bool extended, urgent;
+    uint8_t priority; /* the highest of the reported messages */
     unsigned count;
     uint64_t due_at; /* NEVER: they may be late */
     size_t used;
@@ -37,12 +38,14 @@ static void send_written(ph_core* core, struct path* peer) {
                                 .conversation = all->extended ? core->incarnation : 0,
                                 .flags = all->extended ? extended : REPORT,
                                 .type = TYPE_MESSAGE,
+                                .priority = all->priority,
                                 .data = all->bytes,
                                 .bytes = all->used};
     if (all->count != 0) {
         output_frame(core, &frame);
     }
     all->used = all->count = 0;
+    all->priority = 0;
     all->due_at = NEVER;
 }
 
@@ -139,6 +142,7 @@ static uint8_t* append(
     assert(all->used + bytes <= REPORT_ROOM && all->count < REPORTS_MAX);
     uint8_t* const one = all->bytes + all->used;
     all->extended = extended;
+    all->priority = higher_priority(all->priority, frame_priority(frame));
     all->at[all->count] = came_at;
     all->offset[all->count] = (uint16_t)all->used;
     all->used += bytes;
@@ -157,8 +161,10 @@ static void write_state(
 
 static void write_deferred(ph_core* core, struct path* peer) {
     for (struct job* job; (job = first_unreported(peer)) != NULL;) {
-        const struct frame request = {
-            .conversation = job->key.conversation, .number = job->key.number, .flags = EXTENDED};
+        const struct frame request = {.conversation = job->key.conversation,
+                                      .number = job->key.number,
+                                      .flags = EXTENDED,
+                                      .priority = job->priority};
         const struct taken* const taken = &job->taken;
         list_remove(&job->unreported);
         write_state(append(core, peer, &request, REPORT_BYTES + taken->bytes, job->came_at),

@@ -78,6 +78,7 @@ static void send_probe(ph_core* core, const struct path* path, unsigned size) {
         .type = TYPE_MESSAGE,
         .performative = INFORM,
         .addressing = sizing->to != NULL ? sizing->to->addressing : TO_AGENT,
+        .priority = path->priority,
         .tlvs = tlvs,
         .tlv_bytes = tlv_bytes,
         .bytes = size > header ? size - header : 0};

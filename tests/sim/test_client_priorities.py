@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Message priorities on the wire and at the receiver, on lossy links in virtual time."""
+import random
+
+import pytest
+
+from sim.clients.calls import number_of
+from sim.clients.history import History
+from sim.clients.wire import FRAGMENT, PACKED, PROBE, REPORT, flags_of
+from sim.test_client_simulation import Scene
+
+PRIORITIES = 1, 5, 8, 10
+
+
+@pytest.fixture(name="mixing")
+def cores_that_mix_priorities(core):
+    """Calls get random priorities, in runs. Each receiver checks the one that arrives."""
+    dice = random.Random(1)
+
+    class Mixing(core):
+        sent, checked, priority = {}, set(), 5
+
+        def _arguments(self, call):
+            self.priority = dice.choice(PRIORITIES) if dice.random() < 0.15 else self.priority
+            call.priority = self.sent[call.number] = self.priority
+            return super()._arguments(call)
+
+        def receive(self, now):
+            if (message := super().receive(now)) is not None:
+                priority = self.c.ph_priority_of(message.handle)
+                assert priority == self.sent[number_of(message.data)]
+                self.checked.add(priority)
+            return message
+
+    yield {"c": Mixing, "peer": Mixing}
+    assert Mixing.checked == set(PRIORITIES)
+
+
+@pytest.fixture(name="begin")
+def maker_of_a_scene():
+    """Returns the scene, and a list that collects all its message frames."""
+    made = []
+
+    def begin(cores):
+        scene, frames = Scene(cores, ("c", "c")).begin(2), []
+        made.append(scene)
+        scene.script.lose = frames.append
+        scene.caller.up.loss = scene.caller.down.loss = 0.05
+        return scene, frames
+    yield begin
+    for scene in made:
+        scene.close()
+
+
+@pytest.mark.parametrize("priority", PRIORITIES)
+def test_every_frame_of_a_call_has_its_priority(cores, begin, priority):
+    scene, frames = begin(cores)
+    kinds = [{}, {"size": 50_000, "answer_size": 50_000}, {"parts": 20}, {"work": 2},
+             {"headers": {"a": "b"}}, {"gathers": True},
+             *[{"is_request": False, "conversation": 1}] * 100]
+    calls = [scene.ask(priority=priority, **kind) for kind in kinds]
+    scene.settle()
+    assert {call.outcome for call in calls} == {"ok"}
+    assert {frame[6] >> 4 for frame in frames} == {priority}
+    for flag in (FRAGMENT, PACKED, PROBE, REPORT):
+        assert any(flags_of(frame) & flag for frame in frames), flag
+
+
+@pytest.mark.parametrize("by, conversation", [("id", 1), ("name", 1), ("name", None)])
+def test_batches_keep_priorities_apart_and_conversations_in_order(mixing, begin, by, conversation):
+    scene, frames = begin(mixing)
+    to = "job" if by == "name" else scene.providers[0].id
+    scene.seconds(to)
+    calls = [scene.ask(to, is_request=False, conversation=conversation) for _ in range(800)]
+    scene.settle()
+    assert {(call.outcome, len(call.begun)) for call in calls} == {("ok", 1)}
+    assert any(flags_of(frame) & (PACKED | REPORT) == PACKED for frame in frames)
+    times = [call.begun[0][0] for call in calls]
+    assert conversation is None or times == sorted(times)
+
+
+def test_seeded_histories_keep_the_contract_with_mixed_priorities(mixing):
+    for seed in range(4):
+        History(seed, mixing).run()
