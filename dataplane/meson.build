@@ -77,6 +77,7 @@ pipeline_lib = static_library(
     'stages/parse.cpp',
     'stages/path_tests.cpp',
     'stages/plain_head.cpp',
+    'stages/priority_cap.cpp',
     'stages/punt.cpp',
     'stages/rate_limit.cpp',
     'stages/receive.cpp',

@@ -22,6 +22,7 @@
 #include "dataplane/stages/parse.h"
 #include "dataplane/stages/path_tests.h"
 #include "dataplane/stages/policy.h"
+#include "dataplane/stages/priority_cap.h"
 #include "dataplane/stages/rate_limit.h"
 #include "dataplane/stages/receive.h"
 #include "dataplane/stages/resolve.h"
@@ -252,12 +253,14 @@ unsigned Worker::serve_backlog(const ForwardingState& forwarding, std::size_t qu
 // flood.
 void Worker::shed_surplus(const ForwardingState& forwarding, std::size_t queue) noexcept {
     const RxQueue& rx = options_.rx[queue];
+    const SenderCaps caps{forwarding.priority_caps, fib_};
     bool more = true;
     for (unsigned total = 0; more && total < kShedBurstsMax * options_.burst; total += kBurstMax) {
         const bool with_highest = shed_budget_.allows(read_tsc());
         more = rx_[queue].read_ahead(forwarding.ports[rx.port].ethdev, rx.queue, pool_is_short_);
         std::array<rte_mbuf*, kBurstMax> frames;
-        const RxBacklog::Surplus surplus = rx_[queue].take_surplus(frames, with_highest, now_ms_);
+        const RxBacklog::Surplus surplus =
+            rx_[queue].take_surplus(frames, with_highest, caps, now_ms_);
         if (sorters_[queue] != nullptr) {
             VlanSorter& sorter = sorters_[queue]->to_shed;
             sorter.add(std::span(frames).first(surplus.count));
@@ -398,6 +401,9 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     timer.lap(Stage::lookup, frames);
     source_check(burst_, forwarding);
     check_tags(burst_, forwarding, fib_.session_keys(), tag_hash_);
+    if (caps_priorities(forwarding, burst_.ingress)) [[unlikely]] {
+        cap_priorities(burst_, {forwarding.priority_caps, fib_});
+    }
     limit_rates(burst_, forwarding, fib_);
     check_access(burst_, tables, negatives_);
     timer.lap(Stage::source_check, frames);

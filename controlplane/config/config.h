@@ -323,6 +323,8 @@ struct PolicyConfig {  // [policy NAME]
     friend bool operator==(const PolicyConfig&, const PolicyConfig&) = default;
 };
 
+enum class MessagePriority : std::uint8_t { low, normal, high, critical };
+
 struct TenantConfig {  // [tenant NAME]
     std::string name;
     std::string secret_file;
@@ -336,6 +338,7 @@ struct TenantConfig {  // [tenant NAME]
     RateLines rate_lines{};
     std::uint32_t agents_max = 0;          // 0: no limit
     std::vector<std::string> accept_from;  // empty: everyone
+    MessagePriority priority_max = MessagePriority::critical;
     bool exclusive = false;
     bool enforce = true;
     std::vector<std::string> secrets;  // of the file, by with_secrets(); never printed

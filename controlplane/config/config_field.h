@@ -73,6 +73,8 @@ inline constexpr KeyType kTypeOf<BondMode> = KeyType::word;
 template <>
 inline constexpr KeyType kTypeOf<LacpRate> = KeyType::word;
 template <>
+inline constexpr KeyType kTypeOf<MessagePriority> = KeyType::word;
+template <>
 inline constexpr KeyType kTypeOf<IdentityMode> = KeyType::word;
 template <>
 inline constexpr KeyType kTypeOf<dataplane::SourceCheck> = KeyType::word;

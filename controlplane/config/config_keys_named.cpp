@@ -456,6 +456,12 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .max = 16'000'000,
          .reloadable = true,
          .help = "Quota for the tenant's agents on this router. 0: no limit."}),
+    field<&TenantConfig::priority_max>(
+        {.name = "priority_max",
+         .words = "low, normal, high, critical",
+         .reloadable = true,
+         .help = "Highest message priority for the tenant's agents. A message above it is shed and "
+                 "forwarded with this priority. critical: no cap."}),
     field<&TenantConfig::accept_from>(
         {.name = "accept_from",
          .max = kTenantsMax + 2,
@@ -470,10 +476,11 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                      .reloadable = true,
                                      .help = "Reserve the listed capabilities for this tenant. No "
                                              "other agent may offer them, by name or by pattern."}),
-    field<&TenantConfig::enforce>({.name = "enforce",
-                                   .reloadable = true,
-                                   .help = "Enforce the tenant's accept_from, exclusive and rate "
-                                           "limits. no: only count violations."}),
+    field<&TenantConfig::enforce>(
+        {.name = "enforce",
+         .reloadable = true,
+         .help = "Enforce the tenant's accept_from, exclusive and rate "
+                 "limits. no: only count violations, and ignore priority_max."}),
 };
 
 static_assert(std::ranges::is_sorted(kNamedSectionKeys, std::less{}, &KeyRow::section));

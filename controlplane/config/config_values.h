@@ -46,6 +46,7 @@ requires(std::numeric_limits<T>::is_integer && !std::is_same_v<T, bool>) [[nodis
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, BondMode& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, LacpRate& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, IdentityMode& out);
+[[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, MessagePriority& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, dataplane::SourceCheck& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, routing::PolicyAction& out);
 [[nodiscard]] Why read_value(const KeyRow& key,
@@ -85,6 +86,7 @@ requires(std::numeric_limits<T>::is_integer && !std::is_same_v<T, bool>) [[nodis
 [[nodiscard]] std::string write_value(BondMode value);
 [[nodiscard]] std::string write_value(LacpRate value);
 [[nodiscard]] std::string write_value(IdentityMode value);
+[[nodiscard]] std::string write_value(MessagePriority value);
 [[nodiscard]] std::string write_value(dataplane::SourceCheck value);
 [[nodiscard]] std::string write_value(routing::PolicyAction value);
 [[nodiscard]] std::string write_value(routing::PolicyDirection value);

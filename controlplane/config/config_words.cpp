@@ -20,6 +20,8 @@ constexpr std::array<std::string_view, 5> kLogLevels = {
 constexpr std::array<std::string_view, 2> kRoles = {"edge", "fabric"};
 constexpr std::array<std::string_view, 4> kProfiles = {"lan", "wan", "local", "fast"};
 constexpr std::array<std::string_view, 4> kSourceChecks = {"strict", "port", "off", "tag"};
+constexpr std::array<std::string_view, 4> kMessagePriorities = {
+    "low", "normal", "high", "critical"};
 constexpr std::array<std::string_view, 3> kBondModes = {"none", "lacp", "active-backup"};
 constexpr std::array<std::string_view, 2> kLacpRates = {"fast", "slow"};
 constexpr std::array<std::string_view, 3> kIdentityModes = {"open", "token", "key"};
@@ -59,6 +61,10 @@ Why read_value(const KeyRow& /*key*/, std::string_view text, SourceCheck& out) {
     return read_word(text, kSourceChecks, out);
 }
 
+Why read_value(const KeyRow& /*key*/, std::string_view text, MessagePriority& out) {
+    return read_word(text, kMessagePriorities, out);
+}
+
 Why read_value(const KeyRow& /*key*/, std::string_view text, BondMode& out) {
     return read_word(text, kBondModes, out);
 }
@@ -93,6 +99,10 @@ std::string write_value(ClusterProfile value) {
 
 std::string write_value(SourceCheck value) {
     return word_of(value, kSourceChecks);
+}
+
+std::string write_value(MessagePriority value) {
+    return word_of(value, kMessagePriorities);
 }
 
 std::string write_value(BondMode value) {

@@ -121,6 +121,7 @@ tl::expected<void, std::string> RateLimitModule::configure(const Config& config,
         tenant_names_[routing::tenant_number(tenant.name)] = tenant.name;
     }
     limits_ = next;
+    priority_caps_ = priority_caps_of(config, parts_.tables.rib().tenant_slots());
     return {};
 }
 
@@ -145,6 +146,7 @@ bool RateLimitModule::poll(Phase phase, std::uint64_t now_ms) {
 
 void RateLimitModule::contribute(dataplane::ForwardingState& state) const {
     state.rate_limits = limits_;
+    state.priority_caps = priority_caps_;
 }
 
 void RateLimitModule::forget_oldest() {

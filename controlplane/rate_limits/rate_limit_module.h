@@ -13,6 +13,7 @@
 #include "controlplane/core/control_clock.h"
 #include "controlplane/core/module.h"
 #include "controlplane/core/tables.h"
+#include "routing/limits/priority_caps.h"
 #include "routing/limits/rate_limits.h"
 
 namespace posthaste::controlplane {
@@ -64,6 +65,7 @@ class RateLimitModule final : public Module {
     [[nodiscard]] Json row_of(const Limited& limited) const;
 
     Parts parts_;
+    routing::PriorityCaps priority_caps_;
     std::shared_ptr<routing::RateLedger> ledger_;        // null until there is a limit
     std::shared_ptr<const routing::RateLimits> limits_;  // null: there is none
     std::list<Limited> limited_;                         // the latest first

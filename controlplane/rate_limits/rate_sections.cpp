@@ -106,4 +106,19 @@ bool has_same_rates(const RateLimits& one, const RateLimits& other) {
     });
 }
 
+routing::PriorityCaps priority_caps_of(const Config& config, routing::TenantSlots& slots) {
+    constexpr std::array<std::uint8_t, 3> kWireLevels = {1, 5, 8};  // by MessagePriority
+    routing::PriorityCaps caps;
+    for (const TenantConfig& tenant : config.tenants) {
+        if (tenant.priority_max == MessagePriority::critical || !tenant.enforce) {
+            continue;
+        }
+        const routing::TenantSlot slot = slots.slot_of(routing::tenant_number(tenant.name));
+        if (slot != routing::TenantSlots::kNone) {
+            caps.set(slot, kWireLevels.at(static_cast<std::size_t>(tenant.priority_max)));
+        }
+    }
+    return caps;
+}
+
 }  // namespace posthaste::controlplane

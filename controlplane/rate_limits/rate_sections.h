@@ -6,6 +6,7 @@
 
 #include "controlplane/config/config.h"
 #include "routing/identity/tenant_slots.h"
+#include "routing/limits/priority_caps.h"
 #include "routing/limits/rate_limits.h"
 
 namespace posthaste::controlplane {
@@ -18,5 +19,8 @@ namespace posthaste::controlplane {
 
 // Whether both have the same sections with the same numbers.
 [[nodiscard]] bool has_same_rates(const routing::RateLimits& one, const routing::RateLimits& other);
+
+[[nodiscard]] routing::PriorityCaps priority_caps_of(const Config& config,
+                                                     routing::TenantSlots& slots);
 
 }  // namespace posthaste::controlplane

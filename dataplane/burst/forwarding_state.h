@@ -17,6 +17,7 @@
 #include "routing/base/address.h"
 #include "routing/frame/detour.h"
 #include "routing/frame/frame.h"
+#include "routing/limits/priority_caps.h"
 #include "routing/lookup/fib.h"
 
 namespace posthaste::routing {
@@ -117,6 +118,7 @@ struct ForwardingState {
     // and frees ForwardingStates, so workers never change the reference count.
     std::shared_ptr<const routing::PolicySet> policies;
     std::shared_ptr<const routing::RateLimits> rate_limits;  // null: none; shared like `policies`
+    routing::PriorityCaps priority_caps{};
     // Null: everyone may send to everyone. Shared like `policies`.
     std::shared_ptr<const routing::AccessTable> access;
     std::shared_ptr<const routing::NameOwners> name_owners;  // null: none; shared like `policies`

@@ -95,11 +95,11 @@ std::span<rte_mbuf* const> RxBacklog::take_oldest(unsigned most) noexcept {
     return oldest;
 }
 
-void RxBacklog::classify(std::uint32_t now_ms) noexcept {
+void RxBacklog::classify(const SenderCaps& caps, std::uint32_t now_ms) noexcept {
     while (classified_ < tail_) {
         const unsigned count = std::min(tail_ - classified_, kBurstMax);
         ShedMark* const marks = &marks_[classified_];
-        classifier_.classify({&frames_[classified_], count}, marks, now_ms);
+        classifier_.classify({&frames_[classified_], count}, marks, caps, now_ms);
         for (const ShedClass of : kCountedClasses) {
             of_class_[static_cast<std::size_t>(of)] +=
                 (LaneMask::first(count) & lanes_marked(marks, bit_of(of))).count();
@@ -110,11 +110,12 @@ void RxBacklog::classify(std::uint32_t now_ms) noexcept {
 
 RxBacklog::Surplus RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken,
                                            bool with_highest,
+                                           const SenderCaps& caps,
                                            std::uint32_t now_ms) noexcept {
     if (size() <= half_) {
         return {};
     }
-    classify(now_ms);
+    classify(caps, now_ms);
     const std::uint32_t most = std::min(std::max(size() - spared(), limit()) - limit(), kBurstMax);
     with_highest = with_highest && is_overloaded() && lower_shed_ < half_;
     const auto highest = static_cast<std::size_t>(classifier_.highest());

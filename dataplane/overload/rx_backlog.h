@@ -54,6 +54,7 @@ class alignas(64) RxBacklog {
     // class that has arrived lately are taken only `with_highest`, under sustained overload.
     [[nodiscard]] Surplus take_surplus(std::span<rte_mbuf*, kBurstMax> taken,
                                        bool with_highest,
+                                       const SenderCaps& caps,
                                        std::uint32_t now_ms) noexcept;
 
   private:
@@ -74,7 +75,7 @@ class alignas(64) RxBacklog {
         return is_overloaded() ? half_ : 2 * half_;
     }
 
-    void classify(std::uint32_t now_ms) noexcept;
+    void classify(const SenderCaps& caps, std::uint32_t now_ms) noexcept;
     void take_newest(ByClass quota, unsigned count, rte_mbuf** taken) noexcept;
 
     // Among the frames that have a class.

@@ -146,6 +146,33 @@ class UdpLayout {
     return static_cast<ShedMark>(mark);
 }
 
+// The messages of a higher class.
+LaneMask lanes_above(const ShedMark* marks, ShedClass of) noexcept {
+    LaneMask higher;
+    for (unsigned bit = 2 * bit_of(of); bit <= bit_of(ShedClass::kept); bit *= 2) {
+        higher |= lanes_marked(marks, bit);
+    }
+    return higher;
+}
+
+constexpr unsigned kClassBits = bit_of(ShedClass::spared) - 1;
+
+// The frames stay unchanged, because their tags are not verified yet.
+void cap_marks(LaneMask all,
+               ShedMark* marks,
+               const std::array<const routing::WireHeader*, kBurstMax>& headers,
+               const SenderCaps& senders) noexcept {
+    const LaneMask lanes = all & lanes_above(marks, class_of_level(senders.caps.lowest()));
+    if (!lanes.any()) {
+        return;
+    }
+    const SenderCaps::Exceeded exceeded = senders.exceeded_by(lanes, headers);
+    for (const unsigned lane : exceeded.lanes) {
+        const unsigned flags = static_cast<unsigned>(marks[lane]) & ~kClassBits;
+        marks[lane] = static_cast<ShedMark>(flags | bit_of(class_of_level(exceeded.cap[lane])));
+    }
+}
+
 }  // namespace
 
 const routing::WireHeader* apparent_message(const rte_mbuf& frame) noexcept {
@@ -163,6 +190,7 @@ ShedClass shed_class_of(const rte_mbuf& frame) noexcept {
 
 void ShedClassifier::classify(std::span<rte_mbuf* const> frames,
                               ShedMark* marks,
+                              const SenderCaps& senders,
                               std::uint32_t now_ms) noexcept {
     std::array<const std::uint8_t*, kBurstMax> bytes;
     std::uint64_t ol_flags = 0;
@@ -197,6 +225,9 @@ void ShedClassifier::classify(std::span<rte_mbuf* const> frames,
         headers[lane] = reinterpret_cast<const routing::WireHeader*>(bytes[lane]);
     }
     const LaneMask all = LaneMask::first(static_cast<unsigned>(frames.size()));
+    if (senders.caps.any()) [[unlikely]] {
+        cap_marks(all, marks, headers, senders);
+    }
     remember(all, marks, now_ms);
     LaneMask spared = of_spared_agents(all, marks, headers);
     for (const unsigned lane : (ol_flags & kQueueHasRoom) != 0 ? all : LaneMask()) {
@@ -259,12 +290,10 @@ LaneMask ShedClassifier::of_spared_agents(LaneMask all,
     const LaneMask window =
         of_leader(senders_, others & lanes_marked(marks, routing::flag::acknowledge), headers);
     if (window.any()) {
-        of_sender_ = class_of_level(headers[std::bit_width(window.bits()) - 1]->priority_level());
+        const auto last = static_cast<unsigned>(marks[std::bit_width(window.bits()) - 1]);
+        of_sender_ = static_cast<ShedClass>(std::countr_zero(last));
     }
-    LaneMask higher;
-    for (unsigned bit = 2 * bit_of(of_sender_); bit <= bit_of(ShedClass::kept); bit *= 2) {
-        higher |= lanes_marked(marks, bit);
-    }
+    const LaneMask higher = lanes_above(marks, of_sender_);
     outranked_ -= std::min(outranked_, all.count());
     for (const unsigned lane : (higher & others) - window) {
         if (headers[lane]->source != senders_.leader) {

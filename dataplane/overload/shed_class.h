@@ -10,6 +10,7 @@
 #include <span>
 
 #include "dataplane/burst/lane_mask.h"
+#include "dataplane/stages/priority_cap.h"
 #include "routing/frame/message.h"
 
 namespace posthaste::dataplane {
@@ -62,9 +63,11 @@ class ShedClassifier {
     // A message of a higher priority ends the sparing of the sender for `ring_frames` frames.
     explicit ShedClassifier(std::uint32_t ring_frames) noexcept : ring_frames_(ring_frames) {}
 
-    // Marks at most kBurstMax frames. `marks` must have room for kBurstMax.
+    // Marks at most kBurstMax frames. `marks` must have room for kBurstMax. A message above the cap
+    // of its sender gets the class of the cap.
     void classify(std::span<rte_mbuf* const> frames,
                   ShedMark* marks,
+                  const SenderCaps& senders,
                   std::uint32_t now_ms) noexcept;
 
     // The highest class of a message in the kRememberedMs before the last call of classify().

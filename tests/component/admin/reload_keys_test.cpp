@@ -160,6 +160,7 @@ const std::map<std::string, Change> kChanges = {
     {"tenant agents_max", {"77"}},
     {"tenant agent_messages_per_second", {"777"}},
     {"tenant agent_bytes_per_second", {"777"}},
+    {"tenant priority_max", {"normal"}},
     {"tenant messages_per_second", {"777"}},
     {"tenant bytes_per_second", {"777"}},
     {"tenant accept_from", {"billing"}},
@@ -251,7 +252,7 @@ Json worker_settings(LiveRouter& router) {
     const routing::CacheLifetimes& lifetimes =
         router.module<LookupModule>().fib_maintenance().admission().lifetimes_;
     Json all = {
-        {"state", {state.local_first, state.fan_out_max}},
+        {"state", {state.local_first, state.fan_out_max, state.priority_caps.lowest()}},
         {"ttls", {lifetimes.local_ms, lifetimes.remote_ms, worker.negatives_.ttl_ms_.load()}}};
     for (const dataplane::PortView& port : state.ports) {
         all["ports"].push_back({port.rules.ipv4[0].to_text(),

@@ -459,6 +459,7 @@ void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
         const bool router_out = draw.odd(4);
         const std::uint32_t now_ms = 1 + round * 7;
         const bool with_rules = round % 3 == 1;
+        state.priority_caps.set(1, round % 4 == 1 ? 1 : routing::PriorityCaps::kNoCap);
         for (CapabilityRouter* router : routers.both()) {
             state.access = with_rules ? routers.access[router == &routers.fast ? 0 : 1] : nullptr;
             router->set_ms(now_ms);

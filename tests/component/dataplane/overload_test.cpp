@@ -190,6 +190,28 @@ TEST_P(overload, critical_messages_and_registrations_are_never_shed) {
     EXPECT_EQ(router.port(kEdge).punted.read(), 1U);
 }
 
+TEST_P(overload, a_message_above_the_cap_of_its_tenant_is_shed_and_forwarded_at_the_cap) {
+    routing::FibEntry sender = *router.fib().find(agent(1));
+    sender.tenant = 1;
+    ASSERT_TRUE(router.fib().set(sender, 0));
+    ForwardingState state = small_world();
+    state.priority_caps.set(1, kLow >> 4);
+    router.publish(state);
+    unsigned uncapped = 0;
+    keep_ring_full([&] {
+        offer(kCritical, 7);
+        offer_of_stranger(kNormal, 0, ++uncapped);
+    });
+    while (router.port(kEdge).received.read() < offered + uncapped) {
+        step();
+    }
+    const std::uint64_t shed = router.drops(kEdge, routing::Drop::shed);
+    EXPECT_GT(shed, 0U);
+    EXPECT_GT(delivered[kLow], 0U);
+    EXPECT_EQ(delivered[kLow] + shed, offered);
+    EXPECT_EQ(router.drops(kEdge, routing::Drop::source_unknown), uncapped);
+}
+
 TEST_P(overload, the_sender_of_a_shed_message_gets_the_error_that_it_asked_for) {
     keep_ring_full([this] { offer(kNormal, 8, routing::flag::want_error); });
     step_until_idle();

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Lowers the priority of messages to the cap of their sender's tenant. Runs on the lcore.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+#include "dataplane/burst/burst.h"
+#include "dataplane/burst/forwarding_state.h"
+
+namespace posthaste::dataplane {
+
+// The caps of this router's own agents. Other senders were capped by their routers.
+struct SenderCaps {
+    struct Exceeded {
+        LaneMask lanes;
+        std::array<std::uint8_t, kBurstMax> cap{};  // by lane
+    };
+
+    // The lanes whose priority is above the cap. It trusts the source id.
+    [[nodiscard]] Exceeded exceeded_by(
+        LaneMask lanes,
+        const std::array<const routing::WireHeader*, kBurstMax>& headers) const noexcept;
+
+    const routing::PriorityCaps& caps;
+    const routing::Fib& fib;
+};
+
+[[nodiscard]] inline bool caps_priorities(const ForwardingState& forwarding,
+                                          std::uint16_t ingress) noexcept {
+    return forwarding.priority_caps.any() && forwarding.ports[ingress].role == Role::edge;
+}
+
+// Each message follows its UDP header, whose checksum is updated. An authentication tag covers the
+// priority, so it cannot be verified afterwards.
+void lower_priorities(LaneMask lanes,
+                      const std::array<std::uint8_t*, kBurstMax>& messages,
+                      const SenderCaps& senders) noexcept;
+
+// The stage. It follows check_tags().
+void cap_priorities(Burst& burst, const SenderCaps& senders) noexcept;
+
+}  // namespace posthaste::dataplane
