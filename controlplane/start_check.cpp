@@ -214,6 +214,7 @@ class StartCheck {
             found = check_driver(device);
         }
         add("port " + port.name, device_key(port), found);
+        add("port " + port.name, "queues", check_queue_count(device, port.queues));
     }
 
     void check_store_file() {

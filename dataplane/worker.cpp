@@ -199,6 +199,7 @@ void Worker::set_time(std::uint64_t tsc) noexcept {
         now_ms_ = clock.ms32(tsc);
         cache_sampler_.turn(*resolver_, now_ms_);
         send_lacp(forwarding_.read(), options_.tx);
+        watch_tx(forwarding_.read());
         if (options_.pool != nullptr && std::ranges::any_of(rx_, &RxBacklog::size)) {
             pool_is_short_ = rte_mempool_avail_count(options_.pool) < options_.pool->size / 8;
         }
@@ -212,7 +213,7 @@ unsigned Worker::serve_rx(const ForwardingState& forwarding) noexcept {
         const PortView& port = forwarding.ports[queue.port];
         if (rx_[i].is_in_use()) {
             total += serve_backlog(forwarding, i);
-        } else if (!port.is_polled()) [[unlikely]] {
+        } else if (!port.is_polled() || queue.queue >= port.rx_queue_limit) [[unlikely]] {
             continue;
         } else if (sorters_[i] != nullptr) {
             total += serve_vlans(forwarding, i);
@@ -237,7 +238,8 @@ unsigned Worker::serve_rx(const ForwardingState& forwarding) noexcept {
 // Serves a queue that has not been empty for a while: sheds its surplus, and forwards a burst.
 unsigned Worker::serve_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept {
     const std::uint16_t port = options_.rx[queue].port;
-    if (!forwarding.ports[port].up) [[unlikely]] {
+    const PortView& view = forwarding.ports[port];
+    if (!view.up || options_.rx[queue].queue >= view.rx_queue_limit) [[unlikely]] {
         return empty_backlog(forwarding, queue);
     }
     if (sorters_[queue] != nullptr) {
@@ -491,6 +493,13 @@ unsigned Worker::serve_tx(const ForwardingState& forwarding) noexcept {
         moved += flush(tx_[port], options_.tx[port], forwarding.ports[port], counters_.port[port]);
     }
     return moved;
+}
+
+void Worker::watch_tx(const ForwardingState& forwarding) noexcept {
+    for (std::size_t i = 0; i < tx_.size(); ++i) {
+        tx_watchdogs_[i].tick(
+            tx_[i], options_.tx[i], forwarding.ports[i], counters_.port[i], now_ms_);
+    }
 }
 
 void Worker::drain(std::uint64_t tsc) noexcept {

@@ -38,6 +38,7 @@
 #include "dataplane/stages/punt.h"
 #include "dataplane/stages/route_use.h"
 #include "dataplane/stages/transmit.h"
+#include "dataplane/stages/tx_watchdog.h"
 #include "dataplane/vlans/vlan_sorter.h"
 #include "routing/base/published.h"
 #include "routing/base/qsbr_domain.h"
@@ -226,6 +227,7 @@ class alignas(64) Worker {
     void run_stages(const CapabilityTables& tables, StageTimer& timer) noexcept;
     void end_burst(StageTimer& timer) noexcept;
     void set_time(std::uint64_t tsc) noexcept;
+    [[gnu::noinline]] void watch_tx(const ForwardingState& forwarding) noexcept;
     void sleep() noexcept;
     void account_time(std::uint64_t tsc, bool busy) noexcept;
 
@@ -272,6 +274,7 @@ class alignas(64) Worker {
     std::uint32_t bursts_ = 0;  // for sampling
     bool busy_ = false;         // the last turn moved frames
     BasicMessages basic_messages_;
+    std::vector<TxWatchdog> tx_watchdogs_{tx_.size()};  // by port
 };
 
 }  // namespace posthaste::dataplane

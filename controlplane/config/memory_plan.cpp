@@ -81,6 +81,9 @@ Queues queues_of(const PortConfig& port, const std::string& device, unsigned wor
     queues.tx = paired ? queues.rx : workers;
     queues.shared =
         workers > queues.tx ? std::min<std::uint64_t>(queues.tx, workers - queues.tx) : 0;
+    if (workers > 1 && dataplane::traits_of(device).peer_chooses_queues) {
+        queues.shared = std::max<std::uint64_t>(queues.shared, 1);  // TxQueue::fallback
+    }
     return queues;
 }
 

@@ -175,8 +175,8 @@ bool FrameIo::try_originate(unsigned worker,
     return false;
 }
 
-bool FrameIo::originate(std::uint16_t port, std::span<const std::uint8_t> bytes) {
-    const bool sent = try_originate(0, port, bytes);
+bool FrameIo::originate(std::uint16_t port, std::span<const std::uint8_t> bytes, unsigned worker) {
+    const bool sent = try_originate(worker, port, bytes);
     counters_[port].originate_failed += sent ? 0 : 1;
     return sent;
 }

@@ -92,8 +92,14 @@ class FrameIo final : public Module {
     [[nodiscard]] bool try_originate(unsigned worker,
                                      std::uint16_t port,
                                      std::span<const std::uint8_t> bytes);
-    // The same through the first worker. A failure is counted.
-    bool originate(std::uint16_t port, std::span<const std::uint8_t> bytes);
+    // The same, by default through the first worker. A failure is counted.
+    bool originate(std::uint16_t port, std::span<const std::uint8_t> bytes, unsigned worker = 0);
+
+    // It does not change while the worker is stalled.
+    [[nodiscard]] std::uint64_t loops_of(unsigned worker) const {
+        return parts_.workers[worker].counters().loops.read();
+    }
+
     // How many frames a module may originate in this cycle, so that others still find room.
     [[nodiscard]] std::size_t room_to_originate() const;
     // Whether the first worker stands still with frames to send, since the last call.

@@ -23,7 +23,7 @@ namespace {
 using dataplane::Counter;
 using dataplane::PortCounters;
 
-constexpr std::array<std::pair<const char*, Counter PortCounters::*>, 12> kPortCells = {{
+constexpr std::array<std::pair<const char*, Counter PortCounters::*>, 14> kPortCells = {{
     {"received", &PortCounters::received},
     {"received_bytes", &PortCounters::received_bytes},
     {"resubmitted", &PortCounters::resubmitted},
@@ -36,6 +36,8 @@ constexpr std::array<std::pair<const char*, Counter PortCounters::*>, 12> kPortC
     {"transmitted", &PortCounters::transmitted},
     {"transmitted_bytes", &PortCounters::transmitted_bytes},
     {"tx_discarded", &PortCounters::tx_discarded},
+    {"tx_refused", &PortCounters::tx_refused},
+    {"tx_flushed", &PortCounters::tx_flushed},
 }};
 
 // One counter of a port, summed over all workers.
@@ -105,6 +107,21 @@ Json drop_row(const PortCommands::Parts& parts,
                  : Json(routing::kErrorNames[static_cast<std::size_t>(error)])},
             {"frames", frames},
             {"lcores", lcores}};
+}
+
+// Adds a key for each problem of the port's queues, for judge_ports().
+void report_queue_problems(const PortSlot& slot, const DeviceQueues& queues, Json& port) {
+    for (std::size_t worker = 0; worker < slot.tx_alarms.size(); ++worker) {
+        if (slot.tx_alarms[worker].is_stalled()) {
+            port["stalled_queues"].push_back(queues.tx[worker].queue);
+        }
+        if (slot.tx_alarms[worker].refuses_frames()) {
+            port["refuses_frames"] = true;
+        }
+    }
+    if (slot.peer_queues && slot.peer_queues->rx > slot.device->device_rx_queues()) {
+        port["has_unread_queues"] = true;
+    }
 }
 
 constexpr std::array kDropOptions{
@@ -192,6 +209,7 @@ void PortCommands::report(Json& snapshot) {
     const CounterBase since_start(parts_.ports.size());
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
         Json& port = snapshot["ports"].emplace_back(port_row(i, since_start));
+        report_queue_problems(parts_.ports[i], parts_.ports.queues()[i], port);
         port["agents"] = parts_.rib.agents_on_port(static_cast<std::uint16_t>(i));
         port["drops"] = counts_by_name(routing::kDropNames, totals.ports[i].drops);
         const FastPathTotals fast = fast_path_totals(i, since_start);
@@ -234,6 +252,7 @@ Json PortCommands::port_row(std::size_t index, const CounterBase& base) const {
                 {"link_mbps", link_mbps ? Json(*link_mbps) : Json(nullptr)},
                 {"rx_queues", slot.device->rx_queues()},
                 {"tx_queues", slot.device->tx_queues()}};
+    row["peer_queues"] = slot.peer_queues ? Json(slot.peer_queues->rx) : Json(nullptr);
     for (const auto& [name, cell] : kPortCells) {
         row[name] = sum(parts_, base, index, cell);
     }

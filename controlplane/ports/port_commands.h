@@ -52,6 +52,9 @@ class PortCommands final : public Module {
     // tx_errors, tx_stuck: those for vanished or slow hosts of a socket port, stuck_host: the last
     // such host|null, reconnects}]
     //
+    // tx_refused and tx_flushed are parts of tx_discarded. peer_queues is the number of queues on
+    // which a vhost or memif peer sends, and otherwise null.
+    //
     // received to answers_suppressed count by ingress port. Between bursts, received +
     // resubmitted + copied == sent + punted + dropped. copied counts the copies for further
     // recipients.

@@ -33,6 +33,10 @@ constexpr Metric kPortMetrics[] = {
      "Frames that the device lost because its receive queue was full."},
     {"port_discarded_frames", kCounter, kByPort, "tx_discarded",
      "Frames for the port that were discarded before transmission."},
+    {"port_refused_frames", kCounter, kByPort, "tx_refused",
+     "Discarded frames that the driver refused although it accepted later ones."},
+    {"port_flushed_frames", kCounter, kByPort, "tx_flushed",
+     "Discarded frames whose transmit queue accepted nothing for 1 s."},
     {"port_receive_errors", kCounter, kByPort, "rx_errors", "Receive errors of the device."},
     {"port_transmit_errors", kCounter, kByPort, "tx_errors", "Transmit errors of the device."},
     {"port_stuck_frames", kCounter, kByPort, "tx_stuck",
@@ -64,6 +68,51 @@ constexpr FindingKind kHostStuck{
     Severity::warning,
     Fails::check_only,
     "A socket port dropped frames for an unreachable or slow host in the last minute."};
+constexpr FindingKind kTxStalled{
+    "tx_stalled",
+    Severity::critical,
+    Fails::check_only,
+    "A transmit queue accepted no frames for 1 s in the last minute, and has not recovered."};
+constexpr FindingKind kFramesRefused{
+    "frames_refused",
+    Severity::warning,
+    Fails::check_only,
+    "A port's driver refused to transmit some frames in the last minute."};
+constexpr FindingKind kQueuesUnread{
+    "queues_unread",
+    Severity::critical,
+    Fails::check_only,
+    "A vhost peer sends on more queues than the port's device string allows."};
+
+void judge_queues(const Json& port, HealthFindings& found) {
+    const std::string named = "port " + port.at("name").get<std::string>();
+    for (const Json& queue : port.value("stalled_queues", Json::array())) {
+        found.add(kTxStalled,
+                  named + ": transmit queue " + queue.dump() +
+                      " is stalled and its frames are dropped; check that the peer runs and reads "
+                      "this queue, and check the link's MTU and flow control");
+    }
+    if (port.contains("refuses_frames")) {
+        found.add(kFramesRefused,
+                  named +
+                      ": the driver refused some frames in the last minute; check that the "
+                      "device and its peer support an MTU of " +
+                      port.at("mtu").dump());
+    }
+    if (port.contains("has_unread_queues")) {
+        found.add(kQueuesUnread,
+                  named + ": the peer sends on " + port.at("peer_queues").dump() +
+                      " queues, but the port reads only " + port.at("rx_queues").dump() +
+                      "; remove queues= from its device, and restart");
+    }
+}
+
+// DPDK's memif server disconnects such a client, and the driver tells neither side why.
+const char* memif_hint(const Json& port) {
+    return port.value("driver", "") == "net_memif"
+               ? "; a memif client must not have more queues than its server"
+               : "";
+}
 
 void judge_hosts(const Json& port, const Json& rates, HealthFindings& found) {
     for (const Json& drop : rates.at("drops")) {
@@ -105,8 +154,14 @@ void judge_overload(const Json& rates, HealthFindings& found) {
 
 constexpr std::array<MetricGroup, 1> kPortMetricGroups = {{{50, kPortMetrics}}};
 
-constexpr std::array<FindingKind, 5> kPortFindings = {
-    kPortDown, kNoPortUp, kOverloaded, kFramesMissed, kHostStuck};
+constexpr std::array<FindingKind, 8> kPortFindings = {kPortDown,
+                                                      kNoPortUp,
+                                                      kOverloaded,
+                                                      kFramesMissed,
+                                                      kHostStuck,
+                                                      kTxStalled,
+                                                      kFramesRefused,
+                                                      kQueuesUnread};
 
 void judge_ports(const Json& snapshot, HealthFindings& found) {
     bool any_up = false;
@@ -114,10 +169,11 @@ void judge_ports(const Json& snapshot, HealthFindings& found) {
         judge_hosts(port, snapshot.at("rates"), found);
         if (port.at("up") == true) {
             any_up = true;
+            judge_queues(port, found);
         } else {
             found.add(kPortDown,
                       "port " + port.at("name").get<std::string>() +
-                          " is down; check its link, and see show log");
+                          " is down; check its link, and see show log" + memif_hint(port));
         }
     }
     if (!any_up) {

@@ -6,9 +6,11 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "controlplane/config/config.h"
 #include "controlplane/ports/checksum_alarm.h"
+#include "controlplane/ports/tx_alarm.h"
 #include "dataplane/ports/port.h"
 #include "dataplane/ports/reconnect.h"
 
@@ -31,6 +33,8 @@ struct PortSlot {
     std::optional<std::uint64_t> pause_token;      // after this grace period no lcore uses the port
     PortConfig applied;                            // the settings that device and observers have
     ChecksumAlarm checksums;
+    std::vector<TxAlarm> tx_alarms;  // by worker
+    std::optional<dataplane::PeerQueues> peer_queues;
 
     [[nodiscard]] std::uint16_t ethdev() const noexcept;
     // Of a bond: a member carries frames.

@@ -68,6 +68,7 @@ tl::expected<void, std::string> Ports::open_devices() {
             }
         }
         slot.mtu = slot.link_mtu();
+        slot.peer_queues = slot.device->peer_queues();
         tell(static_cast<std::uint16_t>(i),
              slot.up ? PortChange::link : PortChange::settings,
              parts_.clock.now_ms());
@@ -150,6 +151,7 @@ bool Ports::poll(Phase phase, std::uint64_t now_ms) {
             break;
         case Phase::every_second:
             watch_checksums();
+            watch_tx_queues();
             break;
         default:
             break;
@@ -171,6 +173,15 @@ void Ports::contribute(dataplane::ForwardingState& state) const {
                             .up = slot.up});
     }
     write_configured(state, parts_.config, statuses);
+    const auto limit = [](unsigned queues) {
+        return static_cast<std::uint8_t>(std::max(queues, 1U));
+    };
+    for (std::size_t i = 0; i < ports_.size(); ++i) {
+        if (const auto& peer = ports_[i].peer_queues) {
+            state.ports[i].rx_queue_limit = limit(peer->rx);
+            state.ports[i].tx_queue_limit = limit(peer->tx);
+        }
+    }
 }
 
 void Ports::add_names(ValueKind kind, std::vector<std::string>& names) const {
@@ -217,6 +228,9 @@ void Ports::drive_ports(std::uint64_t now_ms) {
         const auto index = static_cast<std::uint16_t>(i);
         if (bonds_[i] != nullptr) {
             follow_members(index, now_ms);
+        } else if (ports_[i].bond == nullptr) {
+            const auto peer = ports_[i].device->peer_queues();
+            parts_.publisher.invalidate_if(std::exchange(ports_[i].peer_queues, peer) != peer);
         }
         if (ports_[i].up) {
             follow_mtu(index, now_ms);
@@ -369,6 +383,22 @@ void Ports::watch_checksums() {
             log_warning("port " + parts_.config.ports[i].name +
                         ": most frames have a wrong UDP checksum and are dropped; the sender may "
                         "rely on checksum offload (on the sender: ethtool -K INTERFACE tx off)");
+        }
+    }
+}
+
+void Ports::watch_tx_queues() {
+    for (std::size_t i = 0; i < ports_.size(); ++i) {
+        ports_[i].tx_alarms.resize(parts_.workers.size());
+        for (std::size_t worker = 0; worker < parts_.workers.size(); ++worker) {
+            TxAlarm& alarm = ports_[i].tx_alarms[worker];
+            const bool was_stalled = alarm.is_stalled();
+            alarm.observe(parts_.workers[worker].counters().port[i]);
+            if (alarm.is_stalled() && !was_stalled) {
+                log_warning("port " + parts_.config.ports[i].name + ": transmit queue " +
+                            std::to_string(queues_[i].tx[worker].queue) +
+                            " accepted no frames for 1 s; its backlog was dropped");
+            }
         }
     }
 }

@@ -92,6 +92,7 @@ class Ports final : public Module {
     // The ports on the device of this one, which has it in its section.
     [[nodiscard]] std::vector<std::uint16_t> sharing(std::size_t owner) const;
     void watch_checksums();
+    void watch_tx_queues();
     void tell(std::uint16_t index, PortChange change, std::uint64_t now_ms) const;
 
     Parts parts_;

@@ -36,8 +36,18 @@ constexpr FindingKind kPathNarrow{"path_narrow",
                                   Fails::check_only,
                                   "A fabric path has an MTU below 1,260 bytes. Clients that do not "
                                   "adapt their fragment size cannot send large messages over it."};
-constexpr FindingKind kPathKinds[] = {
-    kRouterUnreachable, kPathDown, kPathPartial, kPathUntested, kPathNarrow, kRouterWithdrawn};
+constexpr FindingKind kQueueSilent{"tx_queue_silent",
+                                   Severity::critical,
+                                   Fails::check_only,
+                                   "Path tests from one transmit queue of a fabric port get no "
+                                   "reply, while those from other queues do."};
+constexpr FindingKind kPathKinds[] = {kRouterUnreachable,
+                                      kPathDown,
+                                      kPathPartial,
+                                      kPathUntested,
+                                      kPathNarrow,
+                                      kRouterWithdrawn,
+                                      kQueueSilent};
 
 std::string cause_of_silence(const Json& router) {
     const auto name = router.at("router").get<std::string>();
@@ -98,6 +108,12 @@ void judge_paths(const Json& snapshot, HealthFindings& found) {
         if (router.at("out") == false) {  // the cluster reports the others
             judge_router(router, found);
         }
+    }
+    for (const Json& silent : snapshot.value("silent_queues", Json::array())) {
+        found.add(kQueueSilent,
+                  "port " + silent.at("port").get<std::string>() +
+                      ": path tests from transmit queue " + silent.at("queue").dump() +
+                      " get no reply; check the NIC, or that the peer reads this queue");
     }
 }
 

@@ -24,6 +24,7 @@ constexpr std::size_t kProbesPerCycle = 48;
 // bits in the others. PathTests never counts so far.
 constexpr std::uint64_t kProbeBit = std::uint64_t{1} << 47;
 constexpr std::uint64_t kQuestionBit = std::uint64_t{1} << dataplane::PathReplies::kCountBits;
+constexpr std::uint64_t kQueueTestBits = kProbeBit | kQuestionBit;
 
 std::uint64_t number_of(std::uint64_t bit,
                         std::uint16_t high,
@@ -77,6 +78,7 @@ bool PathsModule::poll(Phase phase, std::uint64_t now_ms) {
         parts_.publisher.invalidate_if(rebalancing_.advance(now_ms));
     } else if (phase == Phase::every_second) {
         list_probed_paths(now_ms);  // the MTU of a port may have changed
+        test_queues(now_ms);
         guard_.expire();
     }
     return false;
@@ -188,7 +190,11 @@ void PathsModule::take_reply(const routing::WireHeader& header,
     const auto part = [number](unsigned shift) {
         return static_cast<std::uint16_t>(number >> shift);
     };
-    if ((number & kProbeBit) != 0) {
+    if ((number & kQueueTestBits) == kQueueTestBits) {
+        if (part(16) < queue_tests_.size()) {
+            queue_tests_[part(16)].take_answer(part(0));
+        }
+    } else if ((number & kProbeBit) != 0) {
         mtu_probes_.take_answer({part(48), part(16), part(0)}, now_ms);
     } else if ((number & kQuestionBit) != 0) {
         detours_.take_answer({part(16), part(0)}, routing::read_detour_offer(payload), now_ms);
@@ -244,6 +250,61 @@ void PathsModule::test_paths(std::size_t room, std::uint64_t now_ms) {
     for (std::size_t i = 0; i < table.routers().size(); ++i) {
         const RouterSlot& slot = table.routers()[i];
         reached_(static_cast<std::uint16_t>(i), slot.paths.is_any_up() || slot.detour, now_ms);
+    }
+}
+
+std::optional<std::uint16_t> PathsModule::working_path(std::uint16_t port,
+                                                       std::uint64_t now_ms) const {
+    for (const RouterSlot& slot : parts_.router_table.routers()) {
+        for (const RouterPath& path : slot.paths.all()) {
+            if (path.to.port == port && path_tests_.facts_of(path.adjacency, now_ms).is_prompt) {
+                return path.adjacency;
+            }
+        }
+    }
+    return std::nullopt;
+}
+
+void PathsModule::test_queues(std::uint64_t now_ms) {
+    queue_tests_.resize(parts_.ports.size());
+    worker_loops_.resize(parts_.config.dataplane.workers);
+    // The tests of a stalled worker would say nothing about its queue.
+    std::vector<unsigned> running;
+    for (unsigned worker = 0; worker < worker_loops_.size(); ++worker) {
+        const std::uint64_t loops = parts_.io.loops_of(worker);
+        if (std::exchange(worker_loops_[worker], loops) != loops) {
+            running.push_back(worker);
+        }
+    }
+    for (std::size_t i = 0; i < queue_tests_.size(); ++i) {
+        const auto port = static_cast<std::uint16_t>(i);
+        QueueTests& tests = queue_tests_[port];
+        const std::vector<dataplane::TxAssignment>& tx = parts_.ports.queues()[port].tx;
+        const bool has_several = std::ranges::count_if(tx, &dataplane::TxAssignment::owner) > 1;
+        const auto path = has_several ? working_path(port, now_ms) : std::nullopt;
+        if (!path) {
+            tests = {};
+            continue;
+        }
+        tests.end_round();
+        for (const unsigned worker : running) {
+            const std::uint16_t queue = tx[worker].queue;
+            const std::uint64_t number = number_of(kQueueTestBits, *path, port, queue);
+            for (unsigned left = tx[worker].owner ? tests.tests_due(queue) : 0; left > 0; --left) {
+                if (send_test(*path, {.number = number}, 0, nullptr, worker)) {
+                    tests.note_sent(queue);
+                }
+            }
+        }
+    }
+}
+
+void PathsModule::report(Json& snapshot) {
+    for (std::size_t port = 0; port < queue_tests_.size(); ++port) {
+        for (const std::uint16_t queue : queue_tests_[port].failed()) {
+            snapshot["silent_queues"].push_back(
+                Json{{"port", parts_.config.ports[port].name}, {"queue", queue}});
+        }
     }
 }
 
@@ -325,7 +386,8 @@ void PathsModule::ask(const Detours::Question& question) {
 bool PathsModule::send_test(std::uint16_t adjacency,
                             routing::PathTest test,
                             std::uint16_t udp_source,
-                            const routing::DetourQuestion* question) {
+                            const routing::DetourQuestion* question,
+                            unsigned worker) {
     const dataplane::Adjacency& to = parts_.neighbours.adjacencies()[adjacency];
     const dataplane::PortView& port = parts_.publisher.state().ports[to.port];
     const std::span own = port.rules.own_addresses(to.ip.family);
@@ -351,7 +413,8 @@ bool PathsModule::send_test(std::uint16_t adjacency,
     return parts_.io.originate(to.port,
                                question == nullptr
                                    ? routing::write_path_test(hop, test)
-                                   : routing::write_detour_question(hop, test, *question));
+                                   : routing::write_detour_question(hop, test, *question),
+                               worker);
 }
 
 }  // namespace posthaste::controlplane

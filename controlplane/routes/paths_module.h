@@ -9,6 +9,7 @@
 #include <string>
 #include <tl/expected.hpp>
 #include <utility>
+#include <vector>
 
 #include "controlplane/command/event_log.h"
 #include "controlplane/core/control_clock.h"
@@ -22,6 +23,7 @@
 #include "controlplane/routes/mtu_probes.h"
 #include "controlplane/routes/path_notes.h"
 #include "controlplane/routes/path_tests.h"
+#include "controlplane/routes/queue_tests.h"
 #include "controlplane/routes/rebalancing.h"
 #include "controlplane/routes/router_table.h"
 
@@ -57,6 +59,7 @@ class PathsModule final : public Module {
     }
 
     void contribute(dataplane::ForwardingState& state) const override;
+    void report(Json& snapshot) override;
 
     void note_published() override { rebalancing_.note_published(parts_.clock.now_ms()); }
 
@@ -87,6 +90,10 @@ class PathsModule final : public Module {
     [[nodiscard]] std::optional<routing::DetourOffer> offer_for(
         const routing::DetourQuestion& question, const routing::IpAddress& asker) const;
     void test_paths(std::size_t room, std::uint64_t now_ms);
+    void test_queues(std::uint64_t now_ms);
+    // The adjacency of a path on the port that answers promptly.
+    [[nodiscard]] std::optional<std::uint16_t> working_path(std::uint16_t port,
+                                                            std::uint64_t now_ms) const;
     // True: a next hop has changed.
     bool choose_paths(std::uint32_t ports_up, std::uint64_t now_ms);
     void list_probed_paths(std::uint64_t now_ms);
@@ -97,7 +104,8 @@ class PathsModule final : public Module {
     bool send_test(std::uint16_t adjacency,
                    routing::PathTest test,
                    std::uint16_t udp_source = 0,
-                   const routing::DetourQuestion* question = nullptr);
+                   const routing::DetourQuestion* question = nullptr,
+                   unsigned worker = 0);
     // The longest UDP payload that all paths in use take, so that no limit depends on the
     // conversation.
     [[nodiscard]] std::uint16_t bytes_max_to(const RouterSlot& router) const;
@@ -112,6 +120,8 @@ class PathsModule final : public Module {
     Detours detours_{path_tests_.session()};
     FabricGuard guard_{parts_.config, parts_.router_table, path_tests_};
     MtuProbes mtu_probes_;
+    std::vector<QueueTests> queue_tests_;      // by port
+    std::vector<std::uint64_t> worker_loops_;  // at the last round of these tests
     Rebalancing rebalancing_;
     std::optional<PathBasis> path_basis_;  // nullopt: the list must be made anew
     std::uint64_t choose_at_ms_ = 0;

@@ -102,7 +102,7 @@ void assign_queues(dataplane::WorkerOptions& options,
             }
         }
         const dataplane::TxAssignment& tx = device.tx[id];
-        options.tx.push_back({tx.queue, tx.handoff, tx.owner});
+        options.tx.push_back({tx.queue, tx.handoff, tx.owner, device.tx.front().handoff});
     }
     options.sockets = sockets_of(options, devices);
 }

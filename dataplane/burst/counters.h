@@ -39,8 +39,10 @@ struct alignas(64) PortCounters {
     Counter handed_over;  // put into the handoff ring, for the worker with the queue
     Counter transmitted;  // accepted by the transmit queue
     Counter transmitted_bytes;
-    Counter tx_discarded;  // freed from the backlog: port down, or shutdown
+    Counter tx_discarded;  // freed from the backlog: port down, shutdown, or by TxWatchdog
     Counter backlog;       // gauge: frames in the backlog now
+    Counter tx_refused;    // of tx_discarded: the driver refused them, but accepted later frames
+    Counter tx_flushed;    // of tx_discarded: the transmit queue was stalled
 };
 
 // Of an ingress port: taken and all of `left` add up to its `received`.

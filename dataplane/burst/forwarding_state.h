@@ -53,6 +53,9 @@ struct PortView {
     bool up = false;               // false: workers neither poll the port nor send to it
     bool speaks_lacp = false;      // an LACP bond: workers call its driver also while it is not up
     bool wants_keys = false;       // heartbeats of agents without a key do not count
+    // Queues from these numbers on must not be used: the vhost or memif peer lacks them.
+    std::uint8_t rx_queue_limit = UINT8_MAX;
+    std::uint8_t tx_queue_limit = UINT8_MAX;
 
     [[nodiscard]] bool is_polled() const noexcept { return up || speaks_lacp; }
 

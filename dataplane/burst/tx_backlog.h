@@ -115,6 +115,12 @@ class alignas(64) TxBacklog {
         return {slots_.get() + first, size() < to_end ? size() : to_end};
     }
 
+    // Index 0 is the oldest frame.
+    [[nodiscard]] rte_mbuf* at(std::uint32_t index) const noexcept {
+        DCHECK(index < size());
+        return slots_[(head_ + index) & mask_];
+    }
+
     void pop(std::uint32_t count) noexcept {
         DCHECK(count <= size());
         if (capacity_ != usual_) [[unlikely]] {

@@ -111,4 +111,16 @@ tl::expected<void, std::string> check_driver(const DeviceString& device,
     return {};
 }
 
+tl::expected<void, std::string> check_queue_count(const DeviceString& device, unsigned queues) {
+    const QueueLimit& limit = traits_of(device.name()).queue_limit;
+    const bool is_old = dpdk_release() < limit.since;
+    const unsigned most = is_old ? limit.most_before : limit.most;
+    if (most == 0 || queues <= most) {
+        return {};
+    }
+    return tl::unexpected("queues = " + std::to_string(queues) + " is more than the device has" +
+                          (is_old ? " in this DPDK version" : "") + "; allowed: 1 to " +
+                          std::to_string(most));
+}
+
 }  // namespace posthaste::dataplane

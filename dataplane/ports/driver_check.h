@@ -16,4 +16,8 @@ namespace posthaste::dataplane {
 [[nodiscard]] tl::expected<void, std::string> check_driver(
     const DeviceString& device, const std::filesystem::path& pci_devices = "/sys/bus/pci/devices");
 
+// An error if the driver of a software device would refuse this many queues, or crash on them.
+[[nodiscard]] tl::expected<void, std::string> check_queue_count(const DeviceString& device,
+                                                                unsigned queues);
+
 }  // namespace posthaste::dataplane

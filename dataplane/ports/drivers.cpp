@@ -75,7 +75,8 @@ constexpr auto kDrivers = std::to_array<DriverTraits>({
      .source = "pcap/pcap_ethdev.c: eth_pcap_rx",
      .spreads = true,
      .takes_all = true,
-     .partial_checksums = true},
+     .partial_checksums = true,
+     .queue_limit = {.most = 16}},
     // Transmit ring n is receive ring n of the attached peer, or of the device itself.
     {.prefix = "net_ring",
      .source = "ring/rte_eth_ring.c: eth_dev_ring_create, eth_dev_close",
@@ -83,7 +84,8 @@ constexpr auto kDrivers = std::to_array<DriverTraits>({
      .spreads = true,
      .needs_address = true,
      .takes_all = true,
-     .needs_draining = true},
+     .needs_draining = true,
+     .queue_limit = {.most = 16}},
     {.prefix = "net_null",
      .source = "null/rte_eth_null.c: eth_null_rx",
      .spreads = true,
@@ -105,7 +107,8 @@ constexpr auto kDrivers = std::to_array<DriverTraits>({
      .needs_address = true,
      .needs_interrupt_thread = true,
      .takes_all = true,
-     .partial_checksums = true},
+     .partial_checksums = true,
+     .peer_chooses_queues = true},
     // The listener accepts the next connection by itself.
     {.prefix = "net_vhost",
      .source = "vhost/rte_eth_vhost.c: new_device, destroy_device",
@@ -114,7 +117,8 @@ constexpr auto kDrivers = std::to_array<DriverTraits>({
      .polls_all = true,
      .spreads = true,
      .needs_address = true,
-     .takes_all = true},
+     .takes_all = true,
+     .peer_chooses_queues = true},
     // A client connects only once, so the device must be created again. The device tells the
     // backend the number of queue pairs, and the backend fills all of them.
     {.prefix = "net_virtio_user",
@@ -124,15 +128,18 @@ constexpr auto kDrivers = std::to_array<DriverTraits>({
      .polls_all = true,
      .spreads = true,
      .needs_address = true,
-     .takes_all = true},
-    // The kernel's flow table chooses the queue.
+     .takes_all = true,
+     .queue_limit = {.since = 2303, .most_before = 8}},
+    // The kernel's flow table chooses the queue. DPDK 22.11 offers 16 queues, but at the start it
+    // writes two descriptors per queue into an array of eight.
     {.prefix = "net_tap",
-     .source = "tap/rte_eth_tap.c: tap_dev_configure, tap_dev_info",
+     .source = "tap/rte_eth_tap.c: tap_dev_configure, tap_dev_info, tap_mp_req_on_rxtx",
      .paired_queues = true,
      .spreads = true,
      .understates_mtu = true,
      .needs_address = true,
-     .takes_all = true},
+     .takes_all = true,
+     .queue_limit = {.most = 16, .since = 2411, .most_before = 4}},
 
     other_cards("net_axgbe", "axgbe/axgbe_ethdev.c", 0x1022, "axgbe", "amd-xgbe"),
     other_cards("net_qede", "qede/qede_main.c", 0x1077, "qede", "qede", kQedeFirmware),

@@ -74,6 +74,13 @@ struct Habits {
     std::uint16_t small_table_queues = 0;
 };
 
+// The most queues of a software device; 0: no limit of its own.
+struct QueueLimit {
+    std::uint16_t most = 0;
+    DpdkRelease since = 0;
+    std::uint16_t most_before = 0;  // in earlier releases
+};
+
 struct DriverTraits {
     std::string_view prefix;  // of the device or driver name
     // Files and functions of DPDK that show the row's facts, below drivers/net/ or doc/guides/.
@@ -111,6 +118,9 @@ struct DriverTraits {
     bool needs_draining = false;
     // Each queue is a packet socket of the kernel, which counts the frames that it loses.
     bool has_packet_sockets = false;
+    // The peer decides how many of the queues are in use; see peer_queues.h.
+    bool peer_chooses_queues = false;
+    QueueLimit queue_limit = {};
     Habits habits = {};
     Cards cards = {};
 };

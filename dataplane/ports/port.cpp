@@ -18,6 +18,8 @@
 #include <chrono>
 #include <cstring>
 
+#include "dataplane/ports/driver_check.h"
+#include "dataplane/ports/driver_internals.h"
 #include "dataplane/ports/input_queues.h"
 #include "dataplane/ports/interrupt_thread.h"
 #include "dataplane/ports/pool.h"
@@ -44,6 +46,21 @@ bool find_port(const char* device, std::uint16_t& ethdev) {
     return false;
 }
 
+// Some DPDK releases refuse to hotplug a device whose string does not fit a message to secondary
+// processes. The router has none, and the vdev bus itself has no such limit.
+int plug_in(const DeviceString& device) {
+    constexpr std::size_t kHotplugBytesMax = 128 - sizeof "vdev:,";
+    const std::string& name = device.name();
+    const std::string& arguments = device.arguments();
+    if (!device.pci() && name.size() + arguments.size() > kHotplugBytesMax) {
+        if (void* const init = dpdk_function("librte_bus_vdev.so", "rte_vdev_init")) {
+            return reinterpret_cast<int (*)(const char*, const char*)>(init)(name.c_str(),
+                                                                             arguments.c_str());
+        }
+    }
+    return rte_eal_hotplug_add(device.pci() ? "pci" : "vdev", name.c_str(), arguments.c_str());
+}
+
 bool waits_for_peer(PeerLoss loss) {
     return loss != PeerLoss::no_peer;
 }
@@ -67,8 +84,11 @@ Port::Port(const PortOptions& options)
       habits_(&traits_->habits),
       workers_(std::max<std::uint16_t>(options.tx_queues, 1)),
       rx_queues_(std::max<std::uint16_t>(options.rx_queues, 1)) {
-    complete_arguments(
-        device_, rx_queues_, options.mtu, std::max(options.rx_descriptors, options.tx_descriptors));
+    has_spare_queues_ = is_vhost() && !device_.value("queues");
+    complete_arguments(device_,
+                       device_rx_queues(),
+                       options.mtu,
+                       std::max(options.rx_descriptors, options.tx_descriptors));
     peer_loss_ = traits_->peer_loss;
     if (peer_loss_ == PeerLoss::restart && listens(device_)) {
         peer_loss_ = PeerLoss::by_itself;  // a restart would disconnect a new client
@@ -83,6 +103,9 @@ tl::expected<std::unique_ptr<Port>, std::string> Port::open(const PortOptions& o
                                           " to " + std::to_string(kMtuMax)));
     }
     if (auto possible = check_prerequisites(port->device_); !possible) {
+        return tl::unexpected(port->named(possible.error()));
+    }
+    if (auto possible = check_queue_count(port->device_, port->rx_queues_); !possible) {
         return tl::unexpected(port->named(possible.error()));
     }
     if (const auto interface = interface_of(port->device_)) {
@@ -190,8 +213,7 @@ tl::expected<void, std::string> Port::probe() {
             return tl::unexpected(named("the device name is already in use by another port"));
         }
     } else {
-        const int rc =
-            rte_eal_hotplug_add(device_.pci() ? "pci" : "vdev", name, device_.arguments().c_str());
+        const int rc = plug_in(device_);
         // EAL may report success although the driver failed, so check that the port exists.
         if (rc != 0 || !find_port(name, ethdev_)) {
             const std::string reason = rc != 0 ? why(rc) : "the driver created no port";
@@ -213,6 +235,9 @@ tl::expected<void, std::string> Port::probe() {
         traits_ = &traits_of(driver_);  // a PCI address does not name the driver
     }
     watch_device(ethdev_);
+    if (is_vhost()) {
+        vhost_ = std::make_unique<VhostQueues>(ethdev_, rx_queues_, device_rx_queues());
+    }
     return {};
 }
 
@@ -238,7 +263,7 @@ tl::expected<void, std::string> Port::set_up_queues() {
     receive.rx_drop_en = rx_queues_ > 1 ? 1 : receive.rx_drop_en;
     const int socket = rte_eth_dev_socket_id(ethdev_);
     const auto numa = static_cast<unsigned>(socket);  // SOCKET_ID_ANY is -1 as well
-    for (std::uint16_t queue = 0; queue < rx_queues_; ++queue) {
+    for (std::uint16_t queue = 0; queue < device_rx_queues(); ++queue) {
         if (const int rc = rte_eth_rx_queue_setup(
                 ethdev_, queue, rx_descriptors_, numa, &receive, options_.pool);
             rc != 0) {
@@ -254,6 +279,9 @@ tl::expected<void, std::string> Port::set_up_queues() {
                                         count_of(tx_descriptors_, "descriptor") +
                                         " is refused: " + why(rc)));
         }
+    }
+    if (has_spare_queues_ && !vhost_->attach()) {
+        return tl::unexpected(named("cannot add a receive callback: " + why(rte_errno)));
     }
     return {};
 }
@@ -282,7 +310,8 @@ std::vector<std::vector<int>> Port::queue_sockets() const {
 tl::expected<void, std::string> Port::create_handoff() {
     handoff_.assign(tx_queues_, nullptr);
     for (std::uint16_t queue = 0; queue < tx_queues_; ++queue) {
-        if (queue + tx_queues_ >= workers_) {
+        const bool is_fallback = queue == 0 && workers_ > 1 && traits_->peer_chooses_queues;
+        if (queue + tx_queues_ >= workers_ && !is_fallback) {
             continue;  // only one worker uses this queue
         }
         static unsigned serial = 0;
@@ -300,6 +329,18 @@ tl::expected<void, std::string> Port::create_handoff() {
 TxAssignment Port::tx_assignment(unsigned worker) const noexcept {
     const auto queue = static_cast<std::uint16_t>(worker % tx_queues_);
     return {.queue = queue, .handoff = handoff_[queue], .owner = worker == queue};
+}
+
+std::optional<PeerQueues> Port::peer_queues() const noexcept {
+    if (!traits_->peer_chooses_queues || !started_) {
+        return std::nullopt;
+    }
+    if (vhost_ != nullptr) {
+        return vhost_->enabled();
+    }
+    const auto rx = connected_memif_queues(ethdev_, rx_queues_, true);
+    const auto tx = connected_memif_queues(ethdev_, tx_queues_, false);
+    return rx && tx ? std::optional(PeerQueues{*rx, *tx}) : std::nullopt;
 }
 
 std::uint32_t Port::rx_ring_frames() const {
@@ -366,6 +407,11 @@ tl::expected<void, std::string> Port::start() {
         return tl::unexpected(named("cannot start the device: " + why(rc)));
     }
     started_ = true;
+    if (is_tap() && !force_tap_mtu(ethdev_, options_.mtu)) {
+        stop();
+        return tl::unexpected(named("mtu = " + std::to_string(options_.mtu) +
+                                    " is more than tap supports in this DPDK version"));
+    }
     if (auto done = filters().set(); !done) {
         stop();
         return tl::unexpected(named(done.error()));
@@ -417,6 +463,7 @@ void Port::close() {
         return;
     }
     udp_.reset();
+    vhost_.reset();
     unwatch_device(ethdev_);
     sockets_.close();
     (void)call_device(rte_eth_dev_close);

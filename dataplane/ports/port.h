@@ -20,6 +20,7 @@
 #include "dataplane/ports/interface_watch.h"
 #include "dataplane/ports/learned_mtu.h"
 #include "dataplane/ports/packet_sockets.h"
+#include "dataplane/ports/peer_queues.h"
 #include "dataplane/ports/receive_filters.h"
 #include "dataplane/ports/vdev.h"
 #include "routing/base/address.h"
@@ -111,6 +112,14 @@ class Port {
 
     [[nodiscard]] std::uint16_t tx_queues() const noexcept { return tx_queues_; }
 
+    // rx_queues(), and the spare queues of a vhost device.
+    [[nodiscard]] std::uint16_t device_rx_queues() const noexcept {
+        return has_spare_queues_ ? VhostQueues::kMax : rx_queues_;
+    }
+
+    // nullopt: the driver does not tell. Never blocks.
+    [[nodiscard]] std::optional<PeerQueues> peer_queues() const noexcept;
+
     [[nodiscard]] std::uint16_t rx_descriptors() const noexcept { return rx_descriptors_; }
 
     // The frames that can wait at one receive queue. 0: none ever waits.
@@ -165,18 +174,19 @@ class Port {
 
   private:
     explicit Port(const PortOptions& options);
+
+    [[nodiscard]] bool is_tap() const noexcept { return traits_->prefix == "net_tap"; }
+
+    [[nodiscard]] bool is_vhost() const noexcept { return traits_->prefix == "net_vhost"; }
+
     [[nodiscard]] bool backend_present() const;
     [[nodiscard]] bool meets_peer_in_start() const;
-    [[nodiscard]] std::optional<unsigned> queues_made() const;
-    // A number in the device string; nullopt: it has no such argument.
-    [[nodiscard]] std::optional<unsigned> argument(const char* key) const;
     [[nodiscard]] tl::expected<void, std::string> prepare_absent();
     [[nodiscard]] tl::expected<void, std::string> make();
     [[nodiscard]] tl::expected<void, std::string> probe();
     [[nodiscard]] tl::expected<void, std::string> configure();
     [[nodiscard]] tl::expected<void, std::string> set_spreading(const rte_eth_dev_info& info,
                                                                 rte_eth_conf& conf);
-    [[nodiscard]] tl::expected<void, std::string> set_mtu();
     [[nodiscard]] tl::expected<void, std::string> set_up_queues();
     [[nodiscard]] tl::expected<void, std::string> set_addresses();
 
@@ -215,6 +225,8 @@ class Port {
     bool rx_checksum_ = false;
     bool started_ = false;
     bool stopped_once_ = false;
+    bool has_spare_queues_ = false;
+    std::unique_ptr<VhostQueues> vhost_;  // only for vhost ports
     DeviceCounters counters_;
     PacketSockets sockets_;                    // only for af_packet ports
     LearnedMtu learned_mtu_;                   // from the same

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Port: configures queues, RSS, offloads and MTU as far as the device supports them.
+#include <net/if.h>
 #include <rte_ethdev.h>
 #include <rte_ether.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 #include "dataplane/ports/pool.h"
@@ -42,6 +44,41 @@ std::uint16_t spread_limit(const rte_eth_dev_info& info, const Habits& habits) {
     return narrow ? habits.small_table_queues : info.max_rx_queues;
 }
 
+// The number of queues in the device string, if it has one.
+std::optional<unsigned> queues_made(const DeviceString& device) {
+    for (const char* key : {"qpairs", "queues", "queue_count"}) {
+        if (const auto text = device.value(key)) {
+            unsigned number = 0;
+            std::from_chars(text->data(), text->data() + text->size(), number);
+            return number;
+        }
+    }
+    return std::nullopt;
+}
+
+tl::expected<void, std::string> set_device_mtu(std::uint16_t ethdev,
+                                               DeviceString device,
+                                               const rte_eth_dev_info& info,
+                                               std::uint16_t mtu) {
+    // tap refuses to send frames above ethdev's MTU. If that cannot be set here, start() forces it.
+    const DriverTraits& traits = traits_of(device.name());
+    const bool is_tap = traits.prefix == "net_tap";
+    if (traits.understates_mtu && (!is_tap || mtu > mtu_limit(info))) {
+        // ethdev would refuse an MTU that the driver supports.
+        std::array<char, IF_NAMESIZE> interface {};
+        if (is_tap && if_indextoname(info.if_index, interface.data()) != nullptr) {
+            device.complete("iface", interface.data());
+        }
+        return set_interface_mtu(device, mtu);
+    }
+    // Software devices that cannot set an MTU carry any frame that fits the mbuf.
+    if (const int rc = rte_eth_dev_set_mtu(ethdev, mtu); rc != 0 && rc != -ENOTSUP) {
+        return tl::unexpected("mtu = " + std::to_string(mtu) +
+                              " is refused by the device: " + why(rc));
+    }
+    return {};
+}
+
 }  // namespace
 
 tl::expected<void, std::string> Port::configure() {
@@ -54,7 +91,8 @@ tl::expected<void, std::string> Port::configure() {
                                     " is more than the device has; allowed: 1 to " +
                                     std::to_string(info.max_rx_queues)));
     }
-    if (const auto made = queues_made(); traits_->polls_all && made && rx_queues_ < *made) {
+    if (const auto made = queues_made(device_);
+        traits_->polls_all && made && device_rx_queues() < *made) {
         return tl::unexpected(named(
             "the device distributes frames over " + count_of(*made, "queue") +
             ", and frames in unpolled queues are lost; set queues = " + std::to_string(*made)));
@@ -88,12 +126,14 @@ tl::expected<void, std::string> Port::configure() {
     if (device_.pci()) {
         conf.rxmode.mtu = options_.mtu;
     }
-    if (const int rc = rte_eth_dev_configure(ethdev_, rx_queues_, tx_queues_, &conf); rc != 0) {
+    if (const int rc = rte_eth_dev_configure(ethdev_, device_rx_queues(), tx_queues_, &conf);
+        rc != 0) {
         return tl::unexpected(named("the device refuses " + count_of(rx_queues_, "receive queue") +
                                     " and " + count_of(tx_queues_, "transmit queue") + ": " +
                                     why(rc)));
     }
-    return set_mtu();
+    auto done = set_device_mtu(ethdev_, device_, info, options_.mtu);
+    return done ? done : tl::unexpected(named(done.error()));
 }
 
 // Configures RSS. Without RSS, several queues are still correct if the device distributes flows
@@ -115,39 +155,6 @@ tl::expected<void, std::string> Port::set_spreading(const rte_eth_dev_info& info
     conf.rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
     conf.rx_adv_conf.rss_conf.rss_hf = flows;
     return {};
-}
-
-tl::expected<void, std::string> Port::set_mtu() {
-    if (traits_->understates_mtu) {
-        // ethdev would refuse an MTU that the driver supports.
-        auto done = set_interface_mtu(device_, options_.mtu);
-        return done ? done : tl::unexpected(named(done.error()));
-    }
-    // Software devices that cannot set an MTU carry any frame that fits the mbuf.
-    if (const int rc = rte_eth_dev_set_mtu(ethdev_, options_.mtu); rc != 0 && rc != -ENOTSUP) {
-        return tl::unexpected(named("mtu = " + std::to_string(options_.mtu) +
-                                    " is refused by the device: " + why(rc)));
-    }
-    return {};
-}
-
-// The number of queues in the device string, if it has one.
-std::optional<unsigned> Port::queues_made() const {
-    for (const char* key : {"qpairs", "queues", "queue_count"}) {
-        if (const auto count = argument(key)) {
-            return count;
-        }
-    }
-    return std::nullopt;
-}
-
-std::optional<unsigned> Port::argument(const char* key) const {
-    const auto text = device_.value(key);
-    unsigned number = 0;
-    if (text) {
-        std::from_chars(text->data(), text->data() + text->size(), number);
-    }
-    return text ? std::optional(number) : std::nullopt;
 }
 
 }  // namespace posthaste::dataplane

@@ -40,6 +40,7 @@ std::unique_ptr<Port> Port::hand_over() {
     next->started_ = std::exchange(started_, false);
     next->handoff_ = std::exchange(handoff_, {});
     next->sockets_ = std::move(sockets_);
+    next->vhost_ = std::move(vhost_);
     next->interface_ = std::exchange(interface_, std::nullopt);
     next->interface_life_ = interface_life_;
     return next;

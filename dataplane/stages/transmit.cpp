@@ -155,8 +155,8 @@ unsigned relieve(TxBacklog& backlog,
         return discard(backlog, counters);
     }
     unsigned moved = 0;
-    if (to.handoff != nullptr && !to.owner) {
-        moved = hand_over(backlog, to.handoff);
+    if (rte_ring* const ring = to.ring_to_use(port)) {
+        moved = hand_over(backlog, ring);
         counters.handed_over.add(moved);
     } else {
         moved = send(backlog, port, to.queue, counters);

@@ -20,8 +20,17 @@ namespace posthaste::dataplane {
 // of rte_mbuf*) of a worker that has one.
 struct TxQueue {
     std::uint16_t queue = 0;
-    rte_ring* handoff = nullptr;  // null: only this worker uses the queue
-    bool owner = true;            // this worker sends on the queue and empties `handoff`
+    rte_ring* handoff = nullptr;   // null: only this worker uses the queue
+    bool owner = true;             // this worker sends on the queue and empties `handoff`
+    rte_ring* fallback = nullptr;  // `handoff` of queue 0, for when the peer lacks this queue
+
+    // Null: this worker calls the driver itself.
+    [[nodiscard]] rte_ring* ring_to_use(const PortView& port) const noexcept {
+        if (queue >= port.tx_queue_limit) [[unlikely]] {
+            return fallback;
+        }
+        return owner ? nullptr : handoff;
+    }
 };
 
 // Puts finished lanes into the backlog of their egress port, where their slots are reserved, and

@@ -342,6 +342,35 @@ TEST(worker, a_port_that_takes_nothing_takes_nothing_from_another) {
     EXPECT_EQ(router.broken_law(), "");
 }
 
+TEST(worker, flushes_a_stalled_queue_but_not_after_its_own_pause) {
+    RingRouterOptions options;
+    options.tx_ring = 2;
+    RingRouter router(options);
+    for (int i = 0; i < 5; ++i) {
+        router.arrive(kEdge, build(to(kRemote)));
+    }
+    std::uint32_t now_ms = 1;
+    const auto run_for = [&](std::uint32_t duration_ms) {
+        for (; duration_ms > 0; --duration_ms) {
+            router.set_ms(++now_ms);
+            router.turn();
+        }
+    };
+    run_for(10);
+    now_ms += 60'000;
+    run_for(900);
+    EXPECT_EQ(router.port(kFabric).backlog.read(), 4U);
+    // A slow queue is not a stalled one.
+    EXPECT_EQ(router.discard(kFabric), 1U);
+    run_for(900);
+    EXPECT_EQ(router.port(kFabric).backlog.read(), 3U);
+    run_for(200);
+    EXPECT_EQ(router.port(kFabric).backlog.read(), 0U);
+    EXPECT_EQ(router.port(kFabric).tx_flushed.read(), 3U);
+    EXPECT_EQ(router.port(kFabric).tx_refused.read(), 0U);
+    EXPECT_EQ(router.broken_law(), "");
+}
+
 TEST(worker, the_first_errors_of_a_port_are_sent_and_its_rate_may_change) {
     RingRouter router;
     ForwardingState forwarding = small_world();

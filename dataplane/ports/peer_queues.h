@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The queues that the peer of a vhost or memif port uses. They may differ from the port's, and
+// change at any time.
+#pragma once
+
+#include <cstdint>
+
+#include "dataplane/ports/queue_callbacks.h"
+
+namespace posthaste::dataplane {
+
+// Directions are those of the router.
+struct PeerQueues {
+    std::uint16_t rx = 0;
+    std::uint16_t tx = 0;
+
+    friend bool operator==(const PeerQueues&, const PeerQueues&) = default;
+};
+
+// VhostQueues: follows the queues that a guest enables. The guest may have more than the port, so
+// the device has spare receive queues. With n port queues, a poll of queue q also reads the enabled
+// queues q + n, q + 2n and so on. Control thread; destroy it before the device is closed.
+class VhostQueues {
+  public:
+    static constexpr std::uint16_t kMax = 128;  // VHOST_MAX_QUEUE_PAIRS
+
+    // Call it before the device is configured: from then on, a guest can connect.
+    VhostQueues(std::uint16_t ethdev, std::uint16_t port_queues, std::uint16_t device_queues);
+    ~VhostQueues();
+    VhostQueues(const VhostQueues&) = delete;
+    VhostQueues& operator=(const VhostQueues&) = delete;
+
+    // Call it after the queues are set up. False: DPDK refuses.
+    [[nodiscard]] bool attach();
+    [[nodiscard]] PeerQueues enabled() const noexcept;
+
+  private:
+    // Runs on lcores.
+    static std::uint16_t read_spares(std::uint16_t ethdev,
+                                     std::uint16_t queue,
+                                     rte_mbuf** frames,
+                                     std::uint16_t count,
+                                     std::uint16_t most,
+                                     void* self);
+
+    std::uint16_t ethdev_;
+    std::uint16_t port_queues_;
+    std::uint16_t device_queues_;
+    QueueCallbacks callbacks_;
+};
+
+}  // namespace posthaste::dataplane
