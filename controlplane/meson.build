@@ -42,6 +42,7 @@ worker_setup = declare_dependency(
       'config/port_addresses.cpp',
       'config/port_devices.cpp',
       'config/queue_owners.cpp',
+      'config/ring_sizes.cpp',
       'workers/port_views.cpp',
       'workers/source_numbers.cpp',
       'workers/worker_options.cpp',

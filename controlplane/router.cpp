@@ -198,8 +198,8 @@ void Router::add_network() {
     auto& io = get<FrameIo>();
     auto& store = add<StoreModule>({config_, clock_, tables.rib(), *publisher_, io});
     add<HandoverModule>({config_, tables.rib(), store});
-    auto& ports =
-        add<Ports>({config_, clock_, pools_, tables.qsbr(), *publisher_, workers, events_});
+    auto& ports = add<Ports>(
+        {config_, clock_, pools_, tables.qsbr(), *publisher_, workers, events_, plan_.nodes});
     add<PortCommands>({config_, clock_, ports, workers, io, tables.rib(), cpus_});
     add<BondsModule>({ports});
     add<NeighboursModule>({config_, clock_, *publisher_, io, ports});

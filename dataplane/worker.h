@@ -83,13 +83,14 @@ struct WorkerOptions {
     std::uint32_t tx_backlog = 1024;  // frames per port, rounded up to a power of two
     std::uint32_t punt_ring = 512;    // frames per class
     std::uint32_t inject_ring = 512;
-    std::uint32_t discovery_ring = 255;  // destinations
-    std::uint32_t not_here_ring = 255;   // reports
-    std::uint32_t sample_ring = 1023;    // samples
-    std::uint32_t cache_sample_ms = 1;   // period of the CacheSampler
-    std::uint32_t idle_sleep_us = 0;     // 0: never sleeps
-    bool shares_core = false;            // with other programs, so it yields when idle
-    std::vector<int> sockets{};          // of all its ports; empty: it sleeps without poll()
+    std::uint32_t resolution_ring_max = UINT32_MAX;  // see make_punt_rings()
+    std::uint32_t discovery_ring = 255;              // destinations
+    std::uint32_t not_here_ring = 255;               // reports
+    std::uint32_t sample_ring = 1023;                // samples
+    std::uint32_t cache_sample_ms = 1;               // period of the CacheSampler
+    std::uint32_t idle_sleep_us = 0;                 // 0: never sleeps
+    bool shares_core = false;                        // with other programs, so it yields when idle
+    std::vector<int> sockets{};    // of all its ports; empty: it sleeps without poll()
     WakeEvent* control = nullptr;  // wakes the control thread; null: that thread polls the rings
     rte_mempool* pool = nullptr;   // for copies of frames; null: no copies
     std::shared_ptr<PolicyInboxes> policy_inboxes{};  // of all workers; null: it is the only one

@@ -349,6 +349,7 @@ tl::expected<Config, ConfigError> parse_config(const std::string& text, const st
     Config config;
     config.path = path;
     ConfigReader(scan, *values, config, findings).run();
+    apply_auto_workers(config, findings);
     apply_socket_defaults(config, findings);
     apply_table_defaults(config, findings);
     apply_queue_defaults(config, findings);

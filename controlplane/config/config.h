@@ -71,6 +71,7 @@ struct DataplaneConfig {  // [dataplane]
     std::uint16_t tx_backlog = 256;   // frames per worker and port
     std::uint16_t punt_ring = 256;    // per worker and class
     std::uint16_t inject_ring = 512;  // per worker
+    std::uint32_t ring_budget = 0;    // frames; see ring_sizes.h
     std::uint32_t idle_sleep_us = 0;  // 0: poll without pause
     bool shed = true;                 // drop low priorities first under overload
 
@@ -225,6 +226,7 @@ struct PortConfig {  // [port NAME]
     std::vector<IpRoute> routes;
     std::uint16_t mtu = 1500;
     std::uint16_t queues = 1;
+    bool auto_queues = false;       // `queues` is then an upper bound; the device may get fewer
     std::vector<unsigned> workers;  // empty: all
     std::uint16_t vlan = 0;
     std::optional<routing::Mac> mac;

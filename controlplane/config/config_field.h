@@ -14,6 +14,7 @@
 
 #include "controlplane/config/config_table.h"
 #include "controlplane/config/config_values.h"
+#include "controlplane/config/saved_text.h"
 
 namespace posthaste::controlplane {
 
@@ -106,6 +107,8 @@ struct Field;
 
 template <typename S, typename T, T S::*member>
 struct Field<member> {
+    using Section = S;
+
     static constexpr SectionKind kSection = kKindOf<S>;
     static constexpr KeyType kType = kTypeOf<T>;
     static constexpr bool kIsNumber = kType == KeyType::number;
@@ -133,6 +136,24 @@ struct Field<member> {
     }
 };
 
+template <auto member, auto flag, auto value>
+struct AutoField {
+    using Section = typename Field<member>::Section;
+
+    static std::string read(const KeyRow& key, std::string_view text, Target target) {
+        if (lower_case(text) != "auto") {
+            return Field<member>::read(key, text, target);
+        }
+        std::get<Section*>(target)->*flag = value;
+        return {};
+    }
+
+    static std::string write(Source source) {
+        return std::get<const Section*>(source)->*flag == value ? "auto"
+                                                                : Field<member>::write(source);
+    }
+};
+
 // Completes a row with the type and functions of its field. A range that the field cannot hold
 // is a compile error.
 template <auto member>
@@ -146,6 +167,16 @@ consteval KeyRow field(KeyRow row) {
     row.read = F::read;
     row.write = F::write;
     row.initial = F::initial;
+    return row;
+}
+
+// Lets a number be `auto`, which sets the field `flag` to `value`.
+template <auto member, auto flag, auto value>
+consteval KeyRow field_or_auto(KeyRow row) {
+    row = field<member>(row);
+    row.has_auto = true;
+    row.read = AutoField<member, flag, value>::read;
+    row.write = AutoField<member, flag, value>::write;
     return row;
 }
 

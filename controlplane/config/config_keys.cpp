@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "controlplane/config/auto_workers.h"
 #include "controlplane/config/config_field.h"
 #include "controlplane/config/config_table.h"
 #include "dataplane/burst/burst.h"
@@ -81,11 +82,13 @@ constexpr KeyRow kGeneralKeys[] = {
          .example = "--log-level=pmd.net.af_packet:debug",
          .help = "Additional EAL arguments, separated by spaces, for drivers that need them."}),
 
-    field<&DataplaneConfig::workers>(
+    field_or_auto<&DataplaneConfig::workers, &DataplaneConfig::workers, kAutoWorkers>(
         {.name = "workers",
          .min = 1,
          .max = RTE_MAX_LCORE - 1,  // one lcore is for the control thread
-         .help = "Worker threads, which forward frames. Each polls its ports on its own core."}),
+         .help = "Worker threads, which forward frames. Each polls its ports on its own core. "
+                 "auto: one for each of [eal] cores after the first, or 1 without that key. "
+                 "Defaults to auto with three or more cores that are not shared."}),
     field<&DataplaneConfig::udp_port>(
         {.name = "udp_port", .min = 1, .max = 65'535, .help = "UDP port of Posthaste frames."}),
     field<&DataplaneConfig::mbufs>(
@@ -127,6 +130,13 @@ constexpr KeyRow kGeneralKeys[] = {
                                           .max = 32'768,
                                           .help = "Size in frames of the ring from the control "
                                                   "thread to a worker. Each worker has one."}),
+    field<&DataplaneConfig::ring_budget>(
+        {.name = "ring_budget",
+         .min = 0,
+         .max = 16'777'216,
+         .help = "Total size in frames of all workers' punt or inject rings of one kind. To save "
+                 "memory, rings shrink to fit, but not below 511 frames. Registration rings and "
+                 "the first worker's inject ring keep their size. 0: no limit."}),
     field<&DataplaneConfig::idle_sleep_us>(
         {.name = "idle_sleep_us",
          .min = 0,

@@ -102,11 +102,13 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .max = 9'000,
          .unit = "bytes",
          .help = "Maximum IP packet size. A port with IPv6 addresses needs at least 1280."}),
-    field<&PortConfig::queues>(
+    field_or_auto<&PortConfig::queues, &PortConfig::auto_queues, true>(
         {.name = "queues",
          .min = 1,
          .max = 128,
-         .help = "Number of receive queues, distributed across the workers."}),
+         .help = "Number of receive queues, distributed across the workers. auto: one for each "
+                 "worker of the port, up to the device's limit. Defaults to auto with three or "
+                 "more cores that are not shared, unless [dataplane] workers is a number."}),
     field<&PortConfig::workers>(
         {.name = "workers",
          .max = 128,

@@ -140,7 +140,8 @@ std::string allowed_text(const KeyRow& key) {
     switch (key.type) {
         case KeyType::number:
             return "a whole number, " + std::to_string(key.min) + " to " + std::to_string(key.max) +
-                   (key.unit.empty() ? "" : " ") + std::string(key.unit);
+                   (key.unit.empty() ? "" : " ") + std::string(key.unit) +
+                   (key.has_auto ? ", or auto" : "");
         case KeyType::number_or_auto:
             return "auto, or a whole number, " + std::to_string(key.min) + " to " +
                    std::to_string(key.max) + " " + std::string(key.unit);

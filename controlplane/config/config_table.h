@@ -126,6 +126,7 @@ struct KeyRow {
     SectionKind section = SectionKind::system;
     std::string_view name{};
     KeyType type = KeyType::number;
+    bool has_auto = false;  // a number that the router can also derive from other keys
     // Numbers: the value. Texts: bytes. Lists: number of items; item_max bounds each item.
     std::int64_t min = 0;
     std::int64_t max = 0;

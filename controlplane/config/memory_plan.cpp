@@ -9,6 +9,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/config/port_cards.h"
 #include "controlplane/config/port_devices.h"
+#include "controlplane/config/ring_sizes.h"
 #include "controlplane/config/table_defaults.h"
 #include "dataplane/burst/burst.h"
 #include "dataplane/ports/drivers.h"
@@ -64,8 +65,16 @@ std::uint64_t megabytes(std::uint64_t bytes) {
     return (bytes + kMegabyte - 1) / kMegabyte;
 }
 
-std::uint64_t ring_capacity(std::uint64_t wanted) {
-    return std::bit_ceil(wanted + 1) - 1;
+// Under overload a worker reads up to one ring ahead on each queue, but only while an eighth of the
+// pool is free. With NICs those frames take the mbufs of `second_rings`. Returns what the pool then
+// lacks of that eighth. A file that fixes the memory gets no more.
+std::uint64_t read_ahead_mbufs(const Config& config, const MemoryPlan& plan) {
+    if (!config.dataplane.shed || plan.second_rings == 0 || config.eal.memory_mb != 0) {
+        return 0;
+    }
+    const std::uint64_t in_use = plan.rx_rings + plan.second_rings + plan.tx_rings + plan.slack;
+    const std::uint64_t wanted = (in_use + plan.backlogs + plan.handoff) / 7;
+    return wanted - std::min(wanted, plan.exchange);
 }
 
 struct Queues {
@@ -229,9 +238,8 @@ void set_control_pool(const Config& config, std::uint64_t mbufs, MemoryPlan& pla
 // every worker. Drivers free a sent frame only when they need its place again. A memory_mb that is
 // too small for that still starts: the pool then has at least `least` mbufs.
 void grow_control_pool(const Config& config, std::uint64_t least, MemoryPlan& plan) {
-    const std::uint64_t all =
-        config.dataplane.workers * ring_capacity(config.dataplane.inject_ring) + plan.tx_rings +
-        plan.backlogs + plan.handoff + kControlInHand;
+    const std::uint64_t all = ring_sizes(config.dataplane).inject_total + plan.tx_rings +
+                              plan.backlogs + plan.handoff + kControlInHand;
     std::uint64_t more = all - std::min(all, least);
     set_control_pool(config, least + more, plan);
     while (more > 0 && config.eal.memory_mb != 0 && plan.total_mb() > config.eal.memory_mb) {
@@ -277,15 +285,15 @@ MemoryPlan plan_memory(const Config& config) {
     MemoryPlan plan;
     count_ports(config, plan);
     plan.backlogs = workers * config.ports.size() * dataplane.tx_backlog;
-    // Path replies and VRRP advertisements are not counted: they are few, and are served first.
-    plan.exchange =
-        workers * ((dataplane::kPuntClassCount - 2) * ring_capacity(dataplane.punt_ring) +
-                   ring_capacity(dataplane.inject_ring));
+    const RingSizes rings = ring_sizes(dataplane);
+    plan.exchange = rings.punt_total + rings.inject_total;
     plan.held = config.neighbours.held_max;
     plan.caches = (workers + 1) * kCacheFrames;
     plan.slack = workers * kBurstsInHand * dataplane::kBurstMax;
+    plan.read_ahead = read_ahead_mbufs(config, plan);
     plan.mbufs_needed = plan.rx_rings + plan.tx_rings + plan.backlogs + plan.handoff +
-                        plan.exchange + plan.held + plan.caches + plan.slack + plan.second_rings;
+                        plan.exchange + plan.held + plan.caches + plan.slack + plan.second_rings +
+                        plan.read_ahead;
     plan.frame_mbufs = dataplane.mbufs != 0
                            ? dataplane.mbufs
                            : static_cast<std::uint32_t>(std::max(plan.mbufs_needed, kMbufsMin));
@@ -293,7 +301,7 @@ MemoryPlan plan_memory(const Config& config) {
     // The least: one backlog and one transmit ring for each port.
     set_control_pool(
         config,
-        workers * ring_capacity(dataplane.inject_ring) +
+        rings.inject_total +
             config.ports.size() * (dataplane.tx_descriptors + std::uint64_t{dataplane.tx_backlog}) +
             kControlInHand,
         plan);

@@ -31,6 +31,7 @@ struct MemoryPlan {
     std::uint64_t held = 0;          // frames that wait for a neighbour
     std::uint64_t caches = 0;        // per lcore
     std::uint64_t slack = 0;         // bursts in flight
+    std::uint64_t read_ahead = 0;    // so that load shedding finds enough free mbufs
     std::uint64_t mbufs_needed = 0;  // the sum
     std::uint32_t frame_mbufs = 0;   // the sum, or [dataplane] mbufs
     std::uint32_t control_mbufs = 0;
@@ -68,7 +69,7 @@ struct MemoryPlan {
 
     // If all mbufs were in rings, none would be left to forward frames.
     [[nodiscard]] std::uint64_t mbufs_min() const noexcept {
-        return mbufs_needed - backlogs - second_rings;
+        return mbufs_needed - backlogs - second_rings - read_ahead;
     }
 
     [[nodiscard]] std::uint32_t total_mb() const noexcept;

@@ -2,10 +2,13 @@
 // NodePlan: the part of the memory plan that each NUMA node holds. controlplane/numa/ computes it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
+
+#include "controlplane/config/config.h"
 
 namespace posthaste::controlplane {
 
@@ -36,6 +39,14 @@ struct NodePlan {
     int control_pool = -1;
     int tables = -1;
     int best_for_tables = -1;  // has most of the workers that receive
+
+    // With `auto`, a NIC needs queues only for the workers that the plan chose for it.
+    [[nodiscard]] std::uint16_t queues_of(const PortConfig& port) const {
+        const auto placed = ports.find(port.name);
+        const std::size_t chosen = placed == ports.end() ? 0 : placed->second.workers.size();
+        const bool follows = port.auto_queues && port.workers.empty() && chosen > 0;
+        return follows ? std::min(port.queues, static_cast<std::uint16_t>(chosen)) : port.queues;
+    }
 
     [[nodiscard]] std::uint32_t megabytes_on(int node) const {
         const auto found = shares.find(node);

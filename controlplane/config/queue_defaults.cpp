@@ -5,8 +5,13 @@
 
 #include <algorithm>
 
+#include "controlplane/config/auto_workers.h"
 #include "controlplane/config/config_findings.h"
 #include "controlplane/config/port_cards.h"
+#include "controlplane/config/port_devices.h"
+#include "controlplane/config/socket_defaults.h"
+#include "dataplane/ports/driver_check.h"
+#include "dataplane/ports/drivers.h"
 #include "dataplane/ports/input_queues.h"
 
 namespace posthaste::controlplane {
@@ -18,6 +23,44 @@ std::optional<std::string> xdp_interface_of(const PortConfig& port) {
     return dataplane::is_af_xdp(device) ? device.value("iface") : std::nullopt;
 }
 
+// The receive queues that suit one of the port's devices. A NIC's limit is known only when it is
+// opened.
+unsigned queues_for_device(const Config& config,
+                           const PortConfig& port,
+                           const dataplane::DeviceString& device) {
+    const std::optional<unsigned> stated = dataplane::stated_queues(device);
+    if (port.auto_queues && stated) {
+        return *stated;
+    }
+    if (const auto interface = device.value("iface"); interface && dataplane::is_af_xdp(device)) {
+        // Several ports on one interface divide its queues by start_queue.
+        return std::ranges::count(config.ports, interface, xdp_interface_of) > 1
+                   ? 1
+                   : dataplane::default_xdp_queues(device,
+                                                   dataplane::queues_of_interface(*interface));
+    }
+    const dataplane::DriverTraits& traits = dataplane::traits_of(device.name());
+    // The other end chooses its own number, and every peer has one queue.
+    if (traits.peer_loss != dataplane::PeerLoss::no_peer) {
+        return 1;
+    }
+    unsigned queues = port.workers.empty() ? config.dataplane.workers
+                                           : static_cast<unsigned>(port.workers.size());
+    while (queues > 1 && !dataplane::check_queue_count(device, queues)) {
+        --queues;
+    }
+    return queues;
+}
+
+std::uint16_t derived_queues(const Config& config, const PortConfig& port) {
+    const std::vector<std::string> devices = devices_of(port);
+    unsigned queues = devices.empty() ? 1 : dataplane::kPortQueuesMax;
+    for (const std::string& device : devices) {
+        queues = std::min(queues, queues_for_device(config, port, dataplane::DeviceString(device)));
+    }
+    return static_cast<std::uint16_t>(std::max(queues, 1U));
+}
+
 }  // namespace
 
 // tools/docs/performance.md has the measurement.
@@ -25,22 +68,36 @@ std::uint16_t DataplaneConfig::nic_rx_descriptors() noexcept {
     return 1'024;
 }
 
-void apply_queue_defaults(Config& config, const Findings& findings) {
-    if (config.dataplane.mbufs != 0 || config.eal.memory_mb != 0) {
+void apply_auto_workers(Config& config, const Findings& findings) {
+    const bool is_auto = config.dataplane.workers == kAutoWorkers;
+    if (!is_auto && findings.has_key(findings.line_of(SectionKind::dataplane), "workers")) {
         return;
     }
+    const bool shares = findings.has_key(findings.line_of(SectionKind::eal), "share_cores")
+                            ? config.eal.share_cores
+                            : !is_auto && has_only_sockets(config);
+    const bool by_default = defaults_to_auto(config.eal.cores, shares);
+    if (is_auto || by_default) {
+        config.dataplane.workers = workers_for_cores(config.eal.cores);
+    }
+    for (PortConfig& port : config.ports) {
+        if (by_default && has_devices(port) && !findings.has_key(port.line.number, "queues")) {
+            port.auto_queues = true;
+        }
+    }
+}
+
+void apply_queue_defaults(Config& config, const Findings& findings) {
+    const bool may_grow = config.dataplane.mbufs == 0 && config.eal.memory_mb == 0;
     const auto has_nic = [](const PortConfig& port) { return !cards_of(port).empty(); };
-    if (std::ranges::any_of(config.ports, has_nic) &&
+    if (may_grow && std::ranges::any_of(config.ports, has_nic) &&
         !findings.has_key(findings.line_of(SectionKind::dataplane), "rx_descriptors")) {
         config.dataplane.rx_descriptors = DataplaneConfig::nic_rx_descriptors();
     }
     for (PortConfig& port : config.ports) {
-        const auto interface = xdp_interface_of(port);
-        // Several ports on one interface divide its queues by start_queue.
-        if (interface && !findings.has_key(port.line.number, "queues") &&
-            std::ranges::count(config.ports, interface, xdp_interface_of) == 1) {
-            port.queues = static_cast<std::uint16_t>(dataplane::default_xdp_queues(
-                dataplane::DeviceString(port.device), dataplane::queues_of_interface(*interface)));
+        if (port.auto_queues ||
+            (may_grow && xdp_interface_of(port) && !findings.has_key(port.line.number, "queues"))) {
+            port.queues = derived_queues(config, port);
         }
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Defaults of receive queues that depend on the ports: larger rings for NICs, and for an af_xdp
-// port all queues of its interface on this machine.
+// Numbers that depend on the cores and ports: `auto` workers and queues, larger rings for NICs, and
+// for an af_xdp port all queues of its interface on this machine.
 #pragma once
 
 #include "controlplane/config/config.h"
@@ -9,8 +9,12 @@ namespace posthaste::controlplane {
 
 class Findings;
 
-// Changes nothing if the file fixes the memory, since each queue needs buffers. `findings` tells
-// which keys the file has.
+// Resolves `workers = auto`, and decides whether unset `workers` and `queues` mean auto. Other
+// defaults depend on the result. `findings` tells which keys the file has.
+void apply_auto_workers(Config& config, const Findings& findings);
+
+// Resolves `queues = auto`. Changes nothing else if the file fixes the memory, since each queue
+// needs buffers.
 void apply_queue_defaults(Config& config, const Findings& findings);
 
 // For a reload: a port whose interface is gone at the moment keeps its queues.

@@ -2,6 +2,8 @@
 #include "controlplane/config/queue_owners.h"
 
 #include <algorithm>
+#include <numeric>
+#include <utility>
 
 namespace posthaste::controlplane {
 
@@ -13,6 +15,40 @@ unsigned owner_of(const PortConfig& port, std::uint16_t queue, unsigned workers)
     std::ranges::sort(allowed);
     allowed.erase(std::unique(allowed.begin(), allowed.end()), allowed.end());
     return allowed[queue % allowed.size()];
+}
+
+void spread_queues(Config& config) {
+    const unsigned workers = config.dataplane.workers;
+    // The workers that a port can choose from; 0: it needs all of its own.
+    const auto choices = [workers](const PortConfig* port) -> std::size_t {
+        const std::size_t allowed = port->workers.empty() ? workers : port->workers.size();
+        return port->queues < allowed ? allowed : 0;
+    };
+    std::vector<PortConfig*> ports;
+    for (PortConfig& port : config.ports) {
+        if (port.parent.empty()) {
+            ports.push_back(&port);
+        }
+    }
+    std::ranges::stable_sort(ports, {}, [&choices](const PortConfig* port) {
+        return std::pair(choices(port), port->workers.size());
+    });
+    std::vector<unsigned> load(workers);
+    for (PortConfig* const port : ports) {
+        if (choices(port) > 0) {
+            if (port->workers.empty()) {
+                port->workers.resize(workers);
+                std::iota(port->workers.begin(), port->workers.end(), 0U);
+            }
+            std::ranges::sort(port->workers, {}, [&load](unsigned worker) {
+                return std::pair(load[worker], worker);
+            });
+            port->workers.resize(port->queues);
+        }
+        for (std::uint16_t queue = 0; queue < port->queues; ++queue) {
+            ++load[owner_of(*port, queue, workers)];
+        }
+    }
 }
 
 std::string workers_without_queue(const Config& config) {

@@ -14,6 +14,10 @@ namespace posthaste::controlplane {
 // port.
 [[nodiscard]] unsigned owner_of(const PortConfig& port, std::uint16_t queue, unsigned workers);
 
+// A port with fewer queues than workers keeps only the workers that have the fewest queues of other
+// ports, so that the ports do not all begin at the same worker.
+void spread_queues(Config& config);
+
 // A sentence for the operator that lists workers without any queue; empty: there are none.
 [[nodiscard]] std::string workers_without_queue(const Config& config);
 

@@ -113,7 +113,11 @@ const ModuleInterface Workers::kInterface{
 
 tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> devices,
                                                 const routing::ProviderSets& providers) {
-    const Config config = with_planned_workers(parts_.config, parts_.plan.nodes);
+    Config opened = parts_.config;
+    for (std::size_t port = 0; port < devices.size(); ++port) {
+        opened.ports[port].queues = devices[port].rx_queues;
+    }
+    const Config config = with_planned_workers(std::move(opened), parts_.plan.nodes);
     if (const std::string idle = workers_without_queue(config); !idle.empty()) {
         log_warning(idle);
     }

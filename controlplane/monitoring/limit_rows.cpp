@@ -206,12 +206,18 @@ void add_worker_limits(const Config& config, const Modules& modules, LimitRows& 
         modules.find<AgentsModule>()->registrar().counters().errors_suppressed;
     for (const auto& worker : *modules.find<Workers>()) {
         for (std::size_t of = 0; of < dataplane::kPuntClassCount; ++of) {
-            punted = std::max<std::uint64_t>(
-                punted, worker->punts(static_cast<dataplane::PuntClass>(of)).size());
+            // Rings differ in size, so report the one that is closest to full.
+            const auto kind = static_cast<dataplane::PuntClass>(of);
+            const dataplane::PuntRing& ring = worker->punts(kind);
+            const std::uint64_t used = ring.size();
+            if (kind != dataplane::PuntClass::vrrp &&
+                (punt_room == 0 || used * punt_room > punted * ring.capacity())) {
+                punted = used;
+                punt_room = ring.capacity();
+            }
         }
         conversations =
             std::max<std::uint64_t>(conversations, worker->counters().capability.held.read());
-        punt_room = worker->punts(dataplane::PuntClass::registration).capacity();
         conversations_room = worker->conversations_max();
         not_reported += worker->lookups().misrouted_limited.read();
         for (std::size_t port = 0; port < config.ports.size(); ++port) {

@@ -115,9 +115,15 @@ std::vector<unsigned> workers_of_port(const Config& config,
         !threads_keep_their_node(config, topology, cpus)) {
         return port.workers;
     }
+    const auto has_nic = [&](int at) {
+        return std::ranges::any_of(config.ports, [&](const PortConfig& other) {
+            return node_of_port(other, topology) == at;
+        });
+    };
     std::vector<unsigned> workers;
     for (unsigned worker = 0; worker + 1 < cpus.size(); ++worker) {
-        if (topology.node_of_cpu(cpus[worker + 1]) == node) {
+        const int own = topology.node_of_cpu(cpus[worker + 1]);
+        if (own == node || (port.auto_queues && !has_nic(own))) {
             workers.push_back(worker);
         }
     }

@@ -26,7 +26,7 @@ namespace posthaste::controlplane {
                                            const std::vector<unsigned>& cpus);
 
 // The workers that share the port's receive queues: those that the port lists, or else those on the
-// node of its card. Empty: all workers.
+// node of its card and, with `queues = auto`, on nodes without a NIC. Empty: all workers.
 [[nodiscard]] std::vector<unsigned> workers_of_port(const Config& config,
                                                     const PortConfig& port,
                                                     const Topology& topology,

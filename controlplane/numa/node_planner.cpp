@@ -66,9 +66,11 @@ class NodePlanner {
     // Returns the usable nodes, first those with most workers that have a queue.
     std::vector<int> give_queues_to_workers() {
         std::map<int, std::set<unsigned>> busy;
-        for (PortConfig port : config_.ports) {
-            port.workers = workers_of_port(config_, port, topology_, cpus_);
-            common_.ports[port.name].workers = port.workers;
+        for (const PortConfig& port : config_.ports) {
+            common_.ports[port.name].workers = workers_of_port(config_, port, topology_, cpus_);
+        }
+        const Config planned = with_planned_workers(config_, common_);
+        for (const PortConfig& port : planned.ports) {
             for (std::uint16_t queue = 0; has_devices(port) && queue < port.queues; ++queue) {
                 const unsigned worker = owner_of(port, queue, config_.dataplane.workers);
                 busy[topology_.node_of_cpu(cpus_[worker + 1])].insert(worker);
@@ -199,10 +201,12 @@ NodePlan choose_plan(const std::vector<NodePlan>& plans, const Topology& topolog
 
 Config with_planned_workers(Config config, const NodePlan& plan) {
     for (PortConfig& port : config.ports) {
+        port.queues = plan.queues_of(port);
         if (const auto placed = plan.ports.find(port.name); placed != plan.ports.end()) {
             port.workers = placed->second.workers;
         }
     }
+    spread_queues(config);
     return config;
 }
 

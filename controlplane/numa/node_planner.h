@@ -23,7 +23,7 @@ namespace posthaste::controlplane {
 // The first plan for which enough hugepages are free, or else the best one.
 [[nodiscard]] NodePlan choose_plan(const std::vector<NodePlan>& plans, const Topology& topology);
 
-// `config` in which each port lists the workers that the plan gives it.
+// `config` in which each port lists the workers that poll it: see spread_queues().
 [[nodiscard]] Config with_planned_workers(Config config, const NodePlan& plan);
 
 }  // namespace posthaste::controlplane

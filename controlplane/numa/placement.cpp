@@ -107,9 +107,7 @@ class PlacementJudge {
     }
 
     // Returns the workers that poll the port.
-    std::set<unsigned> judge_queues(PortConfig port) {
-        const bool lists_workers = !port.workers.empty();
-        port.workers = plan_.ports.at(port.name).workers;
+    std::set<unsigned> judge_queues(const PortConfig& port, bool lists_workers) {
         std::set<unsigned> owners;
         for (std::uint16_t queue = 0; has_devices(port) && queue < port.queues; ++queue) {
             owners.insert(owner_of(port, queue, config_.dataplane.workers));
@@ -131,8 +129,10 @@ class PlacementJudge {
     void judge_workers() {
         std::set<unsigned> busy;
         std::set<int> with_cards;
-        for (const PortConfig& port : config_.ports) {
-            busy.merge(judge_queues(port));
+        const Config planned = with_planned_workers(config_, plan_);
+        for (std::size_t index = 0; index < planned.ports.size(); ++index) {
+            const PortConfig& port = planned.ports[index];
+            busy.merge(judge_queues(port, !config_.ports[index].workers.empty()));
             with_cards.insert(node_of_port(port, topology_));
         }
         const int home = plan_.best_for_tables;

@@ -38,6 +38,7 @@ dataplane::PortOptions port_options(const Config& config,
     options.system_name = config.system.name;
     options.device = port.device;
     options.rx_queues = port.queues;
+    options.fit_rx_queues = port.auto_queues;
     options.tx_queues = static_cast<std::uint16_t>(config.dataplane.workers);
     options.mtu = port.mtu;
     options.vlan = port.vlan;

@@ -79,8 +79,9 @@ tl::expected<void, std::string> Ports::open_devices() {
 tl::expected<void, std::string> Ports::open_device(std::size_t index) {
     const PortConfig& port = parts_.config.ports[index];
     PortSlot& slot = ports_[index];
-    const dataplane::PortOptions options =
+    dataplane::PortOptions options =
         port_options(parts_.config, port, parts_.pools.frames_of(port));
+    options.rx_queues = parts_.nodes.queues_of(port);
     if (const auto members = bond_options(port)) {
         auto bond = dataplane::Bond::open(options, *members);
         if (!bond.has_value()) {
@@ -109,7 +110,7 @@ tl::expected<void, std::string> Ports::open_device(std::size_t index) {
         log_warning(named + "no link yet; the port is used as soon as it has one");
     }
     const unsigned filled = slot.device->filled_queues();
-    if (filled != 0 && filled < port.queues) {
+    if (filled != 0 && filled < slot.device->rx_queues()) {
         log_warning(named + "the card spreads over " + std::to_string(filled) +
                     " queues, and the others stay empty; set queues = " + std::to_string(filled));
     }

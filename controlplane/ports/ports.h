@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "controlplane/command/event_log.h"
+#include "controlplane/config/node_plan.h"
 #include "controlplane/core/control_clock.h"
 #include "controlplane/core/module.h"
 #include "controlplane/core/pools.h"
@@ -45,6 +46,7 @@ class Ports final : public Module {
         Publisher& publisher;
         const Workers& workers;
         EventLog& events;
+        const NodePlan& nodes;
     };
 
     static constexpr std::array kPhases{Phase::timers, Phase::every_second};

@@ -9,6 +9,7 @@
 
 #include "controlplane/config/port_devices.h"
 #include "controlplane/config/queue_owners.h"
+#include "controlplane/config/ring_sizes.h"
 #include "dataplane/burst/tsc.h"
 #include "routing/lookup/key_hash.h"
 
@@ -88,6 +89,11 @@ void assign_queues(dataplane::WorkerOptions& options,
                    const Config& config,
                    std::span<const DeviceQueues> devices) {
     options.id = id;
+    if (config.dataplane.ring_budget != 0) {
+        const RingSizes rings = ring_sizes(config.dataplane);
+        options.resolution_ring_max = rings.resolution;
+        options.inject_ring = id == 0 ? config.dataplane.inject_ring : rings.further_inject;
+    }
     options.rx.clear();
     options.tx.clear();
     for (std::size_t port = 0; port < devices.size(); ++port) {

@@ -106,6 +106,8 @@ Bond::Done Bond::open_member(const std::string& device) {
     if (model_ == nullptr) {
         model_ = member.port;
         options_.mac = model_->mac();
+        options_.rx_queues = model_->rx_queues();
+        options_.fit_rx_queues = false;
     }
     if (member.port->tx_queues() != model_->tx_queues()) {
         return tl::unexpected("port " + options_.name + ": " + member.shown.name + " has " +

@@ -72,6 +72,8 @@ struct Habits {
     std::uint16_t descriptors_min = 0;
     // RSS fills only this many queues if the redirection table has 128 entries. 0: no limit.
     std::uint16_t small_table_queues = 0;
+    // Some versions of the device refuse any other number of receive queues.
+    bool power_of_two_queues = false;
 };
 
 // The most queues of a software device; 0: no limit of its own.

@@ -9,13 +9,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <charconv>
 #include <sstream>
 
 namespace posthaste::dataplane {
 
 namespace {
-
-constexpr unsigned kPortQueuesMax = 128;  // of the key `queues`
 
 // The pcap driver makes a receive queue of each.
 unsigned pcap_inputs(const DeviceString& device) {
@@ -104,6 +103,18 @@ std::string too_many_xdp_queues(const DeviceString& device, unsigned queues) {
     }
     return "queues = " + std::to_string(queues) + " is more than the combined queues of " +
            interface + " (ethtool -l); allowed: 1 to " + std::to_string(std::max(combined, 1U));
+}
+
+std::optional<unsigned> stated_queues(const DeviceString& device) {
+    for (const char* key : {"qpairs", "queues", "queue_count"}) {
+        if (const auto text = device.value(key)) {
+            unsigned count = 0;
+            std::from_chars(text->data(), text->data() + text->size(), count);
+            return count;
+        }
+    }
+    const unsigned inputs = pcap_inputs(device);
+    return inputs > 0 ? std::optional(inputs) : std::nullopt;
 }
 
 }  // namespace posthaste::dataplane

@@ -6,11 +6,14 @@
 // (af_xdp/rte_eth_af_xdp.c: xdp_get_channels_info, init_internals).
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "dataplane/ports/vdev.h"
 
 namespace posthaste::dataplane {
+
+inline constexpr unsigned kPortQueuesMax = 128;  // of the key `queues`
 
 // As in `ethtool -l`.
 struct InterfaceQueues {
@@ -38,5 +41,8 @@ struct InterfaceQueues {
 
 // Cause and cure if the driver would refuse so many queues; otherwise empty.
 [[nodiscard]] std::string too_many_xdp_queues(const DeviceString& device, unsigned queues);
+
+// The number of queues or pcap inputs in the device string, if it has any.
+[[nodiscard]] std::optional<unsigned> stated_queues(const DeviceString& device);
 
 }  // namespace posthaste::dataplane

@@ -42,6 +42,7 @@ struct PortOptions {
     std::string system_name;  // generated MAC addresses depend on it
     std::string device;       // PCI address, or "driver0,arguments"
     std::uint16_t rx_queues = 1;
+    bool fit_rx_queues = false;   // take fewer if the device cannot fill so many
     std::uint16_t tx_queues = 1;  // one per worker, or as many as the device has
     std::uint16_t mtu = 1500;
     std::uint16_t vlan = 0;

@@ -6,8 +6,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+#include <bit>
+#include <utility>
 
+#include "dataplane/ports/input_queues.h"
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port.h"
 #include "dataplane/ports/port_text.h"
@@ -44,18 +46,6 @@ std::uint16_t spread_limit(const rte_eth_dev_info& info, const Habits& habits) {
     return narrow ? habits.small_table_queues : info.max_rx_queues;
 }
 
-// The number of queues in the device string, if it has one.
-std::optional<unsigned> queues_made(const DeviceString& device) {
-    for (const char* key : {"qpairs", "queues", "queue_count"}) {
-        if (const auto text = device.value(key)) {
-            unsigned number = 0;
-            std::from_chars(text->data(), text->data() + text->size(), number);
-            return number;
-        }
-    }
-    return std::nullopt;
-}
-
 tl::expected<void, std::string> set_device_mtu(std::uint16_t ethdev,
                                                DeviceString device,
                                                const rte_eth_dev_info& info,
@@ -79,6 +69,18 @@ tl::expected<void, std::string> set_device_mtu(std::uint16_t ethdev,
     return {};
 }
 
+// The most receive queues, up to `wanted`, that the device accepts and fills.
+std::uint16_t fitting_queues(std::uint16_t wanted,
+                             const rte_eth_dev_info& info,
+                             const DriverTraits& traits,
+                             const Habits& habits) {
+    if (info.max_rx_queues == 0 || (!traits.spreads && flows_of(info) == 0)) {
+        return 1;
+    }
+    const std::uint16_t most = std::min({wanted, info.max_rx_queues, spread_limit(info, habits)});
+    return habits.power_of_two_queues ? std::bit_floor(most) : most;
+}
+
 }  // namespace
 
 tl::expected<void, std::string> Port::configure() {
@@ -86,12 +88,16 @@ tl::expected<void, std::string> Port::configure() {
     if (const int rc = rte_eth_dev_info_get(ethdev_, &info); rc != 0) {
         return tl::unexpected(named("cannot read the device information: " + why(rc)));
     }
+    // Only once: the workers keep their queues when the device is reset.
+    if (std::exchange(options_.fit_rx_queues, false)) {
+        rx_queues_ = options_.rx_queues = fitting_queues(rx_queues_, info, *traits_, *habits_);
+    }
     if (rx_queues_ > info.max_rx_queues) {
         return tl::unexpected(named("queues = " + std::to_string(rx_queues_) +
                                     " is more than the device has; allowed: 1 to " +
                                     std::to_string(info.max_rx_queues)));
     }
-    if (const auto made = queues_made(device_);
+    if (const auto made = stated_queues(device_);
         traits_->polls_all && made && device_rx_queues() < *made) {
         return tl::unexpected(named(
             "the device distributes frames over " + count_of(*made, "queue") +

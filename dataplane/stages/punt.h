@@ -42,10 +42,21 @@ using PuntRings = std::array<PuntRing, kPuntClassCount>;
     return of == PuntClass::vrrp ? std::min<std::uint32_t>(frames, 127) : frames;
 }
 
-// Each ring holds at least punt_ring_frames() frames of this number of ports.
-[[nodiscard]] inline PuntRings make_punt_rings(std::uint32_t frames, std::size_t ports = 1) {
-    return [ frames, ports ]<std::size_t... of>(std::index_sequence<of...>) {
-        return PuntRings{PuntRing(punt_ring_frames(static_cast<PuntClass>(of), frames), ports)...};
+// The classes that resolve an address, a route or a capability.
+[[nodiscard]] constexpr bool is_resolution(PuntClass of) {
+    return of == PuntClass::neighbour || of == PuntClass::hold || of == PuntClass::capability;
+}
+
+// Each ring holds at least punt_ring_frames() frames of this number of ports. `resolution_max`
+// limits the rings of those classes.
+[[nodiscard]] inline PuntRings make_punt_rings(std::uint32_t frames,
+                                               std::size_t ports = 1,
+                                               std::uint32_t resolution_max = UINT32_MAX) {
+    const auto size = [frames, resolution_max](PuntClass of) {
+        return is_resolution(of) ? std::min(frames, resolution_max) : punt_ring_frames(of, frames);
+    };
+    return [ size, ports ]<std::size_t... of>(std::index_sequence<of...>) {
+        return PuntRings{PuntRing(size(static_cast<PuntClass>(of)), ports)...};
     }
     (std::make_index_sequence<kPuntClassCount>());
 }

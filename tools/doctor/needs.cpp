@@ -14,6 +14,7 @@
 #include <span>
 #include <sstream>
 
+#include "controlplane/config/auto_workers.h"
 #include "controlplane/config/config.h"
 #include "controlplane/config/ini_scan.h"
 #include "controlplane/config/member_list.h"
@@ -50,6 +51,17 @@ class ValueReader {
                              ": not a valid value");
                 }
             }
+        }
+    }
+
+    // For a number that may be `auto`, which is read as 0.
+    void read_or_auto(std::string_view section_name, std::string_view key, unsigned& target) {
+        std::string text;
+        read(section_name, key, text);
+        if (controlplane::lower_case(text) == "auto") {
+            target = 0;
+        } else {
+            read(section_name, key, target);
         }
     }
 
@@ -102,7 +114,7 @@ void read_port(ValueReader& reader, const controlplane::IniSection& section, Nee
     unsigned mbufs = 0;
     reader.read("dataplane", "mbufs", mbufs);
     port.queues = mbufs != 0 || needs.memory_mb != 0 ? 1 : 0;  // see apply_queue_defaults()
-    reader.read(section.name, "queues", port.queues);
+    reader.read_or_auto(section.name, "queues", port.queues);
     port.has_vlan = vlan != 0;
     Words devices = {device};
     if (!members.empty()) {
@@ -124,6 +136,28 @@ void add_vlans_to_parents(Needs& needs) {
         port.has_vlan |= std::ranges::any_of(needs.ports, [&port](const PortNeeds& other) {
             return other.parent == port.name && other.has_vlan;
         });
+    }
+}
+
+// Follows apply_auto_workers().
+void read_workers(ValueReader& reader, Needs& needs) {
+    std::string written;
+    reader.read("dataplane", "workers", written);
+    reader.read_or_auto("dataplane", "workers", needs.workers);
+    const bool is_auto = needs.workers == controlplane::kAutoWorkers;
+    if (is_auto) {
+        needs.workers = controlplane::workers_for_cores(needs.cores);
+    }
+    needs.share_cores = needs.has_only_sockets() && needs.cores.size() != needs.workers + 1;
+    reader.read("eal", "share_cores", needs.share_cores);
+    if ((is_auto || written.empty()) &&
+        controlplane::defaults_to_auto(needs.cores, needs.share_cores)) {
+        needs.workers = controlplane::workers_for_cores(needs.cores);
+        for (PortNeeds& port : needs.ports) {
+            std::string queues;
+            reader.read("port " + port.name, "queues", queues);
+            port.queues = queues.empty() ? 0 : port.queues;
+        }
     }
 }
 
@@ -183,7 +217,6 @@ tl::expected<Needs, std::string> parse_needs(std::string_view text, const std::s
     reader.read("system", "run_dir", system.run_dir);
     reader.read("eal", "memory_mb", needs.memory_mb);
     reader.read("eal", "cores", needs.cores);
-    reader.read("dataplane", "workers", needs.workers);
     reader.read("cluster", "address", needs.cluster_address);
     std::size_t ports = 0;
     for (const controlplane::IniSection& section : scan.sections) {
@@ -192,12 +225,11 @@ tl::expected<Needs, std::string> parse_needs(std::string_view text, const std::s
         }
     }
     add_vlans_to_parents(needs);
+    read_workers(reader, needs);
     if (needs.has_only_sockets()) {
         needs.hugepages = false;
-        needs.share_cores = needs.cores.size() != needs.workers + 1;
     }
     reader.read("eal", "hugepages", needs.hugepages);
-    reader.read("eal", "share_cores", needs.share_cores);
     if (!reader.errors().empty()) {
         return tl::unexpected(join(reader.errors(), "\n"));
     }

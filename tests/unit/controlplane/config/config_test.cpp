@@ -318,6 +318,23 @@ TEST(parse_config, nics_get_larger_receive_rings_unless_the_file_fixes_rings_or_
     EXPECT_EQ(ring("0000:03:00.0", "[eal]\nmemory_mb = 512\n"), 512);
 }
 
+TEST(parse_config, unset_workers_and_queues_follow_only_cores_that_would_have_no_thread) {
+    const auto counts = [](const std::string& port, const std::string& eal) {
+        const Config config = good("[port e0]\n" + port + "\n[eal]\n" + eal + "\n");
+        return std::pair<int, int>(config.dataplane.workers, config.ports.at(0).queues);
+    };
+    const std::string nic = "device = 0000:03:00.0\naddresses = 10.0.0.1/24";
+    EXPECT_EQ(counts(nic, "cores = 1-16"), std::pair(15, 15));
+    EXPECT_EQ(counts(nic + "\nqueues = 4", "cores = 1-16"), std::pair(15, 4));
+    EXPECT_EQ(counts(nic + "\nworkers = 2-4", "cores = 1-16"), std::pair(15, 3));
+    EXPECT_EQ(counts(nic, "cores = 1-16\nshare_cores = yes"), std::pair(1, 1));
+    EXPECT_EQ(counts(nic, "cores = 1-16\n[dataplane]\nworkers = 15"), std::pair(15, 1));
+    EXPECT_EQ(counts(nic, "[dataplane]\nworkers = auto"), std::pair(1, 1));
+    const std::string udp = "device = socket\naddresses = 127.0.0.1";
+    EXPECT_EQ(counts(udp, "cores = 1-4"), std::pair(1, 1));
+    EXPECT_EQ(counts(udp, "cores = 1-4\n[dataplane]\nworkers = Auto"), std::pair(3, 3));
+}
+
 TEST(log_level, texts_and_levels_are_each_others_inverse) {
     for (const LogLevel level :
          {LogLevel::error, LogLevel::warning, LogLevel::notice, LogLevel::info, LogLevel::debug}) {

@@ -68,6 +68,16 @@ TEST(memory_plan, a_tight_memory_mb_shrinks_the_control_pool_and_is_not_refused)
     EXPECT_GT(tight.control_mbufs, 3U * 511 + 2 * (4'096 + 100) + 1'024);
 }
 
+TEST(memory_plan, an_eighth_of_the_pool_stays_free_while_all_nic_queues_are_read_ahead) {
+    Config config = two_ports("0000:03:00.0");
+    config.dataplane.workers = 32;
+    config.dataplane.rx_descriptors = 8'192;
+    config.ports[0].queues = config.ports[1].queues = 32;
+    const MemoryPlan plan = plan_memory(config);
+    const std::uint64_t in_use = 2 * plan.rx_rings + plan.tx_rings + plan.backlogs + plan.slack;
+    EXPECT_GE(plan.frame_mbufs, in_use + plan.frame_mbufs / 8);
+}
+
 TEST(memory_plan, zero_copy_memif_lends_its_whole_ring) {
     const MemoryPlan plan = plan_memory(two_ports("net_memif0,zero-copy=yes,rsize=12"));
     EXPECT_EQ(plan.rx_rings, 2U * 4096);

@@ -72,6 +72,19 @@ TEST_F(placement, each_card_has_buffers_and_workers_on_its_node) {
                "worker 0 is on core 5 of NUMA node 1, but the route table is on NUMA node 0");
 }
 
+TEST_F(placement, auto_queues_follow_the_local_workers_and_those_without_a_nic) {
+    config.dataplane.workers = 3;
+    for (PortConfig& port : config.ports) {
+        port.queues = 3;
+        port.auto_queues = true;
+    }
+    const NodePlan apart = on({0, 1, 2, 5}).nodes;
+    EXPECT_EQ(apart.queues_of(config.ports[0]), 2);
+    EXPECT_EQ(apart.queues_of(config.ports[1]), 1);
+    server.devices["0000:83:00.0"] = 0;
+    EXPECT_EQ(on({0, 1, 2, 5}).nodes.ports.at("b").workers, (Numbers{0, 1, 2}));
+}
+
 TEST_F(placement, pages_of_another_node_do_not_help_a_card) {
     server.nodes[1].free_mb = 0;
     const Placement placed = on({0, 1, 2});
