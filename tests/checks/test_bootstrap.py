@@ -26,3 +26,14 @@ def test_only_a_failure_to_install_an_essential_package_stops_it(tmp_path, progr
     done = subprocess.run([ROOT / "tools/bootstrap", "--test", "--quiet"], capture_output=True,
                           text=True, env={"PATH": str(tmp_path), "TMPDIR": str(tmp_path)})
     assert done.returncode == status and text in done.stdout.splitlines()[-1], done
+
+
+@pytest.mark.parametrize("absent, status", [("libhyperscan-dev", 0), ("libvectorscan-dev", 0),
+                                            ("lib*scan-dev", 1)])
+def test_either_hyperscan_or_vectorscan_is_enough(tmp_path, absent, status):
+    (tmp_path / "bash").symlink_to(shutil.which("bash"))
+    query = tmp_path / "dpkg-query"
+    query.write_text(f"#!/bin/sh\ncase $4 in {absent}) ;; *) printf installed ;; esac\n")
+    query.chmod(0o755)
+    assert subprocess.call([ROOT / "tools/bootstrap", "--build", "--check"],
+                           env={"PATH": str(tmp_path)}) == status

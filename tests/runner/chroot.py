@@ -33,6 +33,7 @@ MARK = "etc/debian_chroot"  # names the release; bash shows it in its prompt
 CACHE = "var/cache/builds"  # has what ccache keeps, and the earlier release
 # tools/bootstrap must install all else.
 FIRST_PACKAGES = ("ccache", "git", "mount")
+RELEASE_PACKAGES = {"debian-testing": ("libvectorscan-dev",)}  # instead of Hyperscan
 # Copied from this machine, so that the chroot finds and trusts the same servers: here, and there.
 CERTIFICATES = "etc/machine-certificates.crt"
 NETWORK_FILES = {"/etc/hosts": "etc/hosts", "/etc/resolv.conf": "etc/resolv.conf",
@@ -74,8 +75,11 @@ def is_made(root: pathlib.Path, release: str) -> bool:
 def make(root: pathlib.Path, release: str) -> None:
     root.mkdir(parents=True, exist_ok=True)
     try:
-        install_debian(root, FIRST_PACKAGES, suite=RELEASES[release],
-                       options=["--dpkgopt=force-unsafe-io"])
+        # The chroot uses this machine's mirror, which may be a snapshot with an expired index.
+        expiry = run("apt-config", "dump", "Acquire::Check-Valid-Until").splitlines()
+        install_debian(root, (*FIRST_PACKAGES, *RELEASE_PACKAGES.get(release, ())),
+                       suite=RELEASES[release],
+                       options=["--dpkgopt=force-unsafe-io", *(f"--aptopt={it}" for it in expiry)])
         (root / "usr/sbin/policy-rc.d").write_text("#!/bin/sh\nexit 101  # start no service\n")
         (root / "usr/sbin/policy-rc.d").chmod(0o755)
         (root / MARK).write_text(mark_of(release))

@@ -109,7 +109,7 @@ only by name:
   history    an hour of faults on a whole site, with goals for the failover times
   link       posthaste-link with 4,096 callers, and through nine minutes of outage
   arm64      the C library and posthaste-link under qemu-user
-  debian12, debian13
+  debian12, debian13, debian-testing
              bootstrap, quickstart, tests, packages and image in a chroot
 
 environments:

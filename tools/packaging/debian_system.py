@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from build_steps import Failed, run
 
 # The releases that tools/test can run in a chroot. All else asks the machine for its release.
-RELEASES = {"debian12": "bookworm", "debian13": "trixie"}
+RELEASES = {"debian12": "bookworm", "debian13": "trixie", "debian-testing": "testing"}
 
 
 def machine_suite() -> str:
