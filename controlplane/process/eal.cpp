@@ -140,6 +140,23 @@ tl::expected<Placement, std::string> place_router(const Config& config,
 
 namespace {
 
+// An option in `extra` replaces the router's own, since DPDK 25.11 refuses repeated options.
+void append_extra(const std::string& extra, std::vector<std::string>& arguments) {
+    std::vector<std::string> words;
+    std::istringstream text(extra);
+    for (std::string word; text >> word;) {
+        const std::string option = word.substr(0, word.find('='));
+        const bool may_repeat = option == "-a" || option == "--log-level";
+        const auto own = std::ranges::find(arguments, option);
+        if (option.starts_with('-') && !may_repeat && own != arguments.end()) {
+            const bool has_value = own + 1 != arguments.end() && !own[1].starts_with('-');
+            arguments.erase(own, own + (has_value ? 2 : 1));
+        }
+        words.push_back(word);
+    }
+    arguments.insert(arguments.end(), words.begin(), words.end());
+}
+
 // The megabytes of node 0, 1, ...
 std::string socket_memory_of(const NodePlan& nodes) {
     std::vector<unsigned> megabytes;
@@ -217,10 +234,7 @@ std::vector<std::string> eal_arguments(const Config& config,
         // Physical addresses are needed only for devices that use DMA.
         arguments.insert(arguments.end(), {"--no-pci", "--iova-mode", "va"});
     }
-    std::istringstream extra(config.eal.extra);
-    for (std::string argument; extra >> argument;) {
-        arguments.push_back(argument);
-    }
+    append_extra(config.eal.extra, arguments);
     return arguments;
 }
 

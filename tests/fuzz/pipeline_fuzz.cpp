@@ -40,7 +40,8 @@ CapabilityRouter& router() {
             "--no-shconf",
             "--no-telemetry",
             "--no-pci",
-            "-m64",
+            "-m",
+            "64",
             support::lcores_argument(1),
             "--log-level=error",
             "--file-prefix=pipeline-fuzz-" + std::to_string(getpid())};

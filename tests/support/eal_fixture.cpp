@@ -43,15 +43,19 @@ class EalEnvironment : public testing::Environment {
                       "--no-pci",
                       "--log-level=error",
                       "--file-prefix=posthaste-test-" + std::to_string(getpid())};
-        if (!overridden("-m")) {
-            arguments_.emplace_back("-m64");
-        }
         if (!overridden("--lcores=")) {
             arguments_.push_back(lcores_argument(1));
         }
+        // DPDK 25.11 takes -m only once, and only with its value as a separate word.
+        std::string megabytes = "64";
         for (const std::string& argument : extra_arguments()) {
-            arguments_.push_back(argument);
+            if (argument.starts_with("-m")) {
+                megabytes = argument.substr(2);
+            } else {
+                arguments_.push_back(argument);
+            }
         }
+        arguments_.insert(arguments_.end(), {"-m", megabytes});
         // EAL keeps and permutes the pointers, so they live as long as this.
         for (std::string& argument : arguments_) {
             pointers_.push_back(argument.data());

@@ -74,9 +74,12 @@ Words likely_libraries(unsigned vendor, const std::string& kernel_driver) {
     Words libraries;
     for (const dataplane::DriverTraits& row : dataplane::all_drivers()) {
         const dataplane::Cards& cards = row.cards;
-        if (vendor != 0 && cards.vendor == vendor && !has(libraries, cards.library) &&
+        // In DPDK 25.11 (ABI 26), the igc driver is part of the e1000 library.
+        const bool merged = row.prefix == "net_igc" && std::string_view(POSTHASTE_DPDK_ABI) >= "26";
+        const char* const library = merged ? "e1000" : cards.library;
+        if (vendor != 0 && cards.vendor == vendor && !has(libraries, library) &&
             (kernel_driver.empty() || has(split(cards.kernel_drivers), kernel_driver))) {
-            libraries.emplace_back(cards.library);
+            libraries.emplace_back(library);
         }
     }
     return libraries;

@@ -30,7 +30,8 @@ bool start_eal() {
                                              "--no-telemetry",
                                              "--no-pci",
                                              "--log-level=critical",
-                                             "-m64",
+                                             "-m",
+                                             "64",
                                              posthaste::support::lcores_argument(1),
                                              "--file-prefix=peer" + std::to_string(getpid())};
     static std::vector<char*> pointers;

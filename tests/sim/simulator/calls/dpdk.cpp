@@ -97,7 +97,8 @@ void posthaste::sim::start_dpdk() {
                                 "--iova-mode=va",
                                 "--log-level=error",
                                 "--lcores=0@0",
-                                "-m2048"};
+                                "-m",
+                                "2048"};
     CHECK(__real_rte_eal_init(arguments.size(), const_cast<char**>(arguments.data())) >= 0);
     const auto use_huge_pages = [](const rte_memseg_list* list, void* /*nothing*/) {
         return madvise(list->base_va, list->len, MADV_HUGEPAGE);

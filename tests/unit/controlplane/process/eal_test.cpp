@@ -165,6 +165,17 @@ TEST(eal_arguments, further_arguments_come_last) {
               (Words{"-d", "libx.so", "--huge-worker-stack=1"}));
 }
 
+TEST(eal_arguments, further_arguments_replace_options_that_must_not_repeat) {
+    auto config = config_with({"net_null0"});
+    config.eal.extra = "--no-pci --iova-mode=pa --log-level pmd:debug";
+    const auto arguments = eal_arguments(config, {0, 1}, 96);
+    EXPECT_EQ(std::ranges::count(arguments, "--no-pci"), 1);
+    EXPECT_EQ(std::ranges::count(arguments, "--log-level"), 2);
+    EXPECT_TRUE(has(arguments, "--iova-mode=pa"));
+    EXPECT_FALSE(has(arguments, "--iova-mode"));
+    EXPECT_FALSE(has(arguments, "va"));
+}
+
 TEST(eal_arguments, the_log_level_is_ours) {
     auto config = config_with({"net_null0"});
     config.system.log_level = LogLevel::error;
