@@ -314,6 +314,7 @@ router_lib = static_library(
     'ports/bond_options.cpp',
     'ports/capture_files.cpp',
     'ports/port_commands.cpp',
+    'ports/port_xstats.cpp',
     'ports/port_metrics.cpp',
     'ports/port_slot.cpp',
     'ports/ports.cpp',

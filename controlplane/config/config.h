@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "dataplane/burst/forwarding_state.h"
+#include "dataplane/ports/link_settings.h"
 #include "dataplane/ports/vdev.h"
 #include "routing/base/address.h"
 #include "routing/base/agent_id.h"
@@ -231,6 +232,8 @@ struct PortConfig {  // [port NAME]
     std::uint16_t vlan = 0;
     std::optional<routing::Mac> mac;
     bool promiscuous = false;
+    dataplane::NicSpeed link_speed = dataplane::NicSpeed::automatic;
+    dataplane::Fec fec = dataplane::Fec::unchanged;
     bool verify_checksum = true;
     dataplane::SourceCheck source_check = dataplane::SourceCheck::strict;
     IdentityMode identity = IdentityMode::open;

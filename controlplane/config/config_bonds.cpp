@@ -140,8 +140,14 @@ class DeviceChecker {
                 break;
             }
         }
-        for (const char* name :
-             {"queues", "workers", "mac", "promiscuous", "link_wait_ms", "reconnect"}) {
+        for (const char* name : {"queues",
+                                 "workers",
+                                 "mac",
+                                 "promiscuous",
+                                 "link_speed",
+                                 "fec",
+                                 "link_wait_ms",
+                                 "reconnect"}) {
             const KeyRow& key = *find_key(SectionKind::port, name);
             if (key.write(&port) != key.initial() && key.write(&port) != key.write(&*parent)) {
                 fail(port,

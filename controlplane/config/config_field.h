@@ -76,6 +76,10 @@ inline constexpr KeyType kTypeOf<LacpRate> = KeyType::word;
 template <>
 inline constexpr KeyType kTypeOf<MessagePriority> = KeyType::word;
 template <>
+inline constexpr KeyType kTypeOf<dataplane::NicSpeed> = KeyType::word;
+template <>
+inline constexpr KeyType kTypeOf<dataplane::Fec> = KeyType::word;
+template <>
 inline constexpr KeyType kTypeOf<IdentityMode> = KeyType::word;
 template <>
 inline constexpr KeyType kTypeOf<dataplane::SourceCheck> = KeyType::word;

@@ -126,6 +126,16 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .help = "MAC address of the port. Not set: the address of the device."}),
     field<&PortConfig::promiscuous>(
         {.name = "promiscuous", .help = "Receive frames for any MAC address."}),
+    field<&PortConfig::link_speed>(
+        {.name = "link_speed",
+         .words = "auto, 1g, 2.5g, 5g, 10g, 25g, 40g, 50g, 100g, 200g, 400g",
+         .help = "Link speed of the NIC, or of each bond member, in Gbit/s. auto: negotiated."}),
+    field<&PortConfig::fec>(
+        {.name = "fec",
+         .words = "default, auto, off, baser, rs",
+         .help = "Forward error correction of the NIC, or of each bond member. It must match the "
+                 "switch port. default: the driver's setting. auto: chosen by the NIC. baser: "
+                 "BASE-R (Fire code). rs: Reed-Solomon."}),
     field<&PortConfig::verify_checksum>({.name = "verify_checksum",
                                          .reloadable = true,
                                          .help = "Drop frames with an invalid UDP checksum."}),

@@ -69,6 +69,8 @@ class SocketChecker {
                                        "vlan",
                                        "mac",
                                        "promiscuous",
+                                       "link_speed",
+                                       "fec",
                                        "shared_address",
                                        "kernel_interface"}) {
             const KeyRow& key = *find_key(SectionKind::port, name);

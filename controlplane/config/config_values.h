@@ -45,6 +45,8 @@ requires(std::numeric_limits<T>::is_integer && !std::is_same_v<T, bool>) [[nodis
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, ClusterProfile& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, BondMode& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, LacpRate& out);
+[[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, dataplane::NicSpeed& out);
+[[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, dataplane::Fec& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, IdentityMode& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, MessagePriority& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, dataplane::SourceCheck& out);
@@ -85,6 +87,8 @@ requires(std::numeric_limits<T>::is_integer && !std::is_same_v<T, bool>) [[nodis
 [[nodiscard]] std::string write_value(ClusterProfile value);
 [[nodiscard]] std::string write_value(BondMode value);
 [[nodiscard]] std::string write_value(LacpRate value);
+[[nodiscard]] std::string write_value(dataplane::NicSpeed value);
+[[nodiscard]] std::string write_value(dataplane::Fec value);
 [[nodiscard]] std::string write_value(IdentityMode value);
 [[nodiscard]] std::string write_value(MessagePriority value);
 [[nodiscard]] std::string write_value(dataplane::SourceCheck value);

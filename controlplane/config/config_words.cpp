@@ -73,6 +73,14 @@ Why read_value(const KeyRow& /*key*/, std::string_view text, LacpRate& out) {
     return read_word(text, kLacpRates, out);
 }
 
+Why read_value(const KeyRow& /*key*/, std::string_view text, dataplane::NicSpeed& out) {
+    return read_word(text, dataplane::kNicSpeedNames, out);
+}
+
+Why read_value(const KeyRow& /*key*/, std::string_view text, dataplane::Fec& out) {
+    return read_word(text, dataplane::kFecNames, out);
+}
+
 Why read_value(const KeyRow& /*key*/, std::string_view text, IdentityMode& out) {
     return read_word(text, kIdentityModes, out);
 }
@@ -111,6 +119,14 @@ std::string write_value(BondMode value) {
 
 std::string write_value(LacpRate value) {
     return word_of(value, kLacpRates);
+}
+
+std::string write_value(dataplane::NicSpeed value) {
+    return word_of(value, dataplane::kNicSpeedNames);
+}
+
+std::string write_value(dataplane::Fec value) {
+    return word_of(value, dataplane::kFecNames);
 }
 
 std::string write_value(IdentityMode value) {

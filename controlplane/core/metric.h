@@ -20,9 +20,10 @@ inline constexpr MetricType kGauge = MetricType::gauge;
 // A part of the snapshot: one object, or an array with an object for each series. A metric whose
 // part is missing has no series.
 struct MetricSource {
-    std::string_view pointer;  // JSON pointer
-    std::string_view label{};  // of arrays: tells their objects apart
-    std::string_view key{};    // of the label's value in each object
+    std::string_view pointer;         // JSON pointer
+    std::string_view label{};         // of arrays: tells their objects apart
+    std::string_view key{};           // of the label's value in each object
+    std::string_view second_label{};  // if one is not enough; also the key of its value
 };
 
 // Values of the whole router. Several modules write them.

@@ -82,8 +82,11 @@ std::string families_text(std::span<const Metric> table,
             continue;
         }
         for (const Json& row : snapshot.at(pointer)) {
-            add_series(
-                metric, with_label({}, source.label, row.at(std::string(source.key))), row, out);
+            std::string labels = with_label({}, source.label, row.at(std::string(source.key)));
+            if (const std::string second(source.second_label); !second.empty()) {
+                labels = with_label(labels, second, row.at(second));
+            }
+            add_series(metric, labels, row, out);
         }
     }
     return out;
@@ -107,7 +110,8 @@ Json describe_metrics(std::span<const Metric> table) {
     Json rows = Json::array();
     for (const Metric& metric : table) {
         Json labels = Json::array();
-        for (const std::string_view label : {metric.source.label, metric.label}) {
+        for (const std::string_view label :
+             {metric.source.label, metric.source.second_label, metric.label}) {
             if (!label.empty()) {
                 labels.push_back(label);
             }

@@ -15,7 +15,7 @@ namespace posthaste::controlplane {
 
 class CounterBase {
   public:
-    explicit CounterBase(std::size_t ports) : control(ports), devices(ports) {}
+    explicit CounterBase(std::size_t ports) : control(ports), devices(ports), xstats(ports) {}
 
     void clear(const routing::Counter& counter) { workers_[&counter] = counter.read(); }
 
@@ -25,8 +25,9 @@ class CounterBase {
         return counter.read() - (base == workers_.end() ? 0 : base->second);
     }
 
-    std::vector<ControlPortCounters> control;   // by port
-    std::vector<dataplane::PortStats> devices;  // by port
+    std::vector<ControlPortCounters> control;            // by port
+    std::vector<dataplane::PortStats> devices;           // by port
+    std::vector<std::vector<dataplane::Xstats>> xstats;  // by port and bond member
 
   private:
     std::unordered_map<const routing::Counter*, std::uint64_t> workers_;

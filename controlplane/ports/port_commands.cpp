@@ -12,6 +12,7 @@
 #include "controlplane/core/module_interface.h"
 #include "controlplane/ports/bond_options.h"
 #include "controlplane/ports/port_metrics.h"
+#include "controlplane/ports/port_xstats.h"
 #include "controlplane/process/eal.h"
 #include "routing/frame/drop.h"
 #include "routing/frame/message.h"
@@ -164,7 +165,7 @@ constexpr std::array kPortCommands{
             Access::monitor,
             {},
             {},
-            "Show the ports, with link state and counters.",
+            "Show the ports, with link state and counters. --wide adds the drivers' xstats.",
             call<&PortCommands::show_ports>()},
     Command{"show rate-history",
             Access::monitor,
@@ -200,6 +201,9 @@ bool PortCommands::poll(Phase /*phase*/, std::uint64_t now_ms) {
         RateSample totals = port_totals();
         history_.add(totals);
         rates_.add(std::move(totals));
+        for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
+            poll_xstats(parts_.ports[i]);
+        }
     }
     return false;
 }
@@ -218,6 +222,9 @@ void PortCommands::report(Json& snapshot) {
         port["fast_path_share"] = fast.share().value_or(1);
     }
     snapshot["rates"] = *show_rates(Rates::kSecondsMax);
+    for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
+        report_xstats(parts_.ports[i], snapshot);
+    }
 }
 
 Json PortCommands::port_row(std::size_t index, const CounterBase& base) const {
@@ -276,6 +283,7 @@ Outcome PortCommands::show_ports() {
     Json rows = Json::array();
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
         rows.push_back(port_row(i, cleared_));
+        rows.back()["xstats"] = xstats_rows(parts_.ports[i], cleared_.xstats[i]);
     }
     return rows;
 }
@@ -467,6 +475,7 @@ Outcome PortCommands::clear_counters() {
     cleared_.control = parts_.io.counters();
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
         cleared_.devices[i] = parts_.ports[i].own_stats();
+        cleared_.xstats[i] = poll_xstats(parts_.ports[i]);
     }
     return Json{{"outcome", "cleared"}};
 }

@@ -10,6 +10,8 @@ namespace posthaste::controlplane {
 namespace {
 
 constexpr MetricSource kByPort{"/ports", "port", "name"};
+constexpr MetricSource kXstatsByPort{"/port_xstats", "port", "port"};
+constexpr MetricSource kXstatsByMember{"/member_xstats", "port", "port", "member"};
 
 // clang-format off
 constexpr Metric kPortMetrics[] = {
@@ -46,6 +48,10 @@ constexpr Metric kPortMetrics[] = {
      "Receive buffer allocation failures on the device."},
     {"port_backlog_frames", kGauge, kByPort, "tx_backlog", "Frames queued for transmission."},
     {"port_reconnects", kCounter, kByPort, "reconnects", "Restarts of the port."},
+    {"port_xstats", kCounter, kXstatsByPort, "xstats",
+     "Extended statistics of the port's driver. Their names depend on the driver.", "xstat"},
+    {"bond_member_xstats", kCounter, kXstatsByMember, "xstats",
+     "Extended statistics of the member's driver.", "xstat"},
 };
 
 // clang-format on

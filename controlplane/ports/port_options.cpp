@@ -47,6 +47,8 @@ dataplane::PortOptions port_options(const Config& config,
     options.pool = pool;
     options.mac = port.mac;
     options.promiscuous = port.promiscuous;
+    options.link_speed = port.link_speed;
+    options.fec = port.fec;
     options.chains = std::ranges::any_of(config.ports, [](const PortConfig& other) {
         return dataplane::gives_chains(dataplane::DeviceString(other.device));
     });

@@ -212,6 +212,14 @@ PortStats Bond::stats(std::size_t member) noexcept {
     return one.stats;
 }
 
+const Xstats& Bond::xstats(std::size_t member) {
+    Member& one = *members_[member];
+    if (!one.busy && !one.gone) {
+        one.xstats = one.port->xstats();
+    }
+    return one.xstats;
+}
+
 PortStats Bond::stats() noexcept {
     PortStats sum;
     for (std::size_t member = 0; member < members_.size(); ++member) {

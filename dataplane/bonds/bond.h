@@ -86,6 +86,7 @@ class Bond {
 
     // During a step, those from before it.
     [[nodiscard]] PortStats stats(std::size_t member) noexcept;
+    [[nodiscard]] const Xstats& xstats(std::size_t member);
     [[nodiscard]] PortStats stats() noexcept;
     [[nodiscard]] std::optional<std::uint32_t> link_mbps(std::size_t member) const noexcept;
     // Of the active members together.
@@ -107,6 +108,7 @@ class Bond {
         std::shared_ptr<Port> port;
         QueueHooks hooks;           // ends before the port
         PortStats stats;            // the last that were read
+        Xstats xstats;              // likewise
         bool on_interface = false;  // of the kernel, whose link the bonding driver cannot see
         bool joined = false;
         bool busy = false;  // in a step: only run() uses `port` and `hooks`

@@ -6,8 +6,6 @@
 
 #include <array>
 #include <atomic>
-#include <iterator>
-#include <numeric>
 #include <optional>
 #include <utility>
 
@@ -32,7 +30,12 @@ std::optional<PortStats> read_counters(std::uint16_t ethdev,
     }
     std::uint64_t missed = beside.rx_missed;
     if (habits.counts_missed_by_queue) {
-        missed = std::accumulate(std::begin(raw.q_errors), std::end(raw.q_errors), missed);
+        // Since DPDK 25.11, only xstats have per-queue counters.
+        const auto xstats = read_xstats(ethdev);
+        if (!xstats) {
+            return std::nullopt;
+        }
+        missed += receive_queue_errors(*xstats);
     }
     return PortStats{.rx_frames = raw.ipackets + beside.rx_frames,
                      .rx_bytes = raw.ibytes + beside.rx_bytes,
@@ -44,6 +47,15 @@ std::optional<PortStats> read_counters(std::uint16_t ethdev,
                      .tx_errors = raw.oerrors};
 }
 
+// Returns the increase since `last`. A counter that has lost half of its value was reset. A smaller
+// decrease is ignored: i40e and ice subtract registers that they read one after the other.
+std::uint64_t advance_counter(std::uint64_t& last, std::uint64_t now) {
+    if (now <= last / 2) {
+        last = 0;
+    }
+    return now > last ? now - std::exchange(last, now) : 0;
+}
+
 }  // namespace
 
 struct DeviceCounters::Reading {
@@ -51,12 +63,17 @@ struct DeviceCounters::Reading {
     Habits habits;
     PortStats beside;
     pthread_t thread{};
+    bool with_xstats = false;
     std::optional<PortStats> result;
+    Xstats xstats;
     std::atomic<bool> done{false};
 
     static void* run(void* argument) {
         Reading& reading = *static_cast<Reading*>(argument);
         reading.result = read_counters(reading.ethdev, reading.habits, reading.beside);
+        if (reading.with_xstats && reading.result) {
+            reading.xstats = read_xstats(reading.ethdev).value_or(Xstats{});
+        }
         reading.done = true;
         return nullptr;
     }
@@ -68,13 +85,13 @@ DeviceCounters::~DeviceCounters() {
     finish_reading();
 }
 
-void DeviceCounters::update(std::uint16_t ethdev, const Habits& habits, const PortStats& beside) {
-    if (!habits.waits_for_counters) {
-        if (const auto now = read_counters(ethdev, habits, beside)) {
-            add(*now);
-        }
-        return;
-    }
+void DeviceCounters::update(std::uint16_t ethdev,
+                            const Habits& habits,
+                            const PortStats& beside,
+                            ReadXstats extended) {
+    // Where every reading takes a thread, a request may always find one running, so it is kept.
+    xstats_due_ = extended != ReadXstats::no || (xstats_due_ && habits.waits_for_counters);
+    // Drivers do not lock their counters, so readings must not overlap.
     if (reading_ != nullptr && !reading_->done) {
         return;
     }
@@ -83,6 +100,12 @@ void DeviceCounters::update(std::uint16_t ethdev, const Habits& habits, const Po
     next->ethdev = ethdev;
     next->habits = habits;
     next->beside = beside;
+    next->with_xstats = std::exchange(xstats_due_, false);
+    if (!habits.waits_for_counters && extended != ReadXstats::in_background) {
+        Reading::run(next.get());
+        add(*next);
+        return;
+    }
     // Without a thread, the next call tries again.
     if (pthread_create(&next->thread, nullptr, Reading::run, next.get()) == 0) {
         reading_ = std::move(next);
@@ -92,29 +115,27 @@ void DeviceCounters::update(std::uint16_t ethdev, const Habits& habits, const Po
 void DeviceCounters::finish_reading() {
     if (const std::unique_ptr<Reading> reading = std::move(reading_)) {
         pthread_join(reading->thread, nullptr);
-        if (reading->result) {
-            add(*reading->result);
-        }
+        add(*reading);
     }
 }
 
 void DeviceCounters::take_over(DeviceCounters& earlier) {
     totals_ = earlier.totals_;
     last_ = earlier.last_;
+    xstats_ = earlier.xstats_;
+    last_xstats_ = earlier.last_xstats_;
     reading_ = std::move(earlier.reading_);
 }
 
-// A counter that has lost half of its value has begun again. A smaller step back is none: i40e and
-// ice subtract registers that they read one after the other.
-void DeviceCounters::add(const PortStats& now) {
-    for (const auto counter : kDeviceCounters) {
-        if (now.*counter <= last_.*counter / 2) {
-            last_.*counter = 0;
+void DeviceCounters::add(const Reading& reading) {
+    if (reading.result) {
+        const PortStats& now = *reading.result;
+        for (const auto counter : kDeviceCounters) {
+            totals_.*counter += advance_counter(last_.*counter, now.*counter);
         }
-        if (now.*counter > last_.*counter) {
-            totals_.*counter += now.*counter - last_.*counter;
-            last_.*counter = now.*counter;
-        }
+    }
+    for (const auto& [name, value] : reading.xstats) {
+        xstats_[name] += advance_counter(last_xstats_[name], value);
     }
 }
 

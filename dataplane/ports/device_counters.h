@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "dataplane/ports/drivers.h"
+#include "dataplane/ports/xstats.h"
 #include "routing/base/address.h"
 
 namespace posthaste::dataplane {
@@ -27,6 +28,8 @@ struct PortStats {
     routing::IpAddress stuck_host{};  // of the last such frame
 };
 
+enum class ReadXstats : std::uint8_t { no, now, in_background };
+
 class DeviceCounters {
   public:
     DeviceCounters();
@@ -37,7 +40,10 @@ class DeviceCounters {
     // Reads the device, and never waits for its host. If the driver would wait, another thread
     // reads, and the next call adds the result. `beside` has the frames received and missed that
     // the driver does not count.
-    void update(std::uint16_t ethdev, const Habits& habits, const PortStats& beside);
+    void update(std::uint16_t ethdev,
+                const Habits& habits,
+                const PortStats& beside,
+                ReadXstats extended);
     // Waits until no other thread reads. Call it before the device is stopped, reset or closed.
     void finish_reading();
     // Goes on from the totals of `earlier`, which keeps them but no longer reads.
@@ -45,14 +51,19 @@ class DeviceCounters {
 
     [[nodiscard]] const PortStats& totals() const noexcept { return totals_; }
 
+    [[nodiscard]] const Xstats& xstats() const noexcept { return xstats_; }
+
   private:
     struct Reading;
 
-    void add(const PortStats& now);
+    void add(const Reading& reading);
 
     PortStats totals_;
     PortStats last_;                    // as the driver told them
     std::unique_ptr<Reading> reading_;  // null: no other thread reads
+    Xstats xstats_;
+    Xstats last_xstats_;
+    bool xstats_due_ = false;
 };
 
 }  // namespace posthaste::dataplane

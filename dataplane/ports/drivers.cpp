@@ -118,7 +118,8 @@ constexpr auto kDrivers = std::to_array<DriverTraits>({
      .spreads = true,
      .needs_address = true,
      .takes_all = true,
-     .peer_chooses_queues = true},
+     .peer_chooses_queues = true,
+     .habits = {.unsafe_xstats = true}},
     // A client connects only once, so the device must be created again. The device tells the
     // backend the number of queue pairs, and the backend fills all of them.
     {.prefix = "net_virtio_user",

@@ -63,11 +63,13 @@ struct Habits {
     bool vlan_filter_drops_untagged = false;
     // An entry of the VLAN filter keeps the MAC address that the card had when it was added.
     bool vlan_filter_keeps_mac = false;
-    // Frames for a full queue are counted in q_errors, not in imissed. Other drivers count errors
+    // Frames for a full queue are counted per queue, not in imissed. Other drivers count errors
     // there, or the frames of imissed again.
     bool counts_missed_by_queue = false;
     // The driver asks the host for the counters, and waits for seconds if the host hangs.
     bool waits_for_counters = false;
+    // Reading xstats locks the workers' queues, and races with a peer that disconnects.
+    bool unsafe_xstats = false;
     // Smaller rings are refused or never refilled, although the driver's limits allow them.
     std::uint16_t descriptors_min = 0;
     // RSS fills only this many queues if the redirection table has 128 entries. 0: no limit.

@@ -412,7 +412,8 @@ tl::expected<void, std::string> Port::start() {
         return tl::unexpected(named("mtu = " + std::to_string(options_.mtu) +
                                     " is more than tap supports in this DPDK version"));
     }
-    if (auto done = filters().set(); !done) {
+    if (auto done = set_fec(ethdev_, options_.fec).and_then([this] { return filters().set(); });
+        !done) {
         stop();
         return tl::unexpected(named(done.error()));
     }
@@ -479,9 +480,22 @@ PortStats Port::stats() noexcept {
         return udp_->stats();
     }
     if (ethdev_ != kNoEthdev && device_state(ethdev_) == DeviceState::works) {
-        counters_.update(ethdev_, *habits_, sockets_.counted());
+        counters_.update(ethdev_, *habits_, sockets_.counted(), ReadXstats::no);
     }
     return counters_.totals();
+}
+
+const Xstats& Port::xstats() {
+    if (started_ && !is_socket() && !habits_->unsafe_xstats &&
+        device_state(ethdev_) == DeviceState::works) {
+        const bool is_nic =
+            device_.pci() || traits_of(driver_).cards.vendor != 0 || !device_.pci_parts().empty();
+        counters_.update(ethdev_,
+                         *habits_,
+                         sockets_.counted(),
+                         is_nic ? ReadXstats::in_background : ReadXstats::now);
+    }
+    return counters_.xstats();
 }
 
 }  // namespace posthaste::dataplane

@@ -19,6 +19,7 @@
 #include "dataplane/ports/device_state.h"
 #include "dataplane/ports/interface_watch.h"
 #include "dataplane/ports/learned_mtu.h"
+#include "dataplane/ports/link_settings.h"
 #include "dataplane/ports/packet_sockets.h"
 #include "dataplane/ports/peer_queues.h"
 #include "dataplane/ports/receive_filters.h"
@@ -56,6 +57,8 @@ struct PortOptions {
     std::vector<routing::Mac> virtual_macs;  // of virtual routers; received beside the port's own
     bool chains = false;                     // frames of several segments may be sent on it
     bool rx_checksum = true;                 // let the device verify checksums if it can
+    NicSpeed link_speed = NicSpeed::automatic;
+    Fec fec = Fec::unchanged;
     std::uint32_t link_wait_ms = 2'000;
     bool reconnect = true;  // an absent peer of memif, vhost or virtio_user is no error
     bool bond_member = false;
@@ -161,6 +164,9 @@ class Port {
 
     // Totals since open(). They stand still while the device does not work.
     [[nodiscard]] PortStats stats() noexcept;
+    // The same for the driver's xstats. A NIC may have to ask its firmware, so another thread reads
+    // them, and a later call returns the result. Call it regularly.
+    [[nodiscard]] const Xstats& xstats();
 
     // Sockets that become readable when frames arrive. Empty if the device must be polled.
     [[nodiscard]] const std::vector<int>& sockets() const noexcept {

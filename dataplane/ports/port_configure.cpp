@@ -109,6 +109,11 @@ tl::expected<void, std::string> Port::configure() {
     tx_queues_ = std::min(traits_->paired_queues ? rx_queues_ : workers_, info.max_tx_queues);
 
     rte_eth_conf conf{};
+    const auto speeds = link_speeds_for(info, options_.link_speed, options_.fec);
+    if (!speeds) {
+        return tl::unexpected(named(speeds.error()));
+    }
+    conf.link_speeds = *speeds;
     // Use receive checksum offload where the device has it. Otherwise `parse` computes checksums.
     constexpr std::uint64_t kChecksums =
         RTE_ETH_RX_OFFLOAD_IPV4_CKSUM | RTE_ETH_RX_OFFLOAD_UDP_CKSUM;

@@ -155,6 +155,8 @@ void draw_device(Draw& draw, const Config& config, PortConfig& port) {
         port.workers = first.workers;
         port.mac = first.mac;
         port.promiscuous = first.promiscuous;
+        port.link_speed = first.link_speed;
+        port.fec = first.fec;
         port.link_wait_ms = first.link_wait_ms;
         port.reconnect = first.reconnect;
     }

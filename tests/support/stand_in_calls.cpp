@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
@@ -102,6 +103,27 @@ int set_mode(std::uint16_t ethdev, int (*own)(std::uint16_t), bool StandInCard::
         });
 }
 
+// Blocks while the host hangs, and returns whether it did.
+bool waited_for_host(StandInCard& card) {
+    if (!card.host_hangs) {
+        return false;
+    }
+    ++card.waiting_for_host;
+    std::fputs("stand-in card: waiting for the host\n", stderr);
+    constexpr unsigned kPatienceMs = 20'000;  // longer than a driver's, for busy machines
+    for (unsigned waited = 0; card.host_hangs && waited < kPatienceMs; ++waited) {
+        poll(nullptr, 0, 1);
+    }
+    --card.waiting_for_host;
+    if (card.host_hangs) {
+        std::fputs("stand-in card: the host timed out\n", stderr);
+    }
+    return true;
+}
+
+constexpr std::array<rte_eth_xstat_name, 3> kCardXstats = {
+    {{"rx_q0_errors"}, {"rx_q1_errors"}, {"rx_crc_errors"}}};
+
 }  // namespace
 
 StandInCard* posthaste::support::stand_in(std::uint16_t ethdev) {
@@ -155,6 +177,7 @@ int rte_eth_dev_info_get(std::uint16_t ethdev, rte_eth_dev_info* info) {
     const int rc = DPDK_OWN(rte_eth_dev_info_get)(ethdev, info);
     if (const StandInCard* const card = rc == 0 ? stand_in(ethdev) : nullptr) {
         info->driver_name = card->model->driver;
+        info->speed_capa = RTE_ETH_LINK_SPEED_25G | RTE_ETH_LINK_SPEED_100G;
         info->rx_offload_capa |= card->model->has_filters ? RTE_ETH_RX_OFFLOAD_VLAN_FILTER : 0;
     }
     return rc;
@@ -168,6 +191,7 @@ int rte_eth_dev_configure(std::uint16_t ethdev,
     if (StandInCard* const card = stand_in(ethdev)) {
         const std::lock_guard guard(card->lock);
         card->filters_vlans = (conf->rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0;
+        card->link_speeds = conf->link_speeds;
         plain.rxmode.offloads &= ~RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
     }
     return DPDK_OWN(rte_eth_dev_configure)(ethdev, rx_queues, tx_queues, &plain);
@@ -223,6 +247,7 @@ int rte_eth_dev_start(std::uint16_t ethdev) {
         const std::lock_guard guard(card->lock);
         card->poll = std::exchange(rte_eth_fp_ops[ethdev].rx_pkt_burst, kReceive[ethdev]);
         card->started = true;
+        card->fec = 0;
         card->used_descriptors.clear();
         if (card->model->start_clears_groups) {
             card->groups.clear();
@@ -256,6 +281,8 @@ int rte_eth_dev_reset(std::uint16_t ethdev) {
     card->groups.clear();
     card->vlans.clear();
     card->lost = 0;
+    card->crc_errors = 0;
+    card->link_speeds = 0;
     card->half_reset = card->resets_fail;
     return card->half_reset ? -EAGAIN : 0;
 }
@@ -358,11 +385,62 @@ int rte_eth_allmulticast_enable(std::uint16_t ethdev) {
 
 // A driver that recovers leaves the link as it was.
 int rte_eth_link_get_nowait(std::uint16_t ethdev, rte_eth_link* link) {
+    const int rc = DPDK_OWN(rte_eth_link_get_nowait)(ethdev, link);
     if (StandInCard* const card = stand_in(ethdev)) {
         const std::lock_guard guard(card->lock);
         static_cast<void>(card->refuses_calls());
+        if ((card->link_speeds & RTE_ETH_LINK_SPEED_FIXED) != 0) {
+            link->link_speed = (card->link_speeds & RTE_ETH_LINK_SPEED_25G) != 0 ? 25'000 : 100'000;
+        }
+        if (card->switch_needs_rs && card->fec != RTE_ETH_FEC_MODE_CAPA_MASK(RS)) {
+            link->link_status = RTE_ETH_LINK_DOWN;
+        }
     }
-    return DPDK_OWN(rte_eth_link_get_nowait)(ethdev, link);
+    return rc;
+}
+
+// No software device has FEC.
+int rte_eth_fec_set(std::uint16_t ethdev, std::uint32_t modes) {
+    StandInCard* const card = stand_in(ethdev);
+    if (card == nullptr || !card->model->sets_fec) {
+        return -ENOTSUP;
+    }
+    if (modes == RTE_ETH_FEC_MODE_CAPA_MASK(NOFEC)) {
+        return -EINVAL;
+    }
+    const std::lock_guard guard(card->lock);
+    card->fec = modes;
+    return 0;
+}
+
+int rte_eth_xstats_get_names(std::uint16_t ethdev, rte_eth_xstat_name* names, unsigned size) {
+    if (stand_in(ethdev) == nullptr) {
+        return DPDK_OWN(rte_eth_xstats_get_names)(ethdev, names, size);
+    }
+    if (size >= kCardXstats.size()) {
+        std::ranges::copy(kCardXstats, names);
+    }
+    return static_cast<int>(kCardXstats.size());
+}
+
+int rte_eth_xstats_get(std::uint16_t ethdev, rte_eth_xstat* xstats, unsigned size) {
+    StandInCard* const card = stand_in(ethdev);
+    if (card == nullptr) {
+        return DPDK_OWN(rte_eth_xstats_get)(ethdev, xstats, size);
+    }
+    if (waited_for_host(*card)) {
+        return -EIO;
+    }
+    const std::lock_guard guard(card->lock);
+    if (card->refuses_calls()) {
+        return -EBUSY;
+    }
+    if (size >= kCardXstats.size()) {
+        xstats[0] = {0, 0};
+        xstats[1] = {1, card->lost};
+        xstats[2] = {2, card->crc_errors};
+    }
+    return static_cast<int>(kCardXstats.size());
 }
 
 int rte_eth_stats_get(std::uint16_t ethdev, rte_eth_stats* stats) {
@@ -370,13 +448,7 @@ int rte_eth_stats_get(std::uint16_t ethdev, rte_eth_stats* stats) {
     if (card == nullptr) {
         return DPDK_OWN(rte_eth_stats_get)(ethdev, stats);
     }
-    if (card->model->asks_host && card->host_hangs) {
-        ++card->waiting_for_host;
-        constexpr unsigned kPatienceMs = 20'000;  // longer than a driver's, for busy machines
-        for (unsigned waited = 0; card->host_hangs && waited < kPatienceMs; ++waited) {
-            poll(nullptr, 0, 1);
-        }
-        --card->waiting_for_host;
+    if (card->model->asks_host && waited_for_host(*card)) {
         return -EIO;
     }
     const std::lock_guard guard(card->lock);
@@ -384,7 +456,6 @@ int rte_eth_stats_get(std::uint16_t ethdev, rte_eth_stats* stats) {
         return -EBUSY;
     }
     const int rc = DPDK_OWN(rte_eth_stats_get)(ethdev, stats);
-    stats->q_errors[1] += card->lost;
     stats->imissed += card->model->counts_by_queue ? 0 : card->lost;
     return rc;
 }

@@ -29,7 +29,7 @@ constexpr auto kCardModels = std::to_array<CardModel>({
      .refill = 32,
      .untrusted = true,
      .asks_host = true},
-    {.name = "ice", .driver = "net_ice", .refill = 64},
+    {.name = "ice", .driver = "net_ice", .refill = 64, .sets_fec = true},
     {.name = "ixgbe",
      .driver = "net_ixgbe",
      .frames_per_call = 32,
@@ -82,6 +82,10 @@ void StandInCard::obey(std::string_view order) {
     std::unique_lock guard(lock);
     if (order.starts_with("lose ")) {
         lost += std::stoull(std::string(order.substr(order.find(' '))));
+    } else if (order.starts_with("corrupt ")) {
+        crc_errors += std::stoull(std::string(order.substr(order.find(' '))));
+    } else if (order == "switch-needs-rs") {
+        switch_needs_rs = true;
     } else if (order == "recovering") {
         recovering = true;
         event = RTE_ETH_EVENT_ERR_RECOVERING;

@@ -30,7 +30,7 @@ struct CardModel {
     std::uint16_t refill = 0;
     bool prunes_sources = false;
     bool start_clears_groups = false;
-    bool counts_by_queue = false;  // losses are in q_errors only; otherwise also in imissed
+    bool counts_by_queue = false;  // losses are in rx_q1_errors only; otherwise also in imissed
     bool vlan_needs_start = false;
     bool vlan_keeps_mac = false;
     bool vlan_drops_untagged = false;
@@ -39,6 +39,7 @@ struct CardModel {
     bool untrusted = false;  // no further MAC address; promiscuous modes succeed without effect
     bool has_filters = true;
     bool asks_host = false;  // for its counters
+    bool sets_fec = false;   // as ice in DPDK 24.11: any mode but off, until the next start
 };
 
 // For devices that are opened from now on. "": none. Ends the program if the name is unknown.
@@ -52,6 +53,8 @@ struct StandInCard {
     // "lose N": the card has lost N frames for a full queue.
     // "recovering", "recovered", "reset": the driver reports this event.
     // "resets-fail", "resets-work", "host-hangs", "host-answers": what later calls do.
+    // "corrupt N": N frames had a CRC error. "switch-needs-rs": no link without Reed-Solomon FEC.
+    // After "host-hangs", the xstats of every model hang.
     // Takes the lock itself.
     void obey(std::string_view order);
 
@@ -85,6 +88,10 @@ struct StandInCard {
     std::uint16_t descriptors = 0;
     std::map<void*, unsigned> used_descriptors;  // by queue
     std::uint64_t lost = 0;
+    std::uint64_t crc_errors = 0;
+    std::uint32_t link_speeds = 0;  // as in rte_eth_conf
+    std::uint32_t fec = 0;          // as given to rte_eth_fec_set
+    bool switch_needs_rs = false;
     std::vector<std::pair<rte_eth_event_type, std::pair<rte_eth_dev_cb_fn, void*>>> listeners;
 
     std::atomic<bool> host_hangs{false};

@@ -60,7 +60,8 @@ std::vector<Column> columns_of(const View& view, const Json& rows, bool wide) {
     if (wide || keys.empty()) {
         for (const Json& row : rows) {
             for (const auto& [key, value] : row.items()) {
-                if (std::ranges::find(keys, key) == keys.end()) {
+                const bool is_details = !view.details.empty() && key == view.details;
+                if (!is_details && std::ranges::find(keys, key) == keys.end()) {
                     keys.push_back(key);
                 }
             }
@@ -140,6 +141,24 @@ std::string table(const View& view, const Json& rows, bool wide) {
     return text;
 }
 
+// The nested tables of all rows as one table, whose first column identifies the outer row.
+std::string details_table(const View& view, const Json& rows) {
+    if (view.details.empty()) {
+        return {};
+    }
+    Json all = Json::array();
+    for (const Json& row : rows) {
+        if (const Json& details = value_of(row, view.details); is_table(details)) {
+            for (const Json& detail : details) {
+                Json& line = all.emplace_back(Json::object());
+                line["name"] = value_of(row, "name");
+                line.update(detail);
+            }
+        }
+    }
+    return all.empty() ? std::string() : '\n' + table({}, all, true);
+}
+
 // "100 of 1,000,000 agents; the next page: --after CURSOR"
 std::string footer(const Json& data, std::string_view what, std::size_t rows) {
     std::string text;
@@ -214,7 +233,9 @@ std::string render(const View& view, const Json& data, bool wide) {
             return "none\n";
         }
         if (is_table(data)) {
-            return data[0].contains("command") ? help_text(data) : table(view, data, wide);
+            return data[0].contains("command")
+                       ? help_text(data)
+                       : table(view, data, wide) + (wide ? details_table(view, data) : "");
         }
         std::string lines;
         for (const Json& item : data) {

@@ -194,7 +194,7 @@ constexpr std::array kViews{
     View{"show lookup", kLookup, kLookupTotals},
     View{"show peers", kPeers, {}},
     View{"show policies", kPolicies, {}},
-    View{"show ports", kPorts, kPortTotals},
+    View{"show ports", kPorts, kPortTotals, "xstats"},
     View{"show shared-addresses", kSharedAddresses, {}},
     View{"show versions", kVersions, {}},
 };

@@ -25,7 +25,7 @@ ALL_FRAMES = 3  # ETH_P_ALL
 
 def member_metrics(router):
     """{(metric without its prefix, member): value}"""
-    rows = re.findall(r'^posthaste_bond_member_(\w+){port="red",member="(\w+)"} (\d+)$',
+    rows = re.findall(r'^posthaste_bond_member_(\w+){port="red",member="(\w+)"\S*} (\d+)$',
                       router.http("/metrics")[1], re.M)
     return {(name, member): int(value) for name, member, value in rows}
 

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The link speed and forward error correction (FEC) of a NIC.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+
+struct rte_eth_dev_info;
+
+namespace posthaste::dataplane {
+
+enum class NicSpeed : std::uint8_t {
+    automatic,
+    g1,
+    g2_5,
+    g5,
+    g10,
+    g25,
+    g40,
+    g50,
+    g100,
+    g200,
+    g400
+};
+inline constexpr std::array<std::string_view, 11> kNicSpeedNames = {
+    "auto", "1g", "2.5g", "5g", "10g", "25g", "40g", "50g", "100g", "200g", "400g"};
+
+enum class Fec : std::uint8_t { unchanged, automatic, off, baser, rs };
+inline constexpr std::array<std::string_view, 5> kFecNames = {
+    "default", "auto", "off", "baser", "rs"};
+
+// The value for rte_eth_conf::link_speeds, or why the device cannot have these settings.
+[[nodiscard]] tl::expected<std::uint32_t, std::string> link_speeds_for(const rte_eth_dev_info& info,
+                                                                       NicSpeed speed,
+                                                                       Fec fec);
+
+// Call it after every start, since a start restores the default mode (ice_phy_conf_link).
+[[nodiscard]] tl::expected<void, std::string> set_fec(std::uint16_t ethdev, Fec fec);
+
+}  // namespace posthaste::dataplane
