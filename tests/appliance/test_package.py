@@ -276,6 +276,7 @@ def test_the_production_example_can_change_its_keys(debian: Container, ini: path
     shutil.copy(debian.root / DOCUMENTS / "production.ini", ini)
     for old, new in (("hugepages = yes", "hugepages = no"),
                      ("cores = 1, 2, 3", "share_cores = yes"),
+                     ("workers = auto", "workers = 2"),
                      ("0000:03:00.0", "net_null0,no-rx=1"), ("0000:04:00.0", "net_null1,no-rx=1")):
         replace(ini, old, new)
     ini.write_text(re.sub(r"(?m)^(agents|providers|claims)_max = .*", r"\1_max = 10000",
