@@ -19,23 +19,32 @@ std::uint32_t send_past_refused(TxBacklog& backlog,
                                 std::uint16_t ethdev,
                                 std::uint16_t queue,
                                 PortCounters& counters) noexcept {
+    const auto offer = [&](rte_mbuf* frame) {
+        const std::uint32_t bytes = frame->pkt_len;
+        if (rte_eth_tx_burst(ethdev, queue, &frame, 1) == 0) {
+            return false;
+        }
+        counters.transmitted.add(1);
+        counters.transmitted_bytes.add(bytes);
+        return true;
+    };
     std::uint32_t dropped = 0;
     std::uint32_t shortest = UINT32_MAX;
     for (std::uint32_t skipped = 0; skipped < backlog.size();) {
-        rte_mbuf* frame = backlog.at(skipped);
-        const std::uint32_t bytes = frame->pkt_len;
-        if ((skipped > 1 && bytes >= shortest) || rte_eth_tx_burst(ethdev, queue, &frame, 1) == 0) {
+        const std::uint32_t bytes = backlog.at(skipped)->pkt_len;
+        if ((skipped > 1 && bytes >= shortest) || !offer(backlog.at(skipped))) {
             shortest = std::min(shortest, bytes);
             ++skipped;
             continue;
         }
+        // The skipped frames may be good, or a full ring may just have gained room.
         for (std::uint32_t i = 0; i < skipped; ++i) {
-            rte_pktmbuf_free(backlog.at(i));
+            if (!offer(backlog.at(i))) {
+                rte_pktmbuf_free(backlog.at(i));
+                ++dropped;
+            }
         }
-        backlog.pop(skipped + 1);
-        counters.transmitted.add(1);
-        counters.transmitted_bytes.add(bytes);
-        dropped += std::exchange(skipped, 0);
+        backlog.pop(std::exchange(skipped, 0) + 1);
         shortest = UINT32_MAX;
         if (dropped == 0) {
             break;  // the ring was only full

@@ -2,7 +2,7 @@
 // TxWatchdog: unblocks one worker's transmit backlog for one port. Runs on the lcore.
 //
 // rte_eth_tx_burst() does not say whether its ring is full or it refuses the first frame. If it
-// accepts a later frame, the ring had room, so the frames before that one are dropped. If it
+// accepts a later frame, the ring had room, so frames that it still refuses are dropped. If it
 // accepts nothing for a second, the whole backlog is dropped.
 #pragma once
 
