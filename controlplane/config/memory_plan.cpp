@@ -83,14 +83,17 @@ struct Queues {
     std::uint64_t shared = 0;  // tx queues that need a handoff ring
 };
 
-Queues queues_of(const PortConfig& port, const std::string& device, unsigned workers) {
+Queues queues_of(const PortConfig& port, const std::string& device, const Config& config) {
+    const unsigned workers = config.dataplane.workers;
     Queues queues;
     queues.rx = std::max<std::uint64_t>(port.queues, 1);
     const bool paired = dataplane::traits_of(device).paired_queues;
     queues.tx = paired ? queues.rx : workers;
     queues.shared =
         workers > queues.tx ? std::min<std::uint64_t>(queues.tx, workers - queues.tx) : 0;
-    if (workers > 1 && dataplane::traits_of(device).peer_chooses_queues) {
+    // The fallback ring is rarely used, so a file that fixes the memory is not refused for it.
+    const bool is_fixed = config.dataplane.mbufs != 0 || config.eal.memory_mb != 0;
+    if (workers > 1 && !is_fixed && dataplane::traits_of(device).peer_chooses_queues) {
         queues.shared = std::max<std::uint64_t>(queues.shared, 1);  // TxQueue::fallback
     }
     return queues;
@@ -120,7 +123,7 @@ void count_rings(const Config& config,
                  MemoryPlan& plan) {
     const DataplaneConfig& dataplane = config.dataplane;
     const dataplane::DeviceString device(text);
-    const Queues queues = queues_of(port, text, dataplane.workers);
+    const Queues queues = queues_of(port, text, config);
     // Drivers round a ring up to a power of two, and those of cards have a smallest size.
     const std::uint64_t least = device.pci() ? dataplane::kCardDescriptorsMin : 0;
     const auto rx = std::max(std::bit_ceil<std::uint64_t>(dataplane.rx_descriptors), least);
@@ -143,10 +146,8 @@ void count_ports(const Config& config, MemoryPlan& plan) {
         // A further VLAN has handoff rings like its parent.
         const PortConfig& owner = config.ports[device_port_of(config, index)];
         const std::vector<std::string> devices = devices_of(owner);
-        plan.handoff +=
-            queues_of(owner, devices.empty() ? "" : devices.front(), config.dataplane.workers)
-                .shared *
-            dataplane::kHandoffFrames;
+        plan.handoff += queues_of(owner, devices.empty() ? "" : devices.front(), config).shared *
+                        dataplane::kHandoffFrames;
         plan.mtu = std::max(plan.mtu, port.mtu);
     }
 }
