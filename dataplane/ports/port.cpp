@@ -61,6 +61,14 @@ int plug_in(const DeviceString& device) {
     return rte_eal_hotplug_add(device.pci() ? "pci" : "vdev", name.c_str(), arguments.c_str());
 }
 
+std::optional<PeerQueues> memif_queues(std::uint16_t ethdev,
+                                       std::uint16_t rx_queues,
+                                       std::uint16_t tx_queues) noexcept {
+    const auto rx = connected_memif_queues(ethdev, rx_queues, true);
+    const auto tx = connected_memif_queues(ethdev, tx_queues, false);
+    return rx && tx ? std::optional(PeerQueues{*rx, *tx}) : std::nullopt;
+}
+
 bool waits_for_peer(PeerLoss loss) {
     return loss != PeerLoss::no_peer;
 }
@@ -335,12 +343,7 @@ std::optional<PeerQueues> Port::peer_queues() const noexcept {
     if (!traits_->peer_chooses_queues || !started_) {
         return std::nullopt;
     }
-    if (vhost_ != nullptr) {
-        return vhost_->enabled();
-    }
-    const auto rx = connected_memif_queues(ethdev_, rx_queues_, true);
-    const auto tx = connected_memif_queues(ethdev_, tx_queues_, false);
-    return rx && tx ? std::optional(PeerQueues{*rx, *tx}) : std::nullopt;
+    return vhost_ != nullptr ? vhost_->enabled() : memif_queues(ethdev_, rx_queues_, tx_queues_);
 }
 
 std::uint32_t Port::rx_ring_frames() const {
