@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/ports/peer_queues.h"
 
+#include <rte_cycles.h>
 #include <rte_ethdev.h>
 
 #include <algorithm>
@@ -110,8 +111,15 @@ std::uint16_t VhostQueues::read_spares(std::uint16_t ethdev,
     const auto& port = *static_cast<const VhostQueues*>(self);
     const unsigned end = std::min(guest_queues[ethdev].rx.load(), port.device_queues_);
     const unsigned step = port.port_queues_;
+    if (queue + step >= end) {
+        return count;
+    }
+    const unsigned spares = (end - 1 - queue) / step;
+    // The first spare varies with time, so that a saturated one cannot starve the others.
+    const auto first = static_cast<unsigned>((rte_rdtsc() >> 10) % spares);
     unsigned total = count;
-    for (unsigned spare = queue + step; spare < end && total < most; spare += step) {
+    for (unsigned i = 0; i < spares && total < most; ++i) {
+        const unsigned spare = queue + (1 + (first + i) % spares) * step;
         total += rte_eth_rx_burst(ethdev,
                                   static_cast<std::uint16_t>(spare),
                                   frames + total,

@@ -139,6 +139,9 @@ def test_refused_frames_do_not_block_later_ones(lab: Laboratory) -> None:
 def test_shared_memory_ports_at_their_limits(lab: Laboratory, devices: tuple[str, str]) -> None:
     ends = [(device, most_queues(lab, device)) for device in devices]
     Peers(lab, *ends, mtu=MTU).exchange(LONGEST)
+    # memif can crash a worker that is preempted while its peer leaves; many queues make it likely.
+    while SERVER in devices and lab.routers:
+        lab.routers.pop().kill()
 
 
 @pytest.mark.slow
