@@ -78,7 +78,7 @@ def test_200_requests_a_second_to_unknown_ids_all_get_their_error(build, workers
         unknown = [str(new_id()) for _ in range(2_000)]
         caller.add(Traffic("request", unknown, 0.005, turns=800, timeout=2.0))
         agents.clock.let_pass(7)
-        assert collections.Counter(call.outcome for call in caller.calls) == {"UnknownAgent": 800}
+        assert collections.Counter(call.error for call in caller.calls) == {"unknown agent": 800}
 
 
 def test_seeds_vary_workers_and_queues():

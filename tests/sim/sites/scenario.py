@@ -23,7 +23,7 @@ RING = (Agent("worker1", (SHARED,), 1, WORK), Agent("worker2", (R2, R3, R1), 1, 
         Agent("moving", (R1, R2, R3), MOVING_HOSTS[0]), Agent("third", (R3, R2, R1), 2),
         Agent("hidden", (R2, R1, R3), NAT, tenant="b"), Agent("sharing", (SHARED,), 2, tenant="b"))
 PEERS_MAX = 12
-WORKERS = (1, 1, 1, 1, 1, 2, 2, 3, 4, 8)  # mostly few, since each one slows the simulation
+WORKERS = 12 * (1,) + 4 * (2,) + (3, 3, 4, 8)  # mostly few, since each one slows the simulation
 SIZES = (60, 100, 100, 100, 100, 300, 700, 1_300, 5_000, 20_000)
 
 
@@ -47,7 +47,7 @@ class Scenario:
 
     @classmethod
     def of(cls, seed: int) -> Scenario:
-        dice = random.Random(f"workers {seed}")
+        dice = random.Random(f"lcores {seed}")
         workers = dice.choice(WORKERS)
         return dataclasses.replace(cls.with_few_workers(seed), workers=workers,
                                    edge_queues=dice.randint(1, workers + 1),
