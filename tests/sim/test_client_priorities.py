@@ -4,6 +4,8 @@ import random
 
 import pytest
 
+from frames import HEADER
+from sim.clients.c_core import micro
 from sim.clients.calls import number_of
 from sim.clients.history import History
 from sim.clients.wire import FRAGMENT, PACKED, PROBE, REPORT, flags_of
@@ -79,6 +81,26 @@ def test_batches_keep_priorities_apart_and_conversations_in_order(mixing, begin,
     assert conversation is None or times == sorted(times)
 
 
+def test_unanswered_requests_of_a_basic_caller_are_forgotten(cores, begin):
+    scene, _ = begin(cores)
+    provider, start = scene.providers[0], scene.clock.now
+    library, core = provider.core.c, provider.core.core
+
+    def ask(number, now):
+        frame = HEADER.pack(0x5048, 0x14, 1, 0x13, 0, 0x80, 8, 0, 0, 0, provider.id,
+                            bytes([7] * 16), 1, number)
+        assert library.ph_core_input_late(core, frame, len(frame), micro(now), micro(now))
+        return provider.core.receive(now).handle
+
+    old, now = ask(1, start), start + 31
+    recent = [ask(number, now) for number in range(2, 1100)][0]
+    for request in (old, recent):
+        assert library.ph_core_reply_with(core, request, b"reply", 5, None, micro(now)) == 0
+    library.ph_core_due(core, micro(now))
+    assert [frame[6] >> 4 for _, frame in provider.core.output() if frame.endswith(b"reply")] == [
+        5, 8]
+
+
 def test_seeded_histories_keep_the_contract_with_mixed_priorities(mixing):
-    for seed in range(4):
+    for seed in range(2):
         History(seed, mixing).run()

@@ -94,13 +94,21 @@ void job_cancel(ph_core* core, struct job* job) {
     }
 }
 
+/* A basic caller's job has no deadline. If it only carries the priority, it may go: a later answer
+ * is still sent, with normal priority. */
+static bool is_dispensable(const ph_core* core, const struct job* job, uint64_t now) {
+    return !core->for_binding && !job->extended && job->collected == NULL &&
+           now >= job->came_at + PATIENCE_MS * MS;
+}
+
 /* A job that the program still has is kept, so that a late answer is dropped. */
 static void tidy(ph_core* core, uint64_t now) {
     struct arrivals* const all = &core->arrivals;
     for (struct link *at = all->jobs_by_age.next, *next; at != &all->jobs_by_age; at = next) {
         struct job* const job = OWNER(at, struct job, by_age);
         next = at->next;
-        if ((!is_wanted(job, now) && atomic_load(&job->holders) == 1) ||
+        if (((!is_wanted(job, now) || is_dispensable(core, job, now)) &&
+             atomic_load(&job->holders) == 1) ||
             all->jobs.count > JOBS_MAX / 2) {
             job_forget(core, job);
         }
