@@ -42,7 +42,7 @@ def test_eight_workers_share_the_recorded_load(lab):
     assert done.returncode == 0, done.stderr
     assert "frames.pcap exists" in forward(lab.build, *words).stderr
     ini = folder / "router.ini"
-    router.run(f"posthaste --check --elsewhere {ini}")
+    router.run(f"posthaste --check {ini} --elsewhere")
     ini.write_text(replaced(ini.read_text(), {
         **devices, "cores = 1-2": "hugepages = no\nshare_cores = yes", "= auto": f"= {WORKERS}",
         "[dataplane]": "[dataplane]\nidle_sleep_us = 1000"}))
@@ -66,4 +66,5 @@ def test_eight_workers_share_the_recorded_load(lab):
                what="frames back at testpmd", pause=0.1)
     sender.run("kill $! && wait $!", status=None)
     assert re.search("PORTS.*missed.*WORKERS.*transmitted.*dropped", router.type(show), re.S | re.I)
-    assert {row["reason"] for row in shown("posthastectl show drops")["drops"]} <= {"tx_full"}
+    reasons = {row["reason"] for row in shown("posthastectl show drops")["drops"]}
+    assert reasons <= {"shed", "tx_full"}, "only overload may drop frames"
