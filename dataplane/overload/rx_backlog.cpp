@@ -53,7 +53,9 @@ RxBacklog::RxBacklog(std::uint32_t ring_frames)
       chosen_(std::make_unique<LaneMask[]>(slots_ / kBurstMax)) {}
 
 bool RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
-    const std::uint32_t most = pool_is_short ? 0 : std::min(limit() + spared(), 2 * half_);
+    // It goes on reading when the limit falls, so that a higher priority is still noticed.
+    const std::uint32_t most =
+        pool_is_short ? 0 : std::min(std::max(limit() + spared(), size()), 2 * half_);
     while (size() < most + kBurstMax) {
         if (tail_ + kBurstMax > slots_) {
             std::copy(&frames_[head_], frames_.get() + tail_, &frames_[kFront]);
