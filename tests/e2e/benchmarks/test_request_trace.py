@@ -2,6 +2,8 @@
 """The trace of where requests wait: what it attributes to each stage, not how long they take."""
 import sys
 
+import pytest
+
 from benchmark.messages import request_trace
 from benchmark.messages.request_trace import REPLY, REQUEST, Event
 
@@ -16,6 +18,7 @@ def test_a_request_is_divided_into_its_stages():
     assert not request_trace.requests_of(events, 1)
 
 
+@pytest.mark.slow
 def test_the_trace_has_every_request(lab, build):
     done = lab.namespace("trace").run(
         "env", "ASAN_OPTIONS=verify_asan_link_order=0", sys.executable, request_trace.__file__,
