@@ -177,6 +177,11 @@ std::uint64_t Capabilities::settled_for_ms(const routing::Provider& provider,
     return there_ms - std::min(there_ms, kOldSessionMs);
 }
 
+bool Capabilities::is_live_member(std::uint16_t router) const {
+    const auto& routers = router_table_.routers();
+    return router < routers.size() && routers[router].member && !routers[router].out;
+}
+
 bool Capabilities::has_lost_router_since(std::uint64_t at_ms) const {
     return std::ranges::any_of(router_table_.routers(), [at_ms](const RouterSlot& router) {
         return router.used &&

@@ -78,6 +78,7 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] bool hides(const routing::Provider& provider, std::uint64_t asker) const override;
     [[nodiscard]] routing::Load load(const routing::Provider& provider) const override;
     [[nodiscard]] const routing::RouterMask& routers() const override;
+    [[nodiscard]] bool is_live_member(std::uint16_t router) const override;
     [[nodiscard]] std::uint64_t out_for_ms(const routing::Provider& provider,
                                            std::uint64_t now_ms) const override;
     [[nodiscard]] std::uint64_t settled_for_ms(const routing::Provider& provider,

@@ -54,6 +54,10 @@ bool is_long_out(const Provider& provider,
                  const Query& query,
                  const Directory& directory,
                  std::uint64_t now_ms) {
+    // The asker's previous router may have reached a member that this one cannot reach.
+    if (query.asker_here_ms < query.since_ms && directory.is_live_member(provider.router)) {
+        return false;
+    }
     return query.since_ms && directory.out_for_ms(provider, now_ms) > *query.since_ms;
 }
 

@@ -34,6 +34,7 @@ struct Query {
     // Providers that have been at a router out of use for longer are left out.
     std::optional<std::uint32_t> since_ms;
     std::uint64_t tenant = 0;  // of the asker, as in Credentials; it is not in the payload
+    std::uint64_t asker_here_ms = UINT64_MAX;  // time since the asker registered at this router
 };
 
 // The data that queries are answered from. Valid for one call.
@@ -73,6 +74,9 @@ class Directory {
                                                    std::uint64_t /*now_ms*/) const {
         return 0;
     }
+
+    // Whether the cluster considers the router alive, even if this one cannot reach it.
+    [[nodiscard]] virtual bool is_live_member(std::uint16_t /*router*/) const { return false; }
 
     // Whether a router is about to leave, or has gone out of use at this time or later.
     [[nodiscard]] virtual bool has_lost_router_since(std::uint64_t /*at_ms*/) const {

@@ -426,6 +426,7 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
         return tl::unexpected(Refusal{ErrorCode::malformed, query.error()});
     }
     query->tenant = asker->registration.credentials.tenant;
+    query->asker_here_ms = now_ms - std::min(now_ms, asker->registered_at_ms);
     const routing::ProviderSet* const set = providers_for(*query, directory_, now_ms);
     if (set == nullptr && (query->flags & query_flag::unavailable_only) == 0) {
         return tl::unexpected(Refusal{ErrorCode::unknown_capability, "nobody has " + query->name});

@@ -170,6 +170,8 @@ def test_a_provider_that_moves_to_a_router_out_of_use_is_listed_as_just_lost(lab
     cluster.await_route(provider.id, first)
     cluster.cut_fabric(3)
     wait_until(lambda: not is_listed_since(sender, "old", 3_000), 20.0, "r3 is out for 3 s", 0.1)
+    # A caller that has just arrived may have reached r3 through its previous router.
+    assert is_listed_since(cluster.agent(1, lease_ms=LEASE_MS), "old", 3_000)
     moved_at = clock.now()
     provider.close()
     cluster.agent(3, provider.id, capabilities=["ocr"], lease_ms=LEASE_MS)
