@@ -171,9 +171,8 @@ def test_an_agent_leaves_a_cut_off_router_for_one_that_it_has_not_just_lost(buil
             assert agent.id in site.routers[3].agents()
 
 
-def test_a_frame_on_a_detour_from_a_router_that_is_out_is_only_dropped(build):
-    """The router aborts if a frame is both dropped and sent."""
-    with opened(build, 1, Scenario()) as (site, agents):
+def drops_on_a_detour_after_a_pause(build, seed):
+    with opened(build, seed, Scenario()) as (site, agents):
         site.start()
         provider, caller = agents.guest("provider", R3), agents.guest("caller", R1)
         with site.faults.drop('iifname "f1" oifname "f3"'):
@@ -182,4 +181,10 @@ def test_a_frame_on_a_detour_from_a_router_that_is_out_is_only_dropped(build):
                 caller.call("request", provider.name, 100, 60.0)
                 agents.clock.let_pass(12)
             agents.clock.let_pass(1)
-        assert site.routers[2].drops("foreign_router") > 0
+        return site.routers[2].drops("foreign_router")
+
+
+def test_a_frame_on_a_detour_from_a_router_that_is_out_is_only_dropped(build):
+    """The router aborts if a frame is both dropped and sent. The frame must overtake the first
+    path test after the pause, which depends on the order in which the seed resumes the threads."""
+    assert any(drops_on_a_detour_after_a_pause(build, seed) for seed in range(1, 61))
