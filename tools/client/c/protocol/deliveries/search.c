@@ -133,7 +133,9 @@ void search_replacement(ph_core* core, struct delivery* request) {
 static void conclude(ph_core* core, struct search* search) {
     struct delivery* const delivery = search->delivery;
     struct path* const peer = search->has_candidate ? path_get(core, &search->candidate) : NULL;
-    const bool found_gone = search->found_gone;
+    /* A search after a refusal may find the same dead providers again. They cost one retry. */
+    const uint32_t gone = search->gone;
+    const bool found_gone = gone != 0 && gone != delivery->search.gone_counted;
     search_end(core, search);
     if (found_gone && !has_repeats(delivery)) { /* its timer ends it */
         delivery->code = PH_NO_PROVIDER;
@@ -143,6 +145,7 @@ static void conclude(ph_core* core, struct search* search) {
     }
     if (found_gone) {
         count_repeat(delivery);
+        delivery->search.gone_counted = gone;
     }
     delivery->search.state = NOT_SEARCHED;
     delivery->copies.open = 0;
@@ -164,7 +167,7 @@ void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
         return;
     }
     const ph_error code = error == PH_GONE ? probe->code : error;
-    search->found_gone |= code != PH_OK;
+    search->gone += code != PH_OK ? (uint32_t)(hash_id(&probe->to.id, 0) >> 32) | 1U : 0;
     if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && has_been_silent(search->delivery))) {
         search_end(core, search);
     } else if (list_is_empty(&search->probes)) {

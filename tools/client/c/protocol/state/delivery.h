@@ -87,6 +87,7 @@ struct searching {
 
     enum ONE_BYTE { ASK_UNAVAILABLE, ASK_ALL } scope; /* of the providers */
 
+    uint32_t gone_counted;  /* `gone` of the search that used up the last retry, or 0 */
     struct search* running; /* of a QUESTION: the search that asks */
     struct link link;       /* of a QUESTION, in that search */
 };
@@ -219,6 +220,7 @@ static inline bool has_repeats(const struct delivery* delivery) {
 
 static inline void count_repeat(struct delivery* delivery) {
     delivery->repeats_left -= delivery->repeats_left != 0 ? 1 : 0;
+    delivery->search.gone_counted = 0;
 }
 
 /* The memory of an answer or a part, with its fragments and its job. */
@@ -351,7 +353,7 @@ struct search {
     struct link link; /* waits for a query to begin, or to end */
     struct delivery* delivery;
     bool has_candidate;
-    bool found_gone; /* a provider that may have begun the message */
+    uint32_t gone; /* a digest of the dead providers that may have begun the message; 0: none */
     ph_id candidate;
     uint8_t flags; /* of the query; 0: any other provider may begin the message */
     struct link probes;
