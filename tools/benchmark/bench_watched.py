@@ -51,7 +51,7 @@ def main() -> int:
                         help="of the control thread and of the worker (0 1)")
     options = parser.parse_args()
     with Laboratory(options.build) as lab:
-        router = lab.router("r", [("eal", {"cores": options.cores}), ("dataplane", {"shed": False}),
+        router = lab.router("r", [("eal", {"cores": options.cores}),
                                   *replay_sections(lab.folder)], lab.namespace("r")).start()
         os.sched_setaffinity(0, options.cores[:1])
         pairs = [[rate_of_a_second(router, options.build, watched) for watched in (False, True)]
