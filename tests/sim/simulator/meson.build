@@ -49,7 +49,10 @@ simulated_system = static_library(
     'network/tcp_connection.cpp',
     'network/udp.cpp',
   ],
-  cpp_args: '-U_FORTIFY_SOURCE',  # its inline functions have the names of those in calls/
+  cpp_args: [
+    '-U_FORTIFY_SOURCE',  # its inline functions have the names of those in calls/
+    '-ftree-vectorize',  # for checksums
+  ],
   dependencies: router,
   override_options: usual_optimization,
   pic: false,

@@ -5,6 +5,7 @@
 #include <linux/futex.h>
 #include <openssl/rand.h>
 #include <pthread.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -212,6 +213,20 @@ int setpriority(__priority_which_t /*which*/, id_t /*who*/, int /*nice*/) noexce
 
 pid_t getpid() noexcept {
     return Thread::running == nullptr ? real_call(SYS_getpid) : Process::running().pid();
+}
+
+// A socket router would turn off transparent hugepages for the whole simulator.
+int prctl(int option, ...) noexcept {
+    std::array<long, 4> word{};
+    va_list arguments;
+    va_start(arguments, option);
+    for (long& each : word) {
+        each = va_arg(arguments, long);
+    }
+    va_end(arguments);
+    return option == PR_SET_THP_DISABLE
+               ? 0
+               : real_call(SYS_prctl, option, word[0], word[1], word[2], word[3]);
 }
 
 void _Exit(int status) noexcept {

@@ -4,7 +4,6 @@
 
 #include <sys/time.h>
 
-#include <boost/intrusive/set_hook.hpp>
 #include <cstdint>
 #include <functional>
 #include <utility>
@@ -30,10 +29,11 @@ void run_clock(Time end);
 void stop_clock() noexcept;
 
 // Timers for the same time run in the order in which they were set.
-class Timer : public boost::intrusive::set_base_hook<
-                  boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+class Timer {
   public:
     explicit Timer(std::function<void()> action) : action_(std::move(action)) {}
+
+    ~Timer() { set(kNever); }
 
     Timer(const Timer&) = delete;
     Timer& operator=(const Timer&) = delete;
@@ -43,12 +43,12 @@ class Timer : public boost::intrusive::set_base_hook<
     // Keeps an earlier time.
     void set_at_latest(Time at);
 
-    bool operator<(const Timer& other) const noexcept { return at_ < other.at_; }
-
   private:
+    friend class TimerQueue;
     friend void run_clock(Time end);
 
     Time at_ = kNever;
+    std::size_t index_ = 0;  // in the queue, while it is set
     std::function<void()> action_;
 };
 
