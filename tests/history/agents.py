@@ -14,7 +14,7 @@ from collections.abc import Iterable, Mapping
 
 from lab import clock
 from lab.namespaces import Namespace, run
-from lab.site import R1, R2, R3, SHARED, Site
+from lab.site import R1, R2, R3, SHARED, Site, edge_address
 from testing import earlier_release
 from testkit.hosts import CLIENT
 
@@ -55,6 +55,7 @@ class Roster:
     moving: str  # it is on one of MOVING_HOSTS, and its first router is router 1
     sharing: tuple[str, ...]  # at the shared address
     accepted: Mapping[str, Iterable[str]]  # as ACCEPTED; other tenants accept all
+    routers: int = 3  # the size of the cluster
 
     @property
     def names(self) -> list[str]:
@@ -148,7 +149,7 @@ class Processes(abc.ABC):
 
     def routers_of(self, agent: Agent) -> str:
         has_no_address = self._site.sockets and SHARED in agent.routers
-        return ",".join((R1, R2, R3) if has_no_address else agent.routers)
+        return ",".join(map(edge_address, self._site.numbers) if has_no_address else agent.routers)
 
     @abc.abstractmethod
     def start(self, name: str) -> None: ...

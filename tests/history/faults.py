@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
@@ -33,6 +34,13 @@ class Kind:
     needs: tuple[object, ...] = ()  # routers and roles whose processes no other fault may touch
     pairs: bool = True
     only_in_rack: bool = False
+    routers_min: int = 1  # only needed if the name does not imply it
+    pair_weight: int = 1  # how often it is drawn for a pair, relative to other kinds
+
+    def fits(self, routers: int) -> bool:
+        """Whether a cluster of this size has all routers that the fault needs."""
+        named = map(int, re.findall(r"\br(\d)\b", self.name))
+        return routers >= max((self.routers_min, *named))
 
     def goes_with(self, other: Kind) -> bool:
         return self != other and self.pairs and other.pairs and not {*self.needs} & {*other.needs}
@@ -48,7 +56,7 @@ def links_of(router: int) -> tuple[tuple[int, int], ...]:
 
 def reload_all(site: Site, _: Processes) -> Fault:
     expression = site.lab.dice.randbytes(8).hex()
-    return site.faults.reconfigure({"policy more": {"expression": expression}}, *ROUTERS)
+    return site.faults.reconfigure({"policy more": {"expression": expression}}, *site.numbers)
 
 
 def flap_edge(site: Site, _: Processes) -> Fault:
@@ -67,7 +75,7 @@ def rebind_silently(site: Site, _: Processes) -> Fault:
 
 
 def cut_all_power(site: Site, agents: Processes) -> Fault:
-    routers = site.faults.kill(*ROUTERS)
+    routers = site.faults.kill(*site.numbers)
     for name in agents.roster.names:
         agents.kill(name)
     return Fault(*(partial(agents.start, name) for name in agents.roster.names), routers.undo)
@@ -102,7 +110,7 @@ def die_at_backup(site: Site, agents: Processes) -> Fault:
     An outage first raises their epochs above those of new processes. Router 2 keeps their sessions,
     because each "port unreachable" goes to the shared address."""
     names = agents.roster.sharing
-    with site.faults.kill(*ROUTERS):
+    with site.faults.kill(*site.numbers):
         site.lab.clock.let_pass(BRIEF_SECONDS)
     site.await_cluster()
     site.lab.clock.let_pass(GAP_SECONDS)
@@ -131,8 +139,8 @@ def process_faults() -> Iterator[Kind]:
         yield Kind(f"r{n} lacks a secret", of_site(Faults.lack_secret, n), Damage(no_secret=(n,)),
                    needs=(n,))
     yield Kind("reload", reload_all, seconds=2.0, needs=ROUTERS)
-    yield Kind("power cut of routers", of_site(Faults.kill, *ROUTERS), Damage(down=ROUTERS),
-               needs=ROUTERS)
+    yield Kind("power cut of routers", lambda site, _: site.faults.kill(*site.numbers),
+               Damage(down=ROUTERS), needs=ROUTERS)
     yield Kind("power cut of all", cut_all_power, Damage(down=ROUTERS, restarted=ROLES),
                BRIEF_SECONDS, needs=(*ROUTERS, *ROLES))
 
@@ -149,7 +157,7 @@ def network_faults() -> Iterator[Kind]:
                Damage(no_links=links_of(1)))
     yield Kind("edge r1 flaps", flap_edge, Damage(no_edge=(1,)), 0.0)
     yield Kind("all networks r1 cut", of_site(Faults.cut, 1, "edge", "fabric", "mgmt"),
-               Damage(down=(1,)))
+               Damage(down=(1,), no_edge=(1,)))
     for link in ((1, 3), (1, 2)):
         yield Kind("fabric link r{}-r{}".format(*link), of_site(Faults.cut_between, *link),
                    Damage(no_links=(link,)), gap_goal=LINK_GAP_SECONDS)
@@ -180,14 +188,14 @@ def rack_faults() -> Iterator[Kind]:
 def agent_faults() -> Iterator[Kind]:
     def kind(name: str, inject: Inject, role: str, *routers: int, pairs: bool = True) -> Kind:
         return Kind(name, inject, Damage(down=routers, restarted=(role,)), BRIEF_SECONDS,
-                    needs=(role, *routers), pairs=pairs)
+                    needs=(role, *routers), pairs=pairs, routers_min=max(routers, default=1))
     elsewhere = partial(reschedule, False)
     yield kind("provider restarts", restart, "restarting")
     yield kind("provider restarts after a move", partial(after_move, 3, restart), "restarting", 3)
     yield kind("agent rescheduled", elsewhere, "moving")
     yield kind("agent rescheduled after a move", partial(after_move, 1, elsewhere), "moving", 1)
     yield Kind("shared agents restart after a move", die_at_backup, Damage(down=ROUTERS), 0.0,
-               pairs=False)
+               pairs=False, routers_min=2)
     # Another key is rightly refused while the holder's router cannot be asked.
     yield kind("agent rescheduled with a new key", partial(reschedule, True), "moving",
                pairs=False)

@@ -60,8 +60,9 @@ class Rounds:
             self._clock.let_pass(plan.delay if place else 0.0)
             faults.append(kind.inject(self._site, self._agents))
         self._clock.let_pass(max(kind.seconds for kind in plan.kinds))
+        roster = self._agents.roster
         served = {name for name in self._names
-                  if has_way(self._agents.roster.agents[name], damages)}
+                  if has_way(roster.agents[name], damages, roster.routers)}
         since = self._clock.now()
         self._await(lambda: not self._silent(filter(self._agents.runs, served), since))
         for place, fault in enumerate(faults[::-1] if plan.undo_reversed else faults):

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from .faults import NO_FAULT
 from .record import LINGERING, Record, Span
 from .rules_service import silences
-from .violation import Violation
+from .violation import Violation, damages
 
 OUTAGE_SECONDS = 5.0
 POLL_SECONDS = 1.5  # until each router has been asked again
@@ -25,6 +25,9 @@ OF_LATENESS = {"worker_hangs", "overloaded", "frames_missed", "path_down", "path
 def unnoticed(record: Record) -> Iterator[Violation]:
     """Some check must be red while the outage lasts, at the latest soon after its fifth second."""
     red = [each.span for each in record.health if each.red]
+    if record.roster.routers == 1:  # without a peer, these look like faults of the agents
+        red += [span for span, each in damages(record)
+                if any(one.no_edge or one.no_secret for one in each)]
     for silence in silences(record):
         begin, end = silence.span
         due = Span(begin, begin + OUTAGE_SECONDS + POLL_SECONDS)

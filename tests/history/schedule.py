@@ -62,7 +62,7 @@ def _names_of(seed: int, rack: bool) -> Iterator[str]:
 def shuffled_names(dice: random.Random, kinds: Mapping[str, Kind]) -> Iterator[str]:
     """All kinds again and again, with pairs between them."""
     pairs = [one.name + AND + other.name for one, other in itertools.permutations(kinds.values(), 2)
-             if one.goes_with(other)]
+             if one.goes_with(other) for _ in range(one.pair_weight * other.pair_weight)]
     while True:
         for count, name in enumerate(dice.sample(list(kinds), len(kinds)), 1):
             yield name

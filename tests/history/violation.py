@@ -24,7 +24,8 @@ def damages(record: Record) -> Iterator[tuple[Span, list[Damage]]]:
 
 
 def without_way(record: Record, agent: Agent) -> list[Span]:
-    return [span for span, each in damages(record) if not has_way(agent, each)]
+    return [span for span, each in damages(record)
+            if not has_way(agent, each, record.roster.routers)]
 
 
 def without_way_by_name(record: Record) -> dict[str, list[Span]]:

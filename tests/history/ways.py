@@ -9,9 +9,9 @@ from collections.abc import Sequence
 
 from lab.site import SHARED
 
-from .agents import Agent
+from .agents import ROSTER, Agent
 
-ROUTERS = (1, 2, 3)  # by their VRRP priority
+ROUTERS = (1, 2, 3, 4, 5, 6, 7)  # by VRRP priority; a smaller site has the first ones
 
 
 @dataclasses.dataclass(frozen=True)
@@ -24,6 +24,7 @@ class Damage:
     not_joined: tuple[int, ...] = ()  # started without the management network
     no_secret: tuple[int, ...] = ()
     flapping: tuple[int, ...] = ()  # return so often that all routers stay unsettled
+    starved: tuple[int, ...] = ()  # get so little CPU time that agents may move
     restarted: tuple[str, ...] = ()  # roles of agents
 
     def __add__(self, other: Damage) -> Damage:
@@ -43,24 +44,25 @@ class Damage:
                 and (one, other) not in self.no_links and (other, one) not in self.no_links)
 
 
-def has_way(agent: Agent, damages: Sequence[Damage]) -> bool:
-    return _has_way_throughout(agent.routers == (SHARED,), agent.current, tuple(damages))
+def has_way(agent: Agent, damages: Sequence[Damage], routers: int = ROSTER.routers) -> bool:
+    return _has_way_throughout(agent.routers == (SHARED,), agent.current, tuple(damages), routers)
 
 
 @functools.cache
-def _has_way_throughout(shares: bool, current: bool, damages: tuple[Damage, ...]) -> bool:
+def _has_way_throughout(shares: bool, current: bool, damages: tuple[Damage, ...],
+                        routers: int) -> bool:
     """The faults of a pair begin and end one after the other, so each subset must leave a way."""
-    return all(_has_way(shares, current, sum(subset, Damage()))
+    return all(_has_way(shares, current, sum(subset, Damage()), ROUTERS[:routers])
                for count in range(1, len(damages) + 1)
                for subset in itertools.combinations(damages, count))
 
 
-def _has_way(shares: bool, current: bool, damage: Damage) -> bool:
-    if damage.no_management and damage.moves_agents:
+def _has_way(shares: bool, current: bool, damage: Damage, routers: Sequence[int]) -> bool:
+    if damage.no_management and damage.moves_agents and len(routers) > 1:
         return False
-    reached = [router for router in ROUTERS if router not in damage.down + damage.no_edge]
+    reached = [router for router in routers if router not in damage.down + damage.no_edge]
     serving = reached if len(reached) == 1 else [
-        router for router in reached if any(damage.linked(router, other) for other in ROUTERS)]
+        router for router in reached if any(damage.linked(router, other) for other in routers)]
     if shares:
         serving = serving[:1]
     if damage.no_secret and not current:

@@ -29,6 +29,8 @@ FINDINGS = {
     "a stranger answers for a dead router": (["a stranger gets the addresses of r3"], (1,)),
     "a router with a wrong key is ready": (["r3 restarts with a wrong key"], (1,)),
     "an acknowledged subscriber misses a message": (["subscribers start together"], (1, 2)),
+    "a closing provider strands the requests of a failover":
+        (["providers start and stop + power cut r3"], (1, 2)),
 }
 # The fault that broke a rule in the site of each seed.
 SEEDS = {

@@ -2,6 +2,7 @@
 """Fixed seeds of tools/simulate, and the command itself."""
 import os
 import re
+import statistics
 import subprocess
 from functools import partial
 
@@ -41,6 +42,28 @@ def test_the_rules_hold_for_hundreds_of_agents(build):
     result = run(build, 1, ["kill r1"], scenario=Scenario(agents=300))
     result.check()
     assert len(result.record.processes) == 300
+
+
+@pytest.mark.parametrize("routers", [1, 2, 7])
+def test_the_rules_hold_for_other_cluster_sizes(build, routers):
+    result = run(build, 1, ["kill r1", "power cut of all machines"],
+                 scenario=Scenario(agents=14, routers=routers, distance=0.05))
+    result.check()
+    assert len({check.router for check in result.record.health}) == routers
+
+
+def test_seeds_vary_the_cluster_size():
+    assert {Scenario.of(seed).routers for seed in range(100)} == {*range(1, 8)}
+
+
+def test_a_starved_router_delays_requests(build):
+    result = run(build, 1, ["none", "r1 is starved"], scenario=Scenario(agents=8, routers=1))
+    result.check()
+    healthy, starved = (statistics.median(
+        call.span.seconds for call in result.record.calls.values()
+        if call.kind == "request" and played.begin < call.begin < played.repaired)
+        for played in result.record.rounds)
+    assert healthy < 0.005 < starved
 
 
 def test_a_seed_decides_each_byte(build, tmp_path):
@@ -83,8 +106,8 @@ def test_the_failover_limits_apply_to_their_faults(build, monkeypatch):
 
 
 def test_a_search_sums_its_seeds(build):
-    done = simulate(build, "--hours", "0.005", "--fault", "pause r2", "--jobs", "1")
-    assert done.returncode == 0 and "| pause r2 |" in done.stdout, done.stdout + done.stderr
+    done = simulate(build, "--hours", "0.005", "--fault", "pause r1", "--jobs", "1")
+    assert done.returncode == 0 and "| pause r1 |" in done.stdout, done.stdout + done.stderr
     assert re.search(r"^seeds 1 to \d+: .* 0 seeds violate a rule$", done.stdout, re.M)
 
 

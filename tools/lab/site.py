@@ -45,12 +45,16 @@ CLUSTER_SECONDS = HANG_SECONDS
 Changes = Mapping[str, Mapping[str, Any] | None]
 
 
+def edge_address(number: int) -> str:
+    return f"10.7.0.{number}"
+
+
 def new_id(tenant: str = "a") -> uuid.UUID:
     return uuid.UUID(f"{tenant}111{uuid.uuid4().hex[4:]}")
 
 
 class Site:
-    """Up to four routers. `changes` are for all of them."""
+    """Up to nine routers. `changes` are for all of them."""
     faults_kind: type[Faults] = Faults
 
     def __init__(self, lab: Laboratory, changes: Changes | None = None, count: int = 3,
@@ -66,8 +70,8 @@ class Site:
         self.hosts: dict[int, Namespace] = {}
         self._gateway: Namespace | None = None
         self._subnets = 0
-        key = base64.b64encode(lab.dice.randbytes(32)).decode()
-        self.routers = {number: self._make_router(number, key) for number in self.numbers}
+        self._key = base64.b64encode(lab.dice.randbytes(32)).decode()
+        self.routers = {number: self._make_router(number) for number in self.numbers}
 
     def private_file(self, name: str, text: str) -> pathlib.Path:
         path: pathlib.Path = self.lab.folder / name
@@ -86,7 +90,7 @@ class Site:
         first = f"{network[0]}{number}"
         return [first, f"{first}b"] if self.rack and network != "mgmt" else [first]
 
-    def _make_router(self, number: int, key: str) -> Router:
+    def _make_router(self, number: int) -> Router:
         space = self.lab.namespace(f"r{number}")
         space.disable_ipv6()
         for network in ("edge", "fabric", "mgmt"):
@@ -99,7 +103,7 @@ class Site:
             space.address("edge", f"10.7.0.{number}/24")
             space.address("fabric", f"10.0.0.{number}/24")
             space.ip("route", "add", "default", "via", GATEWAY)
-        self.private_file(f"r{number}.keyring", key)
+        self.private_file(f"r{number}.keyring", self._key)
         router: Router = self.lab.router(f"r{number}", self.sections(number), space)
         return router
 
@@ -109,7 +113,7 @@ class Site:
             ("system", {"drain_ms": DRAIN_MS}),
             port("edge", "edge", [f"10.7.0.{number}/24"], gateway=GATEWAY, identity="token",
                  source_check="tag", shared_address=SHARED,
-                 shared_address_priority=250 - 50 * number),
+                 shared_address_priority=max(250 - 50 * number, 50 - number)),
             *(port(name, "fabric", [f"{prefix}.{number}/24"])
               for name, prefix in (("fabric", "10.0.0"), ("second", "10.0.1"))
               if name in self.networks),

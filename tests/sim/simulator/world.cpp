@@ -109,6 +109,8 @@ Json World::set_host(const Json& command) {
     }
     take(command, "disk_full", host.disk.is_full);
     take_span(command, "spare_thread_delay", host.spare_thread_delay);
+    take_span(command, "cpu_period", host.cpu_period);
+    take_span(command, "cpu_quota", host.cpu_quota);
     take_span(command, "sync_time", host.disk.sync_time);
     if (command.contains("forget_translations")) {
         host.forget_translations();

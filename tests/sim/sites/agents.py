@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from history.agents import Agent, Processes, Roster
 from history.faults import Kind
 from history.record import Call, Process, Record
-from lab.site import R1, R2, R3
+from lab.site import edge_address
 from lab.site_faults import Fault
 
 from .laboratory import VirtualLaboratory
 from .simulator import VirtualProcess
-from .virtual_site import VirtualSite
+from .virtual_site import VirtualSite, existing
 
 GUEST_HOST = 9
 
@@ -138,7 +139,9 @@ class VirtualProcesses(Processes):
               host: int = GUEST_HOST, **settings: Any) -> Running:
         """Starts a new agent. Without `routers` it has all, in any order."""
         name = f"{role}{len(self.roster.agents)}"
-        routers = routers or tuple(self._site.lab.dice.sample((R1, R2, R3), 3))
+        count = self.roster.routers
+        routers = existing(routers or map(
+            edge_address, self._site.lab.dice.sample(self._site.numbers, count)), count)
         self.roster.agents[name] = Agent(name, routers, host, capability, tenant, is_guest=True)
         self.hosts[name] = host
         return self.launch(name, **settings)
@@ -154,6 +157,21 @@ class VirtualProcesses(Processes):
 
     def kill(self, name: str) -> None:
         self.running[name].kill()
+
+    def cut_power(self, host: int) -> Fault:
+        """A host and its agents go silent, without ICMP errors. The undo restarts no agent."""
+        for agent in self.running.values():
+            if agent.runs and self.hosts[agent.name] == host:
+                for word in ("vanished", "killed"):
+                    self.record.write_for(agent.recorded.name, word)
+        space: Any = self.space_of(host)
+        space.set(power=False)
+        return Fault(partial(space.set, power=True))
+
+    def in_background(self, *tasks: Iterator[float]) -> Fault:
+        """Runs tasks until the undo, also during other faults. They must not let time pass."""
+        self.clock.tasks |= dict.fromkeys(tasks, self.clock.now())
+        return Fault(*(partial(self.clock.tasks.pop, task) for task in tasks))
 
     def expect(self, rule: str, seconds: float, condition: Callable[[], object],
                what: str | Callable[[], str]) -> None:

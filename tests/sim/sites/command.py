@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Runs three real routers and their agents through seeded faults in virtual time, and checks the
+"""Runs 1 to 7 real routers and their agents through seeded faults in virtual time, and checks the
 history. It needs no root. tests/sim/sites/README.md has the faults and the rules."""
 from __future__ import annotations
 

@@ -9,6 +9,9 @@ import re
 from typing import NamedTuple
 
 from history.faults import Kind
+from history.ways import has_way
+
+from .scenario import RING
 
 
 class Limit(NamedTuple):
@@ -35,5 +38,9 @@ def limit_of(fault: str) -> Limit:
     return next(limit for limit in LIMITS.values() if re.fullmatch(limit.faults, fault))
 
 
-def with_failover_limit(kind: Kind) -> Kind:
+def with_failover_limit(kind: Kind, routers: int) -> Kind:
+    """A fault that three routers would mask can be a total outage of a smaller cluster. The time
+    then counts from the repair, and has the general limit."""
+    if has_way(RING[1], [kind.damage]) and not has_way(RING[1], [kind.damage], routers):
+        return dataclasses.replace(kind, gap_goal=LIMITS["other"].seconds)
     return dataclasses.replace(kind, gap_goal=min(kind.gap_goal, limit_of(kind.name).seconds))

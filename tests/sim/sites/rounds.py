@@ -10,7 +10,7 @@ from history.record import LINGERING
 from history.rounds import Rounds
 from history.rules_health import OUTAGE_SECONDS
 from lab.router import AdminError
-from lab.site import R1, R2, R3, SHARED
+from lab.site import SHARED, edge_address
 
 from .agents import VirtualProcesses
 from .laboratory import VirtualRouter
@@ -23,8 +23,10 @@ CHECK_SECONDS = 10.0
 
 def rows_of(router: VirtualRouter, table: str) -> Iterator[dict[str, Any]]:
     page = router.command("show", table, limit=1_000)
-    assert page["next"] is None, f"{router.name} has over 1000 {table}"
     yield from page[table]
+    while page["next"] is not None:
+        page = router.command("show", table, limit=1_000, after=page["next"])
+        yield from page[table]
 
 
 class VirtualRounds(Rounds):
@@ -68,9 +70,9 @@ class VirtualRounds(Rounds):
         """Whether each agent with a list of routers is at the first one."""
         roster = self._agents.roster
         return all({roster.id_of(name) for name in roster.names
-                    if roster.agents[name].routers[0] == address}
+                    if roster.agents[name].routers[0] == edge_address(number)}
                    <= {row["agent"] for row in rows_of(router, "agents")}
-                   for address, router in zip((R1, R2, R3), self._site.routers.values()))
+                   for number, router in self._site.routers.items())
 
     def _green(self) -> bool:
         if self._clock.now() >= self._checked_at + 1.0:

@@ -8,12 +8,11 @@ import random
 from typing import Any
 
 from history.agents import ACCEPTED, MOVING_HOSTS, NAT, RATE_LIMITS, Agent, Roster, add_rules
-from history.ways import ROUTERS
-from lab.site import R1, R2, R3, SHARED
+from lab.site import R1, R2, R3, SHARED, edge_address
 
 from .agents import Traffic
 from .laboratory import CARD_TICK, KERNEL_TICK, VirtualLaboratory
-from .virtual_site import VirtualSite
+from .virtual_site import VirtualSite, existing
 
 WORK = "a/work"
 # Each pings the next one. Their order makes pings pass between each two routers, in both
@@ -24,6 +23,9 @@ RING = (Agent("worker1", (SHARED,), 1, WORK), Agent("worker2", (R2, R3, R1), 1, 
         Agent("hidden", (R2, R1, R3), NAT, tenant="b"), Agent("sharing", (SHARED,), 2, tenant="b"))
 PEERS_MAX = 12
 WORKERS = 12 * (1,) + 4 * (2,) + (3, 3, 4, 8)  # mostly few, since each one slows the simulation
+CLUSTER_SIZES = 2 * (1,) + 3 * (2,) + 6 * (3,) + (4, 5, 6, 7)
+DISTANT_HOST = 5
+DISTANCES = (0.01, 0.05, 0.1)  # one-way delays, in seconds
 SIZES = (60, 100, 100, 100, 100, 300, 700, 1_300, 5_000, 20_000)
 
 
@@ -44,20 +46,26 @@ class Scenario:
     rules: bool = True  # access rules and rate limits
     route_table: bool = True
     calls_per_second: float = 20.0  # of the whole site, beside the pings
+    routers: int = 3
+    distance: float = 0.0  # of DISTANT_HOST
 
     @classmethod
     def of(cls, seed: int) -> Scenario:
         dice = random.Random(f"lcores {seed}")
         workers = dice.choice(WORKERS)
-        return dataclasses.replace(cls.with_few_workers(seed), workers=workers,
+        site = dataclasses.replace(cls.with_few_workers(seed), workers=workers,
                                    edge_queues=dice.randint(1, workers + 1),
                                    fabric_queues=dice.randint(1, workers))
+        routers = dice.choice(CLUSTER_SIZES)
+        sockets = range(1, routers + 1) if 3 in site.sockets else site.sockets[:routers]
+        return dataclasses.replace(site, routers=routers, sockets=tuple(sockets),
+                                   distance=dice.choice((0.0, 0.0, 0.0, *DISTANCES)))
 
     @classmethod
     def with_few_workers(cls, seed: int) -> Scenario:
-        """The seed's site with one or two workers. Regression tests depend on these draws."""
+        """Three routers with one or two workers each. Regression tests depend on these draws."""
         dice = random.Random(f"site {seed}")
-        sockets = dice.choice(((), (), (), (), (1, 2), ROUTERS))
+        sockets = dice.choice(((), (), (), (), (1, 2), (1, 2, 3)))
         return cls(agents=300 if dice.random() < 0.02 else dice.randint(len(RING), 30),
                    sockets=sockets, rack=not sockets and dice.random() < 0.2,
                    workers=(workers := 2 if dice.random() < 0.2 else 1), edge_queues=workers,
@@ -73,7 +81,9 @@ class Scenario:
 
     def site(self, lab: VirtualLaboratory) -> VirtualSite:
         lab.clock.do("set_switch", latency=self.latency)
-        site = VirtualSite(lab, rack=self.rack, sockets=self.sockets)
+        site = VirtualSite(lab, count=self.routers, rack=self.rack, sockets=self.sockets)
+        if self.distance:
+            site.faults.impair(f"h{DISTANT_HOST}", delay=self.distance)
         add_rules(site)
         changes: dict[str, Any] = {
             "dataplane": {"workers": self.workers}, "lookup": {"table": self.route_table},
@@ -89,13 +99,19 @@ class Scenario:
         return site
 
     def roster(self, dice: random.Random) -> Roster:
-        lists = [(SHARED,), (SHARED,), *itertools.permutations((R1, R2, R3))]
-        agents = [*RING, *(Agent(f"agent{number}", dice.choice(lists), dice.choice((NAT, 1, 2, 5)),
-                                 tenant=dice.choice("aabc"))
-                           for number in range(len(RING), self.agents))]
-        pairs = [(one.name, other.name) for one, other in itertools.pairwise((*RING, RING[0]))]
+        addresses = [edge_address(number + 1) for number in range(self.routers)]
+        further = (Agent(f"member{n}", (edge_address(n),), 1) for n in range(4, self.routers + 1))
+        ring = [agent if SHARED in agent.routers else dataclasses.replace(
+            agent, routers=existing((*agent.routers, *addresses), self.routers))
+            for agent in (*RING, *further)]
+        orders = [*itertools.permutations(addresses)]
+        lists = [*[(SHARED,)] * max(len(orders) // 3, 1), *orders]
+        agents = [*ring, *(Agent(f"agent{number}", dice.choice(lists),
+                                 dice.choice((NAT, 1, 2, DISTANT_HOST)), tenant=dice.choice("aabc"))
+                           for number in range(len(ring), self.agents))]
+        pairs = [(one.name, other.name) for one, other in itertools.pairwise((*ring, ring[0]))]
         return Roster({agent.name: agent for agent in agents}, pairs, "worker3", "moving",
-                      ("sharing", "guarded"), ACCEPTED if self.rules else {})
+                      ("sharing", "guarded"), ACCEPTED if self.rules else {}, self.routers)
 
     def traffic(self, dice: random.Random, roster: Roster) -> dict[str, list[Traffic]]:
         def every(percent: int, burst: int = 1) -> float:

@@ -8,7 +8,7 @@ import pathlib
 import select
 import signal
 import subprocess
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from lab.clock import Clock
@@ -31,6 +31,8 @@ class Simulator(Clock):
         self.on_line: Callable[[str, float, str, str], None] = lambda *_: None  # of an agent
         # It is called while time passes, and returns when it wants the next call.
         self.watch: Callable[[], float] = lambda: float("inf")
+        # Generators that run while time passes, and when each is due. They yield their pauses.
+        self.tasks: dict[Iterator[float], float] = {}
         self._folder = str(folder)
         self._errors = folder / "simulator.txt"
         with self._errors.open("wb") as errors:
@@ -89,7 +91,10 @@ class Simulator(Clock):
     def let_pass(self, seconds: float) -> None:
         end = self._now + seconds
         while end - self._now > 1e-7:
-            until = min(end, self.watch())
+            for task, due in self.tasks.items():
+                if due <= self._now:
+                    self.tasks[task] = self._now + next(task, float("inf"))
+            until = min(end, self.watch(), *self.tasks.values())
             self.frames_digest = self.do("run", seconds=max(until - self._now, 1e-6))
 
 

@@ -2,16 +2,26 @@
 """The site of tools/lab/site.py in a virtual laboratory, with the faults that only it can have."""
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Any
 
+from history.ways import ROUTERS
 from lab.router import af_packet
-from lab.site import Site
+from lab.site import Site, edge_address
 from lab.site_faults import Fault, Faults
 
 from .laboratory import VirtualLaboratory
 
 SYNC_SECONDS = 0.0005  # of a sound disk
+EXTRA = ROUTERS[-1] + 1  # a router that is a member during one fault only
+
+
+def existing(addresses: Iterable[str], routers: int) -> tuple[str, ...]:
+    """Replaces the addresses of routers that a cluster of this size lacks, without duplicates."""
+    substitutes = {edge_address(n): edge_address((n - 1) % routers + 1) for n in ROUTERS}
+    return tuple(dict.fromkeys(substitutes.get(address, address) for address in addresses))
 
 
 class VirtualFaults(Faults):
@@ -38,13 +48,23 @@ class VirtualFaults(Faults):
         host.set(disk_full=True)
         return Fault(partial(host.set, disk_full=False))
 
-    def cut_power(self, number: int) -> Fault:
+    def cut_power(self, *numbers: int) -> Fault:
         """A router's host falls silent. It loses its run folder, and some unsynced sectors."""
-        router = self._site.routers[number]
-        router.namespace.set(power=False)
-        for path in {*router.folder.iterdir()} - {router.ini}:
+        routers = [self._site.routers[number] for number in numbers]
+        for router in routers:
+            router.namespace.set(power=False)
+            for path in {*router.folder.iterdir()} - {router.ini}:
+                path.unlink()
+        return Fault(*(partial(router.namespace.set, power=True) for router in routers),
+                     *(router.launch for router in routers),
+                     *(router.await_ready for router in routers))
+
+    def destroy(self, number: int) -> Fault:
+        """A router's host is lost with its disk. The undo installs a replacement."""
+        outage = self.cut_power(number)
+        for path in self._site.lab.folder.glob(f"r{number}.db*"):
             path.unlink()
-        return Fault(partial(router.namespace.set, power=True), router.start)
+        return outage
 
 
 class VirtualSite(Site):
@@ -53,6 +73,24 @@ class VirtualSite(Site):
     faults: VirtualFaults
     lab: VirtualLaboratory
     routers: dict[int, Any]
+    _extra: Any = None
+
+    @contextlib.contextmanager
+    def extra_router(self) -> Iterator[None]:
+        """Router EXTRA joins. Afterwards its host is gone, and an operator removes the member."""
+        self.changes[EXTRA] = self.changes[1]
+        extra = self.routers[EXTRA] = self._extra = self._extra or self._make_router(EXTRA)
+        extra.namespace.set(power=True)
+        extra.start()
+        self.await_cluster()
+        yield
+        self.faults.destroy(EXTRA)
+        del self.routers[EXTRA]
+        self.lab.clock.wait_until(lambda: all(
+            peer["status"] == "failed" for router in self.routers.values()
+            for peer in router.command("show", "peers")["peers"] if peer["name"] == extra.name),
+            what=f"{extra.name} fails", pause=1.0)
+        self.routers[1].command("cluster", "force-leave", extra.name)
 
     def sections(self, number: int) -> list[tuple[str, dict[str, Any]]]:
         sections = super().sections(number)

@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t kStackBytes = 1 << 20;
 constexpr std::size_t kGuardBytes = 64 << 10;
+constexpr std::size_t kStaggerBytes = 4096 + 768;
 constexpr unsigned kPollsInOneTurn = 32;
 
 std::vector<void*> unused_stacks;
@@ -38,8 +39,10 @@ struct LentStack {
 
     [[nodiscard]] boost::context::stack_context allocate() const {
         boost::context::stack_context stack;
-        stack.size = kStackBytes;
-        stack.sp = static_cast<char*>(lowest) + kStackBytes;
+        // Staggers the tops of the stacks, which would otherwise compete for the same cache sets.
+        static std::size_t count = 0;
+        stack.size = kStackBytes - ++count % 32 * kStaggerBytes;
+        stack.sp = static_cast<char*>(lowest) + stack.size;
         return stack;
     }
 
@@ -77,6 +80,11 @@ Thread::Thread(Process& process, std::function<void()> body)
 
 void Thread::resume() {
     if (process_.is_paused()) {
+        return;
+    }
+    if (const Host& host = process_.host();
+        host.cpu_period != 0 && now() % host.cpu_period >= host.cpu_quota) {
+        timer_.set(now() - now() % host.cpu_period + host.cpu_period);
         return;
     }
     running = this;

@@ -40,6 +40,8 @@ class Host {
     std::uint64_t available_kb = 0;  // of memory; 0: the host does not tell
     Time wall_error = 0;             // of its wall clock, modulo 2^64
     Time spare_thread_delay = 0;     // of each wake-up, except for main threads and lcores
+    Time cpu_period = 0;             // 0: its threads are never throttled
+    Time cpu_quota = 0;              // they run only during this first part of each period
     Disk disk;
     Udp udp{*this};
     Tcp tcp{*this};

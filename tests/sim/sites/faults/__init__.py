@@ -19,4 +19,5 @@ def kinds_for(scenario: Scenario) -> dict[str, Kind]:
     for file in pkgutil.iter_modules(__path__):
         module = importlib.import_module(f"{__name__}.{file.name}")
         kinds |= {kind.name: kind for kind in module.kinds(scenario)}
-    return {name: with_failover_limit(kind) for name, kind in kinds.items()}
+    return {name: with_failover_limit(kind, scenario.routers) for name, kind in kinds.items()
+            if kind.fits(scenario.routers)}

@@ -19,10 +19,11 @@ def fall_silent(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     def alive_for(number: int) -> set[str]:
         return {peer["name"] for peer in site.routers[number].command("show", "peers")["peers"]
                 if peer["status"] != "failed"}
+    others = [number for number in site.numbers if number != 2]
     outage = site.faults.cut_power(2)
     agents.expect("members", DETECTION_SECONDS,
-                  lambda: alive_for(1) == alive_for(3) == {"r1", "r3"},
-                  "r1 and r3 find that only r2 has failed")
+                  lambda: all(alive_for(number) == {f"r{n}" for n in others} for number in others),
+                  "the others find that only r2 has failed")
     return outage
 
 

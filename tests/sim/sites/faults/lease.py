@@ -6,7 +6,7 @@ import signal
 from collections.abc import Iterator
 
 from history.faults import GAP_SECONDS, Kind
-from history.ways import ROUTERS, Damage
+from history.ways import Damage
 from lab.site import R2
 from lab.site_faults import Fault
 
@@ -21,15 +21,16 @@ def outsleep(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     def known_to() -> int:
         return sum(router.command("lookup", guest.id)["forwarded"]
                    for router in site.routers.values())
+    routers = len(site.routers)
     guest = agents.guest("sleeper", lease=LEASE_SECONDS).opened()
     agents.clock.let_pass(site.lab.dice.uniform(3.0, 5.0))
     guest.process.send_signal(signal.SIGSTOP)
     agents.clock.let_pass(LEASE_SECONDS - HEARTBEAT_SECONDS - 0.1)
-    agents.record.require(known_to() == len(ROUTERS), "lease", f"{guest.name} is removed too early")
+    agents.record.require(known_to() == routers, "lease", f"{guest.name} is removed too early")
     agents.expect("lease", HEARTBEAT_SECONDS + SLACK_SECONDS, lambda: not known_to(),
                   f"all routers forget {guest.name}")
     guest.process.send_signal(signal.SIGCONT)
-    agents.expect("lease", GAP_SECONDS, lambda: known_to() == len(ROUTERS), f"{guest.name} is back")
+    agents.expect("lease", GAP_SECONDS, lambda: known_to() == routers, f"{guest.name} is back")
     return ending(guest)
 
 

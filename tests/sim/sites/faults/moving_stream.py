@@ -41,6 +41,7 @@ def move(lacks_management: bool, site: VirtualSite, agents: VirtualProcesses) ->
 
 
 def kinds(_: Scenario) -> Iterator[Kind]:
-    yield Kind("a stream moves", partial(move, False), Damage(down=(2,)), 0.0, pairs=False)
+    yield Kind("a stream moves", partial(move, False), Damage(down=(2,)), 0.0, pairs=False,
+               routers_min=3)
     yield Kind("a stream moves without mgmt", partial(move, True),
-               Damage(down=(2,), no_management=ROUTERS), 0.0, pairs=False)
+               Damage(down=(2,), no_management=ROUTERS), 0.0, pairs=False, routers_min=3)

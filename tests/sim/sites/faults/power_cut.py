@@ -5,8 +5,8 @@ from __future__ import annotations
 import signal
 from collections.abc import Iterator
 
-from history.faults import BRIEF_SECONDS, Kind, of_site
-from history.ways import Damage
+from history.faults import BRIEF_SECONDS, ROLES, Kind, of_site
+from history.ways import ROUTERS, Damage
 from lab.site import R2
 from lab.site_faults import Fault
 
@@ -38,7 +38,26 @@ def cut_while_writing(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     return Fault()
 
 
+def cut_everywhere(site: VirtualSite, agents: VirtualProcesses) -> Fault:
+    """The agents' hosts may boot long before the routers, so that their retries have backed off."""
+    names, dice = agents.roster.names, site.lab.dice
+    routers = site.faults.cut_power(*site.numbers)
+    hosts = [agents.cut_power(host) for host in sorted({agents.hosts[name] for name in names})]
+    site.faults.nat_rebinding()
+
+    def boot() -> None:
+        for host in hosts:
+            host.undo()
+        for name in dice.sample(names, len(names)):
+            agents.start(name)
+            agents.clock.let_pass(dice.uniform(0.0, 1.0 / len(names)))
+        agents.clock.let_pass(dice.uniform(0.0, dice.choice((1.0, 12.0))))
+    return Fault(boot, routers.undo)
+
+
 def kinds(scenario: Scenario) -> Iterator[Kind]:
+    yield Kind("power cut of all machines", cut_everywhere, Damage(down=ROUTERS, restarted=ROLES),
+               BRIEF_SECONDS, needs=(*ROUTERS, *ROLES))
     for n in (1, 3):
         yield Kind(f"power cut r{n}", of_site(VirtualFaults.cut_power, n), Damage(down=(n,)),
                    needs=(n,))

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from functools import partial
 
 from history.faults import Kind
-from history.ways import ROUTERS
 from lab.site_faults import Fault
 
 from ..agents import VirtualProcesses
@@ -19,7 +18,7 @@ REVOCATION_SECONDS = 3.0
 def revoke(right: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
     secret = site.secret_files["d"] = site.new_secret("d")
     tenant = site.faults.reconfigure(
-        {"tenant d": {"secret_file": secret, "ids": "d111*", "accept_from": "a"}}, *ROUTERS)
+        {"tenant d": {"secret_file": secret, "ids": "d111*", "accept_from": "a"}}, *site.numbers)
     provider, caller = agents.guest("revoked", tenant="d").opened(), agents.guest("caller")
     stream = caller.call("paced", provider.name, 20_000, 7.0)
     agents.clock.let_pass(1.0)
@@ -27,7 +26,7 @@ def revoke(right: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
                           f"{stream.label} does not run")
     keys = {"secret": {"secret_file": site.new_secret("d2")}, "tenant": None,
             "access": {"accept_from": "b"}}[right]
-    change = site.faults.reconfigure({"tenant d": keys}, *ROUTERS)
+    change = site.faults.reconfigure({"tenant d": keys}, *site.numbers)
     limit = agents.clock.now() + REVOCATION_SECONDS
     agents.clock.wait_until(lambda: stream.outcome, what="the end of the stream", pause=0.25)
     # To its caller, a provider without a secret may look like a host that has gone silent.

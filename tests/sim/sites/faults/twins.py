@@ -12,14 +12,14 @@ from lab.site_faults import Fault
 
 from ..agents import VirtualProcesses, ending
 from ..scenario import Scenario
-from ..virtual_site import VirtualSite
+from ..virtual_site import VirtualSite, existing
 
 
 def start_twin(router: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
     dice, first = site.lab.dice, agents.guest("twin", R2).opened()
     with site.faults.pause(2):
         agents.clock.let_pass(dice.uniform(0.0, 3.0))
-        second = agents.launch(first.name, routers=router)
+        second = agents.launch(first.name, routers=existing([router], len(site.routers))[0])
         agents.clock.let_pass(dice.uniform(0.0, 3.0))
     agents.expect("successor", 10.0, lambda: second.is_open and not (first.runs and second.runs),
                   "one of two processes with a key ends")
