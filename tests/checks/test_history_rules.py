@@ -19,6 +19,7 @@ from history.ways import has_way
 RUN = pathlib.Path(__file__).resolve().parents[1] / "history/run.py"
 FAULT, REPAIR, END = 20.0, 40.0, 130.0
 PAIR = ("py-shared", "c-list")
+PUBLISHER, SUBSCRIBER = "c-shared.0", "c-list.0"
 
 
 class Story:
@@ -54,6 +55,12 @@ class Story:
         for process, when in arrivals:
             self.record.add_line(process, when, "got", f"{label} {state}")
 
+    def publish(self, at, *arrivals, sender="c-shared"):
+        """SUBSCRIBER gets the message at these times, and each other subscriber once."""
+        self.call(at, "sent", ("py-shared.0", at), ("py-list.0", at),
+                  *((SUBSCRIBER, when) for when in arrivals), sender=sender, kind="all",
+                  to="a/work", seconds=0.0)
+
     def silence(self, begin, end):
         pings = self.record.pings[PAIR]
         del pings[round(begin * 10) + 1:round(end * 10)]
@@ -88,18 +95,70 @@ def test_an_acknowledged_message_must_arrive_once(story, sender):
     assert story.found() == ["lost", "twice"]
 
 
-def test_a_message_to_all_reaches_each_provider_once_unless_there_is_a_fault(story):
-    to_all = {"sender": "c-shared", "kind": "all", "to": "a/work"}
-    two = (("c-list.0", 21.1), ("py-list.0", 21.1))
-    story.call(21.0, "sent", *two, **to_all)
+def test_only_a_basic_subscriber_may_get_a_message_twice(story):
     story.call(21.0, "sent", *2 * [("old-c-list.0", 21.1)], kind="all", to="a/earlier")
     assert story.found() == []
-    story = Story("none")
-    story.call(21.0, "sent", *two, ("py-shared.0", 21.1), **to_all)
+    story.publish(21.0, 21.1, 21.2)
+    assert story.found() == ["twice"]
+
+
+def test_published_messages_keep_their_order(story):
+    story.publish(21.0, 21.1)
+    story.publish(21.0, 21.1)
+    story.record.processes[SUBSCRIBER].received.reverse()
+    assert story.found() == ["order"]
+
+
+@pytest.mark.parametrize("lines, expected", [
+    ([], ["silent loss"]),
+    ([(SUBSCRIBER, 25.0, "missed", "1")], []),
+    ([(SUBSCRIBER, 20.0, "missed", "1")], ["silent loss"]),
+    ([(SUBSCRIBER, 25.0, "missed", "2")], ["false notice"]),
+    ([(SUBSCRIBER, 25.0, "killed")], []),
+    ([(SUBSCRIBER, 35.0, "killed")], ["silent loss"]),
+    ([(SUBSCRIBER, 20.5, "open")], []),
+    ([(PUBLISHER, 25.0, "killed")], []),
+    ([(PUBLISHER, 25.0, "flushed", "4"), (PUBLISHER, 25.0, "killed")], ["silent loss"]),
+    ([(PUBLISHER, 25.0, "flushed", "4 no answer")], ["false failure"])])
+def test_a_failover_loses_no_published_message_silently(story, lines, expected):
+    story.publish(21.0)
+    for line in lines:
+        story.record.add_line(*line)
+    assert story.found() == story.found(goals=False) == expected
+
+
+@pytest.mark.parametrize("results, expected", [(["1 no answer"], []),
+                                               (["1", "1 no answer"], ["silent loss"])])
+def test_the_first_flush_in_an_outage_must_report_the_loss(results, expected):
+    story = Story("power cut of routers")
+    story.publish(21.0)
+    for at, result in enumerate(results, 22):
+        story.record.add_line(PUBLISHER, at, "flushed", result)
+    assert story.found() == expected
+
+
+def test_a_notice_covers_only_the_messages_of_one_publisher(story):
+    story.publish(21.0)
+    story.publish(22.0, 22.1)
+    story.record.add_line(SUBSCRIBER, 22.1, "missed", "1")
+    assert story.found() == ["silent loss"]
+    story.record.add_line(SUBSCRIBER, 22.1, "gap", f"{[*story.record.calls][-1]} 1")
     assert story.found() == []
-    story.call(21.0, "sent", *two, ("c-list.0", 21.2), **to_all)
-    assert story.found() == ["left out", "twice"]
-    assert story.found(goals=False) == ["twice"]
+    story.publish(21.0, sender="c-nat")
+    story.publish(END - 1.0, sender="py-nat")
+    assert story.found() == ["silent loss"]
+    assert Report(story.record, []).pubsub_coverage() == (
+        "pub/sub: checked 11 of 12 copies (91.67%); delivered 9, subscriber notified 1, "
+        "lost silently 1, either end exited 1")
+
+
+@pytest.mark.parametrize("words, expected", [(["closing", "killed"], ["timeout"]),
+                                             (["vanished", "killed"], [])])
+def test_only_a_silent_provider_excuses_a_timeout(story, words, expected):
+    for word in words:
+        story.record.add_line("c-list.0", 22.0, word)
+    story.call(21.0, "failed", kind="request", to="a/work", seconds=8.0)
+    assert story.found() == expected
 
 
 def test_a_receiver_that_restarts_may_lose_or_repeat_a_message_but_not_an_answered_request(story):
@@ -185,7 +244,8 @@ def test_not_delivered_is_never_said_of_a_delivered_message(outcome, expected):
 
 @pytest.mark.parametrize("fault, seconds, expected", [
     ("kill r2", 8.0, ["timeout"]), ("power cut of routers", 8.0, []),
-    ("power cut of routers", 0.2, ["gave up"]), ("mgmt r1 cut + kill r2", 0.2, [])])
+    ("power cut of routers", 0.2, ["gave up"]), ("mgmt r1 cut + kill r2", 0.2, ["gave up"]),
+    ("r3 lacks a secret", 0.2, []), ("r3 lacks a secret", 8.0, ["timeout"])])
 def test_a_call_to_a_living_agent_fails_only_late_and_without_a_way(fault, seconds, expected):
     story = Story(fault)
     story.call(21.0, "undelivered", seconds=seconds)
@@ -279,7 +339,7 @@ def test_no_stall_excuses_a_wrong_result():
     story.record.add_line("c-nat.0", 50.0, "end", "taken")
     story.record.add_event(END, "router", "r1 ended with status -6")
     assert story.found() == ["damaged", "damaged", "ended", "gave up", "intruded", "leaked",
-                             "left out", "lost", "order", "router", "strayed", "twice", "untrue"]
+                             "lost", "order", "router", "silent loss", "strayed", "twice", "untrue"]
 
 
 @pytest.mark.parametrize("stall, expected", [
@@ -295,8 +355,8 @@ def test_a_stall_excuses_only_the_late_reading_of_a_receiver_that_ends(story, st
 @pytest.mark.parametrize("seconds, expected", [(1.9, ["left out"]), (2.0, [])])
 def test_only_a_provider_that_can_be_left_behind_may_miss_a_message_to_all(seconds, expected):
     story = Story("none")
-    story.call(21.0, "sent", ("c-list.0", 21.1), ("py-list.0", 21.1), sender="c-shared", kind="all",
-               to="a/work")
+    story.publish(21.0)
+    story.record.add_line(SUBSCRIBER, 25.0, "missed", "1")
     story.stall(21.0, 21.0 + seconds)
     assert story.found() == expected
 

@@ -35,7 +35,7 @@ class Agent:
     host: int
     capability: str = ""
     tenant: str = "a"
-    is_guest: bool = False  # it belongs to one fault, which judges whether it is served
+    is_guest: bool = False  # it belongs to one fault
 
     @property
     def current(self) -> bool:

@@ -2,6 +2,7 @@
 /* An agent of the history check, for today's C library and, with EARLIER_RELEASE, for that of the
  * earlier release. agents.py has its arguments, and record.py the lines that it writes. */
 #include <errno.h>
+#include <inttypes.h>
 #include <posthaste.h>
 #include <pthread.h>
 #include <stdarg.h>
@@ -140,11 +141,23 @@ static void request_stream(const call* made) {
 #endif
 }
 
+static void record_missed(void) {
+#ifndef EARLIER_RELEASE
+    static _Thread_local uint64_t recorded;
+    const uint64_t missed = ph_agent_missed(agent);
+    if (missed != recorded) {
+        recorded = missed;
+        say("missed %" PRIu64, missed);
+    }
+#endif
+}
+
 static void* send_pings(void* unused) {
     char ping[LABEL_BYTES];
     const char* process = arguments[PROCESS];
     int bytes = snprintf(ping, sizeof ping, "ping %.*s", (int)strcspn(process, "."), process);
     for (;; usleep(PING_US)) {
+        record_missed();
         for (unsigned peer = 0; peer < pinged_count; peer++) {
             ph_send(agent, ph_to(peer_id(peer)), ping, (size_t)bytes, PH_ONCE);
         }
@@ -194,6 +207,7 @@ static void* send_in_order(void* unused) {
         }
         send_to_all(name, earlier ? SHORT : MEDIUM);
         const ph_error error = ph_flush(agent, FLUSH_MS);
+        say("flushed 0 %s", error != PH_OK ? ph_error_text(error) : "");
         for (unsigned i = 0; i < BATCH + BURST; i++) {
             say("done %s %s", batch[i].label, accepted && error == PH_OK ? "ok" : "unsure");
         }
@@ -247,6 +261,10 @@ static void take(const ph_message* message) {
     say("got %s %s", label, intact ? "intact" : "damaged");
     size_t sent = 0;
 #ifndef EARLIER_RELEASE
+    if (ph_missed(message) != 0) {
+        record_missed();
+        say("gap %s %" PRIu64, label, ph_missed(message));
+    }
     for (; strstr(label, ":stream:") && message->bytes - sent > PART; sent += PART) {
         ph_reply_part(agent, message, message->data + sent, PART, NULL);
     }

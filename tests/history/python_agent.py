@@ -45,6 +45,8 @@ class Program:
         self.agent = posthaste.Agent(
             *routers.split(","), id=own_id, secret_file=secret_file, key_file=key_file,
             name=process, on_state=lambda state, error: say("state", state, error or ""))
+        if CURRENT:
+            self.agent.on_missed = lambda _: say("missed", self.agent.missed)
         if capability:
             self.agent.serve(capability, self.take)
 
@@ -74,6 +76,9 @@ class Program:
             say(data.decode())
             return b""
         say("got", label, "intact" if data == payload_of(label) else "damaged")
+        if CURRENT and message.missed:
+            say("missed", self.agent.missed)
+            say("gap", label, message.missed)
         while CURRENT and ":stream:" in label and len(data) > PART:
             message.add_part(data[:PART])
             data = data[PART:]

@@ -6,6 +6,10 @@ Each line begins with its time. A process of an agent writes NAME.NUMBER.agent:
     opening, open             before and after it opens its agent
     state TEXT                the library tells of a change
     end TEXT, killed          it has ended by itself, or the check has ended it
+    closing, vanished         it starts to close; its host has gone silent
+    flushed SECONDS [ERROR]   a flush or close took so long; 0: the next one would return this error
+    missed TOTAL              the library's count of missed pub/sub messages has risen
+    gap LABEL COUNT           this message states that so many before it were missed
     ping SENDER               a ping has come; pings are sent once, ten times a second
     call LABEL TIMEOUT        a call begins
     done LABEL OUTCOME TEXT   ok, damaged, undelivered, failed or unsure; to all: sent
@@ -58,6 +62,14 @@ class Span(NamedTuple):
             begin = max(begin, other.end)
         return [part for part in (*parts, Span(begin, self.end)) if part.seconds > 0]
 
+    def seconds_without(self, others: Iterable[Span]) -> float:
+        return sum(part.seconds for part in self.without(others))
+
+
+class Flush(NamedTuple):
+    span: Span
+    error: str
+
 
 @dataclasses.dataclass(eq=False)
 class Process:
@@ -65,10 +77,20 @@ class Process:
     agent: Agent
     opening: float = math.inf
     opened: float = math.inf
+    closing: float = math.inf
     ended: float = math.inf
+    has_vanished: bool = False
+    may_fail: bool = False  # its fault is meant to end it or fail its calls, and checks that
     cause: str = ""  # why it has ended by itself
     states: list[tuple[float, str]] = dataclasses.field(default_factory=list)
     calls: list[Call] = dataclasses.field(default_factory=list, repr=False)
+    outages: list[Span] = dataclasses.field(default_factory=list)  # of this process alone
+    flushes: list[Flush] = dataclasses.field(default_factory=list)
+    # Pub/sub: the messages in order of arrival, the time at which each missed one was counted, and
+    # the time and count of each `gap` line.
+    received: list[Call] = dataclasses.field(default_factory=list, repr=False)
+    missed: list[float] = dataclasses.field(default_factory=list, repr=False)
+    gaps: dict[Call, tuple[float, int]] = dataclasses.field(default_factory=dict, repr=False)
 
 
 class Arrival(NamedTuple):
@@ -183,16 +205,26 @@ class Record:
                 for at, word, rest in LINE.findall(data.decode(errors="replace"))]
 
     def add_line(self, name: str, at: float, word: str, rest: str = "") -> None:
-        process = self.process_named(name)
-        self.end = max(self.end, at)
+        process = self.processes.get(name) or self.process_named(name)
+        if at > self.end:
+            self.end = at
         if word == "ping":
             self.pings[rest, process.agent.name].append(at)
-        elif word in ("call", "done", "got", "paused", "dropped"):
+        elif word in ("call", "done", "got", "paused", "dropped", "gap"):
             self._add_to_call(process, at, word, *rest.split(" ", 2))
         elif word == "opening":
             process.opening = at
         elif word == "open":
             process.opened = at
+        elif word == "closing":
+            process.closing = at
+        elif word == "vanished":
+            process.has_vanished = True
+        elif word == "flushed":
+            seconds, _, error = rest.partition(" ")
+            process.flushes.append(Flush(Span(round(at - float(seconds), 6), at), error))
+        elif word == "missed":
+            process.missed += [at] * (int(rest) - len(process.missed))
         elif word == "state":
             process.states.append((at, rest))
         elif word in ("end", "killed") and process.ended == math.inf:
@@ -219,8 +251,12 @@ class Record:
             self.pauses.append((Span(at - float(value), at), call))
         elif word == "dropped":
             call.dropped = at
+        elif word == "gap":
+            process.gaps[call] = at, int(value)
         else:
             call.arrivals.append(Arrival(at, process, value == "intact"))
+            if call.kind == "all":
+                process.received.append(call)
 
     def process_named(self, name: str) -> Process:
         if name not in self.processes:
@@ -247,6 +283,8 @@ class Record:
             self.echoes.append(Echo(Span(values[0], at), *values[1:]))
         elif word == "stall":
             self.stalls.append(Span(values[0], at))
+        elif word == "outage":
+            self.process_named(values[0]).outages.append(Span(at - values[1], at))
         elif word == "router":
             self.found.append((at, word, values[0]))
         elif word == "violation":
@@ -266,7 +304,7 @@ class Record:
 
     def stalled(self, span: Span) -> float:
         """For how many of these seconds the machine held up a processor or the disk."""
-        return span.seconds - sum(part.seconds for part in span.without(self.stalls))
+        return span.seconds - span.seconds_without(self.stalls)
 
 
 def write_event(path: pathlib.Path, word: str, *values: object) -> None:

@@ -12,6 +12,7 @@ from . import rules_delivery, rules_health, rules_links, rules_service
 from .faults import GAP_SECONDS, LINK_GAP_SECONDS
 from .record import Record, Round, Span
 from .rules_delivery import among_current, has_failed
+from .rules_pubsub import PubSub, coverage
 from .rules_service import gaps_in_rounds, goal_of, round_of
 from .violation import Violation
 
@@ -23,8 +24,9 @@ COMMAND = "tests/history/run.py"
 
 def judge(record: Record, goals: bool) -> list[Violation]:
     rules = (*rules_delivery.RULES, *rules_service.RULES, *rules_health.RULES, *rules_links.RULES,
-             *([rules_service.long_gaps, rules_delivery.left_out] if goals else []))
-    return sorted((found for rule in rules for found in rule(record)), key=lambda it: it.span)
+             *([rules_service.long_gaps] if goals else []))
+    found = [violation for rule in rules for violation in rule(record)]
+    return sorted(found + PubSub(record, goals).violations, key=lambda it: it.span)
 
 
 def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
@@ -143,6 +145,9 @@ class Report:
             ("longest gap when one fabric link dies, s", longest(LINK_GAP_SECONDS),
              LINK_GAP_SECONDS),
             ("outages of over 5 s with all checks green", counts["unnoticed"], 0)))
+
+    def pubsub_coverage(self) -> str:
+        return coverage(PubSub(self.record).counts)
 
     def summary(self) -> str:
         record, undecided = self.record, sum(found.stalled for found in self.violations)

@@ -8,12 +8,14 @@ from collections.abc import Iterator
 
 from .faults import NO_FAULT
 from .record import Arrival, Call, Process, Record, Span
-from .violation import Violation, damages, with_hidden_agents, without_way_by_name
+from .violation import Outages, Violation, damages, revocations
 
 UNREAD_SECONDS = 2.0  # a process that ends may not have read the messages of this time
 KNOWN_SECONDS = 1.0  # all routers know of a new process after this time
 LATE_SECONDS = 2.0  # a call may return so long after its timeout
-LEFT_BEHIND_SECONDS = 2.0  # a sender to all waits so long for a provider that makes no progress
+SILENT_SECONDS = 3.5  # routers may select a provider for so long after its host has gone silent
+CONVERSATION_SECONDS = 35.0  # a named conversation may stay with it for so long
+UNANSWERED = ("stuck", "endless", "poison")  # kinds of request that no provider completes
 
 
 def about(call: Call, rule: str, text: str, stalled: bool = False) -> Violation:
@@ -56,33 +58,19 @@ def lost(record: Record) -> Iterator[Violation]:
                         "receiver ended", stalled=True)
 
 
-def left_out(record: Record) -> Iterator[Violation]:
-    """Without a fault, a message to all reaches each provider other than its sender.
-    routing/messages-to-all.md promises that only to a provider that keeps up."""
-    pauses = [stall for stall in record.stalls if stall.seconds >= LEFT_BEHIND_SECONDS]
-    for call in record.calls.values():
-        span = Span(call.begin, call.end + UNREAD_SECONDS)
-        played = record.round_at(call.begin)
-        if (call.outcome != "sent" or played is None or played.name != NO_FAULT
-                or span.end > played.repaired or not steady(record, call.to, span)
-                or any(map(span.overlaps, pauses))):
-            continue
-        reached = {call.sender, *(arrival.process for arrival in call.arrivals)}
-        for process in record.processes_of(call.to):
-            if span.end < process.ended and process.opened < call.begin and process not in reached:
-                yield about(call, "left out", f"did not reach {process.name}")
-
-
 def twice(record: Record) -> Iterator[Violation]:
-    hidden = with_hidden_agents(record)
     for call in record.calls.values():
+        if len(call.arrivals) < 2:
+            continue
+        counts = collections.Counter(arrival.process for arrival in call.arrivals)
+        for process, count in counts.items():
+            # A basic subscriber cannot discard a copy, which two routers may send while it moves.
+            if count > 1 and (call.kind != "all" or process.agent.current):
+                yield about(call, "twice", f"reached {process.name} twice")
+        if call.kind == "all" or not among_current(record, call):
+            continue
         for first, second in itertools.combinations(sorted(call.arrivals, key=time_of), 2):
-            if first.process is second.process:
-                if call.kind == "all" and not first.process.agent.current:
-                    continue  # while it moves, two routers may each give it a copy
-                yield about(call, "twice", f"reached {first.process.name} twice")
-            elif (call.kind != "all" and among_current(record, call)
-                  and second.at < first.process.ended and not any(map(call.span.overlaps, hidden))):
+            if first.process is not second.process and second.at < first.process.ended:
                 yield about(call, "twice", f"reached {second.process.name}, although "
                             f"{first.process.name} had it and was alive")
 
@@ -150,15 +138,15 @@ def order(record: Record) -> Iterator[Violation]:
 
 def strayed(record: Record) -> Iterator[Violation]:
     """After a call has failed, its conversation may go to another provider."""
-    hidden = with_hidden_agents(record)
+    revoked = revocations(record)
     for calls in conversations(record):
         failures = [call.span for call in calls if call.outcome != "ok"]
         for before, call in itertools.pairwise(each for each in calls if each.arrivals):
             left, came = max(before.arrivals, key=time_of), min(call.arrivals, key=time_of)
             span = Span(before.begin, came.at)
-            if (came.process.agent != left.process.agent and came.at < left.process.ended
-                    and len(before.arrivals) == 1
-                    and not any(map(span.overlaps, failures + hidden))):
+            if (came.process.agent != left.process.agent and len(before.arrivals) == 1
+                    and came.at < min(left.process.closing, left.process.ended)
+                    and not any(map(span.overlaps, failures + revoked))):
                 yield about(call, "strayed", f"went to {came.process.name}, although "
                             f"{left.process.name} had the conversation and was alive")
 
@@ -177,19 +165,40 @@ def has_failed(call: Call) -> bool:
         call.outcome in ("failed", "undelivered") or call.outcome == "unsure" and not call.arrivals)
 
 
+def lacked_receiver(record: Record, call: Call) -> bool:
+    """Whether no receiver ran throughout the call, or one that may have got it has exited."""
+    processes = [each for each in record.processes_of(call.to) if each is not call.sender]
+    if not any(each.opened + KNOWN_SECONDS < call.begin and call.end < min(each.closing, each.ended)
+               for each in processes):
+        return True
+    if call.kind in ("stream", "paced") and any(
+            min(each.closing, each.ended) <= call.end for _, each, _ in call.arrivals):
+        return True  # a request is not retried once a part of its reply has arrived
+    since = call.begin - (CONVERSATION_SECONDS if call.conversation else SILENT_SECONDS)
+    return any(since < each.ended < call.end and went_silent(record, each) for each in processes)
+
+
+def went_silent(record: Record, process: Process) -> bool:
+    """Whether it has exited without a router learning of that."""
+    return process.has_vanished or process.closing > process.ended and any(
+        span.begin - KNOWN_SECONDS <= process.ended <= span.end
+        and any(one.down or one.no_edge or one.no_links or one.not_joined or one.no_secret
+                for one in each) for span, each in damages(record))
+
+
 def failed(record: Record) -> Iterator[Violation]:
     """A call to a living agent is tried until its timeout, and succeeds over a working way."""
-    hidden = with_hidden_agents(record)
-    wayless = without_way_by_name(record)
+    wayless, revoked = Outages(record), revocations(record)
     unsettled = [span for span, each in damages(record) if any(one.flapping for one in each)]
     for call in record.calls.values():
-        if (not has_failed(call) or call.sender.agent.is_guest or not among_current(record, call)
-                or not steady(record, call.to, call.span)
-                or call.sender.cause and call.sender.ended < call.end + 1.0
-                or any(map(call.span.overlaps, hidden))):
+        if (not has_failed(call) or call.sender.may_fail or call.kind in UNANSWERED
+                or call.sender.closing <= call.end or not among_current(record, call)
+                or lacked_receiver(record, call)):
             continue
         ends = [agent.name for agent in (call.sender.agent, *record.agents_of(call.to))]
         if call.span.seconds < call.timeout - 0.1:
+            if any(map(call.span.overlaps, revoked)):
+                continue  # a deregistered destination does not exist
             yield about(call, "gave up", f"failed after {call.span.seconds:.2f} s, although its "
                         f"destination was alive: {call.error}")
         elif call.to not in record.roster.agents and any(map(call.span.overlaps, unsettled)):

@@ -7,20 +7,20 @@ from collections.abc import Iterator
 from .agents import LINKS
 from .record import Record
 from .rules_service import DEAF_SECONDS
-from .violation import Violation, with_hidden_agents, without_way
+from .violation import Violation, revocations, without_way
 
 GONE_SECONDS = 2.0  # the shortest outage after which a link may reset a stream
 
 
 def streams(record: Record) -> Iterator[Violation]:
-    hidden = with_hidden_agents(record)
+    revoked = revocations(record)
     wayless = {name: [span for end in ends for span in without_way(record, end)]
                for name, ends in LINKS.items()}
     for span, name, outcome, text in record.echoes:
         ends = tuple(end.name for end in LINKS[name])
         if outcome == "damaged":
             yield Violation("damaged", span, ends, f"a stream to {name}: {text}")
-        elif outcome == "failed" and not any(map(span.overlaps, hidden + wayless[name])):
+        elif outcome == "failed" and not any(map(span.overlaps, revoked + wayless[name])):
             yield Violation("reset", span, ends, f"a stream to {name}: {text}",
                             record.stalled(span) >= GONE_SECONDS)
         for part in span.without(wayless[name]):

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from .record import Record, Round, Span
-from .violation import Violation, damages, with_hidden_agents, without_way_by_name
+from .violation import Outages, Violation, damages
 
 DEAF_SECONDS = 10.0
 SILENCE_SECONDS_MIN = 0.3  # pings come every 0.1 s
@@ -43,7 +43,7 @@ def silences(record: Record) -> Iterator[Silence]:
 
 def gaps(record: Record) -> Iterator[Silence]:
     """The parts of silences in which both agents had a working way."""
-    wayless = without_way_by_name(record)
+    wayless = Outages(record)
     for span, sender, receiver in silences(record):
         for part in span.without(wayless[sender] + wayless[receiver]):
             yield Silence(part, sender, receiver)
@@ -87,7 +87,7 @@ def ended(record: Record) -> Iterator[Violation]:
                 if any(damage.no_secret for damage in each)]
     for process in record.processes.values():
         span = Span(process.ended, process.ended)
-        if (process.cause and not process.agent.is_guest
+        if (process.cause and not process.may_fail
                 and (process.agent.current or not any(map(span.overlaps, refusing)))):
             told = "".join(f"; before: {text}" for _, text in process.states[-1:])
             yield Violation("ended", span, (process.agent.name,),
@@ -95,11 +95,11 @@ def ended(record: Record) -> Iterator[Violation]:
 
 
 def still_streams(record: Record) -> Iterator[Violation]:
-    wayless, hidden = without_way_by_name(record), with_hidden_agents(record)
+    wayless = Outages(record)
     for span, call in record.pauses:
         ends = (call.sender.agent.name, call.arrivals[-1].process.agent.name)
-        for part in span.without(wayless[ends[0]] + wayless[ends[1]] + hidden):
-            if part.seconds > DEAF_SECONDS and not call.sender.agent.is_guest:
+        for part in span.without(wayless[ends[0]] + wayless[ends[1]]):
+            if part.seconds > DEAF_SECONDS and not call.sender.may_fail:
                 yield Violation("deaf", part, ends,
                                 f"{call.label} stood still for {part.seconds:.2f} s")
 

@@ -87,7 +87,7 @@ def check(folder: pathlib.Path, goals: bool) -> int:
     print(*report.details(), report.faults_table(), "", sep="\n")
     if goals:
         print(report.goals_table(), end="\n\n")
-    print(*report.excuses(), report.summary(), sep="\n")
+    print(*report.excuses(), report.pubsub_coverage(), report.summary(), sep="\n")
     if not all(found.stalled for found in report.violations):
         return VIOLATED
     return UNDECIDED if report.violations and goals else KEPT

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from .agents import Agent
-from .record import Record, Span
+from .faults import GAP_SECONDS
+from .record import Process, Record, Span
 from .ways import Damage, has_way
 
 
@@ -28,12 +29,21 @@ def without_way(record: Record, agent: Agent) -> list[Span]:
             if not has_way(agent, each, record.roster.routers)]
 
 
-def without_way_by_name(record: Record) -> dict[str, list[Span]]:
-    return {name: without_way(record, agent) for name, agent in record.roster.agents.items()}
+class Outages(dict[str, list[Span]]):
+    """The times without connectivity, by the agent's name. They are computed on demand."""
+
+    def __init__(self, record: Record) -> None:
+        super().__init__()
+        self._record = record
+
+    def __missing__(self, name: str) -> list[Span]:
+        return self.setdefault(name, without_way(self._record, self._record.roster.agents[name]))
+
+    def of(self, process: Process) -> list[Span]:
+        return self[process.agent.name] + process.outages
 
 
-def with_hidden_agents(record: Record) -> list[Span]:
-    """The times in which routers may not know of a living agent. It then has a second or two to
-    register again."""
-    return [Span(span.begin, span.end + 2.5) for span, each in damages(record)
-            if sum(each, Damage()).hides_agents]
+def revocations(record: Record) -> list[Span]:
+    """The times in which a router that lacks their secret has deregistered live agents."""
+    return [Span(span.begin, span.end + GAP_SECONDS) for span, each in damages(record)
+            if any(damage.no_secret for damage in each)]

@@ -34,11 +34,6 @@ class Damage:
     def moves_agents(self) -> bool:
         return dataclasses.replace(self, no_management=()) != Damage()
 
-    @property
-    def hides_agents(self) -> bool:
-        """Whether a router may be right to say that a living agent does not exist."""
-        return bool(self.no_secret or self.no_management and self.moves_agents)
-
     def linked(self, one: int, other: int) -> bool:
         return (one != other and not {one, other} & {*self.down, *self.not_joined}
                 and (one, other) not in self.no_links and (other, one) not in self.no_links)

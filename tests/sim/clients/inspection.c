@@ -61,6 +61,12 @@ uint64_t send_with_receipt(ph_core* core,
     return send_start(core, &message, &call, now) == PH_OK ? message.ticket : 0;
 }
 
+/* What ph_flush() does before it waits. */
+void begin_flush(ph_core* core, uint64_t now) {
+    feeds_hurry(core, now);
+    kept_answers_hurry(core, now);
+}
+
 bool next_event_is_undelivered(const ph_core* core) {
     return core->events.first != NULL && core->events.first->detail.undelivered;
 }

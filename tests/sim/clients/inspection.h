@@ -25,6 +25,7 @@ uint64_t send_with_receipt(ph_core* core,
                            const ph_context* context,
                            uint64_t timeout,
                            uint64_t now);
+void begin_flush(ph_core* core, uint64_t now);
 bool next_event_is_undelivered(const ph_core* core);
 uint64_t siphash_of(const uint64_t key[2], uint64_t word);
 /* The functions of protocol/redial.h. `redial` has 128 bytes. */

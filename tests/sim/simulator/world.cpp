@@ -189,7 +189,9 @@ Json World::add_traffic(const Json& command) {
                       .timeout = span_of(command.at("timeout")),
                       .turns = command.at("turns"),
                       .burst = command.at("burst"),
-                      .open_max = command.at("open_max")});
+                      .open_max = command.at("open_max"),
+                      .delay = span_of(command.at("delay")),
+                      .then = command.at("then")});
     process_of(command).main_thread().wake();
     return {};
 }

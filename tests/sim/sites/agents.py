@@ -25,7 +25,8 @@ GUEST_HOST = 9
 class Traffic:
     """Calls of one kind; simulator/programs/provider.h has those beyond history/record.py.
 
-    Each turn draws a destination, and each call its size and conversation. Pings go to all."""
+    Each turn draws a destination, and each call its size and conversation. Pings go to all.
+    The kind "offer" alternately offers and withdraws a capability, in an even number of turns."""
     kind: str
     to: Sequence[str]  # names of agents or capabilities
     every: float = 1.0  # the mean time between two turns
@@ -35,6 +36,8 @@ class Traffic:
     turns: int = 0  # 0: without end
     timeout: float = 8.0
     open_max: int = 1_000  # further calls are left out
+    delay: float = 0.0  # before the first turn
+    then: str = ""  # after the last turn: "flush", or "close" with the timeout
 
 
 class VirtualRecord(Record):
@@ -121,7 +124,7 @@ class VirtualProcesses(Processes):
         self.running: dict[str, Running] = {}  # the newest process of each agent
         self._traffic = traffic
 
-    def launch(self, name: str, **settings: object) -> Running:
+    def launch(self, name: str, may_fail: bool = False, **settings: object) -> Running:
         """Starts a further process. `settings` replace those of simulator/programs/agent.h."""
         agent, process = self.roster.agents[name], f"{name}.{next(self._numbers)}"
         pid = self.clock.do("start_agent", **{
@@ -131,6 +134,7 @@ class VirtualProcesses(Processes):
             "capability": agent.capability, **settings})
         self.running[name] = Running(self, VirtualProcess(self.clock, pid),
                                      self.record.process_named(process))
+        self.running[name].recorded.may_fail = may_fail
         for traffic in self._traffic.get(name, ()):
             self.running[name].add(traffic)
         return self.running[name]

@@ -48,7 +48,7 @@ def parse_arguments() -> argparse.Namespace:
     add("--minutes", type=float, default=math.inf, help="search seeds for so much real time")
     add("--jobs", type=int, default=TEST_JOBS, help="of a search (%(default)s)")
     add("--speed", action="store_true", help="measure the site time for a second of one core")
-    add("--defects", action="store_true", help="plant ten defects in a copy, and search for each")
+    add("--defects", action="store_true", help="plant defects in a copy, and search for each")
     add("--build", type=pathlib.Path, default=os.environ.get("POSTHASTE_BUILD"),
         help="use this build folder as it is (default: $POSTHASTE_BUILD, or compile in build-test)")
     options = parser.parse_args()
@@ -93,7 +93,7 @@ def run_one(build: pathlib.Path, options: argparse.Namespace) -> bool:
             print("the shortest list of faults that still fails:", *short.faults, "", sep="\n  ")
         print(*short.details(), sep="\n")
     calls = result.record.calls.values()
-    print(result.goals_table(), "",
+    print(result.goals_table(), "", result.pubsub_coverage(),
           f"seed {options.seed}: {result.seconds:.0f} s, {len(result.faults)} rounds, {len(calls)} "
           f"calls, {sum(call.outcome in ('ok', 'sent') for call in calls)} succeeded; "
           f"{len(result.violations)} violations", result.digest, sep="\n")

@@ -21,8 +21,9 @@ from lab.router import AdminError
 from .agents import VirtualProcesses, VirtualRecord
 from .faults import kinds_for
 from .laboratory import VirtualLaboratory
+from .publishers import start_publisher
 from .rounds import VirtualRounds
-from .scenario import Scenario
+from .scenario import WORK, Scenario
 from .simulator import Crashed
 from .virtual_site import VirtualSite
 
@@ -96,6 +97,8 @@ def run(build: pathlib.Path, seed: int, faults: Sequence[str] | None = None,
             for number, name in enumerate(names, 1):
                 # The timing of a pair does not depend on its place, so it stays in a shorter list.
                 timing = random.Random(name).getrandbits(32)
+                for _ in range(scenario.publishers):
+                    start_publisher(agents, site.lab.dice, WORK, within=3.0)
                 rounds.play(dataclasses.replace(plan_of(name, timing, seed, kinds), number=number))
                 if clock.now() >= end:
                     break

@@ -48,6 +48,7 @@ class Scenario:
     calls_per_second: float = 20.0  # of the whole site, beside the pings
     routers: int = 3
     distance: float = 0.0  # of DISTANT_HOST
+    publishers: int = 0  # short-lived ones in each round
 
     @classmethod
     def of(cls, seed: int) -> Scenario:
@@ -58,7 +59,7 @@ class Scenario:
                                    fabric_queues=dice.randint(1, workers))
         routers = dice.choice(CLUSTER_SIZES)
         sockets = range(1, routers + 1) if 3 in site.sockets else site.sockets[:routers]
-        return dataclasses.replace(site, routers=routers, sockets=tuple(sockets),
+        return dataclasses.replace(site, routers=routers, sockets=tuple(sockets), publishers=2,
                                    distance=dice.choice((0.0, 0.0, 0.0, *DISTANCES)))
 
     @classmethod

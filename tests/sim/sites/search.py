@@ -6,11 +6,12 @@ import collections
 import multiprocessing
 import pathlib
 import signal
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
 from history.report import table
+from history.rules_pubsub import PubSub, Verdict, coverage
 from history.schedule import AND
 from lab import clock
 
@@ -23,6 +24,7 @@ class Tried(NamedTuple):
     rounds: int
     gaps: list[tuple[str, float]]  # the longest of each round with one fault
     violations: list[str]  # the first of each rule in each round
+    pubsub: Mapping[Verdict, int]
 
 
 def try_seed(build: pathlib.Path, faults: Sequence[str] | None, seconds: float, seed: int) -> Tried:
@@ -31,7 +33,7 @@ def try_seed(build: pathlib.Path, faults: Sequence[str] | None, seconds: float, 
     except ValueError:
         if not faults:
             raise
-        return Tried(seed, 0.0, 0, [], [])  # its site cannot have these faults
+        return Tried(seed, 0.0, 0, [], [], {})  # its site cannot have these faults
     names = ["the start", *result.faults]
     firsts = {(number, each.rule): each for number, found in sorted(result.by_round.items())
               for each in reversed(found)}
@@ -39,7 +41,7 @@ def try_seed(build: pathlib.Path, faults: Sequence[str] | None, seconds: float, 
                  [(names[number], span.seconds) for number, span in result.longest.items()
                   if AND not in names[number]],
                  [f"round {number} ({names[number]}): {rule}: {each.text.splitlines()[0]}"
-                  for (number, rule), each in firsts.items()])
+                  for (number, rule), each in firsts.items()], PubSub(result.record).counts)
 
 
 def end_by_exception(*_: object) -> None:
@@ -61,11 +63,13 @@ def search(job: partial[Tried], first: int, hours: float, minutes: float, jobs: 
     """Prints each violation, and at the end the longest gaps. True: all rules have held."""
     begin, seconds, rounds, failed = clock.now(), 0.0, 0, 0
     longest: dict[str, tuple[float, int]] = {}
+    pubsub: collections.Counter[Verdict] = collections.Counter()
     last = first - 1
     try:
         for tried in tries(job, first, jobs):
             last, seconds, rounds = tried.seed, seconds + tried.seconds, rounds + tried.rounds
             failed += bool(tried.violations)
+            pubsub.update(tried.pubsub)
             for text in tried.violations:
                 print(f"seed {last}, {text}", flush=True)
             for name, gap in tried.gaps:
@@ -75,6 +79,7 @@ def search(job: partial[Tried], first: int, hours: float, minutes: float, jobs: 
     finally:  # also after Ctrl-C
         print(table(("fault", "longest gap, s", "seed"),
                     ((name, f"{gap:.2f}", seed) for name, (gap, seed) in sorted(longest.items()))))
-        print(f"\nseeds {first} to {last}: {seconds / 3_600:.1f} hours of site time and {rounds} "
+        print(f"\n{coverage(pubsub)}")
+        print(f"seeds {first} to {last}: {seconds / 3_600:.1f} hours of site time and {rounds} "
               f"rounds in {clock.now() - begin:.0f} s; {failed} seeds violate a rule")
     return rounds > 0 and not failed

@@ -28,7 +28,6 @@ ph_sockets* Agent::open() const {
 }
 
 int Agent::run() {
-    constexpr std::uint64_t kLeavingUs = 3'000'000;
     const Process& process = Process::running();
     process.say("opening");
     ph_sockets* const sockets = open();
@@ -36,14 +35,14 @@ int Agent::run() {
     ph_core* const core = ph_sockets_core(sockets);
     File& input = file_of(ph_sockets_fd(sockets));
     Provider provider(core, settings_.forges);
-    for (bool leaves = false; state_ < PH_REFUSED;) {
+    while (state_ < PH_REFUSED) {
         ph_sockets_read(sockets);
         take_events(core, provider);
-        if (!process.pending_signals().empty() && !std::exchange(leaves, true)) {
-            ph_core_finish(core, kLeavingUs, now_us());
+        if (!process.pending_signals().empty()) {
+            caller.close(core, 3 * kSecond);
         }
         Time due = provider.work();
-        if (is_open_ && !leaves && state_ < PH_REFUSED) {
+        if (is_open_ && state_ < PH_REFUSED) {
             due = std::min(due, caller.work(core));
         }
         due =
@@ -58,6 +57,11 @@ int Agent::run() {
 }
 
 bool Agent::take_events(ph_core* core, Provider& provider) {
+    caller.record_result(core);
+    if (const std::uint64_t missed = ph_core_missed(core); missed != missed_) {
+        missed_ = missed;
+        Process::running().say("missed " + std::to_string(missed));
+    }
     for (bool any = false;; any = true) {
         const bool is_undelivered = next_event_is_undelivered(core);
         ph_event event;

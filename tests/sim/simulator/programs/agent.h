@@ -36,6 +36,7 @@ class Agent {
     AgentSettings settings_;
     ph_state state_ = PH_NEW;
     bool is_open_ = false;
+    std::uint64_t missed_ = 0;
 };
 
 }  // namespace posthaste::sim

@@ -27,13 +27,16 @@ void Caller::add(Traffic traffic) {
     for (const auto& [name, address] : added.to) {
         added.addresses.push_back((added.kind == "all" ? ph_to_all : ph_to)(address.c_str()));
     }
-    added.due =
-        now() + (added.turns == 1 || added.kind == "ping" ? 0 : dice().between(0, added.every));
+    added.due = now() + added.delay +
+                (added.turns == 1 || added.kind == "ping" ? 0 : dice().between(0, added.every));
 }
 
 Time Caller::work(ph_core* core) {
     Time due = kNever;
     for (Series& series : series_) {
+        if (is_closing_) {
+            return kNever;
+        }
         if (series.due <= now() && series.kind == "ping") {
             const std::string& process = Process::running().name();
             const std::string ping = "ping " + process.substr(0, process.find('.'));
@@ -42,15 +45,49 @@ Time Caller::work(ph_core* core) {
             }
             series.due = now() + series.every;
         } else if (series.due <= now()) {
-            const std::size_t destination = dice().word() % series.to.size();
-            for (unsigned i = 0; i < series.burst && series.open < series.open_max; ++i) {
-                call(core, series, destination);
-            }
-            series.due = --series.turns == 0 ? kNever : now() + dice().between(0, 2 * series.every);
+            take_turn(core, series);
         }
         due = std::min(due, series.due);
     }
     return due;
+}
+
+void Caller::take_turn(ph_core* core, Series& series) {
+    const std::size_t destination = dice().word() % series.to.size();
+    if (series.kind == "offer") {
+        const auto change = series.turns % 2 == 0 ? ph_core_offer : ph_core_withdraw;
+        change(core, series.to[destination].second.c_str(), now_us());
+    } else {
+        for (unsigned i = 0; i < series.burst && series.open < series.open_max; ++i) {
+            call(core, series, destination);
+        }
+    }
+    series.due = --series.turns == 0 ? kNever : now() + dice().between(0, 2 * series.every);
+    if (series.turns == 0 && series.then == "close") {
+        close(core, series.timeout);
+    } else if (series.turns == 0 && series.then == "flush") {
+        flushing_since_ = now();
+        begin_flush(core, now_us());
+    }
+}
+
+void Caller::close(ph_core* core, Time timeout) {
+    if (!std::exchange(is_closing_, true)) {
+        Process::running().say("closing");
+        flushing_since_ = now();
+        ph_core_finish(core, timeout / kMicrosecond, now_us());
+    }
+}
+
+void Caller::record_result(ph_core* core) {
+    if (flushing_since_ && (is_closing_ ? !has_ended(core) : ph_core_unreported(core) != 0)) {
+        return;
+    }
+    if (const ph_error error = ph_core_failure(core); error != PH_OK || flushing_since_) {
+        Process::running().say("flushed " + seconds_of(now() - flushing_since_.value_or(now())) +
+                               ' ' + (error == PH_OK ? "" : ph_error_text(error)));
+        flushing_since_.reset();
+    }
 }
 
 void Caller::call(ph_core* core, Series& series, std::size_t destination) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <list>
+#include <optional>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -22,6 +23,8 @@ struct Traffic {
     std::uint64_t turns = 0;
     unsigned burst = 1;
     unsigned open_max = 0;
+    Time delay = 0;
+    std::string then;
 };
 
 class Caller {
@@ -31,6 +34,10 @@ class Caller {
     [[nodiscard]] Time work(ph_core* core);
     // PH_ANSWER or PH_PARTS.
     void take(ph_core* core, const ph_event& event, bool is_undelivered);
+    // Starts to close the agent, as ph_finish() does. No calls follow.
+    void close(ph_core* core, Time timeout);
+    // Records the result of a completed flush or close, or an error that the next one would return.
+    void record_result(ph_core* core);
 
   private:
     struct Series : Traffic {
@@ -46,12 +53,15 @@ class Caller {
         Time part_at = 0;
     };
 
+    void take_turn(ph_core* core, Series& series);
     void call(ph_core* core, Series& series, std::size_t destination);
     void end(std::uint64_t ticket, ph_error error, bool is_undelivered);
 
     std::list<Series> series_;
     std::unordered_map<std::uint64_t, Call> calls_;  // by ticket
     std::uint64_t next_number_ = 0;
+    std::optional<Time> flushing_since_;
+    bool is_closing_ = false;
 };
 
 }  // namespace posthaste::sim

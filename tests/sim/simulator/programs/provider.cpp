@@ -14,6 +14,9 @@ void Provider::take(ph_message* message) {
     process.say(label == "ping"
                     ? std::string(data)
                     : "got " + label + (data == payload_of(label) ? " intact" : " damaged"));
+    if (const std::uint64_t missed = ph_missed(message); missed != 0) {
+        process.say("gap " + label + ' ' + std::to_string(missed));
+    }
     if (kind_of(label) == "poison") {
         process.say("killed");
         process.exit(1);

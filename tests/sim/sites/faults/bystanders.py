@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from functools import partial
 
 from history.faults import GAP_SECONDS, Kind
-from history.violation import with_hidden_agents, without_way
 from lab.site import edge_address
 from lab.site_faults import Fault
 
@@ -54,14 +53,10 @@ class Service:
             yield self._dice.uniform(0.0, 0.3)
 
     def finish(self) -> None:
-        """Waits for the last requests, and checks all of them."""
-        clock, record, calls = self._agents.clock, self._agents.record, self.caller.calls
+        """Waits for the last requests, so that the delivery rules check all of them."""
+        clock, calls = self._agents.clock, self.caller.calls
         clock.let_pass(1.0)
         clock.wait_until(lambda: all(call.outcome for call in calls), what="all replies", pause=0.5)
-        excused = without_way(record, self.caller.recorded.agent) + with_hidden_agents(record)
-        for call in calls:
-            record.require(call.arrivals or any(map(call.span.overlaps, excused)), "stranded",
-                           f"{call.label} reached no provider: {call.error}")
         ending(self.caller, *self._providers).undo()
 
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from history.faults import Kind
+from history.rules_delivery import CONVERSATION_SECONDS
 from history.ways import Damage
 from lab.site import edge_address
 from lab.site_faults import Fault
@@ -17,7 +18,6 @@ from ..scenario import WORK, Scenario
 from ..virtual_site import EXTRA, VirtualSite
 from .vanished_host import HOST, NO_WORK_SECONDS
 
-CONVERSATION_SECONDS = 35.0
 WATCHED_SECONDS = 3.0
 
 

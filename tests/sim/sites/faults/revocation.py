@@ -19,7 +19,8 @@ def revoke(right: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
     secret = site.secret_files["d"] = site.new_secret("d")
     tenant = site.faults.reconfigure(
         {"tenant d": {"secret_file": secret, "ids": "d111*", "accept_from": "a"}}, *site.numbers)
-    provider, caller = agents.guest("revoked", tenant="d").opened(), agents.guest("caller")
+    provider = agents.guest("revoked", tenant="d").opened()
+    caller = agents.guest("caller", may_fail=True)
     stream = caller.call("paced", provider.name, 20_000, 7.0)
     agents.clock.let_pass(1.0)
     agents.record.require(stream.arrivals and not stream.outcome, "timeout",

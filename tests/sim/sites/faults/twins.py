@@ -16,7 +16,7 @@ from ..virtual_site import VirtualSite, existing
 
 
 def start_twin(router: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
-    dice, first = site.lab.dice, agents.guest("twin", R2).opened()
+    dice, first = site.lab.dice, agents.guest("twin", R2, may_fail=True).opened()
     with site.faults.pause(2):
         agents.clock.let_pass(dice.uniform(0.0, 3.0))
         second = agents.launch(first.name, routers=existing([router], len(site.routers))[0])

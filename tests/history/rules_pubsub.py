@@ -1,0 +1,179 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The guarantees of routing/messages-to-all.md, checked for each message and each subscriber."""
+from __future__ import annotations
+
+import collections
+import enum
+import itertools
+import math
+from collections.abc import Iterator, Mapping
+
+from .faults import GAP_SECONDS, NO_FAULT
+from .record import Call, Process, Record, Span
+from .rules_delivery import KNOWN_SECONDS, about
+from .violation import Outages, Violation, revocations
+
+SETTLE_SECONDS = 10.0  # of connectivity, after which a missing message counts as lost
+REPORT_SECONDS = 45.0  # an error that arises later is not about this message
+LEFT_BEHIND_SECONDS = 2.0  # how long a publisher waits for a subscriber that makes no progress
+
+
+class Verdict(enum.Enum):
+    """What became of one message for one subscriber that was running when it was published."""
+    DELIVERED = "delivered"
+    NOTIFIED = "subscriber notified"
+    REPORTED = "publisher notified"
+    SILENT = "lost silently"
+    EXITED = "either end exited"
+    UNKNOWN_OFFER = "offer unknown"
+    OLD_CLIENT = "older client"
+
+
+UNCHECKED = (Verdict.EXITED, Verdict.UNKNOWN_OFFER, Verdict.OLD_CLIENT)
+
+
+def coverage(counts: Mapping[Verdict, int]) -> str:
+    total = sum(counts.values())
+    checked = total - sum(counts.get(verdict, 0) for verdict in UNCHECKED)
+    details = ", ".join(f"{each.value} {counts[each]}" for each in Verdict if counts.get(each))
+    return (f"pub/sub: checked {checked} of {total} copies ({checked / total:.2%}); {details}"
+            if total else "pub/sub: no messages")
+
+
+def is_reported(call: Call) -> bool:
+    """Whether the first flush or close after the message has failed, or would have failed."""
+    for span, error in call.sender.flushes:
+        if error and call.begin <= span.end and (
+                span.seconds > 0 or span.end < call.end + REPORT_SECONDS):
+            return True
+        if span.begin >= call.end:
+            break
+    return False
+
+
+class Notices:
+    """The losses that a subscriber has counted, but that no later message has attributed to a
+    publisher. Each of them can account for only one missing message."""
+
+    def __init__(self, subscriber: Process) -> None:
+        self._times = [*subscriber.missed]
+        for at, count in subscriber.gaps.values():
+            end = sum(time <= at for time in self._times)
+            del self._times[max(0, end - count):end]
+
+    def take(self, missing: list[Call]) -> bool:
+        """Uses up the first notice after the messages were published. Its count may be too low."""
+        at = next((time for time in self._times if time >= missing[-1].begin), None)
+        if at is not None:
+            first = self._times.index(at)
+            del self._times[first:first + min(len(missing), self._times.count(at))]
+        return at is not None
+
+
+class PubSub:
+    """The verdicts and violations of a record. With `goals`, a healthy site must lose nothing."""
+
+    def __init__(self, record: Record, goals: bool = True) -> None:
+        self.counts: collections.Counter[Verdict] = collections.Counter()
+        self.violations: list[Violation] = []
+        self._record, self._goals, self._outages = record, goals, Outages(record)
+        self._revoked = revocations(record)
+        feeds: dict[str, dict[Process, list[Call]]] = collections.defaultdict(dict)
+        for process in record.processes.values():
+            for call in process.calls:
+                if call.outcome == "sent":
+                    feeds[call.to].setdefault(process, []).append(call)
+            self._check_flushes(process)
+        for name, by_publisher in feeds.items():
+            for subscriber in record.processes_of(name):
+                self._check_subscriber(subscriber, [feed for publisher, feed in by_publisher.items()
+                                                    if publisher is not subscriber])
+
+    def _check_subscriber(self, subscriber: Process, feeds: list[list[Call]]) -> None:
+        places = {call: place for place, call in enumerate(dict.fromkeys(subscriber.received))}
+        notices, absent = Notices(subscriber), 0
+        for feed in sorted(feeds, key=lambda calls: calls[-1].begin):
+            missing: list[Call] = []
+            received = [call for call in feed if call in places]
+            self.counts[Verdict.DELIVERED] += len(received)
+            for call in feed if len(received) < len(feed) else ():
+                if call in places and missing:
+                    self._settle(missing, subscriber, call in subscriber.gaps, is_skipped=True)
+                    missing = []
+                elif call not in places and call.begin < subscriber.ended:
+                    # A message may wait in the publisher's queue until after the offer.
+                    absent += subscriber.opening < call.end + SETTLE_SECONDS
+                    missing += [call] * (subscriber.opened < call.begin)
+            due = [call for call in missing if self._excuse(call, subscriber, False) is None]
+            self._settle(missing, subscriber, bool(missing) and notices.take(due or missing))
+            for before, call in itertools.pairwise(received if subscriber.agent.current else ()):
+                if places[call] < places[before]:
+                    self.violations.append(
+                        about(call, "order", f"reached {subscriber.name} before {before.label}"))
+        if len(subscriber.missed) > absent:
+            self.violations.append(Violation(
+                "false notice", Span(subscriber.missed[absent], subscriber.missed[-1]),
+                (subscriber.agent.name,), f"{subscriber.name} counts {len(subscriber.missed)} "
+                f"missed messages, but lacks only {absent} since its start"))
+
+    def _settle(self, missing: list[Call], subscriber: Process, is_notified: bool,
+                is_skipped: bool = False) -> None:
+        """`missing` are consecutive messages. `is_skipped`: the next one has been delivered."""
+        lost = collections.defaultdict(list)
+        for call in missing:
+            excuse = self._excuse(call, subscriber, is_skipped)
+            verdict = (Verdict.NOTIFIED if is_notified else Verdict.REPORTED if is_reported(call)
+                       else excuse or Verdict.SILENT)
+            self.counts[verdict] += 1
+            if verdict is Verdict.SILENT:
+                lost["silent loss"].append(call)
+            elif self._goals and self._was_healthy(call, subscriber):
+                lost["left out"].append(call)
+        self.violations += (
+            about(calls[0], rule, f"and {len(calls) - 1} more did not reach {subscriber.name}")
+            ._replace(agents=(calls[0].sender.agent.name, subscriber.agent.name))
+            for rule, calls in lost.items())
+
+    def _excuse(self, call: Call, subscriber: Process, is_skipped: bool) -> Verdict | None:
+        """Why the guarantee does not apply to a missing message, or cannot be checked."""
+        publisher = call.sender
+        if not subscriber.agent.current:
+            return Verdict.OLD_CLIENT
+        outages = self._outages.of(publisher) + self._outages.of(subscriber) + self._record.stalls
+        if (Span(subscriber.opened, call.begin).seconds_without(outages) < KNOWN_SECONDS
+                or not is_skipped and any(map(call.span.overlaps, self._revoked))):
+            return Verdict.UNKNOWN_OFFER
+        # A publisher that exits cannot tell a subscriber in a long outage from a dead one.
+        seems_dead = any(begin + GAP_SECONDS < publisher.ended < end + GAP_SECONDS
+                         for begin, end in self._outages.of(subscriber))
+        is_flushed = any(span.begin >= call.end and not error for span, error in publisher.flushes)
+        end = min(subscriber.closing, subscriber.ended, self._record.end,
+                  math.inf if is_flushed and not seems_dead else publisher.ended)
+        if not is_skipped and Span(call.end, end).seconds_without(outages) < SETTLE_SECONDS:
+            return Verdict.EXITED
+        return None
+
+    def _was_healthy(self, call: Call, subscriber: Process) -> bool:
+        span = Span(call.begin, call.end + LEFT_BEHIND_SECONDS)
+        played = self._record.round_at(call.begin)
+        return (played is not None and played.name == NO_FAULT
+                and subscriber.opened + KNOWN_SECONDS < span.begin
+                and span.end < min(played.repaired, subscriber.closing, subscriber.ended)
+                and not any(stall.seconds >= LEFT_BEHIND_SECONDS and stall.overlaps(span)
+                            for stall in self._record.stalls))
+
+    def _check_flushes(self, publisher: Process) -> None:
+        """An error does not name its message, so this is for processes that only publish.
+        A dead subscriber is no cause for an error, nor is a failover."""
+        calls = publisher.calls
+        if not calls or publisher.agent.capability or any(call.kind != "all" for call in calls):
+            return
+        for span, error in (flush for flush in publisher.flushes if flush.error):
+            live = [process for name in {call.to for call in calls}
+                    for process in self._record.processes_of(name) if span.end < process.ended]
+            sending = Span(calls[0].begin, span.end)
+            if not any(outage.overlaps(sending) for process in (publisher, *live)
+                       for outage in self._outages.of(process)):
+                self.violations.append(Violation(
+                    "false failure", sending, (publisher.agent.name,), f"a flush or close of "
+                    f"{publisher.name} failed, although all subscribers were reachable: {error}"))
