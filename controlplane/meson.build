@@ -67,6 +67,7 @@ controlplane_lib = static_library(
     'agents/register_request.cpp',
     'agents/registrar.cpp',
     'agents/sender_endpoint.cpp',
+    'agents/subscriber_list.cpp',
     'agents/tenant_query.cpp',
     'cluster/agent_loads.cpp',
     'cluster/cluster_check.cpp',

@@ -177,6 +177,15 @@ std::uint64_t Capabilities::settled_for_ms(const routing::Provider& provider,
     return there_ms - std::min(there_ms, kOldSessionMs);
 }
 
+std::uint64_t Capabilities::unchanged_for_ms(const routing::Provider& provider,
+                                             std::uint64_t now_ms) const {
+    const auto& routers = router_table_.routers();
+    if (provider.router < routers.size() && routers[provider.router].out_since_ms) {
+        return now_ms - std::min(now_ms, routers[provider.router].out_since_ms.value_or(0));
+    }
+    return access_.changed_ms(provider.agent_slot, static_cast<std::uint32_t>(now_ms));
+}
+
 bool Capabilities::is_live_member(std::uint16_t router) const {
     const auto& routers = router_table_.routers();
     return router < routers.size() && routers[router].member && !routers[router].out;

@@ -83,6 +83,8 @@ class Capabilities final : public Directory, public ProvidersHere {
                                            std::uint64_t now_ms) const override;
     [[nodiscard]] std::uint64_t settled_for_ms(const routing::Provider& provider,
                                                std::uint64_t now_ms) const override;
+    [[nodiscard]] std::uint64_t unchanged_for_ms(const routing::Provider& provider,
+                                                 std::uint64_t now_ms) const override;
     [[nodiscard]] bool has_lost_router_since(std::uint64_t at_ms) const override;
     [[nodiscard]] std::string_view router_name(std::uint16_t router) const override;
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // ClusterAdmission: whether the claims of other routers allow an agent to register here. The
-// registrar asks before it changes the Rib.
+// registrar asks before it changes the Rib. It also asks what these claims say about an agent.
 #pragma once
 
 #include <cstdint>
 #include <tl/expected.hpp>
+#include <vector>
 
 #include "routing/rib/rib.h"
 
@@ -17,6 +18,17 @@ class ClusterAdmission {
     // The error is sent to the agent.
     [[nodiscard]] virtual tl::expected<void, routing::RibError> may_attach(
         const routing::Registration& wanted, std::uint64_t now_ms) = 0;
+
+    // Whether the agent's newest claim is that of an extended client.
+    [[nodiscard]] virtual bool is_extended(const routing::AgentId& /*agent*/) const {
+        return false;
+    }
+
+    // The offers of the agent's newest claim.
+    [[nodiscard]] virtual std::vector<routing::Offer> claimed_offers(
+        const routing::AgentId& /*agent*/) const {
+        return {};
+    }
 };
 
 // Admits every agent. For a router without a cluster.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "controlplane/agents/subscriber_list.h"
 #include "routing/base/big_endian.h"
 #include "routing/capability/capability_name.h"
 #include "routing/capability/listeners.h"
@@ -122,6 +123,9 @@ tl::expected<Query, std::string> parse_query(std::span<const std::uint8_t> paylo
     routing::TlvReader tlvs(payload);
     while (tlvs.next()) {
         const std::span<const std::uint8_t> value = tlvs.value();
+        if (tlvs.type() == kTlvSubscribersAfter && value.size() == sizeof(routing::AgentId)) {
+            std::ranges::copy(value, query.subscribers_after.emplace().bytes.begin());
+        }
         switch (static_cast<Tlv>(tlvs.type())) {
             case Tlv::capability_name:
                 if (named) {

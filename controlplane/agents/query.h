@@ -35,6 +35,7 @@ struct Query {
     std::optional<std::uint32_t> since_ms;
     std::uint64_t tenant = 0;  // of the asker, as in Credentials; it is not in the payload
     std::uint64_t asker_here_ms = UINT64_MAX;  // time since the asker registered at this router
+    std::optional<routing::AgentId> subscribers_after{};  // asks for a subscriber list
 };
 
 // The data that queries are answered from. Valid for one call.
@@ -73,6 +74,12 @@ class Directory {
     [[nodiscard]] virtual std::uint64_t out_for_ms(const routing::Provider& /*provider*/,
                                                    std::uint64_t /*now_ms*/) const {
         return 0;
+    }
+
+    // Time since the provider's router went out of use, or otherwise since its route was written.
+    [[nodiscard]] virtual std::uint64_t unchanged_for_ms(const routing::Provider& /*provider*/,
+                                                         std::uint64_t /*now_ms*/) const {
+        return UINT64_MAX;
     }
 
     // Whether the cluster considers the router alive, even if this one cannot reach it.

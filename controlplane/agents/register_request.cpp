@@ -20,6 +20,16 @@ using Bytes = std::span<const std::uint8_t>;
 
 constexpr std::size_t kSessionBytes = 5;
 constexpr std::uint8_t kMultiHomed = 1;  // a flag of the session
+constexpr std::uint8_t kTlvAnnouncedOffers = 71;
+
+// 32-bit FNV-1a.
+std::uint32_t announced_hash(std::string_view text) {
+    std::uint32_t hash = 2'166'136'261;
+    for (const char letter : text) {
+        hash = (hash ^ static_cast<std::uint8_t>(letter)) * 16'777'619U;
+    }
+    return hash;
+}
 
 std::string_view text_of(Bytes value) noexcept {
     return {reinterpret_cast<const char*>(value.data()), value.size()};
@@ -140,6 +150,11 @@ tl::expected<RegisterRequest, std::string> parse_register(Bytes payload) {
     Once once;
     routing::TlvReader tlvs(payload);
     while (tlvs.next()) {
+        if (tlvs.type() == kTlvAnnouncedOffers && request.announced.empty()) {
+            for (Bytes rest = tlvs.value(); rest.size() >= 4; rest = rest.subspan(4)) {
+                request.announced.push_back(routing::read_u32(rest));
+            }
+        }
         const std::string_view wrong =
             read_tlv(static_cast<Tlv>(tlvs.type()), tlvs.value(), once, request);
         if (!wrong.empty()) {
@@ -181,6 +196,18 @@ bool add_to_held(const routing::Rib& rib,
                .load = request.load,
                .adds = true};
     return true;
+}
+
+void keep_announced(std::span<const Offer> previous, RegisterRequest& request) {
+    for (const Offer& offer : previous) {
+        const auto is_same = [&](const Offer& other) {
+            return other.kind == offer.kind && other.text == offer.text;
+        };
+        if (std::ranges::count(request.announced, announced_hash(offer.text)) != 0 &&
+            std::ranges::none_of(request.offers, is_same)) {
+            request.offers.push_back(offer);
+        }
+    }
 }
 
 }  // namespace posthaste::controlplane

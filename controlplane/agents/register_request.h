@@ -28,6 +28,7 @@ struct RegisterRequest {
     routing::AgentState state = routing::AgentState::running;
     std::optional<routing::Load> load;
     bool adds = false;  // adds its offers to those the agent has; everything else stays
+    std::vector<std::uint32_t> announced{};  // hashes of the offers that later frames will add
 };
 
 // Accepts any bytes. The error is one sentence for the sender. The Rib checks the form of names.
@@ -41,5 +42,9 @@ struct RegisterRequest {
                                const routing::AgentId& agent,
                                const routing::Endpoint& from,
                                RegisterRequest& request);
+
+// Adds those of the agent's previous offers that the request announces, so that they stay in effect
+// until their own frame arrives.
+void keep_announced(std::span<const routing::Offer> previous, RegisterRequest& request);
 
 }  // namespace posthaste::controlplane

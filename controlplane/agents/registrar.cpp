@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "controlplane/agents/sender_endpoint.h"
+#include "controlplane/agents/subscriber_list.h"
 #include "routing/access/access_rules.h"
 #include "routing/frame/answer_flags.h"
 #include "routing/frame/own_frame.h"
@@ -328,6 +329,12 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
                                       .detail = "register here first, then add",
                                       .cause = routing::RefusalCause::not_registered});
     }
+    if (!asked->announced.empty()) {
+        keep_announced(admission_->claimed_offers(agent), *asked);
+        if (const routing::AgentRecord* const held = rib_.find_agent(agent)) {
+            keep_announced(rib_.offers_of(held->offers), *asked);
+        }
+    }
     routing::Registration wanted{
         .agent = agent,
         .endpoint = request.from,
@@ -433,8 +440,18 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     }
     ++counters_.queries;
     std::vector<std::uint8_t> room(answer_room(request.view));
-    const std::optional<std::size_t> bytes =
-        set == nullptr ? 0 : write_reply(*query, *set, directory_, room, now_ms);
+    const auto is_extended = [this](const routing::Provider& provider) {
+        const routing::AgentRecord* const held =
+            provider.local() ? rib_.find_agent(provider.agent) : nullptr;
+        return held != nullptr ? held->registration.is_extended
+                               : admission_->is_extended(provider.agent);
+    };
+    std::optional<std::size_t> bytes = 0;
+    if (set != nullptr) {
+        bytes = query->subscribers_after
+                    ? write_subscribers(*query, *set, directory_, is_extended, room, now_ms)
+                    : write_reply(*query, *set, directory_, room, now_ms);
+    }
     if (!bytes) {
         return tl::unexpected(Refusal{ErrorCode::too_large, "pad a query to 64 bytes"});
     }

@@ -126,6 +126,9 @@ class ClusterRoutes final : public ClusterAdmission,
 
     [[nodiscard]] tl::expected<void, routing::RibError> may_attach(
         const routing::Registration& wanted, std::uint64_t now_ms) override;
+    [[nodiscard]] bool is_extended(const routing::AgentId& agent) const override;
+    [[nodiscard]] std::vector<routing::Offer> claimed_offers(
+        const routing::AgentId& agent) const override;
 
     // Brings the claim of this router up to date with the session, and compares it with all others.
     [[nodiscard]] routing::AgentRoute resolve(const routing::AgentId& agent,

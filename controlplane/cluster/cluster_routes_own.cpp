@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "controlplane/cluster/cluster_routes.h"
+#include "gossip/claims/set_text.h"
 
 namespace posthaste::controlplane {
 
@@ -49,7 +50,17 @@ claims::Attachment attachment_of(const AgentRecord& session, const routing::Rib&
             .since = registration.since,
             .offers = rib.offers_of(session.offers),
             .owner = registration.credentials.owner,
-            .tenant = registration.credentials.tenant};
+            .tenant = registration.credentials.tenant,
+            .extended = registration.is_extended};
+}
+
+// Includes the claims of dead routers, whose agents may be about to move.
+std::optional<claims::Winner> newest_claim(const claims::ClaimStore& store, const AgentId& agent) {
+    std::vector<claims::Winner> found;
+    store.find_claims(agent, found);
+    const auto newest = std::ranges::max_element(
+        found, {}, [](const claims::Winner& claim) { return claim.body.since; });
+    return newest == found.end() ? std::nullopt : std::optional(*newest);
 }
 
 }  // namespace
@@ -160,6 +171,20 @@ tl::expected<void, RibError> ClusterRoutes::may_attach(const routing::Registrati
     ++counts_.attach_refused;
     counts_.frozen += *refusal == Refusal::frozen ? 1 : 0;
     return tl::unexpected(error_of(*refusal));
+}
+
+bool ClusterRoutes::is_extended(const AgentId& agent) const {
+    const auto newest = newest_claim(parts_.plane.store(), agent);
+    return newest && newest->body.extended;
+}
+
+std::vector<routing::Offer> ClusterRoutes::claimed_offers(const AgentId& agent) const {
+    std::vector<routing::Offer> offers;
+    const auto newest = newest_claim(parts_.plane.store(), agent);
+    if (newest && newest->set != claims::CapabilitySets::kNone) {
+        claims::read_offers(parts_.plane.store().sets().text(newest->set), offers);
+    }
+    return offers;
 }
 
 }  // namespace posthaste::controlplane

@@ -77,7 +77,8 @@ StoredAgent stored_from(const routing::Rib& rib,
             .offers = rib.offers_of(session.offers),
             .owner = held.credentials.owner,
             .tenant = held.credentials.tenant,
-            .secret = held.credentials.secret};
+            .secret = held.credentials.secret,
+            .keyless_extended = held.is_extended && held.credentials.owner.is_none()};
 }
 
 Restored restore(routing::Rib& rib,
@@ -108,6 +109,7 @@ Restored restore(routing::Rib& rib,
                             .origin = Origin::registered,
                             .state = stored.state,
                             .multi = stored.multi,
+                            .is_extended = stored.keyless_extended,
                             .epoch = stored.epoch,
                             .moves = stored.moves,
                             .since = stored.since,

@@ -42,7 +42,7 @@ struct FlatSession {
     std::uint8_t multi;
     std::uint8_t name_bytes;
     std::uint16_t port_bytes;
-    std::uint32_t reserved;
+    std::uint32_t flags;  // 1: StoredAgent::keyless_extended
 };
 
 struct FlatOffer {
@@ -161,25 +161,26 @@ void SessionWriter::put(const routing::AgentRecord& session, std::span<const Sav
     begin_record(records_,
                  SessionItem::session,
                  sizeof(FlatSession) + port.size() + name.size() + offers * sizeof(FlatOffer));
-    append_flat(records_,
-                FlatSession{.agent = held.agent,
-                            .ip = held.endpoint.ip.bytes,
-                            .owner = held.credentials.owner.bytes,
-                            .since = held.since,
-                            .tenant = held.credentials.tenant,
-                            .secret = held.credentials.secret,
-                            .epoch = held.epoch,
-                            .moves = held.moves,
-                            .lease_ms = held.lease_ms,
-                            .udp_port = held.endpoint.udp_port,
-                            .offers = static_cast<std::uint16_t>(offers),
-                            .mac = held.endpoint.mac.bytes,
-                            .family = held.endpoint.ip.family,
-                            .state = held.state,
-                            .multi = static_cast<std::uint8_t>(held.multi),
-                            .name_bytes = static_cast<std::uint8_t>(name.size()),
-                            .port_bytes = static_cast<std::uint16_t>(port.size()),
-                            .reserved = 0});
+    append_flat(
+        records_,
+        FlatSession{.agent = held.agent,
+                    .ip = held.endpoint.ip.bytes,
+                    .owner = held.credentials.owner.bytes,
+                    .since = held.since,
+                    .tenant = held.credentials.tenant,
+                    .secret = held.credentials.secret,
+                    .epoch = held.epoch,
+                    .moves = held.moves,
+                    .lease_ms = held.lease_ms,
+                    .udp_port = held.endpoint.udp_port,
+                    .offers = static_cast<std::uint16_t>(offers),
+                    .mac = held.endpoint.mac.bytes,
+                    .family = held.endpoint.ip.family,
+                    .state = held.state,
+                    .multi = static_cast<std::uint8_t>(held.multi),
+                    .name_bytes = static_cast<std::uint8_t>(name.size()),
+                    .port_bytes = static_cast<std::uint16_t>(port.size()),
+                    .flags = held.is_extended && held.credentials.owner.is_none() ? 1U : 0U});
     records_ += port;
     records_ += name;
     for (const routing::HeldOffer& offer : session.offers) {
@@ -321,6 +322,7 @@ bool SessionReader::read_session(std::string_view content) {
     agent_.owner = {flat.owner};
     agent_.tenant = flat.tenant;
     agent_.secret = flat.secret;
+    agent_.keyless_extended = (flat.flags & 1U) != 0;
     agent_.offers.clear();
     agent_.offers.reserve(flat.offers);
     for (unsigned i = 0; i < flat.offers; ++i) {

@@ -58,6 +58,9 @@ struct SideTable {
     }
 };
 
+// A fingerprint of this length marks an extended client without a key. Earlier releases ignore it.
+constexpr std::size_t kKeylessMarkBytes = 1;
+
 // Of the tables session, owner and secret.
 using SideRows = std::array<const Statement*, 3>;
 
@@ -97,6 +100,7 @@ std::optional<StoredAgent> agent_of(const Statement& row, const SideRows& sides)
     agent.multi = multi == 1;
     agent.moves = static_cast<std::uint32_t>(moves);
     agent.since = static_cast<std::uint64_t>(since);
+    agent.keyless_extended = owner != nullptr && owner->bytes(2).size() == kKeylessMarkBytes;
     if (owner != nullptr && owner->bytes(2).size() == agent.owner.bytes.size()) {
         std::ranges::copy(owner->bytes(2), agent.owner.bytes.begin());
         agent.tenant = static_cast<std::uint64_t>(owner->integer(3));
@@ -373,12 +377,13 @@ bool StoreFile::put(const StoredAgent& agent) {
 }
 
 bool StoreFile::put_owner(const StoredAgent& agent) {
-    if (agent.owner.is_none()) {
+    if (agent.owner.is_none() && !agent.keyless_extended) {
         return remove_owner(agent.agent);
     }
     Statement& row = handles_->put_owner;
     row.bind(1, Bytes(agent.agent.bytes));
-    row.bind(2, Bytes(agent.owner.bytes));
+    const Bytes fingerprint(agent.owner.bytes);
+    row.bind(2, agent.owner.is_none() ? fingerprint.first(kKeylessMarkBytes) : fingerprint);
     row.bind(3, static_cast<std::int64_t>(agent.tenant));
     row.bind(4, std::int64_t{agent.udp_port});
     any_owners_ = true;

@@ -37,6 +37,8 @@ struct StoredAgent {
     routing::Fingerprint owner{};
     std::uint64_t tenant = 0;
     std::uint64_t secret = 0;  // its id
+    // An extended client without a key. One with a key registers again after a restart.
+    bool keyless_extended = false;
 
     friend bool operator==(const StoredAgent&, const StoredAgent&) = default;
 };

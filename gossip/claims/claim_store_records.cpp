@@ -107,6 +107,7 @@ void ClaimStore::fill(Slot& slot, Keyspace& keyspace, const Entry& entry) {
         slot.epoch = body.epoch;
         slot.owner = body.owner;
         slot.tenant = body.tenant;
+        slot.extended = body.extended ? 1 : 0;
         slot.mobility = body.mobility;
         slot.state = static_cast<std::uint8_t>(body.state) & 3U;
         slot.sticky = body.sticky ? 1 : 0;
@@ -298,7 +299,8 @@ ClaimBody ClaimStore::body_of(const Slot& slot) const {
             .since = slot.since,
             .capabilities = sets_.hash(slot.set),
             .owner = slot.owner,
-            .tenant = slot.tenant};
+            .tenant = slot.tenant,
+            .extended = slot.extended != 0};
 }
 
 Entry ClaimStore::entry_of(const Slot& slot) const {

@@ -40,6 +40,7 @@ struct Slot {
     std::uint8_t sticky : 1 = 0;
     std::uint8_t multi : 1 = 0;
     std::uint8_t gone : 1 = 0;
+    std::uint8_t extended : 1 = 0;
     routing::Fingerprint owner{};
     std::uint64_t tenant = 0;
 };

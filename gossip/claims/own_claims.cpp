@@ -148,7 +148,8 @@ tl::expected<ClaimBody, Refusal> OwnClaims::make_body(const routing::AgentId& ag
                    .multi = attachment.multi,
                    .epoch = attachment.epoch,
                    .owner = attachment.owner,
-                   .tenant = attachment.tenant};
+                   .tenant = attachment.tenant,
+                   .extended = attachment.extended};
     // Each process counts its epochs from 0, and its key has shown that it may have the id. So the
     // session of an agent with a key is not outranked by the epoch of an earlier one.
     const auto keep_up_with = [&body](const ClaimBody& earlier) {

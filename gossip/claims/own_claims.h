@@ -54,6 +54,7 @@ struct Attachment {
     std::vector<routing::Offer> offers{};
     routing::Fingerprint owner{};
     std::uint64_t tenant = 0;
+    bool extended = false;
 };
 
 enum class AttachOutcome : std::uint8_t { attached, refreshed, changed };

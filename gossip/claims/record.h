@@ -36,6 +36,7 @@ struct ClaimBody {
     // out.
     routing::Fingerprint owner{};
     std::uint64_t tenant = 0;  // as in routing::Credentials; left out like the owner
+    bool extended = false;     // the agent is an extended client; also left out
 
     friend bool operator==(const ClaimBody&, const ClaimBody&) = default;
 };

@@ -167,7 +167,7 @@ class Session {
     void send_owners(std::span<const std::uint8_t> frame);
     void add_owners(Message& message);
     void take(const Owners& owners, std::uint64_t now_ms);
-    // Empty if no claim of the message has a tenant.
+    // Empty if no claim of the message has a tenant or an extended client.
     [[nodiscard]] std::vector<std::uint8_t> tenants_frame(const Message& message) const;
     void send_tenants(std::span<const std::uint8_t> frame);
     void add_tenants(Message& message);

@@ -65,12 +65,22 @@ void Session::add_owners(Message& message) {
 
 std::vector<std::uint8_t> Session::tenants_frame(const Message& message) const {
     bool any = false;
-    for_each_body(message, [&any](const ClaimBody& body) { any = any || body.tenant != 0; });
+    for_each_body(
+        message, [&any](const ClaimBody& body) { any = any || body.tenant != 0 || body.extended; });
     if (!any) {
         return {};
     }
     ClaimTenants told;
     for_each_body(message, [&told](const ClaimBody& body) { told.tenants.push_back(body.tenant); });
+    const std::size_t count = told.tenants.size();
+    std::size_t next = 0;
+    for_each_body(message, [&](const ClaimBody& body) {
+        if (body.extended) {
+            told.tenants.resize(count + next / 64 + 1);
+            told.tenants.back() |= std::uint64_t{1} << next % 64;
+        }
+        ++next;
+    });
     return encode(told, state_.cluster);
 }
 
@@ -90,8 +100,13 @@ void Session::add_tenants(Message& message) {
     }
     const std::vector<std::uint64_t> tenants = std::exchange(tenants_, {});
     std::size_t next = 0;
+    std::size_t count = 0;
+    for_each_body(message, [&count](const ClaimBody& /*body*/) { ++count; });
+    const auto word = [&](std::size_t at) { return at < tenants.size() ? tenants[at] : 0; };
     for_each_body(message, [&](ClaimBody& body) {
-        body.tenant = next < tenants.size() ? tenants[next++] : 0;
+        body.tenant = word(next);
+        body.extended = (word(count + next / 64) >> next % 64 & 1U) != 0;
+        ++next;
     });
 }
 

@@ -134,7 +134,8 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     }
     const bool reoffered = *offers != record.offers;
     const bool recast = restated || reoffered || !is_described_alike(held, wanted);
-    const bool changed = recast || held.epoch != wanted.epoch;
+    const bool changed =
+        recast || held.epoch != wanted.epoch || held.is_extended != wanted.is_extended;
     const bool rekeyed = held.credentials.session != wanted.credentials.session;
     if (left.port != wanted.endpoint.port) {
         if (auto full = check_port(wanted)) {

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/agents/subscriber_list.h"
+
+#include <algorithm>
+#include <array>
+#include <vector>
+
+#include "routing/frame/message.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+constexpr std::size_t kSubscriberBytes = 16 + 1 + 1;
+constexpr std::size_t kSubscribersVisitedMax = 2'048;  // per reply, including omitted ones
+constexpr std::uint64_t kSubscriberAgeUnitMs = 100;
+
+// Merges the runs of provider sets. A run has providers of one rank, and is sorted by id.
+class ProvidersById {
+  public:
+    void add(const routing::ProviderSet& set, const routing::AgentId& after) {
+        for (routing::ProviderList rest = set.providers(); !rest.empty();) {
+            const std::uint32_t rank = routing::rank_in_set(rest[0]);
+            const std::size_t end = count_while(
+                rest, [&](const auto& one) { return routing::rank_in_set(one) == rank; });
+            const std::size_t first = count_while(
+                rest.part(0, end), [&](const auto& one) { return one.agent.bytes <= after.bytes; });
+            push(rest.part(first, end - first));
+            rest = rest.part(end, rest.size());
+        }
+    }
+
+    [[nodiscard]] bool empty() const noexcept { return runs_.empty(); }
+
+    // Returns each agent once, even if several sets have it.
+    routing::Provider take() {
+        const routing::Provider lowest = runs_.front()[0];
+        while (!runs_.empty() && runs_.front()[0].agent == lowest.agent) {
+            std::pop_heap(runs_.begin(), runs_.end(), starts_later);
+            const routing::ProviderList run = runs_.back();
+            runs_.pop_back();
+            push(run.part(1, run.size()));
+        }
+        return lowest;
+    }
+
+  private:
+    template <typename Predicate>
+    static std::size_t count_while(const routing::ProviderList& list, const Predicate& holds) {
+        std::size_t low = 0;
+        for (std::size_t high = list.size(); low < high;) {
+            const std::size_t middle = (low + high) / 2;
+            if (holds(list[middle])) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        return low;
+    }
+
+    static bool starts_later(const routing::ProviderList& a, const routing::ProviderList& b) {
+        return routing::has_lower_id(b[0], a[0]);
+    }
+
+    void push(const routing::ProviderList& run) {
+        if (!run.empty()) {
+            runs_.push_back(run);
+            std::push_heap(runs_.begin(), runs_.end(), starts_later);
+        }
+    }
+
+    std::vector<routing::ProviderList> runs_;  // a heap
+};
+
+// Why messages do not reach the subscriber, as flags. 0: they do.
+unsigned unavailability_of(const routing::Provider& provider, const Directory& directory) {
+    unsigned flags = 0;
+    if (directory.routers().out(provider.router)) {
+        flags |= subscriber_flag::router_out;
+        flags |= directory.is_live_member(provider.router) ? subscriber_flag::router_alive : 0U;
+    }
+    if (provider.state == routing::AgentState::stopped) {
+        flags |= subscriber_flag::stopped;
+    } else if (provider.state == routing::AgentState::draining) {
+        flags |= directory.load(provider) == routing::kSilentLoad ? subscriber_flag::silent
+                                                                  : subscriber_flag::draining;
+    }
+    return flags;
+}
+
+// An id from `last` on and below `next`. It reveals only the bytes that
+// distinguish them, because both may be hidden from the publisher.
+routing::AgentId id_between(routing::AgentId last, const routing::AgentId& next) {
+    const auto differs = std::ranges::mismatch(last.bytes, next.bytes).in1;
+    if (differs != last.bytes.end()) {
+        std::fill(differs + 1, last.bytes.end(), std::uint8_t{0xff});
+    }
+    return last;
+}
+
+}  // namespace
+
+std::optional<std::size_t> write_subscribers(
+    const Query& query,
+    const routing::ProviderSet& set,
+    const Directory& directory,
+    const std::function<bool(const routing::Provider&)>& is_extended,
+    std::span<std::uint8_t> room,
+    std::uint64_t now_ms) {
+    if (room.size() < kQueryRoom) {
+        return std::nullopt;
+    }
+    routing::AgentId last = query.subscribers_after.value_or(routing::AgentId{});
+    ProvidersById providers;
+    providers.add(set, last);
+    if (const routing::ProviderSet* const by_pattern = directory.pattern_listeners(query.name)) {
+        providers.add(*by_pattern, last);
+    }
+    constexpr std::size_t kNeeded = 2 * routing::kTlvHeadBytes + kSubscriberBytes + sizeof last;
+    routing::TlvWriter tlvs(room);
+    for (std::size_t visited = 0; !providers.empty() && visited < kSubscribersVisitedMax &&
+                                  tlvs.size() + kNeeded <= room.size();
+         ++visited) {
+        const routing::Provider provider = providers.take();
+        last = provider.agent;
+        if (directory.hides(provider, query.tenant)) {
+            continue;
+        }
+        std::array<std::uint8_t, kSubscriberBytes> value{};
+        std::ranges::copy(last.bytes, value.begin());
+        value[16] =
+            static_cast<std::uint8_t>(unavailability_of(provider, directory) |
+                                      (is_extended(provider) ? subscriber_flag::extended : 0U));
+        value[17] = static_cast<std::uint8_t>(std::min<std::uint64_t>(
+            directory.unchanged_for_ms(provider, now_ms) / kSubscriberAgeUnitMs, UINT8_MAX));
+        tlvs.put(static_cast<routing::Tlv>(kTlvSubscriber), std::span<const std::uint8_t>(value));
+    }
+    if (!providers.empty()) {
+        last = id_between(last, providers.take().agent);
+        tlvs.put(static_cast<routing::Tlv>(kTlvSubscribersAfter),
+                 std::span<const std::uint8_t>(last.bytes));
+    }
+    return tlvs.size();
+}
+
+}  // namespace posthaste::controlplane
