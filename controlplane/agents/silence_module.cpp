@@ -160,7 +160,7 @@ bool SilenceModule::follow(const routing::AgentId& id, Watch& watch) {
     }
     routing::LoadTable& loads = parts_.tables.fib().loads();
     if (heard_ms(*agent) > watch.heard_ms ||
-        !(watch.load ? agent->silent : is_running_provider(*agent))) {
+        !((watch.load && agent->silent) || is_running_provider(*agent))) {
         if (watch.load && loads.get(route->agent_slot) == routing::kSilentLoad) {
             loads.set(route->agent_slot, *watch.load);
         }
@@ -178,9 +178,13 @@ bool SilenceModule::follow(const routing::AgentId& id, Watch& watch) {
         ask(agent->registration);
     }
     const bool is_due = now_ms_ >= std::max(watch.silent_at_ms, behind_ms_ + kTimeToAnswerMs);
-    if ((is_due || watch.absence != nullptr) && has_rivals(*agent)) {
+    const bool diverts = (is_due || watch.absence != nullptr) && has_rivals(*agent);
+    // A sole provider keeps getting work. Its load tells publishers not to wait for it.
+    if ((is_due || diverts) && !watch.load) {
         watch.load = loads.get(route->agent_slot);
         loads.set(route->agent_slot, routing::kSilentLoad);
+    }
+    if (diverts) {
         rib_.set_silent(id, true);
         log_at(LogLevel::info,
                "silent",

@@ -82,9 +82,10 @@ unsigned unavailability_of(const routing::Provider& provider, const Directory& d
     }
     if (provider.state == routing::AgentState::stopped) {
         flags |= subscriber_flag::stopped;
+    } else if (directory.load(provider) == routing::kSilentLoad) {
+        flags |= subscriber_flag::silent;
     } else if (provider.state == routing::AgentState::draining) {
-        flags |= directory.load(provider) == routing::kSilentLoad ? subscriber_flag::silent
-                                                                  : subscriber_flag::draining;
+        flags |= subscriber_flag::draining;
     }
     return flags;
 }
