@@ -64,6 +64,11 @@ SilenceModule::SilenceModule(const Parts& parts) : parts_(parts), rib_(parts.tab
     });
 }
 
+tl::expected<void, std::string> SilenceModule::start(std::uint64_t now_ms) {
+    started_ms_ = now_ms;
+    return {};
+}
+
 bool SilenceModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
     if (now_ms < now_ms_ + kSilenceTurnMs) {
         return false;
@@ -72,6 +77,10 @@ bool SilenceModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
     behind_ms_ = is_worker_still() || passed_ms > kStoodStillMs
                      ? now_ms
                      : std::max(behind_ms_, parts_.rates.overloaded_ms());
+    if (started_ms_ && now_ms > *started_ms_) {  // the time stands still until the workers run
+        watch_restored(*started_ms_);
+        started_ms_.reset();
+    }
     if (!is_crowded()) {
         look_at_next(passed_ms);
     }
@@ -116,6 +125,23 @@ bool SilenceModule::has_rivals(const routing::AgentRecord& provider) const {
         return rib_.names().at(offer.number).kind != routing::OfferKind::name ||
                (set != nullptr && set->providers().size() > 1);
     });
+}
+
+// These providers may have vanished long ago, so one missed heartbeat is enough. A basic client is
+// expected three times per lease. A crowded router asks the providers that get work instead.
+void SilenceModule::watch_restored(std::uint64_t started_ms) {
+    if (rib_.heartbeat_ms() > kLateAfterMs) {
+        return;
+    }
+    for (const auto& [id, agent] : rib_.agents()) {
+        if (is_running_provider(agent) && heard_ms(agent) <= started_ms) {
+            const std::uint64_t extra_ms =
+                beats_each_second(agent) ? 0 : agent.registration.lease_ms / 3;
+            Watch& first = watch(agent);
+            first.silent_at_ms = now_ms_ + extra_ms + kLateAfterMs;
+            first.is_restored = true;
+        }
+    }
 }
 
 void SilenceModule::look_at_next(std::uint64_t passed_ms) {
@@ -177,7 +203,8 @@ bool SilenceModule::follow(const routing::AgentId& id, Watch& watch) {
         watch.ask_at_ms = now_ms_ + kAskAgainMs;
         ask(agent->registration);
     }
-    const bool is_due = now_ms_ >= std::max(watch.silent_at_ms, behind_ms_ + kTimeToAnswerMs);
+    const std::uint64_t grace_ms = watch.is_restored ? kLateAfterMs : kTimeToAnswerMs;
+    const bool is_due = now_ms_ >= std::max(watch.silent_at_ms, behind_ms_ + grace_ms);
     const bool diverts = (is_due || watch.absence != nullptr) && has_rivals(*agent);
     // A sole provider keeps getting work. Its load tells publishers not to wait for it.
     if ((is_due || diverts) && !watch.load) {
@@ -186,10 +213,12 @@ bool SilenceModule::follow(const routing::AgentId& id, Watch& watch) {
     }
     if (diverts) {
         rib_.set_silent(id, true);
+        const char* const missed = watch.is_restored ? "it has sent none since this router started"
+                                                     : "it has missed three";
         log_at(LogLevel::info,
                "silent",
                "provider " + id.to_text() + " gets no new work until its next heartbeat: " +
-                   (is_due ? "it has missed three" : watch.absence));
+                   (is_due ? missed : watch.absence));
     }
     return true;
 }

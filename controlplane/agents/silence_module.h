@@ -3,6 +3,7 @@
 //
 // It looks at all agents in turn, and watches those that are late. At a crowded router idle agents
 // are always late. There it watches the receivers of sampled frames, and asks them for a heartbeat.
+// Providers that were restored at startup are watched until their first heartbeat.
 #pragma once
 
 #include <map>
@@ -36,6 +37,7 @@ class SilenceModule final : public Module {
 
     explicit SilenceModule(const Parts& parts);
 
+    [[nodiscard]] tl::expected<void, std::string> start(std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
 
   private:
@@ -43,6 +45,7 @@ class SilenceModule final : public Module {
         std::uint64_t heard_ms = 0;
         std::uint64_t silent_at_ms = 0;
         std::uint64_t ask_at_ms = 0;
+        bool is_restored = false;             // and not heard since the start
         const char* absence = nullptr;        // why it counts as silent at once
         std::optional<routing::Load> load{};  // its own, once it counts as silent
     };
@@ -51,6 +54,7 @@ class SilenceModule final : public Module {
     [[nodiscard]] bool is_crowded() const;
     [[nodiscard]] std::uint64_t heard_ms(const routing::AgentRecord& agent) const;
     [[nodiscard]] bool has_rivals(const routing::AgentRecord& provider) const;
+    void watch_restored(std::uint64_t started_ms);
     void look_at_next(std::uint64_t passed_ms);
     void look_at(const routing::AgentRecord& agent);
     Watch& watch(const routing::AgentRecord& provider);
@@ -64,8 +68,9 @@ class SilenceModule final : public Module {
     routing::AgentId followed_;   // last
     std::uint64_t round_ms_ = 0;  // that have passed of this round over all agents
     std::size_t bucket_ = 0;
-    std::uint64_t now_ms_ = 0;     // of the last turn
-    std::uint64_t behind_ms_ = 0;  // when this router may last have missed heartbeats
+    std::optional<std::uint64_t> started_ms_;  // until the restored providers are watched
+    std::uint64_t now_ms_ = 0;                 // of the last turn
+    std::uint64_t behind_ms_ = 0;              // when this router may last have missed heartbeats
     std::vector<std::pair<std::uint64_t, std::uint64_t>> loops_;  // of each worker, and since when
 };
 
