@@ -54,6 +54,7 @@ struct ClusterTroubles {
     std::string not_joined;
     std::string name_conflict;
     std::string keys_unsaved;
+    bool no_live_seed = false;
 };
 
 class Cluster {

@@ -53,12 +53,25 @@ constexpr FindingKind kKeysUnsaved{
     Severity::warning,
     Fails::cluster_check,
     "Changed keys could not be written to the keyring, so a restart would lose them."};
+constexpr FindingKind kNoLiveSeed{"no_live_seed",
+                                  Severity::warning,
+                                  Fails::check_only,
+                                  "None of [cluster] seeds has been a live member for 12 s, so the "
+                                  "router could not rejoin after a restart."};
+constexpr FindingKind kClockSkew{
+    "clock_skew",
+    Severity::warning,
+    Fails::check_only,
+    "Another router's claim to an agent is dated more than 60 s ahead of this router's clock. The "
+    "agent may be unreachable after it moves."};
 constexpr FindingKind kClusterKinds[] = {kNoFabricRoute,
                                          kMemberFailed,
                                          kRouterAlone,
                                          kNotJoined,
                                          kNameConflict,
                                          kKeysUnsaved,
+                                         kNoLiveSeed,
+                                         kClockSkew,
                                          kNoRouteSession,
                                          kClaimsRefused,
                                          kCapabilitiesLeftOut};
@@ -94,6 +107,18 @@ void judge_cluster(const Json& snapshot, HealthFindings& found) {
         found.add(kRouterAlone,
                   "this router is alone, but has seeds; check the management network and the "
                   "keyring, and see show log");
+    } else if (cluster.value("no_live_seed", false)) {
+        found.add(kNoLiveSeed,
+                  "no seed is a live member, so this router could not rejoin the cluster after a "
+                  "restart; add a running router to [cluster] seeds, and reload");
+    }
+    for (const Json& claim : cluster.value("future_claims", Json::array())) {
+        found.add(
+            kClockSkew,
+            "a claim of router " + claim.at("router").get<std::string>() + " is dated " +
+                claim.at("ahead_s").dump() +
+                " s ahead of this router's clock, so agents that move may be unreachable; "
+                "synchronize both clocks with NTP, and restart the router whose clock was wrong");
     }
     if (const std::string why = cluster.value("not_joined", ""); !why.empty()) {
         found.add(kNotJoined, "this router has not joined its cluster: " + why);

@@ -393,6 +393,12 @@ void ClusterModule::report(Json& snapshot) {
     cluster["not_joined"] = troubles.not_joined;
     cluster["name_conflict"] = troubles.name_conflict;
     cluster["keys_unsaved"] = troubles.keys_unsaved;
+    if (troubles.no_live_seed) {
+        cluster["no_live_seed"] = true;
+    }
+    for (const auto& [router, ahead_ms] : cluster_routes_->future_claims()) {
+        cluster["future_claims"].push_back(Json{{"router", router}, {"ahead_s", ahead_ms / 1'000}});
+    }
     cluster["refuses_claims"] = parts_.clock.now_ms() < refuses_until_ms_;
     if (const std::uint64_t agents = cluster_routes_->counts().without_offers; agents > 0) {
         cluster["without_offers"] = {{"agents", agents}, {"key", cluster_routes_->offers_limit()}};

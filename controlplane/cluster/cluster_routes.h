@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -150,6 +151,9 @@ class ClusterRoutes final : public ClusterAdmission,
     // The config key whose limit has last kept out the capabilities of a remote agent.
     [[nodiscard]] std::string_view offers_limit() const noexcept { return offers_limit_; }
 
+    // By router name: how far its distrusted claims are ahead of this router's clock, in ms.
+    [[nodiscard]] std::map<std::string, std::uint64_t> future_claims() const;
+
     // A member that has no next hop.
     struct RefusedRouter {
         RouterMember member;
@@ -205,6 +209,7 @@ class ClusterRoutes final : public ClusterAdmission,
     void update_claim(const routing::AgentId& agent, const routing::AgentRecord* session);
 
     // cluster_routes_resolve.cpp
+    void note_future_claims(const routing::AgentId& agent);
     void rank_claims(const routing::AgentRecord* session);
     [[nodiscard]] routing::Reach reach_of(gossip::claims::RouterId router) const;
     [[nodiscard]] bool will_leave(gossip::claims::RouterId router) const;
@@ -244,6 +249,8 @@ class ClusterRoutes final : public ClusterAdmission,
     std::deque<routing::AgentId> to_close_;  // sessions that another router's claim has ended
     // Agents that are reached by an earlier session, since the router of their last one is masked.
     std::set<routing::AgentId> by_earlier_session_;
+    // The latest agents that had a distrusted claim when they were resolved.
+    std::deque<routing::AgentId> with_future_claim_;
     bool table_was_full_ = false;
     std::vector<gossip::claims::Winner> found_;  // claims of the agent that is being looked at
     std::vector<routing::Claim> ranked_;         // the same, and its session

@@ -25,6 +25,7 @@ using Mark = claims::ClaimStore::Mark;
 namespace {
 
 constexpr std::uint64_t kLeftOutLineMs = 60'000;
+constexpr std::size_t kFutureClaimsMax = 256;
 // An agent at a router that will leave counts as draining there: it is reached elsewhere, if it
 // can.
 constexpr std::uint8_t kAvailableAtLeaver = routing::availability_of(routing::AgentState::draining);
@@ -90,6 +91,7 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     parts_.plane.store().find_claims(agent, found_);
     if (started_) {
         update_claim(agent, session);
+        note_future_claims(agent);
     }
     rank_claims(session);
     const std::vector<RouterSlot>& routers = parts_.router_table.routers();
@@ -122,6 +124,36 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
         load_is_due(agent);
     }
     return target;
+}
+
+void ClusterRoutes::note_future_claims(const AgentId& agent) {
+    const auto is_trusted = [this](const Winner& claim) {
+        return parts_.plane.own().trusts(claim.body, now_ms_ + claims_ahead_ms_);
+    };
+    if (std::ranges::all_of(found_, is_trusted)) {
+        return;
+    }
+    std::erase(with_future_claim_, agent);
+    with_future_claim_.push_back(agent);
+    if (with_future_claim_.size() > kFutureClaimsMax) {
+        with_future_claim_.pop_front();
+    }
+}
+
+std::map<std::string, std::uint64_t> ClusterRoutes::future_claims() const {
+    const claims::ClaimStore& store = parts_.plane.store();
+    const std::uint64_t claims_ms = now_ms_ + claims_ahead_ms_;
+    std::map<std::string, std::uint64_t> ahead_ms;
+    for (const AgentId& agent : with_future_claim_) {
+        for (const Winner& claim : store.claims_of(agent)) {
+            if (claim.router != store.self() && claim.eligible &&
+                !parts_.plane.own().trusts(claim.body, claims_ms)) {
+                std::uint64_t& most = ahead_ms[router_name(claim.router)];
+                most = std::max(most, (claim.body.since >> 16) - claims_ms);
+            }
+        }
+    }
+    return ahead_ms;
 }
 
 // A session that could not be claimed takes part, too. Nobody else knows when it began.

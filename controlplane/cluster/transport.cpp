@@ -132,6 +132,11 @@ bool Cluster::Transport::is_own(const SocketAddress& seed) const {
     return seed == address || seed == configured_.address;
 }
 
+bool Cluster::Transport::is_seed() const {
+    return lists_own_address_ ||
+           std::ranges::any_of(seed_names_.addresses(), std::bind_front(&Transport::is_own, this));
+}
+
 void Cluster::Transport::merge_seeds() {
     gossip::membership::MembershipOptions options = configured_;
     for (const SocketAddress& seed : seed_names_.addresses()) {
@@ -163,6 +168,30 @@ void Cluster::Transport::follow_seed_names(std::uint64_t now_ms) {
     membership.join(fresh, now_ms);
 }
 
+// A router that is alone has a finding of its own.
+void Cluster::Transport::watch_seeds(std::uint64_t now_ms) {
+    if (!seed_watch_.is_due(now_ms)) {
+        return;
+    }
+    bool lacks_seed = (!seeds.empty() || !unresolved_seeds.empty()) && !is_seed() &&
+                      membership.knows_anybody() && !membership.leaving();
+    std::vector<SocketAddress> unknown = seeds;
+    if (lacks_seed) {
+        using gossip::membership::MemberStatus;
+        for (const auto& member : membership.members()) {
+            if (std::ranges::count(seeds, member.address) > 0) {
+                std::erase(unknown, member.address);
+                lacks_seed &=
+                    member.status == MemberStatus::left || member.status == MemberStatus::failed;
+            }
+        }
+    }
+    if (seed_watch_.check(lacks_seed, membership.counters().alias_joins, now_ms)) {
+        unknown.resize(std::min(unknown.size(), kNewSeedsAtOnce));
+        membership.join(unknown, now_ms);
+    }
+}
+
 void Cluster::Transport::close() {
     member_listener.reset();
     route_listener.reset();
@@ -191,6 +220,7 @@ bool Cluster::Transport::turn(std::uint64_t now_ms) {
     }
     note_members(now_ms);
     watch_trouble(now_ms);
+    watch_seeds(now_ms);
     send_of_members(now_ms);
     streams.watch_listener(member_listener);
     note_keyring(now_ms);
@@ -382,15 +412,13 @@ std::string Cluster::Transport::obstacle_to_join(std::uint64_t now_ms) const {
         })) {
         return "it knows other routers, but has not got their routes; see their logs";
     }
-    const bool is_seed =
-        lists_own_address_ ||
-        std::ranges::any_of(seed_names_.addresses(), std::bind_front(&Transport::is_own, this));
-    return join_.obstacle(is_seed || membership.knows_anybody(),
+    return join_.obstacle(is_seed() || membership.knows_anybody(),
                           now_ms);  // Serf agents have no routes
 }
 
 ClusterTroubles Cluster::Transport::troubles(std::uint64_t now_ms) const {
-    return {obstacle_to_join(now_ms), alarm_.name_conflict(now_ms), unsaved_};
+    return {
+        obstacle_to_join(now_ms), alarm_.name_conflict(now_ms), unsaved_, seed_watch_.is_lost()};
 }
 
 ClusterCounters Cluster::Transport::counters() const {

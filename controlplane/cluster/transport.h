@@ -17,6 +17,7 @@
 #include "controlplane/cluster/keyring_writer.h"
 #include "controlplane/cluster/member_streams.h"
 #include "controlplane/cluster/seed_names.h"
+#include "controlplane/cluster/seed_watch.h"
 
 namespace posthaste::controlplane {
 
@@ -84,7 +85,9 @@ class Cluster::Transport {
     void merge_seeds();
     [[nodiscard]] bool is_own(const SocketAddress& seed) const;
     [[nodiscard]] std::string obstacle_to_join(std::uint64_t now_ms) const;
+    [[nodiscard]] bool is_seed() const;
     void follow_seed_names(std::uint64_t now_ms);
+    void watch_seeds(std::uint64_t now_ms);
     void send_of_members(std::uint64_t now_ms);
     void note_members(std::uint64_t now_ms);
     void watch_trouble(std::uint64_t now_ms);
@@ -96,6 +99,7 @@ class Cluster::Transport {
     ClusterAlarm alarm_;
     GossipHearing hearing_;
     JoinWatch join_;
+    SeedWatch seed_watch_;
     bool lists_own_address_ = false;  // among the seeds that are addresses
     std::deque<gossip::membership::MemberEvent> unnoted_;
     ReadySockets ready_;

@@ -280,7 +280,7 @@ bool OwnClaims::begins_anew(const routing::AgentId& agent, std::uint64_t now_ms)
 // true does not count.
 bool OwnClaims::is_newer(const Winner& claim, const ClaimBody& own, std::uint64_t now_ms) const {
     const ClaimBody& there = claim.body;
-    const bool later = there.since > own.since && clock_.believes(there.since, now_ms);
+    const bool later = there.since > own.since && trusts(there, now_ms);
     if (routing::go_together(there.multi, own.multi)) {
         return false;
     }

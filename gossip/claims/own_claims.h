@@ -109,6 +109,11 @@ class OwnClaims {
     [[nodiscard]] bool begins_anew(const routing::AgentId& agent, std::uint64_t now_ms) const;
     void collect(std::uint64_t now_ms);
 
+    // False: the session's start is too far in the future to be compared with that of others.
+    [[nodiscard]] bool trusts(const ClaimBody& claim, std::uint64_t now_ms) const noexcept {
+        return clock_.believes(claim.since, now_ms);
+    }
+
     [[nodiscard]] std::vector<MoveLimit::Frozen> take_alarms() { return moves_.take_alarms(); }
 
     [[nodiscard]] const MoveLimit& moves() const noexcept { return moves_; }

@@ -201,8 +201,14 @@ void MembershipState::take_reply(StreamId id, const StreamMessage& message, std:
         }
     } else if (purpose != Purpose::ping && remote != nullptr) {
         count_received(MessageType::push_pull);
+        const SocketAddress peer = streams_.at(id).peer;
         close_stream(id);
         merge(*remote, purpose != Purpose::exchange, now_ms);
+        const auto is_peer = [&peer](const Member& each) { return each.used && each.at == peer; };
+        if (std::ranges::count(options_.seeds, peer) > 0 &&
+            std::ranges::none_of(table_.all(), is_peer)) {
+            ++counters_.alias_joins;
+        }
     } else {
         if (const auto* const error = std::get_if<ErrorResponse>(&message)) {
             count_received(MessageType::error);

@@ -135,6 +135,7 @@ struct MembershipCounters {
     std::uint64_t suspicions = 0;
     std::uint64_t deaths = 0;
     std::uint64_t broadcasts_dropped = 0;
+    std::uint64_t alias_joins = 0;  // through a seed whose address is not that of a known member
 };
 
 }  // namespace posthaste::gossip::membership
