@@ -268,6 +268,9 @@ bool OwnClaims::begins_anew(const routing::AgentId& agent, std::uint64_t now_ms)
     if (is_over(agent) || (own && started_ms_ && own->body.since >> 16 < *started_ms_)) {
         return true;
     }
+    if (own && !trusts(own->body, now_ms)) {  // restored from a run whose clock was ahead
+        return true;
+    }
     // The agent has been at a router since that is down, or that did not know of the session here.
     // That router must not get the agent back later.
     const auto claims = store_.claims_of(agent);
