@@ -52,6 +52,9 @@ static void probe(ph_core* core, struct arrival* arrival) {
                                     .performative = REQUEST,
                                     .priority = frame->priority};
         const uint64_t hash = hash_key(core, &about.from, about.conversation, about.number);
+        if (frame->data[0] == ASK) {
+            path_of(arrival->sender)->troubled_at = core->now;
+        }
         if (frame->data[0] == ASK && arrival_is_known(core, &about, hash) &&
             !was_returned(core, &about)) {
             answer_asked_again(core, &about);

@@ -11,6 +11,7 @@
 /* Then the agent's own requests end, and routers are told to choose other providers. */
 static const uint64_t kSlow = 1000 * MS;
 static const uint64_t kNoProgress = 3000 * MS; /* a change of routers is shorter */
+static const uint64_t kSearching = 15000 * MS; /* a search waits no longer for routers to settle */
 
 size_t ph_core_unreported(const ph_core* core) {
     return core->deliveries.bytes + core->deliveries.packed_bytes + core->feeds.queued +
@@ -37,16 +38,24 @@ static bool will_deregister(const ph_core* core) {
     return core->registration.state < PH_REFUSED && core->registration.asked != TYPE_DEREGISTER;
 }
 
-/* Routers report a deregistration like the end of a lease, after which a caller goes on waiting. */
+/* Routers report a deregistration like the end of a lease, after which a caller goes on waiting.
+ * So would a caller that is searching for a lost message. */
 static void tell_waiting_callers(ph_core* core) {
     if (core->ended || !will_deregister(core)) {
         return;
     }
-    for (struct link* at = core->callers.all.next; at != &core->callers.all; at = at->next) {
-        struct sender* const caller = OWNER(at, struct sender, calling);
-        const struct frame nothing = {.from = path_of(caller)->id, .flags = EXTENDED};
+    const bool is_provider = core->offers.wanted.count + core->offers.withdrawn.count != 0;
+    const struct link* const paths = &core->deliveries.paths_by_age;
+    for (struct link *at = paths->previous, *previous; at != paths; at = previous) {
+        const struct path* const peer = OWNER(at, struct path, by_age);
+        const struct sender* const caller = &peer->sender;
+        previous = at->previous; /* a report moves the path to the end */
+        const struct frame nothing = {.from = peer->id, .flags = EXTENDED};
+        const bool may_search = is_provider && caller->frame_at != 0 && !peer->gone &&
+                                peer->troubled_at != 0 &&
+                                core->now < peer->troubled_at + kSearching;
         const bool waits = !list_is_empty(&caller->unanswered) || !list_is_empty(&caller->owed);
-        if (waits && !path_of(caller)->basic) {
+        if ((waits || may_search) && !peer->basic) {
             report(core, &nothing, RETURNED, NULL, 0, 0);
         }
     }

@@ -127,6 +127,8 @@ static void end(ph_core* core, struct query** at, ph_error error) {
         query->providers, query->count, error != PH_OK, query->unsettled};
     if (query->purpose == FOR_NOTE) {
         search_noted(core, &query->to.id, &listing);
+    } else if (query->purpose == FOR_UNREACHABLE) {
+        unreachable_listed(core, &query->unreachable, &query->to.id, &listing);
     } else if (query->purpose == FOR_FEED) {
         audience_listed(core, &query->to.id, &listing);
     }

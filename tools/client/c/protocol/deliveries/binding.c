@@ -36,8 +36,8 @@ void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiv
         (receiver == NULL || path->incarnation == 0)) {
         struct delivery* const probe = probe_new(core, FINDER, delivery, receiver, 0);
         if (probe != NULL) {
-            probe->route.probe = delivery;
-            delivery->route.probe = probe_start(core, probe) ? probe : NULL;
+            probe->retry.bounces = delivery->retry.bounces;
+            delivery_await(core, delivery, probe);
         }
         return;
     }
@@ -57,15 +57,34 @@ bool probe_start(ph_core* core, struct delivery* probe) {
     return true;
 }
 
-void search_end(ph_core* core, struct search* search) {
-    assert(search->delivery->search.running == search);
-    search->delivery->search.running = NULL;
-    list_remove(&search->link);
-    for (struct link* at; (at = list_take(&search->probes)) != NULL;) {
+void delivery_await(ph_core* core, struct delivery* delivery, struct delivery* finder) {
+    finder->route.probe = delivery;
+    delivery->route.probe = probe_start(core, finder) ? finder : NULL;
+}
+
+void questions_end(ph_core* core, struct link* questions) {
+    for (struct link* at; (at = list_take(questions)) != NULL;) {
         struct delivery* const probe = OWNER(at, struct delivery, search.link);
         probe->search.running = NULL;
         delivery_close(core, probe, false);
     }
+}
+
+void inquiry_end(ph_core* core, struct delivery* delivery) {
+    struct inquiry* const inquiry = delivery->search.inquiry;
+    if (inquiry != NULL) {
+        delivery->search.inquiry = NULL;
+        questions_end(core, &inquiry->survey);
+        free(inquiry->cleared);
+        free(inquiry);
+    }
+}
+
+void search_end(ph_core* core, struct search* search) {
+    assert(search->delivery->search.running == search);
+    search->delivery->search.running = NULL;
+    list_remove(&search->link);
+    questions_end(core, &search->probes);
     free(search);
 }
 
@@ -83,6 +102,10 @@ void leave_path(ph_core* core, struct delivery* delivery) {
     }
     if (delivery->search.running != NULL && !is_probe(delivery)) {
         search_end(core, delivery->search.running);
+    }
+    inquiry_end(core, delivery);
+    if (delivery->route.overdue) {
+        outage_note_loss(core, delivery);
     }
     delivery->path = NULL;
 }

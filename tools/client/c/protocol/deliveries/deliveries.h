@@ -10,6 +10,10 @@ void join_path(struct delivery* delivery, struct path* path);
 void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver);
 /* Takes over the probe. False: no memory. */
 bool probe_start(ph_core* core, struct delivery* probe);
+/* Starts a FINDER and takes it over. The message waits for it. */
+void delivery_await(ph_core* core, struct delivery* delivery, struct delivery* finder);
+void questions_end(ph_core* core, struct link* questions);
+void inquiry_end(ph_core* core, struct delivery* delivery);
 /* Also ends its probes. */
 void search_end(ph_core* core, struct search* search);
 /* Its frames stay in flight. */
@@ -26,6 +30,8 @@ void keep_provider(const struct delivery* delivery, const struct path* peer);
 void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer);
 /* Takes it off its path, so that it can be sent anew. */
 void delivery_reset(ph_core* core, struct delivery* delivery);
+/* Holds back a queued message until a probe has found a live provider for it. */
+void provider_select(ph_core* core, struct delivery* delivery);
 /* Pings the provider after a while; and on, while it has requests in hand. */
 void provider_watch(ph_core* core, struct path* peer);
 void provider_watch_due(ph_core* core, struct path* peer);
@@ -84,6 +90,25 @@ ph_error answer_start(ph_core* core,
                       struct job* job,
                       struct delivery* answer);
 
+/* --- suspects.c --- */
+enum { LISTING_MS = 2000 }; /* the timeout of a query for providers */
+
+/* Notes the providers while a message gets no report. One that has begun it may stand still until
+ * its lease ends, and then no query lists it. */
+void search_note(ph_core* core, struct delivery* delivery);
+/* The result of that. */
+void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing);
+/* Finds the message's inquiry, or starts one. NULL: no memory. */
+struct inquiry* inquiry_of(ph_core* core, struct delivery* delivery);
+/* False: the provider has said that it does not have the message, or that it deregisters. */
+bool is_suspect(ph_core* core, const struct delivery* delivery, const ph_id* provider);
+/* The receiver of a QUESTION does not have the message. */
+void suspect_clear(ph_core* core, const struct delivery* question);
+/* Whether a provider that may have the message is no longer listed. */
+bool suspect_has_vanished(ph_core* core,
+                          const struct delivery* delivery,
+                          const struct listing* listing);
+
 /* --- search.c --- */
 /* `candidate` gets the message if no other provider has it; it may be NULL. `offered`: for how long
  * it has been a provider. */
@@ -91,11 +116,6 @@ void search_start(ph_core* core,
                   struct delivery* delivery,
                   const ph_id* candidate,
                   uint64_t offered);
-/* Notes the providers while a message gets no report. One that has begun it may stand still until
- * its lease ends, and then no query lists it. */
-void search_note(ph_core* core, struct delivery* delivery);
-/* The result of that. */
-void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing);
 /* Finds another provider than the silent one. */
 void search_replacement(ph_core* core, struct delivery* request);
 /* A probe has ended: its provider has not seen the message, or is gone. */
@@ -137,6 +157,17 @@ bool is_repeatable(const struct delivery* delivery);
  * of a sequence, all its open ones must be picked, in their order. */
 void deliveries_move(
     ph_core* core, struct link* picked, struct path* gone, ph_error code, bool same);
+
+/* --- unreachable.c --- */
+enum { UNREACHABLE_MS = 30000 }; /* then a conversation leaves its provider; the default lease */
+
+/* Routers cannot reach the agent, and do not know whether it is gone. */
+void unreachable_leave(ph_core* core, struct path* peer);
+/* Takes the result of the query that unreachable_leave() has started. */
+void unreachable_listed(ph_core* core,
+                        const ph_id* provider,
+                        const ph_id* capability,
+                        const struct listing* listing);
 
 /* --- timing.c --- */
 /* Whether this process has just stood still, and so has counted no timeouts. */

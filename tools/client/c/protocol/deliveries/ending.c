@@ -17,7 +17,14 @@ static void finder_ended(ph_core* core, struct delivery* probe, struct path* pee
     }
     assert(delivery->route.probe == probe && delivery->state == WAITING);
     delivery->route.probe = NULL;
-    if (error == PH_NO_ANSWER) { /* the deadline of the message has moved past its probe */
+    const bool is_missing = probe->code != PH_OK && probe->code <= PH_NO_PROVIDER;
+    if (probe->route.need == PROBE_OPTIONAL && error != PH_OK && error != PH_CLOSED &&
+        !is_missing) {
+        /* Probes do not get through, but the message may. */
+        delivery->origin->outage.has_extended = false;
+        delivery_unbind(core, delivery);
+        delivery_dispatch(core, delivery, NULL);
+    } else if (error == PH_NO_ANSWER) { /* the deadline of the message has moved past its probe */
         const bool direct = is_direct(delivery);
         const ph_id receiver = delivery->path->id;
         delivery_unbind(core, delivery);

@@ -56,6 +56,22 @@ void delivery_reset(ph_core* core, struct delivery* delivery) {
     delivery_undivide(delivery);
 }
 
+/* Without memory for the probe, the message waits until its deadline. */
+void provider_select(ph_core* core, struct delivery* delivery) {
+    delivery_reset(core, delivery);
+    join_path(delivery, delivery->origin);
+    struct delivery* const probe = probe_new(core, FINDER, delivery, NULL, 0);
+    if (probe == NULL) {
+        return;
+    }
+    probe->route.need = PROBE_OPTIONAL;
+    probe->deadline = core->now + OUTAGE_MS * MS;
+    delivery_await(core, delivery, probe);
+    if (delivery->route.probe != NULL && is_listed(&probe->route.ready)) {
+        delivery_enqueue(core, probe, true); /* it takes the message's place in the queue */
+    }
+}
+
 void provider_watch(ph_core* core, struct path* peer) {
     ++peer->in_hand;
     if (peer->watch_at == NEVER) {

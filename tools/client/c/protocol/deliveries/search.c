@@ -8,19 +8,26 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kQuery = 2000 * MS;
-static const uint64_t kSlack = 50 * MS; /* by which the query may be slower than the message was */
-static const uint64_t kSilent = 100 * MS; /* less than any lease */
-static const uint64_t kNews = 2000 * MS;  /* until all routers have heard of a registration */
+static const uint64_t kSlack = 50 * MS;  /* by which the query may be slower than the message was */
+static const uint64_t kNews = 2000 * MS; /* until all routers have heard of a registration */
 
 static const uint64_t kSettling = 150 * MS; /* between two searches while the router settles */
+static const uint64_t kFreshCandidate = 100 * MS; /* or four RTOs */
+/* A router that has lost the provider by the first time is already serving again. So the provider
+ * needs no failover, and is back by the second: after one heartbeat and its retransmissions. */
+static const uint64_t kPrompt = 70 * MS, kHeartbeat = 2000 * MS;
+static const uint64_t kRestarts = 30000 * MS; /* of probing, which spares new messages the wait */
+/* Routers allow these times for agents to register again, and for their own first routes. */
+static const uint64_t kReregister = 2500 * MS, kFirstRoutes = 10000 * MS;
 
 static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate, uint8_t flags) {
     assert(delivery->search.running == NULL && delivery->path != NULL);
     struct search* const search = malloc(sizeof *search);
     if (search != NULL) {
-        *search = (struct search){
-            .delivery = delivery, .has_candidate = candidate != NULL, .flags = flags};
+        *search = (struct search){.delivery = delivery,
+                                  .has_candidate = candidate != NULL,
+                                  .started_at = core->now,
+                                  .flags = flags};
         search->candidate = candidate != NULL ? *candidate : core->id;
         list_clear(&search->probes);
         list_append(&core->searches, &search->link);
@@ -35,6 +42,11 @@ void search_start(ph_core* core,
                   struct delivery* delivery,
                   const ph_id* candidate,
                   uint64_t offered) {
+    if (delivery->search.state < SEARCHED) {
+        delivery->search.prompt =
+            candidate != NULL &&
+            core->now < delivery->copies.first_at + kPrompt + core->registration.pace.round_trip;
+    }
     delivery->search.state = has_been_silent(delivery) ? SEARCHED_AFTER_SILENCE : SEARCHED;
     if (has_been_silent(delivery) || delivery->to.addressing != TO_ANY ||
         offered < core->now - delivery->copies.first_at + kNews ||
@@ -45,78 +57,6 @@ void search_start(ph_core* core,
         delivery,
         candidate,
         ALL_STATES | (delivery->search.scope == ASK_ALL ? 0 : ONLY_UNAVAILABLE));
-}
-
-void search_note(ph_core* core, struct delivery* delivery) {
-    struct path* const path = delivery->path;
-    if (delivery->search.state >= SEARCHED || is_probe(delivery) || path->code != PH_OK ||
-        !may_have_arrived(delivery) ||
-        core->now < delivery->copies.first_at + latest(kSilent, 2 * path_timeout(core, path))) {
-        return;
-    }
-    delivery->search.state = SILENT;
-    if (path->listed_at < delivery->copies.first_at &&
-        query_new(core, FOR_NOTE, &delivery->to, core->now + kQuery) != NULL) {
-        path->listed_at = core->now;
-    }
-}
-
-static int by_id(const void* first, const void* second) {
-    return memcmp(first, second, sizeof(ph_id));
-}
-
-static struct listed* find_listed(const struct path* path, const ph_id* id) {
-    return path->listed_count != 0
-               ? bsearch(id, path->listed, path->listed_count, sizeof *path->listed, by_id)
-               : NULL;
-}
-
-void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing) {
-    struct path* const path = path_find(core, capability);
-    if (path == NULL) {
-        return;
-    }
-    struct listed* const all =
-        !listing->failed ? malloc((path->listed_count + listing->count + 1) * sizeof *all) : NULL;
-    if (all == NULL) {
-        path->listed_at = 0;
-        return;
-    }
-    uint64_t oldest = path->listed_at;
-    for (const struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
-        const struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
-        oldest = earlier(oldest, has_been_silent(delivery) ? delivery->copies.first_at : NEVER);
-    }
-    size_t kept = 0;
-    for (size_t i = 0; i < listing->count; ++i) {
-        struct listed* const before = find_listed(path, &listing->providers[i].id);
-        if (before != NULL) {
-            before->at = 0;
-        }
-        all[kept++] = (struct listed){listing->providers[i].id, path->listed_at};
-    }
-    for (size_t i = 0; i < path->listed_count; ++i) {
-        all[kept] = path->listed[i];
-        kept += path->listed[i].at != 0 && path->listed[i].at >= oldest ? 1 : 0;
-    }
-    qsort(all, kept, sizeof *all, by_id);
-    free(path->listed);
-    path->listed = all;
-    path->listed_count = kept;
-}
-
-/* Whether a provider that may have the message is no longer listed. */
-static bool has_vanished(const struct delivery* delivery, const struct listing* listing) {
-    const struct path* const path = delivery->path;
-    size_t suspects = 0, found = 0;
-    for (size_t i = 0; has_been_silent(delivery) && i < path->listed_count; ++i) {
-        suspects += path->listed[i].at >= delivery->copies.first_at ? 1 : 0;
-    }
-    for (size_t i = 0; suspects != 0 && i < listing->count; ++i) {
-        const struct listed* const listed = find_listed(path, &listing->providers[i].id);
-        found += listed != NULL && listed->at >= delivery->copies.first_at ? 1 : 0;
-    }
-    return found < suspects;
 }
 
 void search_replacement(ph_core* core, struct delivery* request) {
@@ -130,12 +70,24 @@ void search_replacement(ph_core* core, struct delivery* request) {
     }
 }
 
+/* The candidate may have closed or died while the search waited for another provider. */
+static bool has_stale_candidate(ph_core* core, const struct search* search) {
+    const struct path* const path = search->delivery->path;
+    const struct path* const peer =
+        search->has_candidate ? path_find(core, &search->candidate) : NULL;
+    return peer != NULL &&
+           (peer->gone || (path->outage.has_extended &&
+                           core->now > search->started_at +
+                                           latest(kFreshCandidate, 4 * path_timeout(core, path))));
+}
+
 static void conclude(ph_core* core, struct search* search) {
     struct delivery* const delivery = search->delivery;
     struct path* const peer = search->has_candidate ? path_get(core, &search->candidate) : NULL;
     /* A search after a refusal may find the same dead providers again. They cost one retry. */
     const uint32_t gone = search->gone;
     const bool found_gone = gone != 0 && gone != delivery->search.gone_counted;
+    const bool selects_again = has_stale_candidate(core, search);
     search_end(core, search);
     if (found_gone && !has_repeats(delivery)) { /* its timer ends it */
         delivery->code = PH_NO_PROVIDER;
@@ -150,6 +102,11 @@ static void conclude(ph_core* core, struct search* search) {
     delivery->search.state = NOT_SEARCHED;
     delivery->copies.open = 0;
     delivery->copies.maybe_elsewhere = true; /* a provider that has left may have had it */
+    if (selects_again) {
+        delivery_reset(core, delivery);
+        delivery_send(core, delivery, NULL);
+        return;
+    }
     if (peer != NULL) {
         delivery_bind(core, delivery, peer);
     }
@@ -163,6 +120,9 @@ static void conclude(ph_core* core, struct search* search) {
 void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
     struct search* const search = probe->search.running;
     list_remove(&probe->search.link);
+    if (error == PH_OK) {
+        suspect_clear(core, probe);
+    }
     if (search == NULL) {
         return;
     }
@@ -184,8 +144,13 @@ static bool is_other(const ph_core* core,
 /* A provider that has the message reports it, and that ends the search. The others report the
  * probe, and refuse a late copy from then on. */
 static void ask(ph_core* core, struct search* search, const struct listing* listing) {
+    struct inquiry* const inquiry = inquiry_of(core, search->delivery);
+    if (inquiry != NULL) {
+        questions_end(core, &inquiry->survey);
+    }
     for (size_t i = 0; i < listing->count; ++i) {
-        if (!is_other(core, search, &listing->providers[i])) {
+        if (!is_other(core, search, &listing->providers[i]) ||
+            !is_suspect(core, search->delivery, &listing->providers[i].id)) {
             continue;
         }
         struct delivery* const probe =
@@ -224,14 +189,54 @@ static void choose_another(ph_core* core, struct search* search, const struct li
     }
 }
 
+/* An unsettled router's list lacks the agents of a restarted router until they register again. But
+ * any restart unsettles all routers, so the flag alone must not hold up a message indefinitely. */
+static bool is_complete(ph_core* core, struct delivery* delivery, const struct listing* listing) {
+    if (!listing->unsettled) {
+        return true;
+    }
+    if (core->registration.trials.condition == CUT_OFF) {
+        return false;
+    }
+    const uint64_t joined_at = core->registration.joined_at;
+    const bool has_moved = delivery->copies.first_at < joined_at;
+    struct inquiry* const inquiry = inquiry_of(core, delivery);
+    if (inquiry == NULL) {
+        return false;
+    }
+    uint64_t digest = joined_at;
+    bool has_routes = delivery->search.prompt;
+    for (size_t i = 0; i < listing->count; ++i) {
+        const ph_provider* const provider = &listing->providers[i];
+        digest +=
+            is_suspect(core, delivery, &provider->id) ? hash_id(&provider->id, core->seed) : 0;
+        has_routes |= provider->router[0] != 0;
+    }
+    if (delivery->search.prompt) {
+        delivery->path->outage.confirmed_until = core->now + kRestarts;
+    }
+    if (inquiry->list_since == 0 || inquiry->list_digest != digest) {
+        inquiry->list_digest = digest;
+        inquiry->list_since = core->now;
+    }
+    const uint64_t first_at = delivery->copies.first_at;
+    if (delivery->search.prompt && !has_moved && inquiry->list_since < first_at + kHeartbeat / 4) {
+        return core->now >= first_at + kPrompt + kHeartbeat;
+    }
+    return core->now >=
+           inquiry->list_since + (has_routes && !has_moved ? kReregister : kFirstRoutes);
+}
+
 void searches_listed(ph_core* core, struct link* searches, const struct listing* listing) {
     core->searches_changed = true;
     for (struct link* at; (at = list_take(searches)) != NULL;) {
         struct search* const search = OWNER(at, struct search, link);
-        if (listing->failed || listing->unsettled ||
-            (search->flags != 0 && has_vanished(search->delivery, listing))) {
+        if (listing->failed ||
+            (search->flags != 0 && (!is_complete(core, search->delivery, listing) ||
+                                    suspect_has_vanished(core, search->delivery, listing)))) {
             if (listing->unsettled) {
                 search->delivery->search.scope = ASK_ALL;
+                search->delivery->retry.wait = kSettling / 4; /* in case that copy is lost too */
                 delivery_repeat_within(core, search->delivery, kSettling);
             }
             search_end(core, search);
@@ -256,7 +261,7 @@ void searches_due(ph_core* core) {
                                                         &search->delivery->to,
                                                         search->flags,
                                                         first_at - earlier(first_at, slack),
-                                                        core->now + kQuery);
+                                                        core->now + LISTING_MS * MS);
         next = at->next;
         if (sharing != NULL) {
             list_append(sharing, at);

@@ -89,6 +89,7 @@ static void wake(ph_core* core, struct delivery* delivery) {
         delivery_resend(core, delivery, true);
     } else if (now >= delivery->retry.at) {
         if (delivery->state == REPEATING && !is_direct(delivery) && !is_redirected(delivery)) {
+            outage_check(core, delivery);
             search_note(core, delivery);
         }
         delivery_repeat(core, delivery, delivery->state, true);
@@ -106,8 +107,12 @@ static void wake(ph_core* core, struct delivery* delivery) {
 static void serve_path(ph_core* core, struct path* path) {
     provider_watch_due(core, path);
     if (path_prepare(core, path)) {
-        for (struct sequence* sequence; (sequence = path_send_ready(core, path)) != NULL;) {
-            sequence_advance(core, sequence);
+        for (struct delivery* delivery; (delivery = path_send_ready(core, path)) != NULL;) {
+            if (needs_probe(core, delivery)) {
+                provider_select(core, delivery);
+            } else {
+                sequence_advance(core, delivery->sequence);
+            }
         }
         path_check_timeout(core, path);
     }

@@ -4,9 +4,6 @@
 #include "protocol/feedback/feedback.h"
 #include "protocol/transport/transport.h"
 
-/* Longer than a new router is unsettled, and shorter than the default lease of a successor. */
-static const uint64_t kClosed = 12000 * MS;
-
 struct report {
     struct path* peer;
     unsigned state, attempt;
@@ -40,7 +37,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     }
     peer->previous_incarnation = peer->incarnation;
     peer->incarnation = incarnation;
-    peer->closed_until = 0;
+    peer->closed_at = 0;
     if (peer->previous_incarnation == 0) {
         return true;
     }
@@ -150,6 +147,7 @@ void reports_answered(ph_core* core,
     if (request->state != WAITING) {
         request->path->trip.basic = peer->basic;
         heard(core, request, true);
+        outage_note_ack(core, request, peer);
         fragments_arrived(core, request, NULL, 1, NEVER);
         if (request->sequence != NULL || answer == NULL) {
             delivery_bind(core, request, peer);
@@ -261,6 +259,7 @@ static void not_seen(ph_core* core, struct delivery* delivery, const struct repo
 static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     struct link picked;
     list_clear(&picked);
+    ++delivery->retry.bounces;
     if (is_numbered(delivery)) {
         pick_open(&picked, delivery->sequence);
     } else {
@@ -386,6 +385,7 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report) {
     const struct report r = {.peer = peer, .attempt = 1, .delay = NEVER};
     const struct received has = {.received = read16(report + 16)};
     heard(core, delivery, true);
+    outage_note_ack(core, delivery, peer);
     if (delivery->state == IN_HAND) {
         return;
     }
@@ -418,6 +418,23 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report) {
     send_more(core, delivery, read16(report + 18), &has);
 }
 
+/* The agent is gone, so searches need not wait for its response. */
+static void deregisters(ph_core* core, struct path* peer) {
+    peer->closed_at = core->now;
+    peer->gone = true;
+    struct link questions;
+    list_clear(&questions);
+    for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        if (each->role == QUESTION) {
+            list_append(&questions, &each->picked);
+        }
+    }
+    for (struct delivery* each; (each = take_picked(&questions)) != NULL;) {
+        delivery_fail(core, each, PH_NO_PROVIDER);
+    }
+}
+
 static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
     const struct report r = {peer,
                              report[16],
@@ -428,7 +445,7 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
     struct delivery* const delivery = find(core, report, peer, r.state == TAKEN);
     if (delivery == NULL) {
         if (r.state == RETURNED && read64(report) == 0 && read64(report + 8) == 0) {
-            peer->closed_until = core->now + kClosed;
+            deregisters(core, peer);
         }
         probe_reported(core, report, peer);
         return;
@@ -438,6 +455,14 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
         return; /* a late copy */
     }
     heard(core, delivery, r.state != NOT_SEEN);
+    if (r.state != NOT_SEEN) {
+        outage_note_ack(core, delivery, peer);
+    }
+    if (delivery->route.need == PROBE_OPTIONAL) { /* its message must not wait for an old backoff */
+        end_absence(core, peer, NULL);
+        peer->timeouts = 0;
+        path_schedule(core, peer);
+    }
     if (has_it) {
         taken(core, delivery, &r);
         if (r.state == RETURNED && delivery->state == IN_HAND &&

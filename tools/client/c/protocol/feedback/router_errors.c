@@ -13,6 +13,9 @@ static const uint64_t kStale = 200 * MS; /* errors may come so late after their 
  * then. After such a ping its next frame may take longer, since it backs off. */
 static const uint64_t kStopped = 800 * MS, kStoppedButHeard = 2500 * MS;
 
+/* Longer than a new router is unsettled, and shorter than the default lease of a successor. */
+static const uint64_t kClosed = 12000 * MS;
+
 enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
 
 static bool has_uncertain(const struct sequence* sequence) {
@@ -151,6 +154,9 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     if (path->code == PH_OK) {
         path->lapsed = is_direct(delivery) && was_silent(core, path);
     }
+    if (path->code == PH_OK || core->now > path->code_at + UNREACHABLE_MS * MS / 2) {
+        path->absent_at = core->now;
+    }
     path->code = code;
     path->code_at = core->now;
     path->unreachable = (frame->flags & UNREACHABLE) != 0;
@@ -158,6 +164,10 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
         (!extended && is_unsettled(core, core->now))) {
         path->lapsed |= is_direct(delivery) && code == PH_UNKNOWN_AGENT;
         path->denied_at = NEVER;
+        path->troubled_at = core->now;
+        if (path->retried == delivery && is_direct(delivery)) {
+            unreachable_leave(core, path);
+        }
         return;
     }
     path->denied_at = earlier(path->denied_at, core->now);
@@ -171,7 +181,8 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     if (stopped || (!extended && delivery->fragments.count == 1) ||
         (path->retried == delivery &&
          delivery->retry.at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
-        const bool deregistered = extended && (core->now < path->closed_until || !path->lapsed);
+        const bool has_closed = path->closed_at != 0 && core->now < path->closed_at + kClosed;
+        const bool deregistered = extended && (has_closed || !path->lapsed);
         destination_missing(core, path, code, stopped || deregistered);
     }
 }

@@ -21,7 +21,8 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
     if (query->flags != 0) {
         at = write_bytes(begin_tlv(at, TLV_FLAGS, 1), &query->flags, 1);
     }
-    if (query->flags != 0 && query->purpose == FOR_SEARCHES) {
+    if (query->flags != 0 &&
+        (query->purpose == FOR_SEARCHES || query->purpose == FOR_UNREACHABLE)) {
         const uint64_t since_ms = earlier((now - query->since) / MS, UINT32_MAX);
         write32(begin_tlv(at, TLV_SINCE, 4), (uint32_t)since_ms);
     }

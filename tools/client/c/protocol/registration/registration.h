@@ -121,6 +121,7 @@ enum purpose {
     FOR_TENANT /* of the agent `to` */,
     FOR_SEARCHES,
     FOR_NOTE,
+    FOR_UNREACHABLE,
     FOR_FEED
 };
 
@@ -128,6 +129,7 @@ struct query {
     struct query* next;
     enum purpose purpose;
     ph_address to;
+    ph_id unreachable; /* the provider that FOR_UNREACHABLE is about */
     uint64_t ticket, conversation;
     uint32_t cursor; /* also the message id, so that a page is taken once */
     uint64_t deadline, again_at, wait;

@@ -42,6 +42,10 @@ struct route {
 
     enum ONE_BYTE { FAIL_IF_ABSENT, WAIT_IF_ABSENT /* its destination */ } absence;
 
+    /* Of a FINDER. In an outage it is optional: its message can also be sent without it. */
+    enum ONE_BYTE { PROBE_REQUIRED, PROBE_OPTIONAL } need;
+
+    bool overdue; /* it is counted in the outage of its path */
     struct link in_path, ready;
     struct delivery* probe; /* the FINDER that it waits for; of a FINDER: the one that waits */
 };
@@ -76,6 +80,16 @@ struct batching {
     struct link leading;      /* while it has followers */
 };
 
+/* What all searches for one message have found out. See deliveries/suspects.c. */
+struct inquiry {
+    uint64_t first_at;  /* of the copy that it is about */
+    bool surveyed;      /* providers were asked ahead of a search */
+    struct link survey; /* those QUESTIONs */
+    ph_id* cleared;     /* providers that do not have the message, sorted */
+    size_t cleared_count;
+    uint64_t list_digest, list_since; /* of an unsettled router's provider list */
+};
+
 /* What was done since the first copy to find the provider that has it. */
 struct searching {
     enum ONE_BYTE {
@@ -87,9 +101,11 @@ struct searching {
 
     enum ONE_BYTE { ASK_UNAVAILABLE, ASK_ALL } scope; /* of the providers */
 
-    uint32_t gone_counted;  /* `gone` of the search that used up the last retry, or 0 */
+    bool prompt;           /* the first search began right after the first copy */
+    uint32_t gone_counted; /* `gone` of the search that used up the last retry, or 0 */
+    struct inquiry* inquiry;
     struct search* running; /* of a QUESTION: the search that asks */
-    struct link link;       /* of a QUESTION, in that search */
+    struct link link;       /* of a QUESTION, in that search or in a survey */
 };
 
 struct fragment {
@@ -135,7 +151,8 @@ struct copies {
 /* While a delivery backs off or is repeated. */
 struct retry {
     uint64_t wait, at;
-    uint8_t refusal; /* the last ph_error since a report of progress */
+    uint8_t refusal;  /* the last ph_error since a report of progress */
+    unsigned bounces; /* times that it went back to its capability undelivered */
 };
 
 struct delivery {
@@ -355,6 +372,7 @@ struct search {
     bool has_candidate;
     uint32_t gone; /* a digest of the dead providers that may have begun the message; 0: none */
     ph_id candidate;
+    uint64_t started_at;
     uint8_t flags; /* of the query; 0: any other provider may begin the message */
     struct link probes;
 };

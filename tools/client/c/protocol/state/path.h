@@ -41,6 +41,15 @@ struct listed {
     uint64_t at;
 };
 
+/* Signs that messages to a capability are lost. See transport/outage.c. */
+struct outage {
+    bool has_extended;        /* an extended provider has responded */
+    unsigned overdue;         /* messages without an ACK */
+    uint64_t suspected_until; /* applies only while a message is overdue */
+    uint64_t confirmed_until;
+    uint64_t basic_until; /* a basic provider has responded, which may ignore probes */
+};
+
 /* The size of a path's datagrams, and its probes. */
 struct sizing {
     unsigned datagram_bytes; /* the longest that arrives, as far as is known */
@@ -84,6 +93,7 @@ struct path {
     struct pack pack[2];                        /* messages without and with acknowledgement */
     struct reports* reports;                    /* for the agent */
 
+    struct outage outage;
     struct flow flow;
     struct sizing sizing;
     struct round_trip trip;
@@ -109,11 +119,13 @@ struct path {
     uint64_t denied_at; /* since when they say that it does not exist */
     ph_error code;      /* of their last error, until a report comes */
     uint64_t code_at;
+    uint64_t absent_at; /* of the first error in the current series */
     bool unreachable;
     bool gone; /* the agent, until a frame of it comes */
     /* Routers have forgotten it, but it may live: its lease has ended, or its router has failed. */
     bool lapsed;
-    uint64_t closed_until; /* it has said that it deregisters, so it has not lapsed */
+    uint64_t closed_at;    /* it has said that it deregisters, so it has not lapsed; or 0 */
+    uint64_t troubled_at;  /* it last searched for a message here, or was unreachable; or 0 */
     struct listed* listed; /* providers, sorted by id */
     size_t listed_count;
     uint64_t listed_at;

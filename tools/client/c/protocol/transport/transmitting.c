@@ -112,6 +112,13 @@ void delivery_enqueue(ph_core* core, struct delivery* delivery, bool first) {
 void transmit_first(ph_core* core, struct delivery* delivery) {
     const uint64_t now = core->now;
     struct path* const path = delivery->path;
+    /* Routers may keep selecting a provider that refuses the message. */
+    if (delivery->retry.bounces > 1 && !is_direct(delivery)) {
+        delivery_set_state(delivery, SENDING);
+        delivery->retry.wait = (kBackOffFirst / 2) << earlier(delivery->retry.bounces - 2, 8);
+        delivery_back_off(core, delivery, BACKING_OFF);
+        return;
+    }
     /* One that waits for its destination tries again too seldom for one that does not. */
     if (path->retried != NULL && path->retried->route.absence == WAIT_IF_ABSENT &&
         delivery->route.absence == FAIL_IF_ABSENT) {
@@ -122,7 +129,8 @@ void transmit_first(ph_core* core, struct delivery* delivery) {
     }
     if (!list_is_empty(&path->ready) || path->retried != NULL ||
         path->in_flight >= path->window.size || path->trip.smoothed > kBurst ||
-        now < core->deliveries.paused_until || fills_buffers(core, delivery)) {
+        now < core->deliveries.paused_until || fills_buffers(core, delivery) ||
+        needs_probe(core, delivery)) {
         delivery_enqueue(core, delivery, false);
         return;
     }
@@ -170,7 +178,7 @@ static double begin_pacing(struct path* path, uint64_t now) {
     return pause;
 }
 
-struct sequence* path_send_ready(ph_core* core, struct path* path) {
+struct delivery* path_send_ready(ph_core* core, struct path* path) {
     if (list_is_empty(&path->ready)) {
         return NULL;
     }
@@ -192,6 +200,9 @@ struct sequence* path_send_ready(ph_core* core, struct path* path) {
             break;
         }
         assert(delivery->path == path && delivery->state == SENDING);
+        if (needs_probe(core, delivery)) {
+            return delivery;
+        }
         const int index = next_index(delivery);
         if (index < 0) {
             list_remove(&delivery->route.ready);
@@ -207,7 +218,7 @@ struct sequence* path_send_ready(ph_core* core, struct path* path) {
             list_append(&path->ready, &delivery->route.ready);
         }
         if (is_wholly_sent(delivery) && !was_whole && delivery->sequence != NULL) {
-            return delivery->sequence;
+            return delivery;
         }
     }
     return NULL;
@@ -410,6 +421,7 @@ static void time_out(ph_core* core, struct path* path) {
     if (++path->timeouts == PERSISTENT) {
         window_restart(&path->window, WINDOW_MIN);
         path->trip.least = 0;
+        path->troubled_at = core->now;
     }
     for (struct fragment* at; (at = oldest(path)) != NULL;) {
         if (at->delivery->path == path && is_bound(at->delivery) && may_repeat(at->delivery)) {
@@ -454,11 +466,13 @@ bool path_prepare(ph_core* core, struct path* path) {
 void path_check_timeout(ph_core* core, struct path* path) {
     if (path->in_flight != 0) {
         const uint64_t at = path->sent_at + backed_off(core, path);
+        /* New messages postpone the timeout, even if none is acknowledged. */
+        const uint64_t check_at = outage_check(core, oldest(path)->delivery);
         if (at <= core->now) {
             time_out(core, path);
             path_schedule(core, path);
         } else {
-            timer_set(&core->deliveries.timers, &path->timer, at);
+            timer_set(&core->deliveries.timers, &path->timer, earlier(at, check_at));
         }
     }
 }
@@ -487,6 +501,16 @@ static uint64_t least_repeat_wait(const struct path* path) {
     return path->delivery_count * 1000 * MS / REPEATS_PER_SECOND;
 }
 
+/* Routers select by conversation id, so a new one lets a probe bypass a silent provider. */
+static void reselect(ph_core* core, struct delivery* probe) {
+    if (probe->route.probe->sequence == NULL && probe->path->retried != probe) {
+        delivery_unindex(core, probe);
+        probe->conversation = random_id(core);
+        probe->copies.open = 0;
+        delivery_index(core, probe);
+    }
+}
+
 void delivery_repeat(ph_core* core,
                      struct delivery* delivery,
                      enum delivery_state state,
@@ -494,6 +518,9 @@ void delivery_repeat(ph_core* core,
     const struct path* const path = delivery->path;
     delivery_rest(core, delivery, state);
     if (at_once && may_repeat(delivery) && !core->out.blocked) {
+        if (delivery->route.need == PROBE_OPTIONAL) {
+            reselect(core, delivery);
+        }
         send_frame(core, delivery, 0);
     }
     const uint64_t longest =

@@ -101,6 +101,26 @@ bool close_attempt(struct delivery* delivery, unsigned attempt);
 void count_loss(const struct delivery* delivery);
 bool has_reported_fragments(const struct delivery* delivery);
 
+/* --- outage.c --- */
+enum { OUTAGE_MS = 5000 }; /* routers stop selecting a silent provider sooner */
+
+/* Suspects an outage if the ACK of a message to a capability is overdue. Returns when to check
+ * again. */
+uint64_t outage_check(const ph_core* core, struct delivery* delivery);
+/* A provider has received the message. If that was overdue, the provider was merely slow. */
+void outage_note_ack(const ph_core* core, struct delivery* delivery, const struct path* peer);
+/* An overdue message leaves its path without an ACK. */
+void outage_note_loss(const ph_core* core, struct delivery* delivery);
+bool outage_allows_probe(const ph_core* core, const struct delivery* delivery);
+
+/* Whether a probe should select the provider before the message is sent. */
+static inline bool needs_probe(const ph_core* core, const struct delivery* delivery) {
+    const struct outage* const outage = &delivery->path->outage;
+    return (core->now < outage->confirmed_until ||
+            (outage->overdue != 0 && core->now < outage->suspected_until)) &&
+           outage_allows_probe(core, delivery);
+}
+
 /* --- sizing.c --- */
 unsigned size_of(const ph_core* core, const struct path* path);
 /* For frames that are sent once. */
@@ -168,9 +188,9 @@ void delivery_repeat_within(ph_core* core, struct delivery* delivery, uint64_t w
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first);
 /* The three steps of serving a path. The first finds losses. False: the agent pauses. */
 bool path_prepare(ph_core* core, struct path* path);
-/* Sends what the window allows. It returns early with a sequence whose next message may begin, and
- * must then be called again. */
-struct sequence* path_send_ready(ph_core* core, struct path* path);
+/* Sends what the window allows. It returns early with a message that needs_probe(), or whose
+ * successor in its sequence may begin, and must then be called again. */
+struct delivery* path_send_ready(ph_core* core, struct path* path);
 void path_check_timeout(ph_core* core, struct path* path);
 
 /* --- kept_answers.c --- */

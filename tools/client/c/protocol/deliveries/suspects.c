@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Tracks which providers may have a message to a capability that got no ACK. */
+#include <stdlib.h>
+
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+enum { SURVEY_QUESTIONS = 1024 }; /* for one provider list; no further survey begins beyond it */
+
+static const uint64_t kSilent = 100 * MS; /* less than any lease */
+
+static int by_id(const void* first, const void* second) {
+    return memcmp(first, second, sizeof(ph_id));
+}
+
+static struct listed* find_listed(const struct path* path, const ph_id* id) {
+    return path->listed_count != 0
+               ? bsearch(id, path->listed, path->listed_count, sizeof *path->listed, by_id)
+               : NULL;
+}
+
+struct inquiry* inquiry_of(ph_core* core, struct delivery* delivery) {
+    struct inquiry* inquiry = delivery->search.inquiry;
+    if (inquiry != NULL && inquiry->first_at == delivery->copies.first_at) {
+        return inquiry;
+    }
+    inquiry_end(core, delivery);
+    inquiry = delivery->search.inquiry = malloc(sizeof *inquiry);
+    if (inquiry != NULL) {
+        *inquiry = (struct inquiry){.first_at = delivery->copies.first_at};
+        list_clear(&inquiry->survey);
+    }
+    return inquiry;
+}
+
+bool is_suspect(ph_core* core, const struct delivery* delivery, const ph_id* provider) {
+    const struct inquiry* const inquiry = delivery->search.inquiry;
+    if (inquiry != NULL && inquiry->first_at == delivery->copies.first_at &&
+        inquiry->cleared_count != 0 &&
+        bsearch(provider, inquiry->cleared, inquiry->cleared_count, sizeof(ph_id), by_id) != NULL) {
+        return false;
+    }
+    const struct path* const peer = path_find(core, provider);
+    return !same_id(provider, &core->id) &&
+           (peer == NULL || peer->closed_at <= delivery->copies.first_at);
+}
+
+void suspect_clear(ph_core* core, const struct delivery* question) {
+    const struct delivery* const delivery =
+        delivery_find(core, question->conversation, read64(question->data + 1), NULL);
+    struct inquiry* const inquiry = delivery != NULL ? delivery->search.inquiry : NULL;
+    ph_id* const all = inquiry != NULL
+                           ? realloc(inquiry->cleared, (inquiry->cleared_count + 1) * sizeof *all)
+                           : NULL;
+    if (all == NULL) {
+        return;
+    }
+    size_t at = inquiry->cleared_count++;
+    for (; at != 0 && by_id(&all[at - 1], &question->to.id) > 0; --at) {
+        all[at] = all[at - 1];
+    }
+    all[at] = question->to.id;
+    inquiry->cleared = all;
+}
+
+static bool is_listed_suspect(ph_core* core,
+                              const struct delivery* delivery,
+                              const struct listed* listed) {
+    return listed != NULL && listed->at >= delivery->copies.first_at &&
+           is_suspect(core, delivery, &listed->id);
+}
+
+/* Asks the listed providers while they are still registered. Once one has left, routers cannot tell
+ * whether it closed or stalled with the message. Returns the number of questions. */
+static size_t survey(ph_core* core, struct delivery* delivery) {
+    const struct path* const path = delivery->path;
+    if (delivery->state != REPEATING || is_probe(delivery) || is_redirected(delivery) ||
+        delivery->repeat == PH_NEVER || !may_have_arrived(delivery) ||
+        delivery->copies.first_at > path->listed_at || delivery->search.state == SEARCHED) {
+        return 0;
+    }
+    struct inquiry* const inquiry = inquiry_of(core, delivery);
+    if (inquiry == NULL || inquiry->surveyed) {
+        return 0;
+    }
+    inquiry->surveyed = true;
+    for (size_t i = 0; i < path->listed_count; ++i) {
+        struct delivery* const probe =
+            is_listed_suspect(core, delivery, &path->listed[i])
+                ? probe_new(core, QUESTION, delivery, &path->listed[i].id, ASK)
+                : NULL;
+        if (probe == NULL) {
+            continue;
+        }
+        probe->deadline = core->now + 2 * latest(kSilent, 2 * path_timeout(core, path));
+        if (probe_start(core, probe)) {
+            list_append(&inquiry->survey, &probe->search.link);
+        }
+    }
+    return path->listed_count;
+}
+
+/* A provider that was asked announces its deregistration, which covers the remaining messages. */
+static void survey_all(ph_core* core, const struct path* path) {
+    if (path->listed_count < 2 || core->now < path->outage.basic_until ||
+        throttle_is_recent(core, core->now)) {
+        return;
+    }
+    size_t questions = 0;
+    for (struct link* at = path->deliveries.next;
+         at != &path->deliveries && questions < SURVEY_QUESTIONS;
+         at = at->next) {
+        questions += survey(core, OWNER(at, struct delivery, route.in_path));
+    }
+}
+
+void search_note(ph_core* core, struct delivery* delivery) {
+    struct path* const path = delivery->path;
+    if (delivery->search.state >= SEARCHED || is_probe(delivery) || path->code != PH_OK ||
+        !may_have_arrived(delivery) ||
+        core->now < delivery->copies.first_at + latest(kSilent, 2 * path_timeout(core, path))) {
+        return;
+    }
+    delivery->search.state = SILENT;
+    if (path->listed_at < delivery->copies.first_at &&
+        query_new(core, FOR_NOTE, &delivery->to, core->now + LISTING_MS * MS) != NULL) {
+        path->listed_at = core->now;
+    }
+}
+
+void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing) {
+    struct path* const path = path_find(core, capability);
+    if (path == NULL) {
+        return;
+    }
+    struct listed* const all =
+        !listing->failed ? malloc((path->listed_count + listing->count + 1) * sizeof *all) : NULL;
+    if (all == NULL) {
+        path->listed_at = 0;
+        return;
+    }
+    uint64_t oldest = path->listed_at;
+    for (const struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
+        const struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
+        oldest = earlier(oldest, has_been_silent(delivery) ? delivery->copies.first_at : NEVER);
+    }
+    size_t kept = 0;
+    for (size_t i = 0; i < listing->count; ++i) {
+        struct listed* const before = find_listed(path, &listing->providers[i].id);
+        if (before != NULL) {
+            before->at = 0;
+        }
+        all[kept++] = (struct listed){listing->providers[i].id, path->listed_at};
+    }
+    for (size_t i = 0; i < path->listed_count; ++i) {
+        all[kept] = path->listed[i];
+        kept += path->listed[i].at != 0 && path->listed[i].at >= oldest ? 1 : 0;
+    }
+    qsort(all, kept, sizeof *all, by_id);
+    free(path->listed);
+    path->listed = all;
+    path->listed_count = kept;
+    survey_all(core, path);
+}
+
+bool suspect_has_vanished(ph_core* core,
+                          const struct delivery* delivery,
+                          const struct listing* listing) {
+    const struct path* const path = delivery->path;
+    size_t suspects = 0, found = 0;
+    for (size_t i = 0; has_been_silent(delivery) && i < path->listed_count; ++i) {
+        suspects += is_listed_suspect(core, delivery, &path->listed[i]) ? 1 : 0;
+    }
+    for (size_t i = 0; suspects != 0 && i < listing->count; ++i) {
+        found +=
+            is_listed_suspect(core, delivery, find_listed(path, &listing->providers[i].id)) ? 1 : 0;
+    }
+    return found < suspects;
+}

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Moves messages and conversations away from a provider that routers cannot reach. */
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kErrorDelay = 1500 * MS; /* until then a router may still refuse a copy */
+
+static bool has_selected_provider(const struct delivery* delivery) {
+    return is_direct(delivery) && is_for_any(delivery) && !is_redirected(delivery) &&
+           !is_probe(delivery);
+}
+
+static bool leads_conversation(const struct delivery* delivery) {
+    return has_selected_provider(delivery) && is_numbered(delivery) &&
+           first_open(delivery->sequence) == delivery;
+}
+
+/* A caller that was idle does not know when the outage began. Its router does, and omits the
+ * provider from this list. */
+static void list_alternatives(ph_core* core, const struct path* peer, const ph_address* to) {
+    for (const struct query* each = core->queries; each != NULL; each = each->next) {
+        if (same_id(&each->unreachable, &peer->id) && same_id(&each->to.id, &to->id)) {
+            return;
+        }
+    }
+    struct query* const query = query_new(core, FOR_UNREACHABLE, to, core->now + LISTING_MS * MS);
+    if (query != NULL) {
+        query->unreachable = peer->id;
+        query->flags = ALL_STATES;
+        query->since = core->now - UNREACHABLE_MS * MS;
+    }
+}
+
+void unreachable_leave(ph_core* core, struct path* peer) {
+    const bool is_long_silent = core->now >= peer->sender.frame_at + UNREACHABLE_MS * MS;
+    struct link moved;
+    list_clear(&moved);
+    for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        if (has_selected_provider(each) && each->sequence == NULL && !may_have_arrived(each) &&
+            (is_long_silent || !has_reported_fragments(each))) {
+            ++each->retry.bounces;
+            list_append(&moved, &each->picked);
+        } else if (is_long_silent && leads_conversation(each)) {
+            list_alternatives(core, peer, &each->to);
+        }
+    }
+    deliveries_move(core, &moved, peer, peer->code, false);
+}
+
+/* Whether a move would help a message, and would fail none that may yet prove undelivered. */
+static bool is_worth_moving(const ph_core* core, const struct sequence* sequence) {
+    bool helps = !list_is_empty(&sequence->waiting);
+    for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
+        const struct delivery* const each = OWNER(at, struct delivery, place.link);
+        if (may_have_arrived(each) && core->now < each->copies.first_at + kErrorDelay) {
+            return false;
+        }
+        helps |= !may_have_arrived(each);
+    }
+    return helps;
+}
+
+void unreachable_listed(ph_core* core,
+                        const ph_id* provider,
+                        const ph_id* capability,
+                        const struct listing* listing) {
+    struct path* const peer = path_find(core, provider);
+    if (listing->failed || peer == NULL || peer->code == PH_OK) {
+        return;
+    }
+    bool is_omitted = !listing->unsettled, has_another = false;
+    for (size_t i = 0; i < listing->count; ++i) {
+        const ph_id* const id = &listing->providers[i].id;
+        is_omitted &= !same_id(id, provider);
+        has_another |= !same_id(id, provider) && !same_id(id, &core->id);
+    }
+    if (!has_another || (!is_omitted && core->now < peer->absent_at + UNREACHABLE_MS * MS)) {
+        return;
+    }
+    struct link moved;
+    list_clear(&moved);
+    for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
+        const struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        if (leads_conversation(each) && same_id(&each->to.id, capability) &&
+            is_worth_moving(core, each->sequence)) {
+            pick_open(&moved, each->sequence);
+        }
+    }
+    /* The provider may be alive, so messages that it may have received fail instead of moving. */
+    for (struct link* at = moved.next; at != &moved; at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, picked);
+        if (may_have_arrived(each) && each->repeat != PH_IF_SILENT) {
+            each->repeat = PH_NEVER;
+        }
+    }
+    deliveries_move(core, &moved, peer, peer->code, false);
+}

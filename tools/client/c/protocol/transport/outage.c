@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Detects that messages to a capability are being lost. A message that a router forwards to a dead
+ * provider cannot be retried, but a probe can. So a probe selects the provider during an outage. */
+#include "protocol/transport/transport.h"
+
+static const uint64_t kLost = 100 * MS; /* or four RTOs; ordinary packet loss is repaired sooner */
+static const uint64_t kBasic = 60000 * MS;
+
+static bool is_load_balanced(const struct delivery* delivery) {
+    return !is_direct(delivery) && !is_redirected(delivery) &&
+           (delivery->role == A_REQUEST || delivery->role == A_MESSAGE) &&
+           (delivery->to.addressing & 15) == TO_ANY;
+}
+
+uint64_t outage_check(const ph_core* core, struct delivery* delivery) {
+    struct path* const path = delivery->path;
+    if (!is_load_balanced(delivery) || delivery->route.overdue || delivery->copies.open == 0) {
+        return NEVER;
+    }
+    const uint64_t due_at =
+        delivery->copies.first_at + latest(path_timeout(core, path), core->deliveries.busy_timeout);
+    if (core->now < due_at) {
+        return due_at;
+    }
+    delivery->route.overdue = true;
+    ++path->outage.overdue;
+    path->outage.suspected_until = core->now + OUTAGE_MS * MS;
+    return NEVER;
+}
+
+static void clear_overdue(struct delivery* delivery) {
+    assert(delivery->path->outage.overdue != 0);
+    delivery->route.overdue = false;
+    --delivery->path->outage.overdue;
+}
+
+void outage_note_ack(const ph_core* core, struct delivery* delivery, const struct path* peer) {
+    struct outage* const outage = &delivery->path->outage;
+    if (peer->basic) {
+        outage->basic_until = core->now + kBasic;
+    } else {
+        outage->has_extended = true;
+    }
+    if (delivery->route.overdue) {
+        clear_overdue(delivery);
+    } else if (delivery->route.need == PROBE_OPTIONAL && delivery->copies.attempt > 1) {
+        outage->suspected_until = core->now + OUTAGE_MS * MS;
+    }
+}
+
+void outage_note_loss(const ph_core* core, struct delivery* delivery) {
+    struct path* const path = delivery->path;
+    clear_overdue(delivery);
+    if (core->now < path->outage.suspected_until &&
+        core->now >= delivery->copies.first_at + latest(kLost, 4 * path_timeout(core, path))) {
+        path->outage.confirmed_until =
+            latest(path->outage.confirmed_until, core->now + OUTAGE_MS * MS);
+    }
+}
+
+/* The probe of a named conversation waits for a silent provider, which PH_IF_SILENT must not. */
+bool outage_allows_probe(const ph_core* core, const struct delivery* delivery) {
+    const struct outage* const outage = &delivery->path->outage;
+    const struct sequence* const sequence = delivery->sequence;
+    return is_load_balanced(delivery) && delivery->fragments.sent == 0 &&
+           delivery->copies.open == 0 && outage->has_extended && core->now >= outage->basic_until &&
+           !throttle_is_recent(core, core->now) &&
+           (sequence == NULL || !(sequence->basic || delivery->repeat == PH_IF_SILENT));
+}
