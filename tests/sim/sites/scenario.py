@@ -26,6 +26,7 @@ WORKERS = 12 * (1,) + 4 * (2,) + (3, 3, 4, 8)  # mostly few, since each one slow
 CLUSTER_SIZES = 2 * (1,) + 3 * (2,) + 6 * (3,) + (4, 5, 6, 7)
 DISTANT_HOST = 5
 DISTANCES = (0.01, 0.05, 0.1)  # one-way delays, in seconds
+TIMEOUT_RTTS = 20
 SIZES = (60, 100, 100, 100, 100, 300, 700, 1_300, 5_000, 20_000)
 
 
@@ -118,6 +119,14 @@ class Scenario:
         def every(percent: int, burst: int = 1) -> float:
             return self.agents * burst * 100 / percent / self.calls_per_second
 
+        distant = {name for name, agent in roster.agents.items() if agent.host == DISTANT_HOST}
+
+        def with_distance(name: str, traffic: Traffic) -> Traffic:
+            """Retransmission timers grow with the RTT, so distant calls get longer timeouts."""
+            ends = (name in distant) + (not distant.isdisjoint(traffic.to))
+            extra = TIMEOUT_RTTS * 2 * self.distance * ends
+            return dataclasses.replace(traffic, timeout=traffic.timeout + extra)
+
         def of(name: str) -> list[Traffic]:
             others = [other for other in roster.agents if other != name]
             peers = dice.sample(others, min(len(others), PEERS_MAX))
@@ -132,4 +141,4 @@ class Scenario:
                      for kind in ("forbidden", "forbidden-send") if self.policy]
             return made + [Traffic("ping", (to,), 0.1) for one, to in roster.pinged_pairs
                            if one == name]
-        return {name: of(name) for name in roster.agents}
+        return {name: [with_distance(name, each) for each in of(name)] for name in roster.agents}
