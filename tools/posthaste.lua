@@ -42,6 +42,7 @@ local tlv_types = {
     [49] = "router-condition", [50] = "heartbeat-ms", [51] = "retry-ms", [52] = "age-ms",
     [60] = "lead",
     [64] = "piece", [65] = "pacing", [66] = "status", [67] = "progress", [68] = "void",
+    [69] = "subscribers-after", [70] = "subscriber", [71] = "announced-offers",
     [75] = "left out", [255] = "removed",
 }
 local states = { [1] = "running", [2] = "draining", [3] = "stopped" }

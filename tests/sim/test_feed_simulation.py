@@ -74,7 +74,8 @@ def test_a_single_message_waits_for_nothing_and_costs_one_report(world):
     assert world.seconds_until_all_have_all() < 0.0005
     world.clock.run(10)
     assert world.frames == {"to all": 1, "report": 2}
-    assert not any(each.kind == 19 for each in world.cluster.requests[requests:])
+    queries = sum(each.kind == 19 for each in world.cluster.requests[requests:])
+    assert queries == isinstance(world.sender.core, CCore)
     newcomer = world.join()
     world.clock.run(1)
     world.sender.send([100])
@@ -99,8 +100,9 @@ def test_the_first_and_the_last_frames_are_repeated(world, lost):
 
 def test_an_earlier_client_gets_each_short_message_in_a_frame_of_its_own(world):
     world.begin(3, loss=0.03)
-    earlier = world.listeners.pop()
-    earlier.frames, earlier.down.loss = [], 0
+    earlier = world.listeners.pop(1)
+    earlier.down.loss = 0
+    earlier.become_basic()
     world.sender.send([100] * 2_000 + [1_372])
     assert world.seconds_until_all_have_all() < 1
     assert [*map(payload_of, earlier.frames)] == world.sender.sent
@@ -128,7 +130,8 @@ def test_behind_an_earlier_router_one_repetition_serves_all(world):
 def test_behind_an_earlier_router_an_earlier_client_gets_nothing_twice(world):
     world.begin(2).script.is_old = True
     listener, earlier = world.listeners
-    earlier.frames, listener.down.loss = [], 0.05
+    earlier.become_basic()
+    listener.down.loss = 0.05
     world.sender.send([100] * 500)
     world.clock.run(2)
     assert [*map(payload_of, earlier.frames)] == world.sender.sent

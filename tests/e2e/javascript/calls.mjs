@@ -216,6 +216,15 @@ test("messages to all arrive in order, or count as missed", async (t) => {
   }
 });
 
+test("flush and close report published messages that are not confirmed", async (t) => {
+  const { name, caller } = await pair(t, () => {});
+  await caller.send(name, "first", { toAll: true });
+  await caller.flush(PATIENT);
+  await caller.send(name, "last", { toAll: true });
+  await assert.rejects(caller.flush({ timeout: 0 }), { name: "NoAnswer" });
+  await assert.rejects(caller.close({ timeout: 0 }), { name: "Undelivered" });
+});
+
 test("patterns and the id have handlers until they are withdrawn", async (t) => {
   const agent = await open(t), caller = await open(t), name = newName();
   const early = caller.request(`${name}/x`, "", { ...PATIENT, waitForProvider: true });

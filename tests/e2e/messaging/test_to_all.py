@@ -3,6 +3,7 @@
 import itertools
 import json
 import subprocess
+import time
 
 import pytest
 
@@ -14,6 +15,7 @@ from testkit import releases
 from testkit.agents.driver import (
     PAIRS, PATIENCE, Peer, arguments, earlier_programs_of, kill_all, programs_of, python_of, spawn)
 from testkit.hosts import CLIENT, TwoHosts
+from testkit.pausing import paused
 
 KINDS = ["c", "blocking", "asyncio"]
 SMALL_BUFFERS = "POSTHASTE_SOCKET_BUFFER=212992"
@@ -129,14 +131,79 @@ def test_a_burst_of_any_sizes_arrives_whole_and_in_order(place, kind):
         assert place.counted("to_all") - frames < 10 * 2**20 // 1_104 + 5_000
 
 
-@pytest.mark.timed
-@pytest.mark.smoke
+@pytest.mark.slow
 def test_a_thousand_listeners_get_all_with_default_settings(place):
-    """One process has all listeners. A sender waits only 2 s for one that has not reported."""
+    """One process has all listeners."""
     crowd = place.agent("asyncio", "crowd", offer=place.name)
     place.await_providers(1_000)
     said = send(place.sender("c"), (100, 100), (1, 100_000))
     assert [crowd.expect("received") for _ in range(1_000)] == [said] * 1_000
+
+
+@pytest.mark.timed
+def test_none_of_a_thousand_subscribers_loses_silently_behind_a_starved_router(place):
+    crowd = place.agent("asyncio", "crowd", offer=place.name)
+    place.await_providers(1_000)
+    sender = place.sender("c")
+    for step in range(30):  # the router is stopped for 87% of 10 s
+        with paused(place.router.process.pid):
+            if step == 0:
+                for count, size in ((100, 100), (1, 100_000), (1, 8)):
+                    sender.begin("publish", place.name, size=size, count=count)
+                sender.process.stdin.close()
+            time.sleep(0.29)
+        time.sleep(0.043)
+    assert sender.process.wait(PATIENCE) == 0
+
+    def unaware_and_told():
+        crowd.write("102\n")
+        return crowd.expect("unaware")
+    wait_until(lambda: unaware_and_told()[0] == "0", what=unaware_and_told)
+    print("subscribers that were told of a loss:", unaware_and_told()[1])
+
+
+UNCONFIRMED = """
+import asyncio, inspect, sys, posthaste, posthaste.blocking
+
+async def say_result(call, *arguments, **options):
+    try:
+        if inspect.isawaitable(result := call(*arguments, **options)):
+            await result
+        print("ok", flush=True)
+    except posthaste.PosthasteError as error:
+        print(type(error).__name__, flush=True)
+
+async def main(kind, router, name):
+    agent = (posthaste.blocking if kind == "blocking" else posthaste).Agent(router)
+    await say_result(agent.open, 60)
+    for number, timeout in enumerate((60, 0.1)):
+        await say_result(agent.send, name, b"%08d" % number, to_all=True)
+        await say_result(agent.flush, timeout)
+        input()
+    await say_result(agent.close, timeout=0.1)
+
+asyncio.run(main(*sys.argv[1:]))
+"""
+
+
+@pytest.mark.parametrize("kind", KINDS[1:])
+def test_python_flush_and_close_report_unconfirmed_messages(place, kind):
+    place.listener("c")
+    sender = place.start(*place.programs["python"], "-c", UNCONFIRMED, kind, place.address,
+                         place.name)
+    assert [sender.words()[0] for _ in range(3)] == ["ok"] * 3
+    with paused(place.router.process.pid):
+        sender.write("\n\n")
+        assert [sender.words()[0] for _ in range(3)] == ["ok", "NoAnswer", "Undelivered"]
+
+
+@pytest.mark.slow
+def test_c_flush_reports_unconfirmed_messages_before_its_timeout(place):
+    sender = place.sender("c")
+    with paused(place.router.process.pid):
+        send(sender)
+        sender.begin("flush", timeout=10 * PATIENCE)
+        assert sender.outcome().name != "ok"
 
 
 @pytest.mark.timed

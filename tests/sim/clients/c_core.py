@@ -228,6 +228,12 @@ class CCore:
         assert self.c.ph_core_send_in(self.core, byref(self.c.ph_to_all(name.encode())), data,
                                       len(data), None, 0, micro(now)) == OK
 
+    def failure(self):
+        return self.c.ph_core_failure(self.core)
+
+    def offer(self, name, now):
+        assert self.c.ph_core_offer(self.core, name.encode(), micro(now)) == OK
+
     def missed(self):
         return self.c.ph_core_missed(self.core)
 

@@ -10,7 +10,7 @@ from posthaste_client import Malformed
 
 from .calls import data_of, number_of
 from .processes import Process, World
-from .wire import MESSAGE, PACKED, PROBE, REPORT, TO_ALL, TO_PROVIDER, flags_of
+from .wire import MESSAGE, PACKED, PROBE, REGISTER, REPORT, TO_ALL, TO_PROVIDER, flags_of
 
 NAME = "news"
 SOCKET_FRAMES = 184  # of 1 472 bytes, with Linux's default
@@ -23,6 +23,7 @@ class Member(Process):
         self.got = collections.defaultdict(list)  # numbers, by sender
         self.told = 0  # by the messages
         self.frames = None  # a list: its client is an earlier one, whose program gets each frame
+        self.unreachable = set()  # routers
         self.overflows = 0
         self.damage = 0.0
         self.checks = True  # that its messages are those of send()
@@ -46,7 +47,17 @@ class Member(Process):
         else:
             super()._arrive(datagram)
 
+    def become_basic(self):
+        """Registers again without the extended flag."""
+        self.frames = []
+        self.later(0, self.core.offer, NAME, self.clock.now)
+        self.clock.run(1)
+
     def _carry_up(self, router, datagram):
+        if router in self.unreachable:
+            return
+        if datagram[3] == REGISTER and self.frames is not None:
+            datagram = datagram[:8] + bytes(2) + datagram[10:]
         if datagram[3] == MESSAGE:
             flags, is_to_all = flags_of(datagram), datagram[5] & 15 == TO_ALL
             self.world.frames["report" if flags & REPORT else "status" if flags & PROBE else
@@ -96,8 +107,8 @@ class Member(Process):
 class Audience(World):
     """A sender, and listeners that take turns in `kinds`."""
 
-    def __init__(self, seed, cores, sender, kinds):
-        super().__init__(seed, cores, Member, routers=1, lease=30)
+    def __init__(self, seed, cores, sender, kinds, routers=1):
+        super().__init__(seed, cores, Member, routers=routers, lease=30)
         self.frames = collections.Counter()  # that were sent, by kind
         self.kinds = kinds
         self.has_pauses = False  # a listener stops offering for a while

@@ -166,7 +166,9 @@ async def crowd() -> None:
     subscribers = [Subscriber(posthaste.Agent(ROUTERS)) for _ in range(1_000)]
     for subscriber in subscribers:
         await subscriber.agent.open()
-    await asyncio.Event().wait()
+    while line := await asyncio.to_thread(sys.stdin.readline):  # the number of messages sent
+        say("unaware", sum(each.count + each.agent.missed != int(line) for each in subscribers),
+            sum(each.agent.missed > 0 for each in subscribers))
 
 
 def echo(closing: threading.Event) -> None:

@@ -381,7 +381,8 @@ ph_error ph_gather_with_priority(ph_agent* agent,
                                  ph_gathered** results,
                                  size_t* count);
 void ph_free_gathered(ph_gathered* results, size_t count); /* with the answers */
-/* Waits until acknowledged messages and those to all have arrived. Returns the first new error. */
+/* Waits until acknowledged messages and those to all have arrived. Returns the first new error;
+ * PH_NO_ANSWER if a live subscriber has not confirmed a message to all. So does ph_finish(). */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
 /* The next message, which is the caller's to free. -1: waits forever. NULL: errno is ETIMEDOUT if
  * none came in time, EINTR after a signal, or ESHUTDOWN if the agent is closed or another host has

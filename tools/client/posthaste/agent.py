@@ -285,12 +285,17 @@ class Agent(Base):
 
     async def flush(self, timeout: float | None = OPEN_SECONDS) -> None:
         """Sends buffered messages, and waits until the router has applied every serve() so far.
-        Other routers of a cluster learn of the offers later.
+        Other routers of a cluster learn of the offers later. Also waits until the live subscribers
+        have confirmed the messages published so far.
 
         Raises Refused if the router has refused an offer since the last flush(). The text names
         the offers that were withdrawn because of it. Also raises NoAnswer and Closed."""
+        until = deadline(timeout)
         with self._reporting_refusal():
             await self._change_offers(self._when_offers_applied, timeout)
+        self._flush_feeds()
+        while not self._is_published((room := self._future())[1], until):
+            await asyncio.wait([room[0]], timeout=left(until))
 
     async def withdraw(self, capability: str | uuid.UUID,
                        timeout: float | None = OPEN_SECONDS) -> None:

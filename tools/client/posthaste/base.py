@@ -20,7 +20,7 @@ from .background import OPEN_AGENTS
 from .callbacks import Callbacks
 from .capability import as_text, capability as capability_address, destination, offer_name
 from .changes import Changes
-from .closing import CLOSE_SECONDS, Losses
+from .closing import CLOSE_SECONDS, Losses, unconfirmed
 from .connection import Connection, Done, Result, as_bytes
 from .errors import (
     Closed, GateRefused, NoAnswer, NoProvider, PosthasteError, RateLimited, Refused, concerning,
@@ -406,6 +406,16 @@ class Base:
     def _all_sent(self, room: Done) -> bool:
         """Whether all messages have arrived or failed. If not, room() is called when they may."""
         return self._open_connection().call(native.ALL_SENT, room=room) == 0
+
+    def _flush_feeds(self) -> None:
+        self._open_connection().call(native.FLUSH_FEEDS)
+
+    def _is_published(self, room: Done, until: float) -> bool:
+        """As _all_sent(), for the messages to all before _flush_feeds(). Raises their failure."""
+        result = self._open_connection().call(native.PUBLISHED, room=room)
+        if result > 0 or (result < 0 and time.monotonic() >= until):
+            raise unconfirmed()
+        return result == 0
 
     def _when_parts_room(self, request: Message, holds_up: bool, done: Done) -> None:
         """Calls done() when the next part of an answer may follow, or nobody waits for it.

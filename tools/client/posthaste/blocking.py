@@ -161,8 +161,13 @@ class Agent(Base):
 
     def flush(self, timeout: float | None = OPEN_SECONDS) -> None:
         """As Agent.flush() for asyncio."""
+        until = deadline(timeout)
         with self._reporting_refusal():
             self._await(self._when_offers_applied, timeout)
+        self._flush_feeds()
+        while not self._is_published((room := Outcome(self)).settle, until):
+            with contextlib.suppress(NoAnswer):
+                room.result(until - time.monotonic())
 
     def withdraw(self, capability: str | uuid.UUID, timeout: float | None = OPEN_SECONDS) -> None:
         """As Agent.withdraw() for asyncio."""

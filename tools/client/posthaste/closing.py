@@ -4,12 +4,19 @@ from __future__ import annotations
 
 import uuid
 
+from . import native
 from .callbacks import Callbacks
 from .errors import (
-    Closed, PosthasteError, Undelivered, Unsent, concerning, plain, refusal, with_delivery)
+    Closed, NoAnswer, PosthasteError, Undelivered, Unsent, concerning, plain, refusal,
+    with_delivery)
 
 CLOSE_SECONDS = 1.0  # for each short step, and for all messages when the program is interrupted
 DELIVER_SECONDS = 30.0
+
+
+def unconfirmed() -> NoAnswer:
+    return with_delivery(NoAnswer("not all subscribers have confirmed the published messages"),
+                         None)
 
 
 class Losses:
@@ -38,8 +45,9 @@ class Losses:
             self.lost.append(Unsent(capability, data, with_delivery(Closed("not sent"), False)))
 
     def left_out(self, capability: str, code: int) -> None:
-        """A message to all has reached only some listeners. close() tells of the first one."""
-        error = refusal(code, "more listeners than a router serves; see posthastectl check")
+        """A message to all may not have reached all listeners. close() tells of the first."""
+        error = unconfirmed() if code == native.NO_ANSWER else \
+            refusal(code, "more listeners than a router serves; see posthastectl check")
         if not self.closing:
             self.warn("a message to %s has not reached all: %s", capability, error)
         if self.closing or not self.lost:

@@ -201,6 +201,15 @@ TEST_F(store_file, one_of_version_1_is_brought_to_this_version_with_its_agents_a
     run_sql("CREATE TABLE position(a)");  // the name is free
 }
 
+TEST_F(store_file, remembers_an_extended_client_without_a_key) {
+    StoredAgent extended = stored_agent(1);
+    extended.keyless_extended = true;
+    write({extended, stored_agent(2)});
+    EXPECT_EQ(agents_in(path_), (std::vector<StoredAgent>{extended, stored_agent(2)}));
+    write({stored_agent(1)});
+    EXPECT_FALSE(agents_in(path_).front().keyless_extended);
+}
+
 TEST_F(store_file, moves_are_kept_and_an_earlier_release_can_use_the_file) {
     StoredAgent moved = stored_agent(1);
     moved.moves = 7;

@@ -72,6 +72,10 @@ enum binding_verb {
     VERB_FLUSH,
     VERB_CLOSE,   /* ends the core, and closes the socket */
     VERB_ABANDON, /* the same without a deregister and without a new state */
+    VERB_FLUSH_FEEDS,
+    /* As VERB_ALL_SENT, for the messages to all before VERB_FLUSH_FEEDS. 1: a live subscriber has
+     * not confirmed them. */
+    VERB_PUBLISHED,
 };
 
 enum {

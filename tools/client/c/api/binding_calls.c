@@ -138,6 +138,8 @@ static int64_t control(struct connection* connection, const struct arguments* gi
     if (given->verb == VERB_ALL_SENT) {
         feeds_hurry(core, given->now);
         kept_answers_hurry(core, given->now);
+    } else if (given->verb == VERB_FLUSH_FEEDS) {
+        feeds_hurry(core, given->now);
     } else if (given->verb == VERB_SERVE_ID || given->verb == VERB_LEAVE_ID) {
         core->inbox.serves_id = given->verb == VERB_SERVE_ID;
     } else if (given->verb == VERB_BEGIN_CLOSING) {
@@ -157,6 +159,10 @@ static int64_t control(struct connection* connection, const struct arguments* gi
     connection_flush(connection, given->now);
     if (connection->counters.held == 0 && core->events.first != NULL) {
         connection->counters.held = 1;
+    }
+    if (given->verb == VERB_PUBLISHED) {
+        return feeds_are_flushing(core) ? not_now(connection, given->now)
+                                        : (int64_t)feeds_take_failure(core);
     }
     return given->verb == VERB_ALL_SENT && !all_sent(core) ? not_now(connection, given->now) : 0;
 }

@@ -322,6 +322,7 @@ struct offer {
     bool pattern;
     char name[PATTERN_MAX_BYTES + 1];
     uint16_t priority, weight;
+    uint64_t accepted_at; /* by a router, for the first time; 0: not yet */
 };
 
 bool is_name(const char* name, size_t length);

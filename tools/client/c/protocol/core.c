@@ -130,6 +130,9 @@ uint64_t ph_core_conversation(const ph_core* core, const char* name) {
 }
 
 ph_error ph_core_failure(ph_core* core) {
+    if (feeds_take_failure(core)) {
+        deliveries_lost(core, 1, PH_NO_ANSWER);
+    }
     const ph_error failure = core->failure;
     core->failure = core->deliveries.lost_error = PH_OK;
     core->deliveries.lost = 0;

@@ -49,6 +49,8 @@ client_sources += files(
   'feedback/verdicts.c',
   'feeds/feed_audience.c',
   'feeds/feed_history.c',
+  'feeds/feed_list.c',
+  'feeds/feed_outcome.c',
   'feeds/feed_pace.c',
   'feeds/feed_repairs.c',
   'feeds/feed_status.c',

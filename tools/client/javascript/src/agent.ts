@@ -267,6 +267,14 @@ export class AgentBase {
     return decoder.decode(await this.#query(Verb.Tenant, agent, id, options)) || undefined;
   }
 
+  /**
+   * Waits up to 30 s until the live subscribers have confirmed the messages published so far.
+   * Rejects with NoAnswer if one has not.
+   */
+  flush(options: WaitOptions = {}): Promise<void> {
+    return this.#session.flush(options);
+  }
+
   // --- the end ---
 
   /**

@@ -9,7 +9,8 @@ import { compileOnce, type Compiled } from "./webassembly.js";
 export const enum Verb {
   Request, Stream, Gather, Send, Post, SendAwaited, Reply, Fail, Return, ReplyPart, PartsRoom,
   Watch, Providers, AllProviders, Tenant, Offer, Withdraw, Drain, AllSent, ServeId, LeaveId,
-  BeginClosing, Finish, Forget, OpeningRefusal, Registers, Flush, Close, Abandon,
+  BeginClosing, Finish, Forget, OpeningRefusal, Registers, Flush, Close, Abandon, FlushFeeds,
+  Published,
 }
 export const enum CallFlag { HasConversation = 1, WaitsForProvider = 2, HoldsUp = 4 }
 export const enum Kind {

@@ -13,6 +13,7 @@ import type { Addresses, OpenOptions, WaitOptions } from "./types.js";
 
 /** For the router's answer to a deregister. */
 const DEREGISTER_MS = 1000;
+const UNCONFIRMED = "not all subscribers have confirmed the published messages";
 const FOR_A_WHILE = ["rate-limited", "draining", "overloaded"];
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
@@ -147,9 +148,14 @@ export class Session implements Listener {
       const messages = Number(event.ticket), source = idText(event.key);
       this.missed.byNotices += messages;
       tell(() => this.options.onMissed?.({ source, capability: event.name, messages }));
+    } else if (event.kind === Kind.Unsent && event.error === Code.NoAnswer) {
+      const unsent = { to: event.name, data: EMPTY, error: new NoAnswer(UNCONFIRMED) };
+      if (this.isClosing || this.#lost.length === 0) this.#lost.push(unsent);
     } else if (event.kind === Kind.Unsent && event.error) {
       const error = new Refused(event.error, "more listeners than a router serves", true);
-      this.failed({ to: event.name, data: EMPTY, error });
+      const unsent = { to: event.name, data: EMPTY, error };
+      this.failed(unsent);
+      if (this.#lost.length === 0) this.#lost.push(unsent);
     } else if (event.kind === Kind.Unsent && event.name) {
       this.failed({ to: event.name, data: event.data, error: new Closed("not sent", false) });
     } else if (event.kind === Kind.Unsent) {
@@ -203,6 +209,19 @@ export class Session implements Listener {
     }
     if (!message && !this.takesMessages()) throw connection.closedError();
     return message;
+  }
+
+  async flush({ timeout: given, signal }: WaitOptions): Promise<void> {
+    const { connection } = this;
+    const deadline = performance.now() + milliseconds(given, MESSAGE_MS);
+    if (!connection.hasEnded) connection.call(Verb.FlushFeeds);
+    while (!connection.hasEnded) {
+      const result = connection.call(Verb.Published), timeout = deadline - performance.now();
+      if (result === 0n) return;
+      if (result > 0n || timeout <= 0) throw new NoAnswer(UNCONFIRMED);
+      await connection.wait((wake) => connection.whenRoom(wake), { timeout, signal });
+    }
+    throw connection.closedError();
   }
 
   // --- the end ---

@@ -77,6 +77,7 @@ static void delete_query(struct query** at) {
     struct query* const query = *at;
     *at = query->next;
     free(query->providers);
+    free(query->subscribers);
     free(query);
 }
 
@@ -130,7 +131,7 @@ static void end(ph_core* core, struct query** at, ph_error error) {
     } else if (query->purpose == FOR_UNREACHABLE) {
         unreachable_listed(core, &query->unreachable, &query->to.id, &listing);
     } else if (query->purpose == FOR_FEED) {
-        audience_listed(core, &query->to.id, &listing);
+        audience_listed(core, query, error);
     }
     searches_listed(core, &query->searches, &listing);
     delete_query(at);
@@ -179,6 +180,27 @@ static ph_error take_page(const ph_core* core, struct query* query, const struct
     return PH_OK;
 }
 
+/* Takes a page, and asks for the next one. */
+static void take_reply(ph_core* core, struct query** at, const struct frame* frame) {
+    struct query* const query = *at;
+    const bool for_feed = query->purpose == FOR_FEED;
+    const ph_error error =
+        for_feed ? audience_take_page(core, query, frame) : take_page(core, query, frame);
+    const uint8_t* const cursor = payload_tlv(frame, TLV_CURSOR, 4);
+    const uint8_t* const after =
+        for_feed ? payload_tlv(frame, TLV_SUBSCRIBERS_AFTER, sizeof(ph_id)) : NULL;
+    if (error == PH_OK && after != NULL && memcmp(after, &query->after, sizeof(ph_id)) > 0) {
+        memcpy(&query->after, after, sizeof(ph_id));
+        ++query->pages;
+    } else if (error == PH_OK && cursor != NULL && read32(cursor) > query->cursor) {
+        query->cursor = read32(cursor);
+    } else {
+        end(core, at, error);
+        return;
+    }
+    query_send(core, query, QUERY_WAIT_FIRST, core->now);
+}
+
 bool query_answer(ph_core* core, const struct frame* frame) {
     const uint64_t now = core->now;
     struct query** at = &core->queries;
@@ -186,7 +208,7 @@ bool query_answer(ph_core* core, const struct frame* frame) {
         at = &(*at)->next;
     }
     struct query* const query = *at;
-    if (query == NULL || frame->number != query->cursor) {
+    if (query == NULL || frame->number != query_message_id(query)) {
         return query != NULL;
     }
     query->unsettled |= (frame->flags & EXTENDED) != 0
@@ -209,15 +231,7 @@ bool query_answer(ph_core* core, const struct frame* frame) {
         const uint8_t* const name = tlv_find(frame->data, frame->bytes, TLV_TENANT, &bytes);
         end_tenant(core, at, PH_OK, name, name != NULL ? bytes : 0);
     } else if (frame->type == TYPE_QUERY_REPLY) {
-        const ph_error error = take_page(core, query, frame);
-        const uint8_t* const cursor = payload_tlv(frame, TLV_CURSOR, 4);
-        const uint32_t next = cursor != NULL ? read32(cursor) : 0;
-        if (error != PH_OK || next <= query->cursor) {
-            end(core, at, error);
-        } else {
-            query->cursor = next;
-            query_send(core, query, QUERY_WAIT_FIRST, now);
-        }
+        take_reply(core, at, frame);
     }
     return true;
 }

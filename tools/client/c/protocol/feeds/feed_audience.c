@@ -3,19 +3,14 @@
 #include <stdlib.h>
 
 #include "protocol/feeds/feeds.h"
-#include "protocol/registration/registration.h"
 
 enum { MEMBERS_MAX = 16384, ALL_MEMBERS_MAX = 1 << 18 }; /* of one feed, and of all */
 
-enum { PAGE_PROVIDERS = 39, ASKS_AT_ONCE = 64, ASKS_MAX = 4 };
-
-enum { WITH_PATTERNS = 8 }; /* a flag of queries */
+enum { ASKS_AT_ONCE = 64, ASKS_MAX = 4 };
 
 enum { SOCKET_FRAMES = 128 }; /* what the socket of a provider holds at least */
 
-static const uint64_t kRefresh = 20 * MS;    /* for each page of the list */
 static const uint64_t kCheckList = 100 * MS; /* while a member is silent */
-static const uint64_t kForget = 10000 * MS;  /* a member that queries lack */
 static const uint64_t kLateReview = 50 * MS; /* beyond that, the sender has stood still itself */
 static const uint64_t kAskMax = 250 * MS, kAskLaggardMax = 2000 * MS;
 
@@ -58,76 +53,6 @@ struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, b
     return member;
 }
 
-/* --- the list of providers --- */
-
-uint64_t audience_refresh(const struct feed* feed) {
-    return kRefresh * (1 + feed->member_count / PAGE_PROVIDERS);
-}
-
-void audience_list(ph_core* core, struct feed* feed, uint64_t age) {
-    if (!feed->listing && (feed->listed_frames == 0 || core->now >= feed->listing_at + age)) {
-        struct query* const query =
-            query_new(core, FOR_FEED, &feed->to, core->now + LEAVE_BEHIND_MS * MS);
-        if (query != NULL) {
-            query->flags = WITH_PATTERNS;
-        }
-        feed->listing = query != NULL;
-        feed->listing_at = core->now;
-        feed->listed_frames = feed->frames;
-        feed->dense = 0;
-    }
-}
-
-static void forget_absent(ph_core* core, struct feed* feed) {
-    size_t kept = 0;
-    for (size_t i = 0; i < feed->member_count; ++i) {
-        struct member* const member = &feed->members[i];
-        if (!member->listed && member->since < feed->listing_at) {
-            member->absent_at = earlier(member->absent_at, core->now);
-        }
-        const bool follows = member->standing == KEEPS_UP || member->standing == LEFT_BEHIND;
-        if (member->listed || (follows && core->now < later(member->absent_at, kForget))) {
-            feed->members[kept++] = *member;
-        }
-    }
-    core->feeds.members -= feed->member_count - kept;
-    feed->member_count = kept;
-}
-
-void audience_listed(ph_core* core, const ph_id* capability, const struct listing* listing) {
-    struct feed* const feed = feed_to(core, capability);
-    const uint64_t now = core->now;
-    if (feed == NULL) {
-        return;
-    }
-    feed->listing = false;
-    feed_review_at(core, feed, now);
-    if (listing->failed) {
-        return;
-    }
-    for (size_t i = 0; i < feed->member_count; ++i) {
-        feed->members[i].listed = false;
-    }
-    bool complete = true;
-    for (size_t i = 0; i < listing->count; ++i) {
-        if (same_id(&listing->providers[i].id, &core->id)) {
-            continue;
-        }
-        struct member* const member = audience_get(core, feed, &listing->providers[i].id, true);
-        complete &= member != NULL;
-        if (member != NULL) {
-            member->ask_at = may_listen(feed, member) ? member->ask_at : now;
-            member->listed = member->was_listed = true;
-            member->absent_at = NEVER;
-        }
-    }
-    forget_absent(core, feed);
-    feed->tokens_at = feed->has_list ? feed->tokens_at : now;
-    feed->has_list = true;
-    feed->listed_count = listing->count;
-    feed->listed_at = complete ? now : feed->listed_at; /* else nothing is packed */
-}
-
 /* --- the review --- */
 
 struct review {
@@ -137,11 +62,12 @@ struct review {
     unsigned asks;
     uint64_t next;
     bool unsettled;
+    struct awaited awaited;
 };
 
 static uint64_t timeout_for(const struct feed* feed, const struct member* member) {
     return (QUIET_MS + (is_crowd(feed) ? 2 * CROWD_ROUND_MS : 0)) * MS + 2 * member->round_trip +
-           spread_of(feed->member_count);
+           spread_of(audience_size(feed));
 }
 
 /* When a member that lacks frames is asked. Outside of bursts it has time to report unasked. */
@@ -169,15 +95,35 @@ static bool ask_when_due(
     }
     ++review->asks;
     status_ask(core, feed, member, 0);
-    const uint64_t most = member->stuck < LEAVE_BEHIND_MS * MS ? kAskMax : kAskLaggardMax;
+    const bool is_urgent = member->listed && is_unconfirmed(feed, member)
+                               ? feed->unsettled
+                               : member->stuck < LEAVE_BEHIND_MS * MS;
+    const uint64_t most = is_urgent ? kAskMax : kAskLaggardMax;
     member->wait = latest(earlier(2 * member->wait, most), timeout_for(feed, member));
     member->ask_at = review->now + member->wait;
     review->next = earlier(review->next, member->ask_at);
     return true;
 }
 
-/* An earlier client may give any frame to its program. So an unheard member is asked only after a
- * long message, whose fragments that program has got as well. */
+/* Polling subscribers beyond a router's fan-out limit would evade the limit. The program has been
+ * told of them. */
+static bool may_be_left_out(const struct feed* feed, const struct member* member) {
+    return member->standing == UNHEARD && feed->sent_at < feed->tells_at;
+}
+
+static void count_awaited(const struct feed* feed,
+                          const struct member* member,
+                          struct awaited* awaited) {
+    if (is_unconfirmed(feed, member) && feed->covered_at < member->expected_until &&
+        !may_be_left_out(feed, member)) {
+        awaited->from = earlier(awaited->from, member->next);
+        awaited->overdue |=
+            !member->listed || member->wait > timeout_for(feed, member) || member->wait >= kAskMax;
+    }
+}
+
+/* A basic client may give any frame to its program. So unless the router lists a member as
+ * extended, it is asked only after a long message, whose fragments that program has got as well. */
 static void review_unheard(ph_core* core,
                            struct feed* feed,
                            struct member* member,
@@ -185,17 +131,24 @@ static void review_unheard(ph_core* core,
     const bool may_overflow = feed->frames > SOCKET_FRAMES;
     const uint64_t until =
         member->since + (uint64_t)(may_overflow ? LEAVE_BEHIND_MS : UNHEARD_MS) * MS;
+    const uint64_t ask_at = latest(member->ask_at, member->since + 2 * timeout_for(feed, member));
+    feed->has_laggards = true;
+    if (!member->listed) {
+        return;
+    }
     ++feed->unheard;
     feed->unheard_at = latest(feed->unheard_at, member->since);
-    feed->has_laggards = true;
+    if (member->extended && !may_be_left_out(feed, member)) {
+        ask_when_due(core, feed, member, ask_at, review);
+        return;
+    }
     if (review->now < until) {
         review->unsettled = true;
         review->next = earlier(review->next, until);
     }
     if (feed->long_at != 0 && member->asks < ASKS_MAX &&
         review->now < feed->long_at + LEAVE_BEHIND_MS * MS) {
-        const uint64_t at = latest(member->ask_at, member->since + 2 * timeout_for(feed, member));
-        member->asks += ask_when_due(core, feed, member, at, review);
+        member->asks += ask_when_due(core, feed, member, ask_at, review);
     }
 }
 
@@ -231,30 +184,24 @@ static void review_member(ph_core* core,
     count_delays(feed, member, behind, review);
     feed->debt = latest(feed->debt, earlier(member->debt, LEAVE_BEHIND_MS * MS));
     feed->has_laggards |= lacks && (member->standing != KEEPS_UP || !may_listen(feed, member));
-    if ((behind || member->must_answer) && member->stuck < PATIENCE_MS * MS) {
+    if ((behind || member->must_answer) &&
+        (member->stuck < PATIENCE_MS * MS || (member->listed && is_unconfirmed(feed, member)))) {
         const bool expected = member->stuck < LEAVE_BEHIND_MS * MS && member->absent_at == NEVER;
         review->unsettled |= expected && lacks;
-        if (ask_when_due(core, feed, member, ask_time(feed, member), review) && expected &&
-            member->stuck >= QUIET_MS * MS) {
+        if (ask_when_due(core, feed, member, ask_time(feed, member), review) &&
+            (expected || !may_listen(feed, member)) && member->stuck >= QUIET_MS * MS) {
             audience_list(core, feed, latest(kCheckList, audience_refresh(feed)));
         }
     }
 }
 
 void audience_review(ph_core* core, struct feed* feed) {
-    /* A router may still say that a single message has not reached all. */
-    const uint64_t errors_until = feed->sent_at + UNHEARD_MS * MS;
-    const bool is_unconfirmed =
-        feed->frames != 0 && feed->listed_frames == 0 && core->now < errors_until;
-    if (is_unconfirmed && feed->hurried) {
-        audience_list(core, feed, 0);
-    }
     struct review review = {
         .now = core->now,
         .elapsed = earlier(core->now, later(feed->review_at, kLateReview)) - feed->reviewed_at,
         .others_wait = feed->holding_back < feed->pacing,
-        .next = is_unconfirmed ? errors_until : NEVER,
-        .unsettled = is_unconfirmed || (feed->listing && !feed->has_list)};
+        .next = NEVER,
+        .awaited.from = NEVER};
     feed->debt -= earlier(feed->debt, review.elapsed / 10);
     feed->unheard = 0;
     feed->has_laggards = !feed->has_list;
@@ -265,9 +212,13 @@ void audience_review(ph_core* core, struct feed* feed) {
         } else if (member->standing != HAS_LEFT) {
             review_member(core, feed, member, &review);
         }
+        count_awaited(feed, member, &review.awaited);
     }
+    review.unsettled |= outcome_review(core, feed, review.awaited, &review.next);
     feed->review_at = earlier(review.next, feed_review_pace(core, feed));
     feed->reviewed_at = core->now;
     feed->hurried &= review.unsettled || feed->queued != 0;
+    feed->hurried &=
+        feed->confirmed < feed->flush_until || feed->flush_until == position_of(feed->messages);
     feed_set_unsettled(core, feed, review.unsettled);
 }

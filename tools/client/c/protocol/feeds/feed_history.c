@@ -243,7 +243,7 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
                header_length(core, frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <=
                    feed->size) {
         uint8_t* const at = begin_tlv(tlvs + frame.tlv_bytes, TLV_PACING, PACING_BYTES);
-        write16(write32(at, cut->pause_ms), feed->has_list ? (uint16_t)feed->member_count : 0);
+        write16(write32(at, cut->pause_ms), feed->has_list ? (uint16_t)feed->listed_count : 0);
         frame.tlv_bytes += 2 + PACING_BYTES;
     }
     output_frame(core, &frame);
@@ -302,6 +302,7 @@ bool history_send(ph_core* core, struct feed* feed, const struct cut* cut) {
     feed->queued -= end - bytes_before(&start);
     core->feeds.queued -= end - bytes_before(&start);
     feed->sent_at = core->now;
+    feed->unconfirmed = true;
     feed->long_at = offset_at(feed->unsent.position) != 0 ? core->now : feed->long_at;
     return true;
 }
@@ -349,7 +350,9 @@ static void free_bundles(ph_core* core, struct feed* feed, const struct bundle* 
 
 uint64_t history_trim(ph_core* core, struct feed* feed) {
     const size_t most = feed->has_laggards ? KEPT_FOR_LAGGARDS_MAX : KEPT_MAX;
-    const uint64_t keep = feed->has_laggards ? kKeepForLaggards : kKeep;
+    const uint64_t keep = !feed->has_laggards ? kKeep
+                          : feed->unconfirmed ? PATIENCE_MS * MS
+                                              : kKeepForLaggards;
     uint64_t needed = feed->needed;
     if (needed >= feed->first_frame && needed != NEVER &&
         offset_at(start_of_frame(feed, needed)) != 0) {

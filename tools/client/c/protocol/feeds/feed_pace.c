@@ -27,7 +27,7 @@ static struct waits count_waits(const struct feed* feed, uint64_t now) {
         .elapsed = earlier(now, later(feed->review_at, kOnTime)) - feed->reviewed_at,
         .tolerated =
             kPassAfter +
-            (is_crowd(feed) ? 2 * CROWD_ROUND_MS * MS + spread_of(feed->member_count) : 0)};
+            (is_crowd(feed) ? 2 * CROWD_ROUND_MS * MS + spread_of(audience_size(feed)) : 0)};
     if (feed->queued != 0 && feed->frames >= feed->limit) {
         waits.blocked = earlier(waits.elapsed, now - feed->sent_at);
     }
@@ -97,7 +97,7 @@ static void follow_member(struct feed* feed, struct member* member) {
 
 static void size_crowd_window(struct feed* feed, unsigned confirmed, uint64_t now) {
     const bool is_quick = now < sent_frame(feed, feed->slowest - 1)->at + CROWD_ROUND_MS * MS +
-                                    spread_of(feed->member_count);
+                                    spread_of(audience_size(feed));
     const uint64_t next = is_quick ? feed->crowd_window + confirmed / 2 : feed->crowd_window / 2;
     feed->crowd_window = (unsigned)latest(CROWD_WINDOW_MIN, earlier(next, feed->window));
 }

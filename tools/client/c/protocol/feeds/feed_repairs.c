@@ -200,7 +200,9 @@ static void start_member(struct feed* feed,
         .standing = KEEPS_UP,
         .incarnation = incarnation,
         .listed = member->listed,
-        .was_listed = member->listed,
+        .was_listed = member->expected_until != 0,
+        .extended = member->extended,
+        .expected_until = member->expected_until,
         .debt = feed->debt, /* or new ids and restarts could hold the feed back for ever */
         .frame = NEVER,
         .window = feed->window,
@@ -212,6 +214,23 @@ static void start_member(struct feed* feed,
         .next = (reported->flags & UNPLACED) != 0
                     ? earlier(beginning_for(feed, offered_at), next_message_at(first))
                     : 0};
+    member->is_placing = member->next != 0;
+    feed->progress_at = came_at;
+}
+
+/* The member has answered the status that was sent at this time. */
+static void take_response(const struct feed* feed,
+                          struct member* member,
+                          const struct reported* reported,
+                          uint64_t asked_at) {
+    if (member->is_placing) {
+        /* A delayed report makes the offer seem younger. This one was made after the status. */
+        const uint64_t start = beginning_for(feed, asked_at - earlier(asked_at, reported->offered));
+        member->next = earlier(member->next, latest(start, next_message_at(floor_of(feed))));
+        member->is_placing = false;
+    } else if ((reported->flags & UNPLACED) == 0 && asked_at > feed->sent_at + MS) {
+        member->known_frames = feed->frames;
+    }
 }
 
 /* The least counts, since a member that has stood still answers late. */
@@ -241,8 +260,11 @@ static void take_report(ph_core* core,
         member->restarts += feed->size < DATAGRAM_SMALL;
         member->repaired = member->repeats = 0;
     }
+    member->is_placing &= (reported->flags & UNPLACED) != 0;
     if (reported->stamp != 0) {
-        note_trip(member, (uint32_t)(stamp_of(core->now) - reported->stamp));
+        const uint32_t trip = stamp_of(core->now) - reported->stamp;
+        note_trip(member, trip);
+        take_response(feed, member, reported, core->now - earlier(core->now, trip));
         if (member->repaired != 0 && !precedes(reported->stamp, member->repaired_stamp)) {
             member->repaired = member->repeats = 0;
             if (member->tries >= TRIES_SUSPECT && feed->size >= DATAGRAM_SMALL &&
@@ -260,6 +282,7 @@ static void take_report(ph_core* core,
         member->stuck = member->wait = member->tries = member->longest = 0;
         member->was_behind = false;
         member->ask_at = core->now + MS;
+        feed->progress_at = core->now;
         ++core->deliveries.progress;
     }
     member->stuck = earlier(member->stuck, LEAVE_BEHIND_MS * MS); /* it lives, so it is asked */
@@ -327,6 +350,7 @@ void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at) 
     feed_review_at(core, feed, latest(core->now, feed->reviewed_at + feed->member_count / 4));
     if ((reported.flags & LEAVES) != 0) {
         member->standing = HAS_LEFT;
+        member->frame = feed->frames;
         return;
     }
     if (member->standing == UNHEARD || member->standing == HAS_LEFT ||

@@ -3,19 +3,19 @@
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 
-/* `status` has floor, top and stamp. */
+/* `status` has start, floor, top and stamp. */
 static void send_status(ph_core* core,
                         const struct feed* feed,
                         const struct member* member,
-                        const uint64_t status[3],
+                        const uint64_t status[4],
                         unsigned size) {
     if (!may_listen(feed, member)) {
         return;
     }
     uint8_t tlvs[TLVS_MAX];
     uint8_t* at = begin_tlv(tlvs + write_name(&feed->to, tlvs), TLV_STATUS, STATUS_BYTES);
-    at = write64(at, member->standing != UNHEARD ? member->next : NEVER);
-    at = write32(write64(write64(at, status[0]), status[1]), (uint32_t)status[2]);
+    at = write64(write64(write64(at, status[0]), status[1]), status[2]);
+    at = write32(at, (uint32_t)status[3]);
     const size_t tlv_bytes = (size_t)(write16(at, (uint16_t)size) - tlvs);
     const size_t header = header_length(core, tlv_bytes);
     const struct frame frame = {.to = member->id,
@@ -38,12 +38,16 @@ void status_ask(ph_core* core,
     /* The status may overtake the last frames in a router. */
     const uint64_t top =
         start_of_frame(feed, history_frame_since(feed, core->now + 1 - earlier(core->now, MS)));
-    send_status(core, feed, member, (uint64_t[]){floor_of(feed), top, stamp_of(core->now)}, size);
+    const uint64_t start = member->standing == UNHEARD || member->is_placing ? NEVER : member->next;
+    send_status(
+        core, feed, member, (uint64_t[]){start, floor_of(feed), top, stamp_of(core->now)}, size);
 }
 
 void status_end(ph_core* core, const struct feed* feed, const struct member* member) {
     const uint64_t end = position_of(feed->messages);
     if ((member->standing == KEEPS_UP || member->standing == LEFT_BEHIND) && member->next < end) {
-        send_status(core, feed, member, (uint64_t[]){end, end, 0}, 0);
+        send_status(core, feed, member, (uint64_t[]){member->next, end, end, 0}, 0);
+    } else if (member->standing == UNHEARD && member->is_original) {
+        send_status(core, feed, member, (uint64_t[]){0, end, end, 0}, 0);
     }
 }

@@ -6,7 +6,7 @@
 
 #include "protocol/common/common.h"
 
-enum { FEEDS_MAX = 4096 }; /* then the idlest is forgotten */
+enum { FEEDS_MAX = 4096, UNSETTLED_FEEDS_MAX = 16384 }; /* then the idlest is forgotten */
 
 enum { TOKENS = 32, DENSE_FRAMES = 16 };
 
@@ -19,6 +19,7 @@ static const uint64_t kPlainStep = MS / 2;
 
 void feeds_open(ph_core* core) {
     list_clear(&core->feeds.by_age);
+    list_clear(&core->feeds.to_list);
     list_clear(&core->feeds.timers.line);
     list_clear(&core->subscriptions.by_age);
     list_clear(&core->subscriptions.timers.line);
@@ -35,6 +36,7 @@ static void delete_feed(ph_core* core, struct feed* feed) {
     for (size_t i = 0; i < feed->member_count; ++i) {
         status_end(core, feed, &feed->members[i]);
     }
+    outcome_close(core, feed);
     history_close(core, feed);
     feed_set_unsettled(core, feed, false);
     all->members -= feed->member_count;
@@ -42,6 +44,7 @@ static void delete_feed(ph_core* core, struct feed* feed) {
     table_remove(&all->by_capability, &feed->by_capability);
     table_remove(&all->by_id, &feed->by_id);
     list_remove(&feed->by_age);
+    list_remove(&feed->to_list);
     timer_close(&all->timers, &feed->timer);
     free(feed->members);
     free(feed);
@@ -71,8 +74,12 @@ static struct feed* new_feed(ph_core* core, const ph_address* to) {
          at != &all->by_age && all->by_id.count >= FEEDS_MAX;
          at = next) {
         next = at->next;
-        if (OWNER(at, struct feed, by_age)->queued == 0) {
-            delete_feed(core, OWNER(at, struct feed, by_age));
+        struct feed* const idlest = OWNER(at, struct feed, by_age);
+        if (idlest->unsettled && all->by_id.count < UNSETTLED_FEEDS_MAX) {
+            break;
+        }
+        if (idlest->queued == 0) {
+            delete_feed(core, idlest);
         }
     }
     struct feed* const feed = malloc(sizeof *feed);
@@ -143,6 +150,10 @@ void feeds_hurry(ph_core* core, uint64_t now) {
     const struct link* const all = &core->feeds.by_age;
     for (struct link* at = all->next; at != all; at = at->next) {
         struct feed* const feed = OWNER(at, struct feed, by_age);
+        feed->flush_until = position_of(feed->messages);
+        if (core->closing && outcome_may_lack_subscribers(feed, now)) {
+            feed_set_unsettled(core, feed, true);
+        }
         if (feed->unsettled || feed->queued != 0) {
             feed->hurried = true;
             feed_review_at(core, feed, now);
@@ -166,7 +177,7 @@ static bool take_token(struct feed* feed, uint64_t now) {
         feed->tokens_at = now + (slow ? kSlowStep : kPlainStep);
         if (is_crowd(feed) && feed->pacing == 0) {
             feed->tokens = CROWD_WINDOW_MIN;
-            feed->tokens_at = now + 2 * spread_of(feed->member_count);
+            feed->tokens_at = now + 2 * spread_of(audience_size(feed));
         }
     }
     if (feed->tokens == 0) {
@@ -226,9 +237,7 @@ static void after_sending(ph_core* core, struct feed* feed) {
     } else if (feed->frames >= feed->listed_frames + 2) {
         audience_list(core, feed, kOldList);
     }
-    if (feed->member_count != 0 || feed->listing || feed->listed_frames == 0) {
-        feed_set_unsettled(core, feed, true);
-    }
+    feed_set_unsettled(core, feed, true);
     const bool eager = feed->run >= FEED_BURST || feed->queued != 0;
     const uint64_t wait = feed->hurried ? MS : (eager ? QUIET_MS : LAZY_MS) * MS;
     feed->review_at = earlier(feed->review_at, core->now + wait);
@@ -264,11 +273,13 @@ uint64_t feeds_due(ph_core* core) {
     struct feeds* const all = &core->feeds;
     if (core->closing && !all->closing) {
         all->closing = true;
+        all->closing_at = core->now;
         feeds_hurry(core, core->now);
     }
     if (core->now < core->deliveries.paused_until) {
         return core->deliveries.paused_until;
     }
+    audience_list_waiting(core);
     for (struct timer* timer; (timer = timers_take(&all->timers, core->now)) != NULL;) {
         serve_feed(core, OWNER(timer, struct feed, timer));
     }

@@ -75,14 +75,37 @@ void member_loses(const struct feed* feed, struct member* member);
 /* --- feed_audience.c --- */
 /* Finds a member, or adds it as an unheard one. NULL: there is no room. */
 struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed);
-/* Starts a query, unless one runs or has begun within `age`. */
-void audience_list(ph_core* core, struct feed* feed, uint64_t age);
-/* The result of that. */
-void audience_listed(ph_core* core, const ph_id* capability, const struct listing* listing);
-/* The time between two queries during a burst. */
-uint64_t audience_refresh(const struct feed* feed);
 /* Asks members, leaves some behind, and reviews the pace. */
 void audience_review(ph_core* core, struct feed* feed);
+
+/* --- feed_list.c --- */
+struct query;
+/* Starts a query, unless one runs or has begun within `age`. It waits if many are open. */
+void audience_list(ph_core* core, struct feed* feed, uint64_t age);
+void audience_list_waiting(ph_core* core);
+ph_error audience_take_page(ph_core* core, struct query* query, const struct frame* reply);
+/* The query has ended. */
+void audience_listed(ph_core* core, const struct query* query, ph_error error);
+/* The time between two queries during a burst. */
+uint64_t audience_refresh(const struct feed* feed);
+
+/* --- feed_outcome.c --- */
+/* The live subscribers that are unconfirmed. */
+struct awaited {
+    uint64_t from; /* the lowest position that one of them lacks; NEVER: there are none */
+    bool overdue;  /* one is unavailable, or has ignored a status */
+};
+
+/* Keeps the list fresh, and lowers `next` to its next step. True: flush and close must wait. */
+bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, uint64_t* next);
+/* Whether a later list may have subscribers that are owed messages. */
+bool outcome_may_lack_subscribers(const struct feed* feed, uint64_t now);
+/* Tells the program if the feed ends unconfirmed. */
+void outcome_close(ph_core* core, struct feed* feed);
+/* Whether messages from before the last feeds_hurry() are still on their way. */
+bool feeds_are_flushing(const ph_core* core);
+/* For the end of a flush: whether a feed is unconfirmed, and the program has not been told. */
+bool feeds_take_failure(ph_core* core);
 
 /* --- feed_repairs.c --- */
 void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at);
@@ -111,6 +134,7 @@ void subscription_take(ph_core* core, struct subscription* subscription, const s
 void subscription_release(ph_core* core, struct subscription* subscription);
 /* Writes up to FEED_GAPS_MAX ranges that are missing. */
 uint8_t* subscription_gaps(const struct subscription* subscription, uint8_t* at);
+void subscription_count_missed(ph_core* core, struct subscription* subscription, uint64_t count);
 /* Makes the event for `untold`, unless many wait for the program. */
 void subscription_tell(ph_core* core, struct subscription* subscription);
 void subscription_drop_partial(ph_core* core, struct subscription* subscription);

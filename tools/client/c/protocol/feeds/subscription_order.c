@@ -158,14 +158,17 @@ void subscription_tell(ph_core* core, struct subscription* subscription) {
     }
 }
 
-static void miss_until(ph_core* core, struct subscription* subscription, uint64_t position) {
-    const uint64_t next = next_message_at(position);
-    const uint64_t count = number_at(next) - number_at(subscription->next);
-    subscription_drop_partial(core, subscription);
+void subscription_count_missed(ph_core* core, struct subscription* subscription, uint64_t count) {
     subscription->missed += count;
     core->subscriptions.missed += count;
     subscription->untold += core->for_binding ? count : 0;
     subscription_tell(core, subscription);
+}
+
+static void miss_until(ph_core* core, struct subscription* subscription, uint64_t position) {
+    const uint64_t next = next_message_at(position);
+    subscription_drop_partial(core, subscription);
+    subscription_count_missed(core, subscription, number_at(next) - number_at(subscription->next));
     subscription->next = next;
 }
 

@@ -79,13 +79,15 @@ static void send_report(ph_core* core, struct subscription* subscription) {
     const struct piece* const first = first_held(subscription);
     const unsigned room = room_for_one(core, subscription->publisher);
     uint8_t tlvs[TLVS_MAX] = {TLV_PROGRESS};
-    tlvs[2] = (uint8_t)((subscription->placed ? 0 : UNPLACED) | (subscription->left ? LEAVES : 0));
+    const bool placed = subscription->placed && subscription->guessed_start == 0;
+    const uint64_t age = offers_age(&core->offers, subscription->to.capability, core->now);
+    tlvs[2] = (uint8_t)((placed ? 0 : UNPLACED) | (subscription->left ? LEAVES : 0));
     const uint64_t earliest = first != NULL ? first->start : NEVER;
     uint8_t* at = write64(tlvs + 3, subscription->placed ? subscription->next : earliest);
     at = write16(at, subscription->full ? 0 : (uint16_t)room);
-    at = write32(at, (uint32_t)earlier(offered_time(core, core->now) / MS + 1, UINT32_MAX));
+    at = write32(at, (uint32_t)earlier(age / MS + 1, UINT32_MAX));
     at = write16(write32(at, subscription->stamp), (uint16_t)subscription->longest);
-    at = subscription->placed ? subscription_gaps(subscription, at) : at;
+    at = placed ? subscription_gaps(subscription, at) : at;
     tlvs[1] = (uint8_t)(at - tlvs - 2);
     output_frame(core,
                  &(struct frame){.to = subscription->publisher->id,
@@ -111,7 +113,9 @@ static void place(struct subscription* subscription, uint64_t position) {
 static void give_up_before(ph_core* core, struct subscription* subscription, uint64_t position) {
     if (!subscription->placed) {
         const struct piece* const first = first_held(subscription);
+        const bool is_new = subscription->next == 0;
         place(subscription, first != NULL ? first->start : subscription->top);
+        subscription->guessed_start = is_new ? subscription->next : 0;
     }
     subscription->floor = latest(subscription->floor, position);
     subscription_release(core, subscription);
@@ -193,11 +197,15 @@ static struct subscription* subscription_for(ph_core* core,
 
 /* --- frames --- */
 
-static void take_status(struct subscription* subscription, const uint8_t* status, uint64_t now) {
+static void take_status(ph_core* core, struct subscription* subscription, const uint8_t* status) {
     const uint64_t last = position_of(NEVER), begin = read64(status);
     if (!subscription->placed && begin <= last) {
         place(subscription, begin);
+    } else if (begin < subscription->guessed_start && !subscription->left) {
+        subscription_count_missed(
+            core, subscription, number_at(subscription->guessed_start) - number_at(begin));
     }
+    subscription->guessed_start = begin <= last ? 0 : subscription->guessed_start;
     if (!subscription->left) {
         subscription->floor = latest(subscription->floor, earlier(read64(status + 8), last));
         subscription->top = latest(subscription->top, earlier(read64(status + 16), last));
@@ -206,7 +214,7 @@ static void take_status(struct subscription* subscription, const uint8_t* status
     subscription->longest = (unsigned)latest(subscription->longest, read16(status + 28));
     subscription->unanswered = 0;
     if (subscription->stamp != 0) { /* else the sender has ended */
-        report_within(subscription, now);
+        report_within(subscription, core->now);
     }
 }
 
@@ -220,7 +228,8 @@ static void take_frame(ph_core* core,
     if (!subscription->placed) {
         /* Nothing was sent between the offer and this frame. */
         if (piece->start == 0 ||
-            (pacing != NULL && read32(pacing) * MS > offered_time(core, now))) {
+            (pacing != NULL &&
+             read32(pacing) * MS > offers_age(&core->offers, subscription->to.capability, now))) {
             place(subscription, piece->start);
         }
         report_soon(core, subscription, now);
@@ -247,6 +256,7 @@ static void follow_offers(ph_core* core, struct subscription* subscription) {
     const bool offered = is_offered(core, subscription->to.capability);
     if (offered && subscription->left) {
         subscription->placed = false;
+        subscription->guessed_start = 0;
         subscription_drop_partial(core, subscription);
         subscription->next = next_message_at(subscription->next);
     } else if (!offered && !subscription->left && subscription->top != 0) {
@@ -295,7 +305,7 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame) {
         frame->priority, subscription->report_at != NEVER ? subscription->priority : 0);
     follow_offers(core, subscription);
     if (status != NULL) {
-        take_status(subscription, status, core->now);
+        take_status(core, subscription, status);
         subscription_release(core, subscription);
     } else {
         take_frame(core, subscription, &piece);

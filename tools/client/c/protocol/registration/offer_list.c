@@ -9,6 +9,8 @@ enum { TLV_AGENT_NAME = 32, TLV_LOAD = 35, TLV_OFFER, TLV_PATTERN, TLV_SESSION =
 
 enum { ASKED_NAMES = 1024 }; /* a name that has lost its place is asked for again */
 
+enum { TLV_ANNOUNCED = 71, ANNOUNCED_MAX = 63 };
+
 enum { WITHDRAWN_MAX = 256 };
 
 struct asked_name {
@@ -25,10 +27,13 @@ struct offer* offers_find(const struct offer_list* list, const char* name) {
     return NULL;
 }
 
+static bool offer_covers(const struct offer* offer, const char* name) {
+    return offer->pattern ? pattern_matches(offer->name, name) : strcmp(offer->name, name) == 0;
+}
+
 bool offers_cover(const struct offer_list* list, const char* name) {
     for (size_t i = 0; i < list->count; ++i) {
-        const struct offer* const offer = &list->each[i];
-        if (offer->pattern ? pattern_matches(offer->name, name) : strcmp(offer->name, name) == 0) {
+        if (offer_covers(&list->each[i], name)) {
             return true;
         }
     }
@@ -37,6 +42,7 @@ bool offers_cover(const struct offer_list* list, const char* name) {
 
 static bool put_in(struct offer_list* list, const struct offer* offer) {
     struct offer* place = offers_find(list, offer->name);
+    const uint64_t accepted_at = place != NULL ? place->accepted_at : 0;
     if (place == NULL) {
         struct offer* const grown = realloc(list->each, (list->count + 1) * sizeof *grown);
         if (grown == NULL) {
@@ -46,6 +52,7 @@ static bool put_in(struct offer_list* list, const struct offer* offer) {
         place = &grown[list->count++];
     }
     *place = *offer;
+    place->accepted_at = accepted_at;
     return true;
 }
 
@@ -122,7 +129,46 @@ uint64_t offered_time(const ph_core* core, uint64_t now) {
     return changing ? 0 : now - r->registered_at;
 }
 
+uint64_t offers_age(const struct offers* offers, const char* name, uint64_t now) {
+    uint64_t since = now;
+    for (size_t i = 0; i < offers->wanted.count; ++i) {
+        const struct offer* const offer = &offers->wanted.each[i];
+        if (offer->accepted_at != 0 && offer->accepted_at < since && offer_covers(offer, name)) {
+            since = offer->accepted_at;
+        }
+    }
+    return now - since;
+}
+
+void offers_accepted(struct offers* offers, size_t count, uint64_t now) {
+    for (size_t i = 0; i < earlier(count, offers->wanted.count); ++i) {
+        struct offer* const offer = &offers->wanted.each[i];
+        offer->accepted_at = offer->accepted_at != 0 ? offer->accepted_at : latest(now, 1);
+    }
+}
+
 /* --- TLVs --- */
+
+size_t announcement_bytes(const struct offer_list* list, size_t first) {
+    return first < list->count ? 2 + 4 * (size_t)earlier(list->count - first, ANNOUNCED_MAX) : 0;
+}
+
+uint8_t* write_announcement(const struct offer_list* list, size_t first, uint8_t* at, size_t room) {
+    const size_t bytes = earlier(announcement_bytes(list, first), room);
+    if (bytes < 2 + 4) {
+        return at;
+    }
+    const size_t count = (bytes - 2) / 4;
+    at = begin_tlv(at, TLV_ANNOUNCED, 4 * count);
+    for (size_t i = first; i < first + count; ++i) {
+        uint32_t hash = 2166136261U; /* FNV-1a */
+        for (const char* letter = list->each[i].name; *letter != 0; ++letter) {
+            hash = (hash ^ (uint8_t)*letter) * 16777619U;
+        }
+        at = write32(at, hash);
+    }
+    return at;
+}
 
 size_t offer_tlv_bytes(const struct offer* offer) {
     return (offer->pattern ? 7 : 6) + strlen(offer->name);

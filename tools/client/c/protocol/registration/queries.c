@@ -21,6 +21,10 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
     if (query->flags != 0) {
         at = write_bytes(begin_tlv(at, TLV_FLAGS, 1), &query->flags, 1);
     }
+    if (query->purpose == FOR_FEED) {
+        write_bytes(
+            begin_tlv(at, TLV_SUBSCRIBERS_AFTER, sizeof(ph_id)), &query->after, sizeof(ph_id));
+    }
     if (query->flags != 0 &&
         (query->purpose == FOR_SEARCHES || query->purpose == FOR_UNREACHABLE)) {
         const uint64_t since_ms = earlier((now - query->since) / MS, UINT32_MAX);
@@ -28,7 +32,7 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
     }
     const struct frame frame = {.to = router_id(),
                                 .conversation = query->conversation,
-                                .number = query->cursor,
+                                .number = query_message_id(query),
                                 .flags = EXTENDED,
                                 .type = TYPE_QUERY,
                                 .data = page,

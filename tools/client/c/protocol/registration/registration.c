@@ -132,14 +132,19 @@ static void ask(ph_core* core, uint8_t type, uint64_t now) {
     try_again(core, now);
 }
 
-/* Adds as many capabilities as fit. */
-static void ask_offers(ph_core* core, uint8_t* at, uint64_t now) {
+/* Adds as many capabilities as fit. A frame that replaces earlier offers announces the rest. */
+static void ask_offers(ph_core* core, uint8_t* at, bool announces, uint64_t now) {
     struct registration* const r = &core->registration;
     const struct offer_list* const list = &core->offers.wanted;
     const size_t room = r->narrow ? NARROW_BYTES - PROOF_ROOM : sizeof r->tlvs;
     while (r->offered < list->count &&
-           (size_t)(at - r->tlvs) + offer_tlv_bytes(&list->each[r->offered]) <= room) {
+           (size_t)(at - r->tlvs) + offer_tlv_bytes(&list->each[r->offered]) +
+                   (announces ? announcement_bytes(list, r->offered + 1) : 0) <=
+               room) {
         at = write_offer(&list->each[r->offered++], at);
+    }
+    if (announces) {
+        at = write_announcement(list, r->offered, at, room - earlier(room, (size_t)(at - r->tlvs)));
     }
     r->tlv_bytes = (size_t)(at - r->tlvs);
     ask(core, TYPE_REGISTER, now);
@@ -159,7 +164,8 @@ void registration_start(ph_core* core, uint64_t now) {
     if (!retry_after_holds_back(&r->retry_after, r->router, now)) {
         r->offered = 0;
         const bool tells_age = r->state != PH_NEW && has_key(&core->identity);
-        ask_offers(core, write_settings(core, tells_age ? write_age(r, now) : r->tlvs), now);
+        uint8_t* const at = write_settings(core, tells_age ? write_age(r, now) : r->tlvs);
+        ask_offers(core, at, r->state != PH_NEW, now);
     } else if (r->asked == TYPE_REGISTER || !may_beat(r)) {
         r->asked = 0;
         r->next_at = r->retry_after.at;
@@ -478,8 +484,9 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         ++r->joins;
         r->moving = r->on_trial = false;
         pace_take_lease(&r->pace, frame);
+        offers_accepted(&core->offers, r->offered, now);
         if (r->offered < core->offers.wanted.count) {
-            ask_offers(core, begin_tlv(r->tlvs, TLV_ADDS, 0), now);
+            ask_offers(core, begin_tlv(r->tlvs, TLV_ADDS, 0), false, now);
             return;
         }
         r->registered_at = now;

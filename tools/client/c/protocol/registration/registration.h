@@ -34,6 +34,14 @@ uint8_t* write_settings(const ph_core* core, uint8_t* at);
 uint8_t* write_load(const ph_core* core, uint8_t* at);
 /* For how long the router has had the agent's offers without a change. */
 uint64_t offered_time(const ph_core* core, uint64_t now);
+/* For how long the agent has subscribed to a name, at whichever routers. */
+uint64_t offers_age(const struct offers* offers, const char* name, uint64_t now);
+/* A router has acknowledged the first `count` offers. */
+void offers_accepted(struct offers* offers, size_t count, uint64_t now);
+/* The length of a TLV that announces the offers from `first` on, so that a router keeps them. */
+size_t announcement_bytes(const struct offer_list* list, size_t first);
+/* Announces as many of them as fit. */
+uint8_t* write_announcement(const struct offer_list* list, size_t first, uint8_t* at, size_t room);
 /* Tells the program how its changes went. After an error they are undone. */
 void offers_answered(ph_core* core, ph_error error);
 /* The name of the capability that a frame is for; empty if there is none. NULL: only a pattern can
@@ -141,7 +149,15 @@ struct query {
     bool unsettled;       /* the list may be incomplete */
     bool asked_again;     /* after the router had no provider */
     bool small;           /* its pages */
+    /* For a feed. Only routers of earlier releases use `cursor` for it. */
+    uint32_t feed_id, pages;
+    ph_id after;
+    struct subscriber* subscribers;
 };
+
+static inline uint64_t query_message_id(const struct query* query) {
+    return (uint64_t)query->pages << 32 | query->cursor;
+}
 
 /* It is sent by the next queries_due(). NULL: no memory. */
 struct query* query_new(ph_core* core,

@@ -7,6 +7,8 @@
 
 enum { TLV_PIECE = 64, TLV_PACING, TLV_STATUS, TLV_PROGRESS, TLV_VOID };
 
+enum { TLV_SUBSCRIBERS_AFTER = 69, TLV_SUBSCRIBER }; /* in a query and its reply */
+
 enum { TLV_LEFT_OUT = 75 }; /* in an error: not all listeners have got the frame */
 
 enum { PIECE_BYTES = 8, PACING_BYTES = 6, STATUS_BYTES = 30, PROGRESS_BYTES = 21, GAP_BYTES = 16 };
@@ -82,6 +84,23 @@ struct sent {
     uint64_t at;
 };
 
+enum {
+    LISTED_EXTENDED = 1,
+    LISTED_ROUTER_OUT = 2,
+    LISTED_ROUTER_ALIVE = 4, /* out of service, but a live cluster member */
+    LISTED_SILENT = 8,
+    LISTED_DRAINING = 16,
+    LISTED_STOPPED = 32,
+    LISTED_UNAVAILABLE = LISTED_ROUTER_OUT | LISTED_SILENT | LISTED_DRAINING | LISTED_STOPPED,
+};
+
+/* An entry of the router's list. */
+struct subscriber {
+    ph_id id;
+    uint8_t flags;
+    uint64_t changed_at;
+};
+
 enum standing {
     UNHEARD,     /* listed, and never heard: its client may be an earlier one */
     KEEPS_UP,    /* the history keeps what it lacks, and the feed may wait for it */
@@ -95,8 +114,11 @@ struct member {
     ph_id id;
     enum standing standing;
     uint32_t incarnation;
-    bool listed;         /* by the last query */
+    bool listed;         /* by the last query, as available */
     bool was_listed;     /* by any query */
+    bool extended;       /* the router says so: it answers statuses */
+    bool is_original;    /* it was listed as silent, and its offer is older than the feed */
+    bool is_placing;     /* its start position awaits the response to a status */
     uint64_t since;      /* it is known */
     uint64_t absent_at;  /* since when queries lack it; NEVER: they do not */
     uint64_t next;       /* it has all before this position */
@@ -117,6 +139,9 @@ struct member {
     /* As of the last review: the first frame that must wait for it, and up to which frame it is
      * nearly idle. */
     uint64_t limit, idle_until;
+    /* It counts as alive until a query from this time on. 0: the last query has lacked it. */
+    uint64_t expected_until;
+    uint64_t known_frames; /* it has answered a status that announced so many */
     /* A round of repetitions lasts until the status behind them is answered. */
     uint64_t repaired; /* position; 0: there is no round */
     uint32_t repaired_stamp;
@@ -131,7 +156,7 @@ struct member {
 
 struct feed {
     struct entry by_capability, by_id;
-    struct link by_age;
+    struct link by_age, to_list;
     struct timer timer;
     ph_address to;
     uint32_t id;
@@ -153,11 +178,22 @@ struct feed {
     struct member* members; /* sorted by id */
     size_t member_count, member_size;
     bool listing, has_list;
-    size_t listed_count;
-    uint64_t listing_at, listed_at; /* when the last query began; when one last had a result */
-    uint64_t listed_frames;         /* `frames` at `listing_at` */
-    unsigned dense;                 /* frames since then that have followed another one closely */
-    uint64_t long_at;               /* when a long message last began */
+    size_t listed_count, list_length; /* available subscribers, and all entries */
+    uint64_t listing_at, listed_at;   /* when the last query began; when one last had a result */
+    uint64_t listed_frames;           /* `frames` at `listing_at` */
+    unsigned dense;                   /* frames since then that have followed another one closely */
+    uint64_t long_at;                 /* when a long message last began */
+
+    uint64_t listing_position;    /* of the unsent messages at `listing_at` */
+    uint64_t covered_at, covered; /* that time and position, of the last query with a result */
+    uint64_t verified_frames;     /* `listed_frames` of the last result from a settled router */
+    uint64_t unverified_at;       /* when an unsettled list last reset it to 0 */
+    uint64_t confirmed;     /* position; all live subscribers know of the messages before it */
+    uint64_t flush_until;   /* position; the end of the messages at the last flush */
+    uint64_t watch_until;   /* queries look for subscribers that were absent */
+    uint64_t progress_at;   /* a subscriber has appeared, or confirmed something */
+    bool unconfirmed;       /* a live subscriber may not know of all frames */
+    uint64_t failed_frames; /* `frames` when the program was last told of that */
 
     /* What the last review of the members has found. */
     uint64_t reviewed_at, review_at;
@@ -203,7 +239,11 @@ struct feeds {
     uint32_t begun;                                    /* feeds so far */
     uint64_t secret[2];                                /* of their ids */
     size_t queued, kept, reserved, members, unsettled; /* of all */
+    unsigned listings;                                 /* open queries */
+    struct link to_list;                               /* feeds that wait to start one */
+    uint64_t page_at;                                  /* of the last reply */
     bool closing;
+    uint64_t closing_at;
 };
 
 enum {
@@ -243,9 +283,20 @@ static inline bool has_only_members(const struct feed* feed) {
     return feed->has_list && feed->unheard == 0 && feed->member_count != 0;
 }
 
+static inline size_t audience_size(const struct feed* feed) {
+    return feed->has_list ? feed->listed_count : feed->member_count;
+}
+
+/* Whether an extended subscriber may lack messages without knowing it. */
+static inline bool is_unconfirmed(const struct feed* feed, const struct member* member) {
+    return member->extended && member->standing != HAS_LEFT &&
+           (member->standing == UNHEARD || member->is_placing ||
+            (member->next < feed->unsent.position && member->known_frames < feed->frames));
+}
+
 /* Then the copies take a router so long that the feed could overload it. */
 static inline bool is_crowd(const struct feed* feed) {
-    return spread_of(feed->has_list ? feed->listed_count : feed->member_count) != 0;
+    return spread_of(audience_size(feed)) != 0;
 }
 
 /* The frames that may be on their way to a member. */
@@ -336,6 +387,8 @@ struct subscription {
     bool placed; /* it knows where it begins */
     bool left;   /* the agent offers the capability no longer */
     bool full;   /* a frame waits for room */
+    /* Where it began when the sender was silent. 0: it has not, or the sender has spoken since. */
+    uint64_t guessed_start;
     uint64_t next;
     uint64_t floor,
         top;          /* what is missing before the first is missed; the sender is at the second */

@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The router's list of a feed's subscribers: when it is fetched, and how it changes the members. */
+#include <stdlib.h>
+
+#include "protocol/feeds/feeds.h"
+#include "protocol/registration/registration.h"
+
+enum { PAGE_PROVIDERS = 39, SUBSCRIBER_BYTES = 18 };
+
+enum { WITH_PATTERNS = 8 }; /* a flag of queries */
+
+enum { LISTINGS_MAX = 32 }; /* concurrent queries of all feeds */
+
+static const uint64_t kRefresh = 20 * MS;   /* for each page of the list */
+static const uint64_t kForget = 10000 * MS; /* a member that queries lack */
+static const uint64_t kWatch = 600000 * MS; /* for the return of such a member */
+static const uint64_t kSilence = 3100 * MS; /* until a router calls an agent silent */
+static const uint64_t kAgeUnit = 100 * MS;
+/* The time that a live subscriber needs to reach another router, or its gate again. */
+static const uint64_t kFailover = 3500 * MS, kReconnect = 1500 * MS;
+
+uint64_t audience_refresh(const struct feed* feed) {
+    return kRefresh * (1 + feed->list_length / PAGE_PROVIDERS);
+}
+
+static void start_listing(ph_core* core, struct feed* feed) {
+    struct query* const query = query_new(core, FOR_FEED, &feed->to, core->now + PATIENCE_MS * MS);
+    if (query != NULL) {
+        query->flags = WITH_PATTERNS;
+        query->feed_id = feed->id;
+        ++core->feeds.listings;
+    }
+    feed->listing = query != NULL;
+    feed->listing_at = core->now;
+    feed->listed_frames = feed->frames;
+    feed->listing_position = feed->unsent.position;
+    feed->dense = 0;
+}
+
+void audience_list(ph_core* core, struct feed* feed, uint64_t age) {
+    if (feed->listing || (feed->listed_frames != 0 && core->now < feed->listing_at + age)) {
+        return;
+    }
+    if (core->feeds.listings < LISTINGS_MAX) {
+        start_listing(core, feed);
+    } else {
+        feed->listing = true;
+        list_append(&core->feeds.to_list, &feed->to_list);
+    }
+}
+
+void audience_list_waiting(ph_core* core) {
+    struct feeds* const all = &core->feeds;
+    while (all->listings < LISTINGS_MAX && !list_is_empty(&all->to_list)) {
+        struct feed* const feed = OWNER(list_take(&all->to_list), struct feed, to_list);
+        start_listing(core, feed);
+        feed_review_at(core, feed, core->now);
+    }
+}
+
+static struct feed* feed_of_query(const ph_core* core, const struct query* query) {
+    return feed_of(core, (uint64_t)query->feed_id << NUMBER_BITS);
+}
+
+ph_error audience_take_page(ph_core* core, struct query* query, const struct frame* reply) {
+    if (query->count >= PROVIDERS_MAX) {
+        return PH_TOO_LARGE;
+    }
+    const size_t most = query->count + reply->bytes / SUBSCRIBER_BYTES + 1;
+    struct subscriber* const grown = realloc(query->subscribers, most * sizeof *grown);
+    if (grown == NULL) {
+        return PH_NO_MEMORY;
+    }
+    query->subscribers = grown;
+    /* A router of an earlier release lists only the available subscribers, as providers. */
+    const uint8_t type = has_tlv(reply, TLV_SUBSCRIBER) ? TLV_SUBSCRIBER : TLV_PROVIDER;
+    const uint8_t* const end = reply->data + reply->bytes;
+    size_t bytes = 0;
+    for (const uint8_t* at = reply->data;
+         (at = tlv_find(at, (size_t)(end - at), type, &bytes)) != NULL;
+         at += bytes) {
+        if (bytes >= SUBSCRIBER_BYTES) {
+            struct subscriber* const one = &grown[query->count++];
+            memcpy(&one->id, at, sizeof one->id);
+            one->flags = type == TLV_SUBSCRIBER ? at[16] : 0;
+            one->changed_at = core->now - earlier(core->now, at[17] * kAgeUnit);
+        }
+    }
+    const struct feed* const feed = feed_of_query(core, query);
+    if (feed != NULL && feed->unsettled) {
+        ++core->deliveries.progress;
+    }
+    core->feeds.page_at = core->now;
+    query->deadline = core->now + PATIENCE_MS * MS;
+    return PH_OK;
+}
+
+/* An unavailable subscriber is presumed dead if a query from this time on still lists it so. */
+static uint64_t expected_back_by(const struct subscriber* one) {
+    if ((one->flags & (LISTED_DRAINING | LISTED_STOPPED)) != 0) {
+        return 0;
+    }
+    if ((one->flags & LISTED_SILENT) != 0) {
+        return one->changed_at + kReconnect;
+    }
+    return (one->flags & LISTED_ROUTER_ALIVE) != 0 ? NEVER : one->changed_at + kFailover;
+}
+
+static void take_available(struct feed* feed, struct member* member, uint64_t now) {
+    if (!member->was_listed || member->absent_at != NEVER) {
+        member->ask_at = feed->has_list ? now : member->ask_at;
+        member->stuck = earlier(member->stuck, LEAVE_BEHIND_MS * MS);
+        feed->progress_at = now;
+    }
+    if (member->standing == HAS_LEFT && member->extended && feed->listed_frames > member->frame) {
+        member->standing = UNHEARD; /* it may have subscribed again */
+        member->is_original = false;
+    }
+    feed->listed_count += !member->listed;
+    member->listed = member->was_listed = true;
+    member->absent_at = member->expected_until = NEVER;
+}
+
+/* False: there is no room for it. */
+static bool take_subscriber(ph_core* core, struct feed* feed, const struct subscriber* one) {
+    const bool extended = (one->flags & LISTED_EXTENDED) != 0;
+    const bool available = (one->flags & LISTED_UNAVAILABLE) == 0;
+    if ((one->flags & LISTED_DRAINING) != 0) {
+        return true;
+    }
+    if (!available && (!extended || ((one->flags & LISTED_SILENT) == 0 &&
+                                     expected_back_by(one) <= feed->listing_at))) {
+        feed->watch_until = extended ? feed->sent_at + kWatch : feed->watch_until;
+        return true;
+    }
+    struct member* const member = audience_get(core, feed, &one->id, available);
+    if (member == NULL) {
+        return !available;
+    }
+    /* A restarted router does not know the kind of a client until it registers again. */
+    member->extended = extended || (member->extended && member->standing != UNHEARD);
+    /* A silent subscriber has not changed its offers for a while. */
+    member->is_original |=
+        (one->flags & LISTED_SILENT) != 0 && one->changed_at < feed->began_at + kSilence;
+    if (available) {
+        take_available(feed, member, core->now);
+    } else {
+        member->was_listed = true;
+        member->expected_until = expected_back_by(one);
+    }
+    return true;
+}
+
+static void forget_absent(ph_core* core, struct feed* feed) {
+    size_t kept = 0;
+    for (size_t i = 0; i < feed->member_count; ++i) {
+        struct member* const member = &feed->members[i];
+        if (!member->listed && member->since < feed->listing_at) {
+            member->absent_at = earlier(member->absent_at, core->now);
+        }
+        if (!member->listed && is_unconfirmed(feed, member)) {
+            feed->watch_until = feed->sent_at + kWatch;
+        }
+        const bool follows = member->standing == KEEPS_UP || member->standing == LEFT_BEHIND;
+        if (member->expected_until != 0 ||
+            (follows && core->now < later(member->absent_at, kForget))) {
+            feed->members[kept++] = *member;
+        }
+    }
+    core->feeds.members -= feed->member_count - kept;
+    feed->member_count = kept;
+}
+
+/* An unsettled router may have lost the subscribers that an earlier list had. */
+static void note_coverage(struct feed* feed, bool unsettled, uint64_t now) {
+    if (!unsettled) {
+        feed->verified_frames = feed->listed_frames;
+    } else if (feed->covered < feed->listing_position ||
+               (feed->unconfirmed && feed->verified_frames != 0)) {
+        feed->verified_frames = 0;
+        feed->unverified_at = now;
+    }
+    feed->covered_at = feed->listing_at;
+    feed->covered = feed->listing_position;
+}
+
+void audience_listed(ph_core* core, const struct query* query, ph_error error) {
+    struct feed* const feed = feed_of_query(core, query);
+    const uint64_t now = core->now;
+    core->feeds.listings -= core->feeds.listings != 0;
+    if (feed == NULL) {
+        return;
+    }
+    feed->listing = false;
+    feed_review_at(core, feed, now);
+    if (error != PH_OK) {
+        return;
+    }
+    for (size_t i = 0; i < feed->member_count; ++i) {
+        feed->members[i].listed = false;
+        feed->members[i].expected_until = 0;
+    }
+    feed->listed_count = 0;
+    bool complete = true;
+    for (size_t i = 0; i < query->count; ++i) {
+        if (!same_id(&query->subscribers[i].id, &core->id)) {
+            complete &= take_subscriber(core, feed, &query->subscribers[i]);
+        }
+    }
+    forget_absent(core, feed);
+    feed->tokens_at = feed->has_list ? feed->tokens_at : now;
+    feed->has_list = true;
+    feed->list_length = query->count;
+    feed->listed_at = complete ? now : feed->listed_at; /* else nothing is packed */
+    note_coverage(feed, query->unsettled, now);
+    core->feeds.page_at = now;
+}

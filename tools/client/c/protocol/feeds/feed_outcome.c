@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Whether every live subscriber has a feed's messages or knows of them: how long flush and close
+ * wait for that, and how the program learns of a failure. */
+#include "protocol/common/common.h"
+#include "protocol/feeds/feeds.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kConfirmWait = 10000 * MS; /* without progress */
+static const uint64_t kConverge = 3500 * MS;     /* routers are usually unsettled for 2.5 s */
+static const uint64_t kLastList = 1000 * MS;     /* for the query with which closing starts */
+static const uint64_t kUrgentList = 250 * MS, kIdleList = 1000 * MS, kIdleListMax = 30000 * MS;
+
+bool outcome_may_lack_subscribers(const struct feed* feed, uint64_t now) {
+    return now < feed->watch_until ||
+           (feed->verified_frames < feed->frames && now < feed->sent_at + PATIENCE_MS * MS);
+}
+
+/* A publisher that stays open finds returning subscribers later. One that closes must look now. */
+static uint64_t closing_waits_until(const ph_core* core, const struct feed* feed) {
+    if (!core->feeds.closing || !outcome_may_lack_subscribers(feed, core->now)) {
+        return 0;
+    }
+    return latest(
+        feed->verified_frames < feed->frames ? feed->unverified_at + kConverge : 0,
+        feed->covered_at < core->feeds.closing_at ? core->feeds.closing_at + kLastList : 0);
+}
+
+static uint64_t next_list_at(const ph_core* core, const struct feed* feed, bool is_urgent) {
+    const bool is_stale = feed->listing_position < feed->flush_until ||
+                          (is_urgent && feed->listing_at < core->feeds.closing_at);
+    if (is_stale && feed->unsent.position >= feed->flush_until) {
+        return core->now;
+    }
+    if (is_urgent) {
+        return feed->listing_at + latest(kUrgentList, audience_refresh(feed));
+    }
+    if (!feed->unconfirmed && !outcome_may_lack_subscribers(feed, core->now)) {
+        return NEVER;
+    }
+    const uint64_t idle = feed->listing_at - earlier(feed->listing_at, feed->sent_at);
+    const uint64_t interval =
+        latest(latest(kIdleList, audience_refresh(feed)), earlier(idle / 8, kIdleListMax));
+    return latest(feed->sent_at + LAZY_MS * MS,
+                  feed->listed_frames != 0 ? feed->listing_at + interval : 0);
+}
+
+bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, uint64_t* next) {
+    const bool lacks_list = feed->covered < feed->unsent.position;
+    /* Its query may have many pages, or wait for those of other feeds. */
+    const bool is_paging = lacks_list && feed->listing;
+    const uint64_t progress_at =
+        latest(latest(feed->sent_at, feed->progress_at), is_paging ? core->feeds.page_at : 0);
+    feed->unconfirmed = lacks_list || awaited.from != NEVER;
+    feed->confirmed = earlier(feed->covered, awaited.from);
+    const uint64_t closing_until = closing_waits_until(core, feed);
+    const uint64_t until =
+        latest(feed->unconfirmed ? progress_at + kConfirmWait : 0, closing_until);
+    const bool waits = core->now < until;
+    const uint64_t list_at =
+        next_list_at(core, feed, (waits && awaited.overdue) || core->now < closing_until);
+    if (core->now >= list_at) {
+        audience_list(core, feed, 0);
+    }
+    *next = earlier(*next, feed->listing ? NEVER : latest(list_at, core->now + MS));
+    *next = earlier(*next, waits ? until : NEVER);
+    return waits;
+}
+
+bool feeds_are_flushing(const ph_core* core) {
+    const struct link* const all = &core->feeds.by_age;
+    for (struct link* at = all->next; at != all; at = at->next) {
+        const struct feed* const feed = OWNER(at, struct feed, by_age);
+        if (feed->hurried) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A failure is reported once. */
+static bool take_failure(struct feed* feed) {
+    const bool fails = feed->unconfirmed && feed->failed_frames < feed->frames;
+    feed->failed_frames = fails ? feed->frames : feed->failed_frames;
+    return fails;
+}
+
+bool feeds_take_failure(ph_core* core) {
+    const struct link* const all = &core->feeds.by_age;
+    bool fails = false;
+    for (struct link* at = all->next; at != all; at = at->next) {
+        struct feed* const feed = OWNER(at, struct feed, by_age);
+        fails |= !feed->unsettled && take_failure(feed);
+    }
+    return fails;
+}
+
+void outcome_close(ph_core* core, struct feed* feed) {
+    /* Queued messages are reported individually. */
+    if (feed->queued != 0 || !take_failure(feed)) {
+        return;
+    }
+    deliveries_lost(core, 1, PH_NO_ANSWER);
+    if (core->for_binding) {
+        ph_message* const name = message_of_text(feed->to.capability, NULL, 0);
+        core_event(core, &(ph_event){.kind = EVENT_UNSENT, .error = PH_NO_ANSWER, .message = name});
+    }
+}
