@@ -190,8 +190,8 @@ Json World::add_traffic(const Json& command) {
                       .turns = command.at("turns"),
                       .burst = command.at("burst"),
                       .open_max = command.at("open_max"),
-                      .delay = span_of(command.at("delay")),
-                      .then = command.at("then")});
+                      .delay = span_of(command.value("delay", 0.0)),
+                      .then = command.value("then", "")});
     process_of(command).main_thread().wake();
     return {};
 }
