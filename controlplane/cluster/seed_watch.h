@@ -2,7 +2,8 @@
 // SeedWatch: detects that a restarted router would not find its cluster through its seeds. Pure.
 //
 // A seed may be an alias of a member, such as the address of a load balancer. Only a join shows
-// that, so a seed at which no member is known is probed before it counts as lost.
+// that, so a seed at which no member is known is probed before it counts as lost. So is one
+// that has left: after its restart, a sole seed has nobody to join.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +15,7 @@ namespace posthaste::controlplane {
 class SeedWatch {
   public:
     static constexpr std::uint64_t kCheckMs = 1'000;
-    static constexpr std::uint64_t kProbeMs = 4'000;
+    static constexpr std::uint64_t kProbeMs = 3'000;
     static constexpr std::uint64_t kAliasValidMs = 60'000;  // after a successful join
     // Checks, not time, so that a pause of this router does not count. A seed can restart in them.
     static constexpr unsigned kGraceChecks = 12;

@@ -175,20 +175,22 @@ void Cluster::Transport::watch_seeds(std::uint64_t now_ms) {
     }
     bool lacks_seed = (!seeds.empty() || !unresolved_seeds.empty()) && !is_seed() &&
                       membership.knows_anybody() && !membership.leaving();
-    std::vector<SocketAddress> unknown = seeds;
+    std::vector<SocketAddress> to_probe = seeds;
     if (lacks_seed) {
         using gossip::membership::MemberStatus;
         for (const auto& member : membership.members()) {
             if (std::ranges::count(seeds, member.address) > 0) {
-                std::erase(unknown, member.address);
+                if (member.status == MemberStatus::failed) {  // membership reconnects to it
+                    std::erase(to_probe, member.address);
+                }
                 lacks_seed &=
                     member.status == MemberStatus::left || member.status == MemberStatus::failed;
             }
         }
     }
     if (seed_watch_.check(lacks_seed, membership.counters().alias_joins, now_ms)) {
-        unknown.resize(std::min(unknown.size(), kNewSeedsAtOnce));
-        membership.join(unknown, now_ms);
+        to_probe.resize(std::min(to_probe.size(), kNewSeedsAtOnce));
+        membership.join(to_probe, now_ms);
     }
 }
 

@@ -2,8 +2,10 @@
 """Providers whose heartbeats are missing. sites/faults/vanished_host.py has the usual case."""
 import pytest
 
+from lab.laboratory import TwoRouters, client
 from lab.site import R1, R2
 from sim.sites.agents import Traffic
+from sim.sites.in_tests import virtual_laboratory
 from sim.sites.run import opened
 from sim.sites.scenario import Scenario
 
@@ -80,3 +82,42 @@ def test_a_router_that_stood_still_blames_nobody(opened_site):
         agents.clock.let_pass(5)
     agents.clock.let_pass(5)
     assert SILENT not in site.routers[2].log_text()
+
+
+@pytest.mark.parametrize("end", ["kill", "stop"])
+def test_a_stored_provider_gets_no_work_after_one_missed_heartbeat(opened_site, end):
+    site, agents = opened_site
+    site.start()
+    vanished, _ = two_providers(agents)
+    callers = [agents.guest("caller", router).opened() for router in (R1, R2)]
+    with getattr(site.faults, end)(2):
+        site.faults.drop('iifname "h1"', 'oifname "h1"')
+    agents.clock.let_pass(1.5)
+    for caller in callers:
+        caller.add(Traffic("request", ["a/work"], burst=20, turns=1, timeout=1.0))
+    agents.clock.let_pass(3)
+    assert [call.outcome for caller in callers for call in caller.calls] == 40 * ["ok"]
+    log = site.routers[2].log_text()
+    assert f"{vanished.id} {SILENT}" in log and log.count(SILENT) == 1
+
+
+@pytest.mark.parametrize("is_extended, due", [(True, 1.25), (False, 11.25)])
+def test_a_stored_provider_without_a_key_is_expected_at_its_own_interval(build, is_extended, due):
+    with virtual_laboratory(build) as lab:
+        network = TwoRouters(lab).start()
+        router = network.router_of("a1")
+        late, prompt = network.agent("a1"), network.agent("a2")
+        late.request_flags = client.EXTENDED if is_extended else 0
+        for provider in (late, prompt):
+            provider.register(capabilities=["work"], lease_ms=30_000)
+        router.stop()
+        router.start()
+        lab.clock.let_pass(due - 0.2)
+        prompt.heartbeat()
+        assert len(prompt.query("work")) == 2
+        lab.clock.let_pass(0.5)
+        assert f"{late.id} {SILENT}" in router.log_text()
+        assert len(prompt.query("work")) == 1
+        late.heartbeat()
+        lab.clock.let_pass(0.2)
+        assert len(prompt.query("work")) == 2

@@ -198,6 +198,26 @@ def test_a_running_router_follows_its_address(lab):
 
 
 @pytest.mark.slow
+def test_a_seed_counts_as_live_by_its_name_and_behind_an_alias(lab):
+    site = Boxes(lab)
+    site.publish(router1="10.89.0.11")
+    routers = [site.router(f"router{n}", f"10.89.0.1{n}") for n in (1, 2, 3, 4)]
+    aliased, stranded = routers[2:]
+    aliased.namespace.space.run("nft", "table ip alias { chain a { type nat hook output priority "
+                                "-100; ip daddr 10.89.0.99 dnat to 10.89.0.11; }; }")
+    edit(aliased, "router1, router2, router3", "10.89.0.99")
+    edit(stranded, "router1, router2, router3", "retired")
+    for router in routers:
+        router.start()
+    stranded.command("cluster", "join", seed="10.89.0.11")
+    wait_until(lambda: "no_live_seed" in stranded.findings(), 60.0, "the warning", 0.5)
+    for router in routers[:3]:
+        assert not {"no_live_seed", "router_alone"} & set(router.findings())
+    site.publish(retired="10.89.0.12")
+    wait_until(lambda: "no_live_seed" not in stranded.findings(), 60.0, "its end", 0.5)
+
+
+@pytest.mark.slow
 def test_routers_meet_through_published_ports(lab):
     """The host publishes them under other numbers, and masquerades with random ports."""
     site, routers = Boxes(lab), []
