@@ -17,6 +17,7 @@ static const uint64_t kTry = TRY_MS * MS, kTryMax = 1000 * MS;
 static const uint64_t kRestart = 10000 * MS, kRestartTry = 100 * MS;
 /* At least, between two conflicts that get a heartbeat, and two that the program is told of. */
 static const uint64_t kConflictHeartbeat = 100 * MS, kConflictNotice = 1000 * MS;
+static const uint64_t kAnswerSlack = 20 * MS; /* by which a busy host may delay an answer */
 
 void pace_open(struct pace* pace) {
     pace->lease = pace->busy_at = pace->last_round_trip = NEVER;
@@ -129,7 +130,10 @@ uint64_t pace_plan_try(ph_core* core, unsigned tries, bool held, uint64_t now) {
     if (has_work(core)) {
         pace->busy_until = now + kWork;
     }
-    const uint64_t least = pace->round_trip * 3 / 2;
+    if (tries > 1) {
+        pace->repeated_at = now;
+    }
+    const uint64_t least = pace->is_estimate && tries == 1 ? 0 : pace->round_trip * 3 / 2;
     const uint64_t doubled = kTry << earlier(pace->silent / routers, 8);
     const uint64_t wait = held ? kTry * (is_crowded(&core->registration) ? tries : 1)
                                : pause_of(pace, earlier(doubled, kTryMax), now);
@@ -144,14 +148,28 @@ uint64_t pace_plan_refused(ph_core* core, uint64_t now) {
     return now + jitter(core, pause_of(&core->registration.pace, REFUSED_MS * MS, now));
 }
 
-void pace_answered(struct pace* pace, bool held, uint64_t now) {
+/* A sample counts from the first copy, so it is an upper bound. If it includes an outage or a loss
+ * and is taken for the RTT, it delays the retransmissions and the failover that follow. */
+bool pace_answered(struct pace* pace, bool held, uint64_t now) {
+    const uint64_t asked_at = pace->asked_at;
     pace->silent = 0;
-    pace->busy_at = NEVER;
-    if (pace->asked_at <= now && (!held || pace->last_round_trip == NEVER)) {
-        pace->round_trip = earlier(now - pace->asked_at, pace->last_round_trip);
-        pace->last_round_trip = now - pace->asked_at;
+    pace->busy_at = pace->asked_at = NEVER;
+    if (asked_at > now) {
+        return false;
     }
-    pace->asked_at = NEVER;
+    const uint64_t sample = now - asked_at;
+    const bool is_first = pace->last_round_trip == NEVER;
+    const bool was_repeated = pace->repeated_at > asked_at;
+    const bool was_lost = was_repeated && !is_first &&
+                          now - pace->repeated_at <= pace->round_trip * 3 / 2 + kAnswerSlack;
+    if (held && !is_first) {
+        pace->round_trip = earlier(sample, pace->round_trip);
+        return false;
+    }
+    pace->round_trip = earlier(sample, was_lost ? pace->round_trip : pace->last_round_trip);
+    pace->last_round_trip = sample;
+    pace->is_estimate = is_first && was_repeated;
+    return was_lost;
 }
 
 /* --- conflicts --- */

@@ -22,6 +22,11 @@ static bool may_be_held(const ph_core* core) {
            (has_key(&core->identity) ? has_cookie(&core->identity) : r->pace.silent < r->routers);
 }
 
+/* Without a key, an agent cannot be sure that another router takes it. */
+static bool may_try_others(const ph_core* core) {
+    return core->registration.may_try && has_key(&core->identity);
+}
+
 static bool may_beat(const struct registration* r) {
     return r->state == PH_REGISTERED && !(r->retry_after.waits && r->returning);
 }
@@ -277,6 +282,10 @@ static void hello_answered(ph_core* core, const struct frame* frame, uint64_t no
         give_up_trial(core, retry_at_of(core, frame, now), now);
         return;
     }
+    if (!trials_take_hello(r, now)) {
+        ask(core, TYPE_HELLO, now);
+        return;
+    }
     ++r->epoch;
     r->on_trial = false;
     r->returning = true;
@@ -465,8 +474,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
     pace_renewed(&r->pace, now);
     const uint8_t* const state = payload_tlv(frame, TLV_STATE, 1);
     const bool leaves = asked == TYPE_HEARTBEAT && state != NULL && state[0] == STATE_DRAINING;
-    /* Without a key, an agent cannot be sure that another router takes it. */
-    const bool may_try = asked == TYPE_HEARTBEAT && r->may_try && has_key(&core->identity);
+    const bool may_try = asked == TYPE_HEARTBEAT && may_try_others(core);
     const enum condition condition = condition_in(frame, WELL);
     r->delays = 0;
     r->takes_marks = (frame->marks & ANSWERS_OFFER) != 0;
@@ -503,6 +511,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
                          r->retry_after.waits ? r->retry_after.at : NEVER);
     changed(core, PH_REGISTERED, PH_OK);
     if (may_try) {
+        r->next_at = earlier(r->next_at, trials_next_sample(&r->trials, now));
         begin_trial(core, condition, leaves, now);
     }
 }
@@ -516,7 +525,11 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
         hello_answered(core, frame, now);
         return;
     }
-    pace_answered(&r->pace, frame->type != TYPE_COOKIE && may_be_held(core), now);
+    const bool was_lost =
+        pace_answered(&r->pace, frame->type != TYPE_COOKIE && may_be_held(core), now);
+    if (r->asked == TYPE_HEARTBEAT && may_try_others(core)) {
+        trials_note_heartbeat(r, was_lost && r->tries > 1 ? r->tries - 1 : 0, now);
+    }
     if (frame->type == TYPE_COOKIE) {
         return_cookie(core, frame, now);
         return;

@@ -75,8 +75,9 @@ unsigned pace_held_tries(const ph_core* core);
 uint64_t pace_plan_try(ph_core* core, unsigned tries, bool held, uint64_t now);
 /* After a refusal that ends by itself, and names no time. */
 uint64_t pace_plan_refused(ph_core* core, uint64_t now);
-/* `held`: the router may have kept the request for a while. */
-void pace_answered(struct pace* pace, bool held, uint64_t now);
+/* `held`: the router may have kept the request for a while. Returns whether the answer seems to
+ * be for a retransmission, so that the earlier copies were lost. */
+bool pace_answered(struct pace* pace, bool held, uint64_t now);
 
 /* Whether this conflict gets a heartbeat, and whether the program is told of it. */
 bool pace_answers_conflict(struct pace* pace, uint64_t now);
@@ -107,6 +108,12 @@ enum { TLV_CONDITION = 49 };
 unsigned trials_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now);
 /* For the answer of the router that was asked. */
 bool trials_is_better(const struct trials* trials, enum condition condition);
+/* Counts that answer. False: the router must answer another hello. */
+bool trials_take_hello(struct registration* registration, uint64_t now);
+/* A heartbeat was answered after `lost` of its copies were not. */
+void trials_note_heartbeat(struct registration* registration, unsigned lost, uint64_t now);
+/* When the loss measurement needs the next heartbeat; NEVER: none is running. */
+uint64_t trials_next_sample(const struct trials* trials, uint64_t now);
 /* The agent has registered at another router. `returned`: at one before the last. */
 void trials_moved(struct trials* trials, bool returned, uint64_t now);
 /* A router that seemed better has not taken the agent. */

@@ -23,6 +23,8 @@ struct pace {
     uint64_t restarts_until; /* a router shuts down, and may be back before this time */
     unsigned silent;         /* routers that have not answered, in a row */
     uint64_t asked_at;       /* of the first copy of the request, until its first answer */
+    uint64_t repeated_at;    /* of the latest retransmission of a request */
+    bool is_estimate;        /* the only RTT sample is from a retransmitted request */
     uint64_t round_trip, last_round_trip; /* to the router; the lesser of the last two */
     uint64_t conflict_heartbeat_at, conflict_notice_at; /* not before */
 };
@@ -50,6 +52,11 @@ struct trials {
     uint64_t returned_at; /* 0: never */
     unsigned next;        /* index of the router to ask */
     unsigned left;        /* routers of this round */
+    unsigned loss_score;  /* rises with each lost heartbeat, and falls with each answered one */
+    uint64_t measure_at;  /* losses before this time do not count */
+    bool escapes_loss;    /* this round looks for a router without loss */
+    bool suspects_loss;   /* at a router that precedes the agent's own */
+    unsigned hellos;      /* that the router on trial has answered */
 };
 
 struct registration {
