@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Defects that a search of tools/simulate has found. Each test has the faults that showed one."""
+import signal
+
 import pytest
 
 from lab.site import R1, R2, R3, SHARED
 from sim.sites.agents import Traffic
 from sim.sites.rounds import rows_of
 from sim.sites.run import opened, run
-from sim.sites.scenario import Scenario
+from sim.sites.scenario import DISTANT_HOST, Scenario
 
 # Faults and seeds, for the default site.
 FINDINGS = {
@@ -190,3 +192,19 @@ def test_a_frame_on_a_detour_from_a_router_that_is_out_is_only_dropped(build):
     """The router aborts if a frame is both dropped and sent. The frame must overtake the first
     path test after the pause, which depends on the order in which the seed resumes the threads."""
     assert any(drops_on_a_detour_after_a_pause(build, seed) for seed in range(1, 61))
+
+
+def test_a_distant_provider_that_closes_strands_no_request(build):
+    """Requests and questions reach it until its deregistration arrives at the router."""
+    with opened(build, 1, Scenario(routers=1, distance=0.05)) as (site, agents):
+        site.start()
+        providers = [agents.guest("provider", capability="a/work", host=DISTANT_HOST)
+                     for _ in range(16)]
+        providers[-1].opened()
+        caller = agents.guest("caller").add(Traffic("request", ["a/work"], 0.005, turns=1_000))
+        agents.clock.let_pass(1)
+        for provider in providers[1:]:
+            provider.process.send_signal(signal.SIGTERM)
+            agents.clock.let_pass(0.23)
+        agents.clock.let_pass(9)
+        assert {(call.outcome, len(call.arrivals)) for call in caller.calls} == {("ok", 1)}

@@ -52,13 +52,11 @@ static void probe(ph_core* core, struct arrival* arrival) {
                                     .performative = REQUEST,
                                     .priority = frame->priority};
         const uint64_t hash = hash_key(core, &about.from, about.conversation, about.number);
-        if (frame->data[0] == ASK) {
-            path_of(arrival->sender)->troubled_at = core->now;
-        }
         if (frame->data[0] == ASK && arrival_is_known(core, &about, hash) &&
             !was_returned(core, &about)) {
             answer_asked_again(core, &about);
             report(core, &about, TAKEN, NULL, 0, 0);
+            expect_search(core, &frame->from);
             return;
         }
         seen_add(core, frame->data[0] == ASK ? fence_of(hash) : hash);
@@ -66,6 +64,9 @@ static void probe(ph_core* core, struct arrival* arrival) {
         job_abandon(core, job_find(core, &about.from, about.conversation, about.number));
     }
     report(core, frame, TAKEN, NULL, 0, 0);
+    if (frame->bytes >= PROBE_BYTES && frame->data[0] == ASK) {
+        expect_search(core, &frame->from);
+    }
 }
 
 /* --- frames --- */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How an agent ends: it takes no more messages, delivers those on their way, and deregisters. */
 
+#include "protocol/arrivals/arrivals.h"
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
@@ -43,6 +44,11 @@ static bool will_deregister(const ph_core* core) {
 static void tell_waiting_callers(ph_core* core) {
     if (core->ended || !will_deregister(core)) {
         return;
+    }
+    for (unsigned i = 0; i < CHOSEN_MAX; ++i) { /* a question of theirs may be in flight */
+        if (core->now < core->arrivals.chosen[i].until) {
+            expect_search(core, &core->arrivals.chosen[i].key.from);
+        }
     }
     const bool is_provider = core->offers.wanted.count + core->offers.withdrawn.count != 0;
     const struct link* const paths = &core->deliveries.paths_by_age;
