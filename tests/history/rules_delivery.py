@@ -15,6 +15,7 @@ KNOWN_SECONDS = 1.0  # all routers know of a new process after this time
 LATE_SECONDS = 2.0  # a call may return so long after its timeout
 SILENT_SECONDS = 3.5  # routers may select a provider for so long after its host has gone silent
 CONVERSATION_SECONDS = 35.0  # a named conversation may stay with it for so long
+UNHEARD_SECONDS = 0.8  # a close takes at least so long if no router confirms the deregistration
 UNANSWERED = ("stuck", "endless", "poison")  # kinds of request that no provider completes
 
 
@@ -180,10 +181,19 @@ def lacked_receiver(record: Record, call: Call) -> bool:
 
 def went_silent(record: Record, process: Process) -> bool:
     """Whether it has exited without a router learning of that."""
-    return process.has_vanished or process.closing > process.ended and any(
+    has_deregistered = 0 <= process.ended - process.closing < UNHEARD_SECONDS
+    return process.has_vanished or not has_deregistered and any(
         span.begin - KNOWN_SECONDS <= process.ended <= span.end
         and any(one.down or one.no_edge or one.no_links or one.not_joined or one.no_secret
                 for one in each) for span, each in damages(record))
+
+
+def met_unannounced_provider(record: Record, call: Call) -> bool:
+    """Whether a provider started or exited while routers could not tell each other of that."""
+    return any(span.begin < at < min(span.end, call.end) for span, each in damages(record)
+               if span.overlaps(call.span) and any(one.no_management for one in each)
+               for process in record.processes_of(call.to)
+               for at in (process.opened, process.ended))
 
 
 def failed(record: Record) -> Iterator[Violation]:
@@ -193,7 +203,7 @@ def failed(record: Record) -> Iterator[Violation]:
     for call in record.calls.values():
         if (not has_failed(call) or call.sender.may_fail or call.kind in UNANSWERED
                 or call.sender.closing <= call.end or not among_current(record, call)
-                or lacked_receiver(record, call)):
+                or lacked_receiver(record, call) or met_unannounced_provider(record, call)):
             continue
         ends = [agent.name for agent in (call.sender.agent, *record.agents_of(call.to))]
         if call.span.seconds < call.timeout - 0.1:
