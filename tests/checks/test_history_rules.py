@@ -138,6 +138,7 @@ def test_the_first_flush_in_an_outage_must_report_the_loss(results, expected):
 
 
 def test_a_notice_covers_only_the_messages_of_one_publisher(story):
+    story.publish(20.0, 20.1)
     story.publish(21.0)
     story.publish(22.0, 22.1)
     story.record.add_line(SUBSCRIBER, 22.1, "missed", "1")
@@ -148,7 +149,7 @@ def test_a_notice_covers_only_the_messages_of_one_publisher(story):
     story.publish(END - 1.0, sender="py-nat")
     assert story.found() == ["silent loss"]
     assert Report(story.record, []).pubsub_coverage() == (
-        "pub/sub: checked 11 of 12 copies (91.67%); delivered 9, subscriber notified 1, "
+        "pub/sub: checked 14 of 15 copies (93.33%); delivered 12, subscriber notified 1, "
         "lost silently 1, either end exited 1")
 
 

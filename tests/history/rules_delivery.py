@@ -199,7 +199,6 @@ def met_unannounced_provider(record: Record, call: Call) -> bool:
 def failed(record: Record) -> Iterator[Violation]:
     """A call to a living agent is tried until its timeout, and succeeds over a working way."""
     wayless, revoked = Outages(record), revocations(record)
-    unsettled = [span for span, each in damages(record) if any(one.flapping for one in each)]
     for call in record.calls.values():
         if (not has_failed(call) or call.sender.may_fail or call.kind in UNANSWERED
                 or call.sender.closing <= call.end or not among_current(record, call)
@@ -211,8 +210,6 @@ def failed(record: Record) -> Iterator[Violation]:
                 continue  # a deregistered destination does not exist
             yield about(call, "gave up", f"failed after {call.span.seconds:.2f} s, although its "
                         f"destination was alive: {call.error}")
-        elif call.to not in record.roster.agents and any(map(call.span.overlaps, unsettled)):
-            continue  # its sender gets no certain list of providers
         elif not any(call.span.overlaps(span) for name in ends for span in wayless[name]):
             yield about(call, "timeout", f"failed, although a working way existed: {call.error}",
                         explains_timeout(record, call))

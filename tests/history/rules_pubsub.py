@@ -98,7 +98,10 @@ class PubSub:
             self.counts[Verdict.DELIVERED] += len(received)
             for call in feed if len(received) < len(feed) else ():
                 if call in places and missing:
-                    self._settle(missing, subscriber, call in subscriber.gaps, is_skipped=True)
+                    # A subscriber may learn only later that it has missed the start of a feed.
+                    is_notified = call in subscriber.gaps or call is received[0] and (
+                        any(each in subscriber.gaps for each in received) or notices.take(missing))
+                    self._settle(missing, subscriber, is_notified, is_skipped=True)
                     missing = []
                 elif call not in places and call.begin < subscriber.ended:
                     # A message may wait in the publisher's queue until after the offer.

@@ -23,7 +23,6 @@ class Damage:
     no_management: tuple[int, ...] = ()
     not_joined: tuple[int, ...] = ()  # started without the management network
     no_secret: tuple[int, ...] = ()
-    flapping: tuple[int, ...] = ()  # return so often that all routers stay unsettled
     starved: tuple[int, ...] = ()  # get so little CPU time that agents may move
     restarted: tuple[str, ...] = ()  # roles of agents
 

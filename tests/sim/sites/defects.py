@@ -52,6 +52,14 @@ DEFECTS = (
            "(frame->flags & REPEATED) != 0", "false"),
     Defect("client: an unsettled router is believed", CORE + "feedback/router_errors.c",
            "(UNREACHABLE | UNSETTLED)", "UNREACHABLE"),
+    Defect("pub/sub: a long subscriber list is abandoned", CORE + "feeds/feed_list.c",
+           "query->count >= PROVIDERS_MAX", "query->pages > 1"),
+    Defect("pub/sub: an unconfirmed subscriber is not polled", CORE + "feeds/feed_list.c",
+           "(one->flags & LISTED_EXTENDED) != 0", "false"),
+    Defect("pub/sub: closing does not wait for a failover", CORE + "feeds/feed_list.c",
+           "(LISTED_DRAINING | LISTED_STOPPED)", "LISTED_UNAVAILABLE"),
+    Defect("pub/sub: registering again resets the offer's age", CORE + "registration/offer_list.c",
+           "offer->accepted_at != 0 ? offer->accepted_at : latest(now, 1)", "now"),
 )
 
 

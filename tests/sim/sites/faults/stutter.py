@@ -24,5 +24,4 @@ def stutter(number: int, site: VirtualSite, agents: VirtualProcesses) -> Fault:
 
 def kinds(_: Scenario) -> Iterator[Kind]:
     for n in (1, 3):
-        yield Kind(f"r{n} stutters", partial(stutter, n), Damage(down=(n,), flapping=(n,)), 0.0,
-                   needs=(n,))
+        yield Kind(f"r{n} stutters", partial(stutter, n), Damage(down=(n,)), 0.0, needs=(n,))
