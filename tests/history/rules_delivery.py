@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from .faults import NO_FAULT
 from .record import Arrival, Call, Process, Record, Span
 from .violation import Outages, Violation, damages, revocations
+from .ways import Damage
 
 UNREAD_SECONDS = 2.0  # a process that ends may not have read the messages of this time
 KNOWN_SECONDS = 1.0  # all routers know of a new process after this time
@@ -196,6 +197,14 @@ def met_unannounced_provider(record: Record, call: Call) -> bool:
                for at in (process.opened, process.ended))
 
 
+def met_uninformed_router(record: Record, call: Call) -> bool:
+    """A router that restarts while a peer lacks the management network never learns of that peer's
+    agents, and reports them as unknown. See "Flags in errors" in routing/wire-format.md."""
+    return "unknown" in call.error.lower() and any(
+        span.overlaps(call.span) and (damage := sum(each, Damage())).no_management
+        and (damage.down or damage.not_joined) for span, each in damages(record))
+
+
 def failed(record: Record) -> Iterator[Violation]:
     """A call to a living agent is tried until its timeout, and succeeds over a working way."""
     wayless, revoked = Outages(record), revocations(record)
@@ -206,8 +215,8 @@ def failed(record: Record) -> Iterator[Violation]:
             continue
         ends = [agent.name for agent in (call.sender.agent, *record.agents_of(call.to))]
         if call.span.seconds < call.timeout - 0.1:
-            if any(map(call.span.overlaps, revoked)):
-                continue  # a deregistered destination does not exist
+            if any(map(call.span.overlaps, revoked)) or met_uninformed_router(record, call):
+                continue  # for that router, the destination does not exist
             yield about(call, "gave up", f"failed after {call.span.seconds:.2f} s, although its "
                         f"destination was alive: {call.error}")
         elif not any(call.span.overlaps(span) for name in ends for span in wayless[name]):

@@ -31,6 +31,8 @@ FINDINGS = {
     "a stranger answers for a dead router": (["a stranger gets the addresses of r3"], (1,)),
     "a router with a wrong key is ready": (["r3 restarts with a wrong key"], (1,)),
     "an acknowledged subscriber misses a message": (["subscribers start together"], (1, 2)),
+    "the messages of a short-lived publisher are lost silently":
+        (["publishers close during kill r1", "subscribers register again"], (1,)),
     "a closing provider strands the requests of a failover":
         (["providers start and stop + power cut r3"], (1, 2)),
 }
