@@ -72,9 +72,17 @@ def twice(record: Record) -> Iterator[Violation]:
         if call.kind == "all" or not among_current(record, call):
             continue
         for first, second in itertools.combinations(sorted(call.arrivals, key=time_of), 2):
-            if first.process is not second.process and second.at < first.process.ended:
+            if (first.process is not second.process and second.at < first.process.ended
+                    and not was_revoked(record, first.process, Span(first.at, second.at))):
                 yield about(call, "twice", f"reached {second.process.name}, although "
                             f"{first.process.name} had it and was alive")
+
+
+def was_revoked(record: Record, process: Process, during: Span) -> bool:
+    """Whether a router that lacks its secret has deregistered it. For callers it is then gone."""
+    return any(span.begin < at < span.end and "unauthorised" in text
+               for span in filter(during.overlaps, revocations(record))
+               for at, text in process.states)
 
 
 def time_of(arrival: Arrival) -> float:
