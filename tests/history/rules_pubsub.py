@@ -6,7 +6,7 @@ import collections
 import enum
 import itertools
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 
 from .faults import GAP_SECONDS, NO_FAULT
 from .record import Call, Process, Record, Span
