@@ -25,12 +25,15 @@ class Certificate(NamedTuple):
 
 
 class Authority:
-    """Signs certificates. `file` has its own."""
+    """Signs certificates. `file` has its own. With a `parent`, it is an intermediate CA."""
 
-    def __init__(self, folder: pathlib.Path, name: str = "authority") -> None:
+    def __init__(self, folder: pathlib.Path, name: str = "authority",
+                 parent: Authority | None = None) -> None:
         self.folder, self.name = folder, name
+        signer = ("-CA", parent.file, "-CAkey", parent.key) if parent else ()
         # Python 3.13 rejects a CA without this extension.
-        self.file, self.key = self._make(name, "-addext", "keyUsage=critical,keyCertSign,cRLSign")
+        self.file, self.key = self._make(name, "-addext", "keyUsage=critical,keyCertSign,cRLSign",
+                                         *signer)
 
     def _make(self, name: str, *words: object) -> Certificate:
         made = Certificate(self.folder / f"{name}.pem", self.folder / f"{name}.key")
