@@ -92,7 +92,7 @@ def router_on_loopback(build):
         patch.setenv(*SMALL_BUFFERS.split("="))
         space = lab.namespace("r")
         router = lab.router("r", [socket_port("local", "edge", ["127.0.0.1"], source_check="tag"),
-                                  ("agents", {"agents_max": 2_000}), *POLICIES], space).start()
+                                  ("agents", {"agents_max": 4_000}), *POLICIES], space).start()
         patch.undo()
         await_policies(router)
         yield lab, space, router, "127.0.0.1"
