@@ -165,6 +165,15 @@ def test_a_paused_subscriber_finds_the_notice_of_a_publisher_that_has_closed(wor
     assert subscriber.core.missed() == 2
 
 
+def test_feeds_take_turns_with_their_queries(world):
+    subscriber = subscriber_at(world, 0, ["topic/*"])
+    subscriber.checks = False
+    lose_published_frames(world)
+    for number in range(300):
+        world.sender.core.send_to_all(f"topic/{number}", b"news", world.clock.now)
+    assert close(world, 3) == 0 and subscriber.taken == 300
+
+
 @pytest.mark.slow
 def test_no_subscriber_of_a_thousand_loses_silently_behind_a_starved_router(core):
     """For 10 s the router takes frames for an eighth of the time. It buffers 100 datagrams."""
