@@ -81,9 +81,9 @@ Json ring_rows(const MemoryModule::Parts& parts) {
         {"punted capabilities", PuntClass::capability},
     }};
     static_assert(punts.size() == dataplane::kPuntClassCount);
-    for (const auto& [name, of] : punts) {
+    for (const auto& [name, punt_class] : punts) {
         rows.push_back(ring_row(
-            parts, name, [of = of](Worker & w) -> auto& { return w.punts(of); }));
+            parts, name, [of = punt_class](Worker & w) -> auto& { return w.punts(of); }));
     }
     rows.push_back(ring_row(
         parts, "injected", [](Worker & w) -> auto& { return w.inject(); }));
