@@ -53,16 +53,25 @@ std::size_t answer_with(const ControlRequest& request,
         request.frame, request.view, type, ErrorCode::none, tlvs, reasons);
 }
 
-// A client that looks for a better router sends an extended hello.
+// A client or gate that looks for a better router sends an extended hello.
 void add_condition(std::vector<std::uint8_t>& tlvs,
                    const ControlRequest& request,
-                   routing::RouterCondition condition) {
-    const std::array<std::uint8_t, 3> told = {
-        static_cast<std::uint8_t>(Tlv::router_condition), 1, static_cast<std::uint8_t>(condition)};
-    if (request.header.type == static_cast<std::uint8_t>(Type::hello) &&
-        (request.header.flags & routing::flag::extended) != 0 &&
-        tlvs.size() + told.size() <= answer_room(request.view)) {
-        tlvs.insert(tlvs.end(), told.begin(), told.end());
+                   routing::RouterCondition condition,
+                   bool is_draining) {
+    if (request.header.type != static_cast<std::uint8_t>(Type::hello) ||
+        (request.header.flags & routing::flag::extended) == 0) {
+        return;
+    }
+    const auto add = [&](Tlv type, auto value) {
+        const std::array<std::uint8_t, 3> told = {
+            static_cast<std::uint8_t>(type), 1, static_cast<std::uint8_t>(value)};
+        if (tlvs.size() + told.size() <= answer_room(request.view)) {
+            tlvs.insert(tlvs.end(), told.begin(), told.end());
+        }
+    };
+    add(Tlv::router_condition, condition);
+    if (is_draining) {
+        add(Tlv::agent_state, routing::AgentState::draining);
     }
 }
 
@@ -171,7 +180,7 @@ Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms
             if (cookie->size() > answer_room(request.view)) {
                 return tl::unexpected(Refusal{ErrorCode::too_large, "pad the payload to 60 bytes"});
             }
-            add_condition(*cookie, request, condition_);
+            add_condition(*cookie, request, condition_, draining_);
             return ControlOutcome{.answer_bytes = answer_with(request, Type::cookie, *cookie)};
         }
         authenticator_->identify(request);
