@@ -45,6 +45,18 @@ bool is_by_holder(const routing::Rib& rib, const ControlRequest& request) {
            held->registration.credentials.process == request.header.conversation;
 }
 
+// A gate reports its client's close frame. Once it is silent, an agent without offers no longer has
+// its whole lease to reconnect; see Rib::set_unreachable().
+void note_gate_close(routing::Rib& rib, const ControlRequest& request) {
+    const routing::AgentRecord* const held = rib.find_agent(request.header.source);
+    if (held != nullptr && held->registration.has_gate && held->offers.empty() &&
+        held->registration.origin == routing::Origin::registered &&
+        held->registration.endpoint == request.from &&
+        held->state() == routing::AgentState::running) {
+        rib.set_silent(request.header.source, true);
+    }
+}
+
 std::size_t answer_with(const ControlRequest& request,
                         Type type,
                         routing::ByteView tlvs = {},
@@ -165,6 +177,10 @@ Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms
     const auto type = static_cast<Type>(request.header.type);
     if (type == Type::query) {
         return answer_query(request, now_ms);
+    }
+    if (type == Type::hello && (request.header.flags & routing::flag::through_gate) != 0) {
+        note_gate_close(rib_, request);
+        return ControlOutcome{};
     }
     if (draining_ && type == Type::register_agent) {
         return tl::unexpected(Refusal{ErrorCode::draining, "this router is shutting down"});

@@ -23,15 +23,20 @@ bool may_become_unreachable(const AgentRecord& record, std::uint64_t now_ms) {
 }
 
 // The error comes from a nearer host than the agent, and no heartbeat is missing yet. The client of
-// a gate gets time to connect again. Without a key it could not prove its id meanwhile.
+// a gate gets time to connect again. Without a key it could not prove its id meanwhile. If it has
+// no offers, no caller needs to fail over from it, so it gets its whole lease.
 bool is_doubtful(const AgentRecord& record,
                  std::uint8_t ip_hop_limit,
                  std::uint64_t heartbeat_ms,
                  std::uint64_t now_ms) {
     const Registration& held = record.registration;
     const bool is_nearer = held.ip_hop_limit != 0 && ip_hop_limit > held.ip_hop_limit;
+    const bool keeps_lease =
+        held.has_gate && record.offers.empty() && record.state() == AgentState::running;
+    const std::uint64_t grace_ms = std::max<std::uint64_t>(
+        heartbeat_ms + (held.has_gate ? kReconnectMs : 300), keeps_lease ? held.lease_ms : 0);
     return (held.has_gate || is_nearer) && !held.credentials.owner.is_none() &&
-           now_ms < record.heard_ms + heartbeat_ms + (held.has_gate ? kReconnectMs : 300);
+           now_ms < record.heard_ms + grace_ms;
 }
 
 }  // namespace

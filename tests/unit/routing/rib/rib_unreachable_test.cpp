@@ -68,12 +68,15 @@ TEST_F(rib_unreachable, the_word_of_a_nat_counts_once_a_heartbeat_is_missed) {
     EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5002), 1'400, heard(), 64), 1U);
 }
 
-TEST_F(rib_unreachable, an_agent_behind_a_gate_gets_time_to_connect_again) {
+TEST_F(rib_unreachable, an_agent_behind_a_gate_keeps_its_lease_unless_it_has_closed) {
     Registration wanted = registered_agent(1);
     wanted.endpoint = endpoint(0, 7, 5001);
     wanted.has_gate = true;
+    wanted.lease_ms = 30'000;
     wanted.credentials.owner.bytes[0] = 1;
     ASSERT_TRUE(rib_.register_agent(std::move(wanted), 0));
+    EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 29'900, heard()), 0U);
+    rib_.set_silent(registered_agent(1).agent, true);  // as after a close frame
     EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 4'900, heard()), 0U);
     EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 5'100, heard()), 1U);
 }
