@@ -297,6 +297,7 @@ router_lib = static_library(
     'memory/process_memory.cpp',
     'monitoring/http_service.cpp',
     'monitoring/cycles_module.cpp',
+    'monitoring/gate_advice_module.cpp',
     'monitoring/limit_rows.cpp',
     'monitoring/limits_module.cpp',
     'monitoring/memory_module.cpp',

@@ -24,6 +24,7 @@
 #include "controlplane/handover/handover_module.h"
 #include "controlplane/identity/identity_module.h"
 #include "controlplane/monitoring/cycles_module.h"
+#include "controlplane/monitoring/gate_advice_module.h"
 #include "controlplane/monitoring/limits_module.h"
 #include "controlplane/monitoring/memory_module.h"
 #include "controlplane/monitoring/monitoring_module.h"
@@ -99,6 +100,7 @@ using AllModules = ModuleKinds<Tables,
                                AdminModule,
                                MonitoringModule,
                                CyclesModule,
+                               GateAdviceModule,
                                MemoryModule,
                                LimitsModule,
                                PeersModule>;
@@ -401,6 +403,7 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
     add<AdminModule>({config_, clock_, catalog(), modules_, events_, tables.rib()});
     add<MonitoringModule>({clock_, catalog(), modules_, workers});
     add<CyclesModule>({cycles_});
+    add<GateAdviceModule>({config_, tables.rib()});
     add<MemoryModule>({config_,
                        plan_,
                        memory_guard_,
