@@ -90,7 +90,7 @@ unsigned trials_choose(ph_core* core, enum condition condition, bool urgent, uin
 }
 
 bool trials_is_better(const struct trials* trials, enum condition condition) {
-    return condition == WELL || (condition == NO_MOVES && trials->condition == CUT_OFF);
+    return condition_allows_move(trials->condition, condition);
 }
 
 static unsigned hellos_needed(const struct registration* r, uint64_t now) {
@@ -140,6 +140,5 @@ void trials_postpone(struct trials* trials, unsigned router, uint64_t at) {
 }
 
 enum condition condition_in(const struct frame* frame, enum condition otherwise) {
-    const uint8_t* const value = payload_tlv(frame, TLV_CONDITION, 1);
-    return value == NULL ? otherwise : (enum condition)earlier(value[0], CONDITION_UNKNOWN);
+    return condition_from_tlv(payload_tlv(frame, TLV_CONDITION, 1), otherwise);
 }

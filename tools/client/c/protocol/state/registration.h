@@ -3,6 +3,7 @@
 #pragma once
 
 #include "protocol/base/identity.h"
+#include "protocol/state/router_condition.h"
 
 enum {
     TRIES = 4, /* datagrams without an answer until another router is tried */
@@ -38,9 +39,6 @@ struct retry_after {
     bool waits;        /* a register will leave then */
     bool asked_others; /* the other routers were asked */
 };
-
-/* What a router says of itself. */
-enum condition { WELL, NO_MOVES, CUT_OFF, CONDITION_UNKNOWN };
 
 struct trials {
     enum condition condition; /* of the agent's router */

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Which router is worth a move. The client core and posthaste-gate share this rule. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The first three are the values of TLV 49. */
+enum condition { WELL, NO_MOVES, CUT_OFF, CONDITION_UNKNOWN, SHUTTING_DOWN, UNRESPONSIVE };
+
+/* `value`: of TLV 49, or NULL if the frame has none. */
+static inline enum condition condition_from_tlv(const uint8_t* value, enum condition otherwise) {
+    if (!value) {
+        return otherwise;
+    }
+    switch (*value) {
+        case WELL:
+            return WELL;
+        case NO_MOVES:
+            return NO_MOVES;
+        case CUT_OFF:
+            return CUT_OFF;
+        default:
+            return CONDITION_UNKNOWN;
+    }
+}
+
+static inline bool condition_takes_agents(enum condition condition) {
+    return condition != SHUTTING_DOWN && condition != UNRESPONSIVE;
+}
+
+/* Whether the users of such a router look for another one. */
+static inline bool condition_needs_failover(enum condition own) {
+    return own == CUT_OFF || !condition_takes_agents(own);
+}
+
+static inline bool condition_allows_move(enum condition own, enum condition other) {
+    if (!condition_takes_agents(own)) {
+        return condition_takes_agents(other);
+    }
+    return other == WELL || (other == NO_MOVES && own == CUT_OFF);
+}
