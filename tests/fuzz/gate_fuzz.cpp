@@ -57,6 +57,9 @@ Outcome read_in_pieces(std::span<const std::uint8_t> bytes, std::size_t each) {
         tcp_begin_turn(&web.tcp);
         if (const char* const head = web.wslay == nullptr ? websocket_read_head(&web) : nullptr) {
             const auto upgrade = gate::judge_upgrade(head, {}, true);
+            const std::array proxies = {*routing::Prefix::from_text("10.0.0.0/8")};
+            CHECK(gate::forwarded_client(head, proxies).has_value() ==
+                  gate::forwarded_client(head, {}).has_value());
             websocket_begin(&web, false, upgrade && upgrade->needs_masks);
         }
         if (web.wslay != nullptr) {

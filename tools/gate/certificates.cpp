@@ -3,6 +3,7 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -25,10 +26,51 @@ tl::unexpected<std::string> file_failure(const std::string& file, const std::str
                           (reason != nullptr ? reason : "") + "; it must have " + wanted);
 }
 
+// A CA's "chain" file usually includes its root.
+void warn_of_wider_trust(SSL_CTX* context, const std::string& file) {
+    STACK_OF(X509)* const all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
+    bool has_issuer = false;
+    for (int issuer = 0; issuer < sk_X509_num(all); ++issuer) {
+        for (int issued = 0; issued < sk_X509_num(all); ++issued) {
+            has_issuer |=
+                issuer != issued && X509_check_issued(sk_X509_value(all, issuer),
+                                                      sk_X509_value(all, issued)) == X509_V_OK;
+        }
+    }
+    sk_X509_pop_free(all, X509_free);
+    if (has_issuer) {
+        link::say(file +
+                  " contains an intermediate CA and its issuer, so the clients of the issuer's "
+                  "other CAs are admitted too; remove the issuer to prevent that");
+    }
+}
+
+// The client's own issuer must have a CRL. For the CAs above it, a CRL is optional.
+int allow_ca_without_crl(int is_valid, X509_STORE_CTX* chain) {
+    if (is_valid == 0 && X509_STORE_CTX_get_error_depth(chain) > 0 &&
+        X509_STORE_CTX_get_error(chain) == X509_V_ERR_UNABLE_TO_GET_CRL) {
+        X509_STORE_CTX_set_error(chain, X509_V_OK);
+        return 1;
+    }
+    return is_valid;
+}
+
+bool check_revocations(SSL_CTX* context, const std::string& file) {
+    X509_LOOKUP* const lookup =
+        X509_STORE_add_lookup(SSL_CTX_get_cert_store(context), X509_LOOKUP_file());
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context),
+                                X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+    SSL_CTX_set_verify(context, SSL_CTX_get_verify_mode(context), allow_ca_without_crl);
+    return lookup != nullptr && X509_load_crl_file(lookup, file.c_str(), X509_FILETYPE_PEM) > 0;
+}
+
+// Every certificate in the file is a trust anchor, whether or not it is self-signed.
 bool ask_clients(SSL_CTX* context, const std::string& file) {
     if (SSL_CTX_load_verify_file(context, file.c_str()) != 1) {
         return false;
     }
+    warn_of_wider_trust(context, file);
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(file.c_str()));
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
     return true;
@@ -76,6 +118,9 @@ tl::expected<Certificates, std::string> Certificates::read(const Options& option
     }
     if (!options.client_ca_file.empty() && !ask_clients(context, options.client_ca_file)) {
         return file_failure(options.client_ca_file, "the certificates of authorities, in PEM");
+    }
+    if (!options.client_crl_file.empty() && !check_revocations(context, options.client_crl_file)) {
+        return file_failure(options.client_crl_file, "certificate revocation lists, in PEM");
     }
     std::tm end{};
     ASN1_TIME_to_tm(X509_get0_notAfter(own), &end);

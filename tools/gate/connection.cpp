@@ -3,6 +3,8 @@
 
 #include <netinet/tcp.h>
 
+#include <random>
+
 #include "routing/frame/answer_flags.h"
 #include "tools/daemon/log.h"
 #include "tools/gate/certificates.h"
@@ -26,6 +28,12 @@ std::string client_text(const link::SocketAddress& peer) {
     return link::HostAndPort{ip_of(peer).to_text(), ntohs(port)}.to_text();
 }
 
+// Clients that have connected together should not all reconnect together.
+link::Duration with_jitter(link::Duration age_max) {
+    static std::minstd_rand random(std::random_device{}());
+    return age_max - age_max / 10'000 * std::uniform_int_distribution(0, 1'000)(random);
+}
+
 }  // namespace
 
 Connection::Connection(Common& common,
@@ -42,7 +50,8 @@ Connection::Connection(Common& common,
                .closed = [this] { common_.destroy(*this); }}),
       udp_(common.addresses, common.counters),
       udp_readable_([this] { read_router(); }),
-      timer_([this] { check_life(); }) {
+      timer_([this] { check_life(); }),
+      age_limit_([this] { expire(); }) {
     ::setsockopt(socket_.tcp()->fd, SOL_TCP, TCP_USER_TIMEOUT, &kUnreadMaxMs, sizeof kUnreadMaxMs);
     if (!common.options.cert_file.empty()) {
         tcp_begin_tls(socket_.tcp(), tls);
@@ -62,7 +71,25 @@ void Connection::await_turn() {
     common_.turns.add(holder_, this, [this] { go_on_opening(); });
 }
 
+// The handshake consumes the bytes that this function has peeked at.
+bool Connection::refuses_proxy_protocol() {
+    std::array<char, kProxySignatureBytes> bytes{};
+    const std::size_t wanted = bytes.size() - first_bytes_.size();
+    const ssize_t got = wanted != 0 ? ::recv(socket_.tcp()->fd, bytes.data(), wanted, MSG_PEEK) : 0;
+    first_bytes_.append(bytes.data(), got > 0 ? static_cast<std::size_t>(got) : 0);
+    const std::optional<HttpRefusal> refusal = detect_proxy_protocol(first_bytes_);
+    if (refusal) {
+        const std::string plain = http_response(refusal->status, refusal->text + '\n');
+        ::send(socket_.tcp()->fd, plain.data(), plain.size(), MSG_NOSIGNAL);
+        refuse(refusal->reason, refusal->text);
+    }
+    return refusal.has_value();
+}
+
 void Connection::go_on_opening() {
+    if (refuses_proxy_protocol()) {
+        return;
+    }
     socket_.watch_input(true);
     tcp_begin_turn(socket_.tcp());
     if (phase_ == Phase::tls && tcp_handshake(socket_.tcp())) {
@@ -82,6 +109,9 @@ void Connection::go_on_opening() {
 }
 
 std::optional<HttpRefusal> Connection::find_place() {
+    if (common_.router.status() == CHOICE_NO_ROUTER) {
+        return HttpRefusal{Refusal::no_router, "503 No Router Answers", "no router answers"};
+    }
     const std::size_t held = common_.open.held_by(holder_);
     if (held >= common_.options.per_address_max && common_.options.per_address_max != 0) {
         return HttpRefusal{Refusal::address_full,
@@ -92,7 +122,7 @@ std::optional<HttpRefusal> Connection::find_place() {
         return HttpRefusal{
             Refusal::full, "503 The Gate Is Full", "the gate has reached --max-connections"};
     }
-    const std::optional<link::SocketAddress>& router = common_.router.address();
+    const std::optional<link::SocketAddress> router = common_.router.address();
     if (const int error = router ? udp_.open(*router) : EHOSTUNREACH; error != 0) {
         return HttpRefusal{Refusal::no_socket,
                            "503 No Way To The Router",
@@ -109,10 +139,11 @@ void Connection::upgrade(const char* head) {
     const bool has_proxy = !common_.options.proxies.empty();
     const auto upgrade =
         judge_upgrade(head, common_.options.origins, has_proxy || socket_.tcp()->tls != nullptr);
-    if (upgrade && upgrade->forwarded_for && has_proxy) {
+    if (const auto forwarded =
+            has_proxy ? forwarded_client(head, common_.options.proxies) : std::nullopt) {
         common_.queues.change(holder_, std::exchange(counted_bytes_, 0), 0);
-        holder_ = holder_of(*upgrade->forwarded_for);
-        client_ = upgrade->forwarded_for->to_text();
+        holder_ = holder_of(*forwarded);
+        client_ = forwarded->to_text();
     } else if (upgrade && has_proxy) {
         link::complain("the proxy " + std::string(host_in(client_)) +
                        " sends no X-Forwarded-For, so its clients count as one address");
@@ -131,6 +162,9 @@ void Connection::upgrade(const char* head) {
     ++common_.counters.opened;
     udp_readable_.start(udp_.descriptor(), EV_READ);
     timer_.every(kCheckEvery);
+    if (common_.options.connection_age_max != link::Duration::zero()) {
+        age_limit_.in(with_jitter(common_.options.connection_age_max));
+    }
     read_client();
 }
 
@@ -148,12 +182,34 @@ bool Connection::allows(RouterSocket::Frame frame, link::Time now) {
         }
         return false;
     }
-    if (type_of(frame) == routing::Type::register_agent) {
-        header.flags = header.flags | routing::flag::through_gate;
-    } else if (type_of(frame) == routing::Type::message) {
+    const routing::Type type = type_of(frame);
+    has_sent_only_registers_ &= type == routing::Type::register_agent;
+    if (type == routing::Type::message) {
         common_.message_at = now;
+    } else if (!common_.registrations.allows(holder_, frame, now)) {
+        refuse_register(frame);
+        return false;
+    } else if (type == routing::Type::register_agent) {
+        header.flags = header.flags | routing::flag::through_gate;
+    } else if (type == routing::Type::hello) {  // only the gate may announce a departure
+        header.flags = static_cast<std::uint16_t>(header.flags & ~routing::flag::through_gate);
     }
     return true;
+}
+
+// The connection stays open for its other agents, and the client retries as at a full router.
+void Connection::refuse_register(FrameBytes frame) {
+    const std::string text =
+        "the address has reached the gate's limit of " +
+        link::counted(common_.options.agents_per_address_max, "agent") +
+        " (--max-agents-per-address); close one, or wait for its lease to expire";
+    ++common_.counters.refused_registers;
+    link::complain("refused a registration of " + std::string(host_in(client_)) + ": " + text);
+    if (socket_.queued() < kMessageBytes) {
+        const std::vector<std::uint8_t> error =
+            make_error(frame, routing::ErrorCode::overloaded, text);
+        websocket_send(socket_.web(), error.data(), error.size());
+    }
 }
 
 void Connection::read_client() {
@@ -170,6 +226,29 @@ void Connection::read_client() {
     settle();
 }
 
+// Learns from a frame that is not a message. An error for a message may come from another router.
+void Connection::follow(FrameBytes response, link::Time now) {
+    const routing::AgentId& id = header_of(response).destination;
+    const routing::Type type = type_of(response);
+    const bool was_owned = sources_->owns(id);
+    if (sources_->follow(response, now)) {
+        link::say("agent " + id.to_text() + " is at " + client_ +
+                  (subject_.empty() ? "" : ", with the certificate " + subject_) +
+                  "; the router sees " + source());
+    }
+    if (type == routing::Type::ack) {
+        common_.router.overhear(response);
+        if (was_owned ||
+            routing::Type{header_of(response).performative} == routing::Type::register_agent) {
+            common_.registrations.acknowledged(holder_, response, now);
+        }
+    } else if (has_sent_only_registers_ &&
+               (type == routing::Type::error || type == routing::Type::cookie)) {
+        common_.router.overhear(response);
+        common_.registrations.refused(holder_, id);
+    }
+}
+
 // The answers of the router pass a full queue for a little longer, so that the registration lasts.
 void Connection::read_router() {
     static std::vector<std::uint8_t> message;
@@ -181,10 +260,8 @@ void Connection::read_router() {
     };
     udp_.receive([&](RouterSocket::Frame frame) {
         const bool is_message = type_of(frame) == routing::Type::message;
-        if (!is_message && sources_->follow(frame, now)) {
-            link::say("agent " + header_of(frame).destination.to_text() + " is at " + client_ +
-                      (subject_.empty() ? "" : ", with the certificate " + subject_) +
-                      "; the router sees " + source());
+        if (!is_message) {
+            follow(frame, now);
         }
         const std::size_t queued = socket_.queued();
         if (!sources_->has_registered() && is_message) {  // for an earlier owner of the port
@@ -208,6 +285,23 @@ void Connection::read_router() {
 
 // --- the end ---
 
+// After any other end of the connection, the router waits for the agents to reconnect.
+void Connection::announce_departure() {
+    const std::uint16_t code = socket_.web()->peer_close_code;
+    if (code == 0 || code == CLOSE_RECONNECTING) {
+        return;
+    }
+    for (const routing::AgentId& id : agents()) {
+        const std::vector<std::uint8_t> notice = make_hello(id, routing::flag::through_gate);
+        ::send(udp_.descriptor(), notice.data(), notice.size(), 0);
+    }
+}
+
+void Connection::expire() {
+    ++common_.counters.expired;
+    close(CLOSE_GOING_AWAY, "the connection has reached its maximum age");
+}
+
 // Ends each event.
 void Connection::settle() {
     const tcp_stream& stream = *socket_.tcp();
@@ -215,6 +309,7 @@ void Connection::settle() {
     common_.queues.change(holder_, counted_bytes_, socket_.queued());
     counted_bytes_ = socket_.queued();
     if (stream.end == STREAM_LOST) {
+        announce_departure();
         close(CLOSE_NORMAL, "");
     } else if (stream.end != STREAM_OPEN) {
         refuse(stream.end == STREAM_NO_TLS ? Refusal::tls
@@ -256,6 +351,7 @@ void Connection::close(close_code code, const std::string& reason) {
     phase_ = Phase::closing;
     common_.turns.remove(holder_, this);
     timer_.stop();
+    age_limit_.stop();
     udp_readable_.stop();
     udp_.close(sources_ && sources_->has_registered());
     sources_.reset();

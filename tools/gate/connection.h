@@ -7,6 +7,7 @@
 #include "tools/gate/client_socket.h"
 #include "tools/gate/options.h"
 #include "tools/gate/queues.h"
+#include "tools/gate/registrations.h"
 #include "tools/gate/router_socket.h"
 #include "tools/gate/router_watch.h"
 #include "tools/gate/shares.h"
@@ -21,13 +22,14 @@ class Connection;
 // What all connections share.
 struct Common {
     const Options& options;
-    const RouterWatch& router;
+    RouterWatch& router;
     std::function<void(Connection&)> destroy;
     Shares<Connection> open{options.connections_max};
     Shares<Connection> handshakes{options.handshakes_max};  // and those that are closing
     Turns turns{};
     Queues queues{};
     Sources::Owners owners{};
+    Registrations registrations{options.agents_per_address_max};
     RouterSocket::Addresses addresses{};
     Counters counters{};
     link::Time message_at{};  // of the last message between agents
@@ -65,12 +67,17 @@ class Connection {
     enum class Phase : std::uint8_t { tls, request, open, closing };
 
     void await_turn();
+    [[nodiscard]] bool refuses_proxy_protocol();
     void go_on_opening();
     [[nodiscard]] std::optional<HttpRefusal> find_place();
     void upgrade(const char* head);
     void read_client();
     [[nodiscard]] bool allows(RouterSocket::Frame frame, link::Time now);
+    void refuse_register(FrameBytes frame);
+    void follow(FrameBytes response, link::Time now);
     void read_router();
+    void announce_departure();
+    void expire();
     void settle();
     void check_life();
     void refuse(Refusal reason, const std::string& text);
@@ -80,14 +87,17 @@ class Connection {
     IpAddress holder_;
     std::string client_;
     std::string subject_;
+    std::string first_bytes_;
     std::optional<Shares<Connection>::Place> place_;
     std::optional<Sources> sources_;
     ClientSocket socket_;
     RouterSocket udp_;
     link::DescriptorWatch udp_readable_;
     link::Timer timer_;
-    std::size_t counted_bytes_ = 0;  // in the Queues
-    std::uint8_t checks_ = 0;        // of its life without a registration, or without bytes
+    link::Timer age_limit_;
+    bool has_sent_only_registers_ = true;  // so each error or cookie responds to a register
+    std::size_t counted_bytes_ = 0;        // in the Queues
+    std::uint8_t checks_ = 0;              // of its life without a registration, or without bytes
 };
 
 }  // namespace posthaste::gate

@@ -21,8 +21,10 @@ enum class Refusal : std::uint8_t {
     gave_way,
     no_socket,
     protocol,
+    no_router,
+    proxy_protocol,
 };
-inline constexpr std::array<std::string_view, 11> kRefusalNames = {"not_the_proxy",
+inline constexpr std::array<std::string_view, 13> kRefusalNames = {"not_the_proxy",
                                                                    "handshakes_full",
                                                                    "timeout",
                                                                    "tls",
@@ -32,7 +34,9 @@ inline constexpr std::array<std::string_view, 11> kRefusalNames = {"not_the_prox
                                                                    "full",
                                                                    "gave_way",
                                                                    "no_socket",
-                                                                   "protocol"};
+                                                                   "protocol",
+                                                                   "no_router",
+                                                                   "proxy_protocol"};
 
 struct Counters {
     struct Direction {
@@ -49,6 +53,8 @@ struct Counters {
     std::uint64_t dropped_malformed = 0;
     std::uint64_t dropped_stray = 0;  // the connection has no agent
     std::uint64_t opened = 0;
+    std::uint64_t expired = 0;            // by --max-connection-age
+    std::uint64_t refused_registers = 0;  // they are among dropped_source
     std::uint64_t failed_reloads = 0;
     std::array<std::uint64_t, kRefusalNames.size()> refused{};
 

@@ -33,7 +33,7 @@ link::HostAndPort with_host(link::HostAndPort name) {
 Gate::Gate(const Options& options, std::optional<Certificates> certificates)
     : options_(options),
       certificates_(std::move(certificates)),
-      router_(options.router, [this] { close_all("the router has a new address"); }),
+      router_(options.router, [this](const std::string& reason) { release_clients(reason); }),
       common_{options, router_, [this](Connection& ended) { connections_.erase(&ended); }},
       listener_([this](controlplane::Descriptor accepted) { accept(std::move(accepted)); }),
       monitor_([this](std::string_view path) { return respond(path); }),
@@ -97,9 +97,10 @@ void Gate::accept(controlplane::Descriptor accepted) {
     connections_.emplace(made.get(), std::move(made));
 }
 
-std::string Gate::respond(std::string_view path) const {
-    const bool is_ready = router_.answers() && !drain_ends_at_;
+std::string Gate::respond(std::string_view path) {
+    const bool is_ready = router_.status() == CHOICE_READY && !drain_ends_at_;
     if (path == "/metrics") {
+        common_.registrations.expire(link::Clock::now());
         return http_response(
             "200 OK",
             metrics_text(common_, is_ready, certificates_ ? certificates_->expires_at() : 0),
@@ -119,7 +120,10 @@ std::string Gate::respond(std::string_view path) const {
     }
     if (path == "/readyz") {
         return http_response("503 Service Unavailable",
-                             drain_ends_at_ ? "the gate drains\n" : "the router does not answer\n");
+                             drain_ends_at_ ? "the gate drains\n"
+                             : router_.status() == CHOICE_DRAINING
+                                 ? "the router is shutting down\n"
+                                 : "the router does not answer\n");
     }
     return http_response("404 Not Found", "ask for /metrics, /readyz, /livez or /connections\n");
 }
@@ -139,6 +143,18 @@ void Gate::reload() {
 void Gate::close_all(const std::string& reason) {
     for (const auto& [key, connection] : connections_) {
         connection->close(CLOSE_GOING_AWAY, reason);
+    }
+}
+
+// A connection that is still opening has no router yet.
+void Gate::release_clients(const std::string& reason) {
+    if (common_.open.taken() != 0) {
+        link::say("closing " + link::counted(common_.open.taken(), "connection") + ": " + reason);
+    }
+    for (const auto& [key, connection] : connections_) {
+        if (connection->is_open()) {
+            connection->close(CLOSE_GOING_AWAY, reason);
+        }
     }
 }
 

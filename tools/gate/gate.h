@@ -21,9 +21,10 @@ class Gate {
   private:
     [[nodiscard]] tl::expected<void, std::string> listen();
     void accept(controlplane::Descriptor accepted);
-    [[nodiscard]] std::string respond(std::string_view path) const;
+    [[nodiscard]] std::string respond(std::string_view path);
     void reload();
     void close_all(const std::string& reason);
+    void release_clients(const std::string& reason);
     void begin_drain();
     void go_on_draining();
 

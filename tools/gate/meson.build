@@ -5,6 +5,7 @@ gate_needs = [
   daemon_base,
   client_dependencies,
 ]
+router_choice_source = files('router_choice.c')
 gate_parts = declare_dependency(
   link_with: [
     static_library(
@@ -16,8 +17,10 @@ gate_parts = declare_dependency(
         'certificates.cpp',
         'client_socket.cpp',
         'connection.cpp',
+        'frames.cpp',
         'gate.cpp',
         'monitor.cpp',
+        'registrations.cpp',
         'reports.cpp',
         'router_socket.cpp',
         'router_watch.cpp',
@@ -30,10 +33,10 @@ gate_parts = declare_dependency(
       override_options: usual_optimization + 'unity_size=20',
     ),
     static_library(
-      'websocket',
-      websocket_sources,
+      'gate-c',
+      [router_choice_source, websocket_sources],
       c_args: client_arguments,
-      include_directories: client_folder,
+      include_directories: [root, client_folder],
       override_options: ['c_std=c11', 'optimization=3', 'unity=off'],
     ),
   ],

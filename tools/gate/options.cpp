@@ -2,6 +2,7 @@
 #include "tools/gate/options.h"
 
 #include <CLI/CLI.hpp>
+#include <cmath>
 
 #include "controlplane/process/version.h"
 #include "tools/daemon/log.h"
@@ -28,16 +29,21 @@ struct Line {
     std::string router = "127.0.0.1";
     std::string http;
     std::vector<std::string> proxies;
+    double connection_age_s = 0;
     double drain_timeout_s = 5;
 };
 
-void declare(CLI::App& app, Line& line) {
-    Options& options = line.options;
-    const CLI::Validator not_empty(
-        [](const std::string& text) { return text.empty() ? "it is empty" : ""; }, "");
-    const auto add = [&](const char* name, auto& value, const char* kind, const char* help) {
+auto option_adder(CLI::App& app) {
+    return [&app](const char* name, auto& value, const char* kind, const char* help) {
+        const CLI::Validator not_empty(
+            [](const std::string& text) { return text.empty() ? "it is empty" : ""; }, "");
         return app.add_option(name, value, help)->type_name(kind)->check(not_empty);
     };
+}
+
+void declare_endpoints(CLI::App& app, Line& line) {
+    Options& options = line.options;
+    const auto add = option_adder(app);
     add("--listen",
         line.listen,
         "ADDRESS",
@@ -46,18 +52,25 @@ void declare(CLI::App& app, Line& line) {
     add("--router",
         line.router,
         "ADDRESS",
-        "HOST or HOST:PORT of the router's edge port (default: 127.0.0.1:4747)");
+        "HOST or HOST:PORT of the router's edge port; the gate fails over between the addresses of "
+        "HOST (default: 127.0.0.1:4747)");
     CLI::Option* const cert = add("--cert",
                                   options.cert_file,
                                   "FILE",
                                   "Server certificate followed by its chain, in PEM format");
     add("--key", options.key_file, "FILE", "Unencrypted private key (default: the --cert file)")
         ->needs(cert);
-    add("--client-ca",
-        options.client_ca_file,
+    CLI::Option* const client_ca =
+        add("--client-ca",
+            options.client_ca_file,
+            "FILE",
+            "Require a client certificate signed by one of these root or intermediate CAs (mTLS)")
+            ->needs(cert);
+    add("--client-crl",
+        options.client_crl_file,
         "FILE",
-        "Require a client certificate signed by one of these CAs (mTLS)")
-        ->needs(cert);
+        "Reject the client certificates that these CRLs revoke, in PEM format")
+        ->needs(client_ca);
     add("--origin",
         options.origins,
         "URL",
@@ -67,13 +80,18 @@ void declare(CLI::App& app, Line& line) {
         line.proxies,
         "NETWORK",
         "Accept connections only from these proxies and trust their X-Forwarded-For header; "
-        "repeatable")
+        "repeat it for each proxy of a chain")
         ->allow_extra_args(false);
     add("--http",
         line.http,
         "ADDRESS",
         "Address for /metrics, /readyz, /livez and /connections (default: 127.0.0.1, on the "
         "--listen port plus 5000)");
+}
+
+void declare_limits(CLI::App& app, Line& line) {
+    Options& options = line.options;
+    const auto add = option_adder(app);
     add("--max-connections",
         options.connections_max,
         "N",
@@ -84,13 +102,22 @@ void declare(CLI::App& app, Line& line) {
         "N",
         "Maximum connections per IP address or IPv6 /64 (default: any unused capacity)")
         ->check(CLI::Range(1, 500'000).description(""));
+    add("--max-agents-per-address",
+        options.agents_per_address_max,
+        "N",
+        "Maximum registrations per IP address or IPv6 /64, including those that outlive their "
+        "connections (default: no limit)")
+        ->check(CLI::Range(1, 100'000).description(""));
+    add("--max-connection-age",
+        line.connection_age_s,
+        "SECONDS",
+        "Make clients reconnect and authenticate again within this time (default: no limit)")
+        ->check(CLI::Range(1.0, 1e8).description(""));
     add("--drain-timeout",
         line.drain_timeout_s,
         "SECONDS",
         "Maximum time to wait for traffic to stop after SIGTERM (default: 5)")
         ->check(CLI::Range(0.0, 1e6).description(""));
-    app.add_flag(
-        "--check", options.only_checks, "Validate the options and certificates, then exit");
 }
 
 // Unlike for the link, :PORT means all addresses.
@@ -153,6 +180,11 @@ tl::expected<Options, std::string> complete(Line line) {
             "your proxy with --behind-proxy");
     }
     options.key_file = options.key_file.empty() ? options.cert_file : options.key_file;
+    if (std::isnan(line.connection_age_s) || std::isnan(line.drain_timeout_s)) {
+        return tl::unexpected<std::string>("a time must be a number of seconds");
+    }
+    options.connection_age_max =
+        duration_cast<link::Duration>(std::chrono::duration<double>(line.connection_age_s));
     options.drain_timeout =
         duration_cast<link::Duration>(std::chrono::duration<double>(line.drain_timeout_s));
     return options;
@@ -168,7 +200,10 @@ tl::expected<Options, int> parse_options(int count, char** words) {
                          "posthaste-gate " + std::string(controlplane::version()),
                          "Print the version");
     app.footer(kFooter);
-    declare(app, line);
+    declare_endpoints(app, line);
+    declare_limits(app, line);
+    app.add_flag(
+        "--check", line.options.only_checks, "Validate the options and certificates, then exit");
     try {
         app.parse(count, words);
     } catch (const CLI::Success& request) {

@@ -22,11 +22,14 @@ struct Options {
     std::string cert_file;  // empty: no TLS
     std::string key_file;
     std::string client_ca_file;
+    std::string client_crl_file;
     std::vector<std::string> origins;  // as browsers write them, or "*"
     std::vector<routing::Prefix> proxies;
     std::size_t connections_max = 10'000;
     std::size_t handshakes_max = 2'048;
-    std::size_t per_address_max = 0;  // 0: only its share
+    std::size_t per_address_max = 0;         // 0: only its share
+    std::size_t agents_per_address_max = 0;  // 0: no limit
+    link::Duration connection_age_max{};     // 0: no limit
     link::Duration drain_timeout{};
     bool only_checks = false;
 };

@@ -45,6 +45,21 @@ std::string frame_metrics(const Counters& all) {
                    {R"(to="client",reason="malformed")", all.dropped_malformed}});
 }
 
+std::string registration_metrics(const Common& common) {
+    return single("registrations",
+                  "Registrations that count towards --max-agents-per-address.",
+                  common.registrations.size()) +
+           single("registrations_max",
+                  "Capacity of the registration table.",
+                  Registrations::kCapacity) +
+           single("refused_registrations_total",
+                  "Register frames rejected by --max-agents-per-address.",
+                  common.counters.refused_registers) +
+           single("evicted_registrations_total",
+                  "Registrations no longer counted because the table was full.",
+                  common.registrations.evictions());
+}
+
 // Its characters are printable ASCII.
 std::string quoted(const std::string& text) {
     std::string json = "\"";
@@ -66,6 +81,10 @@ std::string metrics_text(const Common& common, bool is_ready, std::time_t expire
                                       "Certificate expiry time.",
                                       static_cast<std::uint64_t>(expires_at));
     return single("ready", "1 if the router responds and the gate is not draining.", is_ready) +
+           single("router_cut_off",
+                  "1 if the router in use is cut off from its cluster.",
+                  common.router.is_cut_off()) +
+           single("failovers_total", "Moves to another router.", common.router.failovers()) +
            single("connections", "Open connections.", common.open.taken()) +
            single("connections_max", "Connection limit.", common.open.places()) +
            single("handshakes",
@@ -76,11 +95,15 @@ std::string metrics_text(const Common& common, bool is_ready, std::time_t expire
            single("queued_bytes", "Bytes queued for clients.", common.queues.bytes()) +
            single("queued_bytes_max", "Limit on bytes queued for clients.", Queues::kAllBytes) +
            single("opened_total", "Connections opened.", common.counters.opened) +
+           single("expired_total",
+                  "Connections closed by --max-connection-age.",
+                  common.counters.expired) +
            family("refused_total", "Connections rejected or closed by the gate.", refused) +
            single("failed_reloads_total",
                   "Failed reloads; the previous certificates remained in use.",
                   common.counters.failed_reloads) +
-           (expires_at != 0 ? expiry : "") + frame_metrics(common.counters);
+           (expires_at != 0 ? expiry : "") + registration_metrics(common) +
+           frame_metrics(common.counters);
 }
 
 std::string connection_json(const Connection& connection) {

@@ -7,7 +7,7 @@
 
 #include "routing/frame/client_flags.h"
 #include "routing/frame/shared_datagram.h"
-#include "tools/gate/sources.h"
+#include "tools/gate/frames.h"
 
 namespace posthaste::gate {
 
@@ -178,9 +178,7 @@ void RouterSocket::cut(Frame datagram, const std::function<void(Frame)>& take) {
         datagram = datagram.subspan(place.next);
         ++counters_.to_client.received;
         counters_.to_client.bytes += frame.size();
-        if (frame.size() >= routing::kHeaderBytesMin && header_of(frame).magic == routing::kMagic &&
-            header_of(frame).header_bytes() >= routing::kHeaderBytesMin &&
-            length_of(frame) == frame.size()) {
+        if (is_frame(frame)) {
             take(frame);
         } else {
             ++counters_.dropped_malformed;

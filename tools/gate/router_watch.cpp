@@ -3,9 +3,10 @@
 
 #include <sys/random.h>
 
+#include <algorithm>
 #include <thread>
 
-#include "routing/frame/message.h"
+#include "routing/frame/answer_flags.h"
 #include "tools/daemon/log.h"
 
 namespace posthaste::gate {
@@ -14,51 +15,94 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr link::Duration kAskEvery = 1s;
-constexpr link::Duration kAskSilentEvery = 500ms;
-constexpr link::Duration kSilentAfter = 2500ms;
 constexpr link::Duration kLookupPause = 2s;
 
-// No answer is longer than its request.
-struct Hello {
-    routing::WireHeader header{};
-    std::array<std::uint8_t, 80> room{};
-};
-
-Hello make_hello() {
-    Hello hello;
-    hello.header.magic = routing::kMagic;
-    hello.header.version_length = routing::kVersion << 4 | routing::kHeaderBytesMin / 16;
-    hello.header.type = static_cast<std::uint8_t>(routing::Type::hello);
-    hello.header.priority = 5 << 4;
-    hello.header.hop_limit = routing::kHopLimitDefault;
-    hello.header.payload_length = sizeof hello.room;
-    hello.header.destination = routing::kRouterId;
-    if (::getrandom(&hello.header.source, sizeof hello.header.source, 0) < 0) {
+routing::AgentId random_id() {
+    routing::AgentId id{};
+    if (::getrandom(&id, sizeof id, 0) < 0) {
         link::complain("getrandom() failed; health checks of the router have no random source id");
     }
-    return hello;
+    return id;
+}
+
+condition condition_in(FrameBytes response) {
+    const FrameBytes value = in_payload(response, routing::Tlv::router_condition);
+    return condition_from_tlv(value.size() == 1 ? value.data() : nullptr, CONDITION_UNKNOWN);
+}
+
+const char* condition_text(condition state) {
+    return state == CUT_OFF         ? " answers, but is cut off from its cluster"
+           : state == SHUTTING_DOWN ? " is shutting down"
+           : state == UNRESPONSIVE  ? " does not answer"
+                                    : " answers";
 }
 
 }  // namespace
 
-RouterWatch::RouterWatch(link::HostAndPort name, link::Callback moved)
+RouterWatch::Probe::Probe(RouterWatch& watch, const link::SocketAddress& to)
+    : address(to), readable([&watch, this] { watch.read_answer(*this); }) {}
+
+void RouterWatch::Probe::send(FrameBytes hello) {
+    if (!socket.is_open()) {
+        socket = controlplane::Descriptor(
+            ::socket(address.any.sa_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+        if (::connect(socket.get(), &address.any, address.size()) != 0) {
+            socket.reset();
+            return;
+        }
+        readable.start(socket.get(), EV_READ);
+    }
+    ::send(socket.get(), hello.data(), hello.size(), 0);
+}
+
+RouterWatch::RouterWatch(link::HostAndPort name, Release release)
     : name_(std::move(name)),
-      moved_(std::move(moved)),
-      readable_([this] { read_answer(); }),
-      timer_([this] { ask(); }) {
+      release_(std::move(release)),
+      hello_(make_hello(random_id(), routing::flag::extended)),
+      timer_([this] { tick(); }) {
     take(name_.resolve());
-    looked_up_at_ = heard_at_ = link::Clock::now();
+    looked_up_at_ = link::Clock::now();
     timer_.in(0s);
 }
 
+std::optional<link::SocketAddress> RouterWatch::address() const {
+    return probes_.empty() ? std::nullopt : std::optional(probes_[choice_.current]->address);
+}
+
+// The current router stays in the list: a name server may omit a router that is cut off. A silent
+// router gets a new socket, in case a NAT has pinned the old one to a dead host.
 void RouterWatch::take(Addresses found) {
     if (!found) {
         link::complain("cannot find the router " + name_.host + ": " + found.error());
         return;
     }
-    candidates_ = std::move(*found);
-    address_ = address_.value_or(candidates_.front());
+    const router_choice before = choice_;
+    const std::optional<link::SocketAddress> current = address();
+    std::vector<std::unique_ptr<Probe>> former = std::exchange(probes_, {});
+    const auto add = [&](const link::SocketAddress& wanted) {
+        const auto is_wanted = [text = wanted.to_text()](const std::unique_ptr<Probe>& each) {
+            return each != nullptr && each->address.to_text() == text;
+        };
+        if (probes_.size() == CHOICE_ROUTERS_MAX || std::ranges::any_of(probes_, is_wanted)) {
+            return;
+        }
+        const auto index =
+            static_cast<unsigned>(std::ranges::find_if(former, is_wanted) - former.begin());
+        const bool is_known = index < former.size();
+        choice_.routers[probes_.size()] = is_known ? before.routers[index] : router_health{};
+        probes_.push_back(is_known && choice_condition(&before, index) != UNRESPONSIVE
+                              ? std::move(former[index])
+                              : std::make_unique<Probe>(*this, wanted));
+    };
+    if (current) {
+        add(*current);
+    }
+    for (std::size_t i = 0; i < found->size(); ++i) {
+        add((*found)[(rotation_ + i) % found->size()]);
+    }
+    rotation_ += found->size() >= CHOICE_ROUTERS_MAX ? CHOICE_ROUTERS_MAX - 1 : 0;
+    choice_.current = 0;
+    choice_.count = static_cast<unsigned>(probes_.size());
 }
 
 // A name server may take many seconds, so a thread waits for it.
@@ -77,50 +121,65 @@ void RouterWatch::look_up() {
     }
 }
 
-void RouterWatch::ask() {
-    static const Hello kHello = make_hello();
-    if (link::Clock::now() > heard_at_ + kSilentAfter) {
-        answers_ = false;
-        if (!std::exchange(has_told_of_silence_, true)) {
-            link::say("the router at " + name_.to_text() +
-                      " does not answer; start it, or correct --router");
+void RouterWatch::tick() {
+    const unsigned former = choice_.current;
+    const condition cause = choice_condition(&choice_, former);
+    if (choice_tick(&choice_)) {
+        if (choice_.routers[former].has_answered) {
+            ++failovers_;
+            link::say("failing over to " + probes_[choice_.current]->address.to_text() + ": " +
+                      probes_[former]->address.to_text() + condition_text(cause));
         }
+        release_("the router has a new address");
     }
-    if (!answers_) {
+    report();
+    if (!std::exchange(has_released_, status() == CHOICE_NO_ROUTER) && has_released_) {
+        release_("no router answers");
+    }
+    if (choice_.probes_all || lookup_.valid()) {
         look_up();
     }
-    if (!answers_ && !candidates_.empty()) {
-        const link::SocketAddress next = candidates_[next_++ % candidates_.size()];
-        if (!socket_.is_open() || candidates_.size() > 1 || next.to_text() != asked_.to_text()) {
-            asked_ = next;
-            readable_.stop();
-            socket_ = controlplane::Descriptor(
-                ::socket(next.any.sa_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-            if (::connect(socket_.get(), &next.any, next.size()) == 0) {
-                readable_.start(socket_.get(), EV_READ);
-            } else {
-                socket_.reset();
-            }
+    for (unsigned router = 0; router < choice_.count; ++router) {
+        if (choice_.probes_all || router == choice_.current) {
+            probes_[router]->send(hello_);
         }
     }
-    ::send(socket_.get(), &kHello, sizeof kHello, 0);
-    timer_.in(answers_ ? kAskEvery : kAskSilentEvery);
+    timer_.in(std::chrono::milliseconds(choice_.interval_ms));
 }
 
-void RouterWatch::read_answer() {
-    routing::WireHeader header{};
-    if (::recv(socket_.get(), &header, sizeof header, 0) != sizeof header ||
-        header.magic != routing::kMagic) {
+void RouterWatch::read_answer(const Probe& probe) {
+    std::array<std::uint8_t, 256> buffer{};
+    const ssize_t bytes = ::recv(probe.socket.get(), buffer.data(), buffer.size(), 0);
+    const FrameBytes response(buffer.data(), bytes > 0 ? static_cast<std::size_t>(bytes) : 0);
+    if (!is_frame(response)) {
         return;
     }
-    heard_at_ = link::Clock::now();
-    if (std::exchange(answers_, true)) {
+    const auto found =
+        std::ranges::find_if(probes_, [&](const auto& each) { return each.get() == &probe; });
+    choice_probe_answered(&choice_,
+                          static_cast<unsigned>(found - probes_.begin()),
+                          says_draining(response) ? SHUTTING_DOWN : condition_in(response));
+    report();
+}
+
+void RouterWatch::overhear(FrameBytes response) {
+    choice_client_answered(&choice_, says_draining(response) && condition_in(response) != CUT_OFF);
+}
+
+// Logs each change of the current router's state, except for a short silence.
+void RouterWatch::report() {
+    const condition state = choice_condition(&choice_, choice_.current);
+    const bool is_lost =
+        status() == CHOICE_NO_ROUTER ||
+        (status() == CHOICE_SILENT && choice_.routers[choice_.current].has_answered);
+    if (state == UNRESPONSIVE && !is_lost) {
         return;
     }
-    has_told_of_silence_ = false;
-    link::say("the router at " + asked_.to_text() + " answers");
-    if (std::exchange(address_, asked_).value_or(asked_).to_text() != asked_.to_text()) {
-        moved_();
+    const std::string text =
+        is_lost ? name_.to_text() + " does not answer; start it, or correct --router"
+                : probes_[choice_.current]->address.to_text() + condition_text(state);
+    if (std::exchange(reported_, text) != text) {
+        link::say("the router at " + text);
     }
 }
 

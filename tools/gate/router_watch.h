@@ -1,49 +1,71 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// RouterWatch: finds the router's address, and whether the router answers. It sends a hello each
-// second, which changes nothing there. While the router is silent, it tries the other addresses of
-// its name, and looks that up again.
+// RouterWatch: resolves the router's name and probes its addresses with hellos, which change
+// nothing at a router. router_choice.h decides what follows from the responses.
 #pragma once
 
 #include <future>
+#include <memory>
 #include <optional>
 
 #include "controlplane/files/descriptor.h"
 #include "tools/daemon/address.h"
 #include "tools/daemon/events.h"
+#include "tools/gate/frames.h"
+#include "tools/gate/router_choice.h"
 
 namespace posthaste::gate {
 
 class RouterWatch {
   public:
-    // `moved`: the router answers at another address than before.
-    RouterWatch(link::HostAndPort name, link::Callback moved);
+    // Closes the open connections, with this reason.
+    using Release = std::function<void(const std::string&)>;
 
-    // The last that has answered, or else the first. None: the name has had no address yet.
-    [[nodiscard]] const std::optional<link::SocketAddress>& address() const { return address_; }
+    RouterWatch(link::HostAndPort name, Release release);
 
-    [[nodiscard]] bool answers() const { return answers_; }
+    // Of the current router. None: the name has had no address yet.
+    [[nodiscard]] std::optional<link::SocketAddress> address() const;
+
+    [[nodiscard]] choice_status status() const { return choice_status_of(&choice_); }
+
+    [[nodiscard]] bool is_cut_off() const {
+        return choice_condition(&choice_, choice_.current) == CUT_OFF;
+    }
+
+    [[nodiscard]] std::uint64_t failovers() const { return failovers_; }
+
+    // Learns from the router's response to a client. Workers acknowledge heartbeats even while the
+    // control thread answers no probe, and routers before 1.2.0 announce a shutdown only to agents.
+    void overhear(FrameBytes response);
 
   private:
     using Addresses = tl::expected<std::vector<link::SocketAddress>, std::string>;
 
+    struct Probe {
+        Probe(RouterWatch& watch, const link::SocketAddress& to);
+        void send(FrameBytes hello);
+
+        link::SocketAddress address;
+        controlplane::Descriptor socket;
+        link::DescriptorWatch readable;
+    };
+
     void look_up();
     void take(Addresses found);
-    void ask();
-    void read_answer();
+    void tick();
+    void read_answer(const Probe& probe);
+    void report();
 
     link::HostAndPort name_;
-    link::Callback moved_;
+    Release release_;
+    std::vector<std::uint8_t> hello_;
     std::future<Addresses> lookup_;
     link::Time looked_up_at_;
-    std::vector<link::SocketAddress> candidates_;
-    std::size_t next_ = 0;
-    link::SocketAddress asked_;
-    std::optional<link::SocketAddress> address_;
-    bool answers_ = false;
-    bool has_told_of_silence_ = false;
-    link::Time heard_at_;
-    controlplane::Descriptor socket_;
-    link::DescriptorWatch readable_;
+    std::size_t rotation_ = 0;                    // of a name with more addresses than are probed
+    std::vector<std::unique_ptr<Probe>> probes_;  // in the order of choice_.routers
+    router_choice choice_{};
+    std::string reported_;
+    bool has_released_ = false;
+    std::uint64_t failovers_ = 0;
     link::Timer timer_;
 };
 

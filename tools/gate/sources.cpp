@@ -5,29 +5,7 @@
 
 namespace posthaste::gate {
 
-namespace {
-
 using routing::Type;
-
-std::span<const std::uint8_t> in_payload(std::span<const std::uint8_t> frame, routing::Tlv type) {
-    for (routing::TlvReader tlvs(frame.subspan(header_of(frame).header_bytes())); tlvs.next();) {
-        if (tlvs.type() == static_cast<std::uint8_t>(type)) {
-            return tlvs.value();
-        }
-    }
-    return {};
-}
-
-// Without one, the registration lasts.
-link::Duration lease_in(std::span<const std::uint8_t> ack) {
-    const std::span<const std::uint8_t> value = in_payload(ack, routing::Tlv::lease_ms);
-    const std::uint32_t ms =
-        value.size() == 4 ? std::uint32_t{*reinterpret_cast<const routing::Be32*>(value.data())}
-                          : 0;
-    return ms != 0 ? std::chrono::milliseconds(ms) : link::Duration::max();
-}
-
-}  // namespace
 
 Sources::~Sources() {
     for (const routing::AgentId& id : owned()) {
@@ -92,7 +70,8 @@ bool Sources::follow(std::span<const std::uint8_t> frame, link::Time now) {
     if (asked != Type::register_agent) {
         return false;
     }
-    source.lease = lease_in(frame);
+    const link::Duration lease = lease_in(frame);  // without one, the registration lasts
+    source.lease = lease != link::Duration::zero() ? lease : link::Duration::max();
     Sources* const former = std::exchange(owners_[header.destination], this);
     if (former != nullptr) {
         former->sources_.at(header.destination).is_owned = false;

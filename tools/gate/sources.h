@@ -9,8 +9,8 @@
 #include <optional>
 #include <vector>
 
-#include "routing/frame/message.h"
 #include "tools/daemon/events.h"
+#include "tools/gate/frames.h"
 
 namespace posthaste::gate {
 
@@ -34,6 +34,11 @@ class Sources {
 
     [[nodiscard]] bool is_owned(const routing::AgentId& id) const { return owners_.contains(id); }
 
+    [[nodiscard]] bool owns(const routing::AgentId& id) const {
+        const auto found = sources_.find(id);
+        return found != sources_.end() && found->second.is_owned;
+    }
+
     [[nodiscard]] bool has_registered() const { return has_registered_; }
 
     [[nodiscard]] std::vector<routing::AgentId> owned() const;
@@ -53,18 +58,5 @@ class Sources {
     std::map<routing::AgentId, Source> sources_;  // for which it has sent a register
     bool has_registered_ = false;
 };
-
-[[nodiscard]] inline const routing::WireHeader& header_of(std::span<const std::uint8_t> frame) {
-    return *reinterpret_cast<const routing::WireHeader*>(frame.data());
-}
-
-[[nodiscard]] inline routing::Type type_of(std::span<const std::uint8_t> frame) {
-    return static_cast<routing::Type>(header_of(frame).type);
-}
-
-// As its header says.
-[[nodiscard]] inline std::size_t length_of(std::span<const std::uint8_t> frame) {
-    return header_of(frame).header_bytes() + header_of(frame).payload_length;
-}
 
 }  // namespace posthaste::gate

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <vector>
 
 #include "tools/gate/websocket.h"
 
@@ -23,14 +24,57 @@ bool is_allowed(std::string_view origin, std::string_view host, std::span<const 
            is_own("https://") || (is_own("http://") && is_loopback_name(host_in(host)));
 }
 
-// A client may have written the items before the last.
-std::optional<IpAddress> last_address_in(std::string_view list) {
-    list.remove_prefix(list.find_last_of(", \t") + 1);
-    const std::optional<IpAddress> address = IpAddress::from_text(host_in(list));
-    return address ? std::optional(unmapped(*address)) : std::nullopt;
+// A proxy appends to the last header, or adds one of its own.
+std::vector<std::string_view> forwarded_items(const char* head) {
+    constexpr const char* kName = "X-Forwarded-For";
+    std::vector<std::string_view> items;
+    for (http_value line = http_next_header(head, kName); line.text != nullptr;
+         line = http_next_header(line.text, kName)) {
+        for (std::string_view rest(line.text, line.bytes); !rest.empty();) {
+            const std::string_view item = rest.substr(0, rest.find_first_of(", \t"));
+            rest.remove_prefix(std::min(item.size() + 1, rest.size()));
+            if (!item.empty()) {
+                items.push_back(item);
+            }
+        }
+    }
+    return items;
 }
 
 }  // namespace
+
+// The client may have forged everything before its own address. A /0 network includes all clients,
+// so it identifies no proxy.
+std::optional<IpAddress> forwarded_client(const char* head,
+                                          std::span<const routing::Prefix> proxies) {
+    std::optional<IpAddress> client;
+    for (auto items = forwarded_items(head); !items.empty(); items.pop_back()) {
+        const std::optional<IpAddress> address = IpAddress::from_text(host_in(items.back()));
+        if (!address) {
+            break;
+        }
+        client = unmapped(*address);
+        if (std::ranges::none_of(proxies, [&](const routing::Prefix& each) {
+                return each.length != 0 && each.contains(*client);
+            })) {
+            break;
+        }
+    }
+    return client;
+}
+
+// The signature of version 2 begins with what HTTP takes for a complete, empty request.
+std::optional<HttpRefusal> detect_proxy_protocol(std::string_view first_bytes) {
+    const bool is_v1 = first_bytes.starts_with("PROXY");
+    if (!is_v1 && !first_bytes.starts_with("\r\n\r\n")) {
+        return std::nullopt;
+    }
+    return HttpRefusal{
+        Refusal::proxy_protocol,
+        "400 PROXY Protocol Not Supported",
+        std::string("the connection begins with a PROXY protocol ") + (is_v1 ? "v1" : "v2") +
+            " header; turn that off at the proxy, and use X-Forwarded-For with --behind-proxy"};
+}
 
 std::string_view header_in(const char* head, const char* name) {
     const http_value value = http_header(head, name);
@@ -90,8 +134,7 @@ tl::expected<Upgrade, HttpRefusal> judge_upgrade(const char* head,
                        std::string(accept.data()) +
                        (needs_masks ? "" : "\r\nSec-WebSocket-Extensions: " WEBSOCKET_NO_MASKING) +
                        "\r\n\r\n",
-                   .needs_masks = needs_masks,
-                   .forwarded_for = last_address_in(header_in(head, "X-Forwarded-For"))};
+                   .needs_masks = needs_masks};
 }
 
 }  // namespace posthaste::gate

@@ -15,7 +15,6 @@ namespace posthaste::gate {
 struct Upgrade {
     std::string response;
     bool needs_masks = true;
-    std::optional<IpAddress> forwarded_for{};  // as the last proxy says
 };
 
 struct HttpRefusal {
@@ -28,6 +27,14 @@ struct HttpRefusal {
 [[nodiscard]] tl::expected<Upgrade, HttpRefusal> judge_upgrade(const char* head,
                                                                std::span<const std::string> origins,
                                                                bool is_hidden);
+
+// The last address in X-Forwarded-For that is not a trusted proxy, or else the farthest proxy.
+[[nodiscard]] std::optional<IpAddress> forwarded_client(const char* head,
+                                                        std::span<const routing::Prefix> proxies);
+
+// TLS, too, reads this many bytes of a connection before it rejects them.
+inline constexpr std::size_t kProxySignatureBytes = 5;
+[[nodiscard]] std::optional<HttpRefusal> detect_proxy_protocol(std::string_view first_bytes);
 
 // As a browser writes it: in lower case, and without the default port. None: it is no origin.
 [[nodiscard]] std::optional<std::string> usual_origin(std::string_view text);

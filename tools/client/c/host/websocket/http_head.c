@@ -14,8 +14,7 @@ static struct http_value trimmed(const char* text, size_t bytes) {
     return (struct http_value){text, bytes};
 }
 
-/* The first such header in a line after `at`. */
-static struct http_value next_header(const char* at, const char* name) {
+struct http_value http_next_header(const char* at, const char* name) {
     const size_t length = strlen(name);
     while ((at = strchr(at, '\n')) != NULL) {
         ++at;
@@ -28,16 +27,16 @@ static struct http_value next_header(const char* at, const char* name) {
 
 struct http_value http_header(const char* head, const char* name) {
     struct http_value last = {NULL, 0};
-    for (struct http_value at = next_header(head, name); at.text != NULL;
-         at = next_header(at.text, name)) {
+    for (struct http_value at = http_next_header(head, name); at.text != NULL;
+         at = http_next_header(at.text, name)) {
         last = at;
     }
     return last;
 }
 
 bool http_has_token(const char* head, const char* name, const char* token) {
-    for (struct http_value list = next_header(head, name); list.text != NULL;
-         list = next_header(list.text, name)) {
+    for (struct http_value list = http_next_header(head, name); list.text != NULL;
+         list = http_next_header(list.text, name)) {
         for (size_t at = 0, length = 0; at < list.bytes; at += length + 1) {
             const char* const comma = memchr(list.text + at, ',', list.bytes - at);
             length = comma != NULL ? (size_t)(comma - list.text) - at : list.bytes - at;

@@ -10,6 +10,8 @@ struct http_value {
     size_t bytes;
 };
 
+/* The first header with this name in a line after `at`. */
+struct http_value http_next_header(const char* at, const char* name);
 /* The last header with this name, without the white space around its value. */
 struct http_value http_header(const char* head, const char* name);
 /* Whether the comma-separated list of some header with this name has the token. */

@@ -226,6 +226,7 @@ static bool take_control(struct websocket* socket, const struct wslay_piece* pie
         send_message(socket, PONG, socket->control, bytes);
     } else if (piece->opcode == CLOSE) {
         const int reason_bytes = bytes > 2 ? (int)bytes - 2 : 0;
+        socket->peer_close_code = bytes >= 2 ? read16(socket->control) : CLOSE_NORMAL;
         websocket_close(socket, CLOSE_NORMAL, "");
         tcp_end(&socket->tcp,
                 STREAM_LOST,

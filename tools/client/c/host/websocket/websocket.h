@@ -23,6 +23,7 @@ enum close_code {
     CLOSE_NO_FRAMES = 1007,
     CLOSE_POLICY,
     CLOSE_TOO_LONG,
+    CLOSE_RECONNECTING = 4000,
 };
 
 /* The extension by which a client sends without masks. Masks keep bytes from caches on the way,
@@ -35,7 +36,8 @@ struct websocket {
     bool is_client;
     bool needs_masks; /* on the client's frames */
     bool has_sent_close;
-    char* head; /* of HTTP, and what has come with it */
+    uint16_t peer_close_code; /* 0: the peer has sent no close frame */
+    char* head;               /* of HTTP, and what has come with it */
     size_t head_bytes, head_taken;
     bool is_dry; /* this turn has no more bytes */
     bool in_message;
