@@ -22,9 +22,8 @@ bool may_become_unreachable(const AgentRecord& record, std::uint64_t now_ms) {
     return held.origin == Origin::registered && !record.unreachable && !may_return;
 }
 
-// The error comes from a nearer host than the agent, and no heartbeat is missing yet. The client of
-// a gate gets time to connect again. Without a key it could not prove its id meanwhile. If it has
-// no offers, no caller needs to fail over from it, so it gets its whole lease.
+// The error comes from a NAT, and no heartbeat is missing yet. A gate's client gets time to
+// reconnect: its whole lease if it has no offers. Without a key it could not prove its id.
 bool is_doubtful(const AgentRecord& record,
                  std::uint8_t ip_hop_limit,
                  std::uint64_t heartbeat_ms,
