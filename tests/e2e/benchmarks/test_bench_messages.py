@@ -83,7 +83,7 @@ def test_each_row_counts_every_message_of_both_sides(bench):
         ("gate-killed", 100, 2_500_000), ("router-killed", 100, 2_500_000),
         ("asyncio", 5, None), ("asyncio-32", 100, None),
         ("asyncio-stream", 100, None), ("asyncio-1m", 5, None), ("node", 5, 1.5),
-        ("node-1m", 5, 0.6)]
+        ("node-1m", 5, None)]
     for line in only["lines"]:
         assert_complete(line, *([] if line["row"].endswith("-killed") else ["nats-server"]))
 

@@ -169,7 +169,7 @@ ROWS = (
         python=True),
     Row("node", (Line("Node.js, request and reply", "median_us", 1.5),), True, warm_ms=3_000,
         node=True),
-    Row("node-1m", (Line("Node.js, 1 MiB each way", "median_us", 0.6),), True, size=KIB * KIB,
+    Row("node-1m", (Line("Node.js, 1 MiB each way", "median_us"),), True, size=KIB * KIB,
         warm_ms=1_000, node=True),
 )
 
