@@ -88,7 +88,7 @@ static void take_move(struct transport* transport, uint64_t now) {
         change_port(transport, &transport->channel[index], now);
         connect_channel(transport, index);
     } else if (transport->channel[0].fd >= 0 && r->moves != 0 && !r->on_trial &&
-               ++transport->moves_on_port >= r->routers) {
+               !slow_link_needs_port(r, now) && ++transport->moves_on_port >= r->routers) {
         change_port(transport, &transport->channel[transport->joined], now);
         transport->moves_on_port = 0;
     }

@@ -168,6 +168,7 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
 
 static void take_message(ph_core* core, const struct frame* frame, uint64_t came_at) {
     core->registration.pace.had_work = true;
+    core->registration.slow_link.message_at = came_at;
     if (is_of_feed(frame) && (frame->flags & REPORT) != 0) {
         repairs_report(core, frame, came_at);
         return;

@@ -66,6 +66,7 @@ client_sources += files(
   'registration/registration.c',
   'registration/retry_after.c',
   'registration/router_list.c',
+  'registration/slow_link.c',
   'registration/trials.c',
   'transport/delivery.c',
   'transport/framing.c',

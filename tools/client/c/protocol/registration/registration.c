@@ -57,6 +57,7 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
         r->retry_after.waits = false;
         r->next_at = r->pace.busy_at = NEVER;
     }
+    r->slow_link.since = r->slow_link.heartbeat = 0;
     if (r->state == state && state != PH_LOST) {
         return;
     }
@@ -163,7 +164,7 @@ static void end_trial(struct registration* r) {
     }
 }
 
-void registration_start(ph_core* core, uint64_t now) {
+static void send_register(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     end_trial(r);
     if (!retry_after_holds_back(&r->retry_after, r->router, now)) {
@@ -175,6 +176,11 @@ void registration_start(ph_core* core, uint64_t now) {
         r->asked = 0;
         r->next_at = r->retry_after.at;
     }
+}
+
+void registration_start(ph_core* core, uint64_t now) {
+    core->registration.slow_link.heartbeat = 0; /* no ACK makes this register needless */
+    send_register(core, now);
 }
 
 static void heartbeat(ph_core* core, uint64_t now) {
@@ -231,16 +237,17 @@ static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
     if (pause != 0) {
         r->next_at = now + jitter(core, pause);
     } else {
-        registration_start(core, now);
+        send_register(core, now);
     }
 }
 
-static void next_router(ph_core* core, uint64_t now) {
+static void next_router(ph_core* core, bool may_be_slow, uint64_t now) {
     ++core->registration.pace.silent;
     retry_after_cancel(&core->registration.retry_after, core->registration.router);
     core->registration.refusals = 0;
     core->registration.narrow |= core->registration.request_bytes > NARROW_BYTES;
-    if (core->registration.state == PH_REGISTERED) {
+    if (core->registration.state == PH_REGISTERED &&
+        !(may_be_slow && slow_link_suspect(core, now))) {
         changed(core, PH_LOST, PH_NO_ANSWER);
     }
     ask_next(core, 0, now);
@@ -327,7 +334,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
     } else if (r->on_trial) {
         give_up_trial(core, 0, now);
     } else {
-        next_router(core, now);
+        next_router(core, true, now);
     }
     return r->next_at;
 }
@@ -518,9 +525,14 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
 
 void registration_answer(ph_core* core, const struct frame* frame, uint64_t now) {
     struct registration* const r = &core->registration;
-    if (frame->number != r->number || r->asked == 0) {
+    if (slow_link_take_ack(r, frame)) {
+        r->slow_link.since = 0;
+    } else if (frame->number != r->number || r->asked == 0) {
         return; /* to a request that was repeated */
+    } else if (slow_link_is_silent(r) && r->asked == TYPE_REGISTER) {
+        changed(core, PH_LOST, PH_NO_ANSWER);
     }
+    r->slow_link.heartbeat = 0;
     if (r->asked == TYPE_HELLO) {
         hello_answered(core, frame, now);
         return;
@@ -564,6 +576,8 @@ void registration_connected(ph_core* core, unsigned router, uint64_t now) {
         r->pace.asked_at = now;
         r->tries = 0;
         try_again(core, now);
+    } else if (r->slow_link.heartbeat != 0 && router != r->joined) {
+        send_register(core, now);
     } else {
         r->returning |= r->state != PH_NEW;
         registration_start(core, now);
@@ -579,11 +593,13 @@ void registration_no_connection(ph_core* core, unsigned router, bool is_refusal,
         changed(core, PH_ENDED, PH_OK);
     } else if (r->on_trial) {
         give_up_trial(core, 0, now);
+    } else if (r->slow_link.since != 0 && router != r->joined) {
+        next_router(core, true, now);
     } else if (is_refusal) {
         r->asked = 0;
         turned_away(core, NULL, PH_GATE_REFUSED, now);
     } else if (r->routers > 1 || r->state == PH_REGISTERED) {
-        next_router(core, now);
+        next_router(core, false, now);
     }
 }
 

@@ -99,6 +99,18 @@ void retry_after_cancel(struct retry_after* retry_after, unsigned router);
 /* When the router wants to be asked again. 0: its answer names no time. */
 uint64_t retry_at_of(ph_core* core, const struct frame* frame, uint64_t now);
 
+/* --- slow_link.c --- */
+
+/* A request of a registered agent is overdue. Returns whether its router may only be slow. */
+bool slow_link_suspect(ph_core* core, uint64_t now);
+/* Whether no message has come since that request. False if none is overdue. */
+bool slow_link_is_silent(const struct registration* registration);
+/* Whether a new source port would interrupt a transfer that is probably still running. */
+bool slow_link_needs_port(const struct registration* registration, uint64_t now);
+/* If the frame acknowledges the overdue heartbeat, cancels the failover and reopens that request.
+ */
+bool slow_link_take_ack(struct registration* registration, const struct frame* frame);
+
 /* --- trials.c --- */
 
 enum { TLV_CONDITION = 49 };

@@ -30,6 +30,15 @@ struct pace {
     uint64_t conflict_heartbeat_at, conflict_notice_at; /* not before */
 };
 
+/* A failover that may turn out to be needless; see slow_link.c. */
+struct slow_link {
+    uint64_t message_at; /* of the last message frame; 0: none yet */
+    uint64_t since;      /* when the first overdue request was sent; 0: none is overdue */
+    uint64_t heartbeat;  /* the message id whose late ACK cancels the failover; 0: none */
+    uint32_t epoch;      /* before the failover */
+    bool is_congested;   /* when it began */
+};
+
 /* The time that a full router has named for a register. */
 struct retry_after {
     unsigned router;
@@ -85,6 +94,7 @@ struct registration {
     uint64_t next_at;
     struct retry_after retry_after;
     struct pace pace;
+    struct slow_link slow_link;
     uint64_t opened_at;
     uint64_t registered_at; /* of the last ack of a register */
     uint64_t joined_at;     /* of the last one after a router had lost the agent, or a move */

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Tells a slow link from a router that has failed but still forwards messages.
+ *
+ * In both cases a heartbeat is overdue while messages arrive. The failover therefore starts on
+ * time, but is not reported. Its first register only fetches a cookie. On a slow link, that cookie
+ * waits in the same queue as the heartbeat's ACK, so the ACK arrives first and cancels the
+ * failover. */
+#include "protocol/registration/registration.h"
+
+enum { BULK_BYTES = 32 << 10 };
+
+static const uint64_t kInFlight = 100 * MS; /* frames from a dead router may still arrive */
+static const uint64_t kGapMax = 5000 * MS;  /* between frames, while TCP repairs a loss */
+
+static bool is_congested(const ph_core* core) {
+    return core->arrivals.transfers.count != 0 || core->deliveries.bytes >= BULK_BYTES ||
+           core->registration.pace.round_trip >= TRY_MS * MS;
+}
+
+bool slow_link_is_silent(const struct registration* registration) {
+    const struct slow_link* const link = &registration->slow_link;
+    return link->since != 0 && link->message_at <= link->since + kInFlight;
+}
+
+bool slow_link_suspect(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    struct slow_link* const link = &r->slow_link;
+    if (link->since == 0) {
+        const bool is_reversible = r->asked == TYPE_HEARTBEAT && has_key(&core->identity) &&
+                                   !r->moving && !r->returning && r->retry_after.refusal == PH_OK;
+        link->since = earlier(r->pace.asked_at, now);
+        link->heartbeat = is_reversible ? r->number : 0;
+        link->epoch = r->epoch;
+        link->is_congested = is_congested(core);
+    }
+    return link->message_at != 0 && now < link->message_at + kGapMax &&
+           now < later(r->pace.renewed_at, r->pace.lease) &&
+           (link->is_congested || !slow_link_is_silent(r));
+}
+
+bool slow_link_needs_port(const struct registration* registration, uint64_t now) {
+    const struct slow_link* const link = &registration->slow_link;
+    return link->heartbeat != 0 && link->is_congested && !slow_link_is_silent(registration) &&
+           now < link->since + kGapMax;
+}
+
+bool slow_link_take_ack(struct registration* registration, const struct frame* frame) {
+    struct registration* const r = registration;
+    const struct slow_link* const link = &r->slow_link;
+    if (link->heartbeat == 0 || frame->number != link->heartbeat || frame->type != TYPE_ACK ||
+        r->state != PH_REGISTERED || r->asked != TYPE_REGISTER) {
+        return false;
+    }
+    r->router = r->joined;
+    r->epoch = link->epoch;
+    r->moving = r->returning = false;
+    r->asked = TYPE_HEARTBEAT;
+    r->pace.asked_at = r->pace.repeated_at = link->since;
+    return true;
+}
