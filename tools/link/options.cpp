@@ -294,6 +294,22 @@ tl::expected<Options, std::string> complete(Line line) {
     return options;
 }
 
+// A usage error may quote a URL that was meant for --router.
+std::string without_credentials(std::string text, const std::vector<std::string>& words) {
+    for (const std::string& word : words) {
+        if (word.find("://") == word.npos) {
+            continue;
+        }
+        AgentOptions quoted;
+        quoted.routers = {word};
+        const std::string label = quoted.router_list();
+        for (std::size_t at = 0; (at = text.find(word, at)) != text.npos; at += label.size()) {
+            text.replace(at, word.size(), label);
+        }
+    }
+    return text;
+}
+
 }  // namespace
 
 tl::expected<Options, int> parse_options(std::vector<std::string> words) {
@@ -317,12 +333,11 @@ tl::expected<Options, int> parse_options(std::vector<std::string> words) {
     app.add_subcommand("id", "Print the id of --key-file, for use in --allow and --trust files")
         ->footer("");
     try {
-        std::ranges::reverse(words);
-        app.parse(words);
+        app.parse(std::vector<std::string>(words.rbegin(), words.rend()));
     } catch (const CLI::Success& request) {
         return tl::unexpected(app.exit(request));
     } catch (const CLI::ParseError& error) {
-        say(std::string(error.what()) + "; see posthaste-link --help");
+        say(without_credentials(error.what(), words) + "; see posthaste-link --help");
         return tl::unexpected(kWrongUsage);
     }
     if (app.get_subcommands().empty()) {
@@ -332,8 +347,8 @@ tl::expected<Options, int> parse_options(std::vector<std::string> words) {
     line.options.verb = app.got_subcommand("expose")    ? Options::Verb::expose
                         : app.got_subcommand("connect") ? Options::Verb::connect
                                                         : Options::Verb::id;
-    return complete(std::move(line)).map_error([](const std::string& fault) {
-        say(fault);
+    return complete(std::move(line)).map_error([&words](const std::string& fault) {
+        say(without_credentials(fault, words));
         return kWrongUsage;
     });
 }

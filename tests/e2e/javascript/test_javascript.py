@@ -66,6 +66,13 @@ def test_certificates_are_verified_and_proxies_are_obeyed(host):
     host.passes("tls.mjs")
 
 
+@pytest.mark.slow
+def test_a_function_supplies_the_ticket_of_each_connection(host):
+    host.start_router()
+    Gate(host.lab, port=4748, space=host.space)
+    host.passes("tickets.mjs")
+
+
 @pytest.mark.timed
 @pytest.mark.parametrize("way", ["udp", pytest.param("gate", marks=pytest.mark.smoke)])
 def test_requests_outlive_a_killed_gate_and_router(host, way):

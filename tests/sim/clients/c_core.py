@@ -6,6 +6,7 @@ from ctypes import POINTER, byref, c_bool, c_char_p, c_int, c_size_t, c_uint, c_
 from .calls import Received
 
 OK, CLOSED, PENDING, MESSAGE, ANSWER, ACKNOWLEDGE, NEVER = 0, 102, 114, 0, 1, 1, 2**64 - 1
+STATE = 2  # the kind of an event
 ERRORS = {1: "UnknownAgent", 2: "NoProvider", 3: "NoProvider", 7: "Refused", 100: "NoAnswer",
           101: "Failed", 102: "Closed", 110: "Gone", 111: "NoAnswer"}
 REPEATS = ("if-gone", "never", "if-silent")
@@ -58,7 +59,7 @@ PROTOTYPES = {
     "offer_sharing": (None, P), "siphash_of": (c_uint64, P, c_uint64),
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
     "connection_step": (c_int, P, P, c_uint, P), "connection_used": (None, P, P, TIME),
-    "connection_heard": (None, P), "connection_changed": (None, P, P, c_uint, c_bool, TIME),
+    "connection_heard": (None, P), "connection_changed": (None, P, P, c_uint, c_int, TIME),
     "window_after_loss": (ctypes.c_double, ctypes.c_double, ctypes.c_double)}
 
 
@@ -90,6 +91,7 @@ class CCore:
         self.c.offer_sharing(self.core)
         self.requests = {}  # by ticket; also gatherings, and messages with receipts
         self.messages = []  # other acknowledged ones on their way
+        self.states = []  # as reported to the program
         self.held = set()  # addresses of messages
 
     def input(self, datagram, now, waited):
@@ -157,6 +159,8 @@ class CCore:
             if event.kind == ANSWER:
                 assert event.ticket in self.requests, "a call has ended twice"
                 self._end(self.requests[event.ticket], event.error, event.message, undelivered)
+            elif event.kind == STATE:
+                self.states.append(event.state)
             elif event.kind != MESSAGE:
                 self.c.ph_free(event.message)
             else:

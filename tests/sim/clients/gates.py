@@ -11,6 +11,7 @@ from .processes import Process
 from .wire import ACK, HELLO, REGISTER
 
 WAIT, CONNECT, PING, GIVE_UP, CLOSE = range(5)  # enum redial_step
+OPENED, UNCLEAR, REFUSES, BUSY, ABSENT = range(-1, 4)  # enum redial_failure
 THROUGH_GATE = 1024
 
 
@@ -19,6 +20,7 @@ class Connection:
 
     def __init__(self, process):
         self.process, self.is_open, self.has_agent = process, True, False
+        self.register = None  # the last one
 
     def carry_down(self, router, datagram):
         self.process.down.carry(len(datagram), self._reach_gate, router, datagram)
@@ -39,13 +41,21 @@ class GatedProcess(Process):
         self.connections = [None for _ in routers]
         self.gate_down_until = [0.0 for _ in routers]
         self.opened = 0
+        self.failure = UNCLEAR  # of attempts while a gate is down
+        self.attempts = []  # their times
         super().__init__(world, *arguments)
 
     def hear(self, router, datagram):
         self.core.c.connection_heard(self.redials[router])
         self._arrive(datagram)
 
-    def lose_gate(self, router, seconds):
+    def send_close_frame(self, router):
+        way = self.connections[router]
+        hello = way.register[:3] + bytes([HELLO]) + way.register[4:]
+        self.world.cluster.send(self, router, hello, False, way)
+
+    def lose_gate(self, router, seconds, failure=UNCLEAR):
+        self.failure = failure
         self.gate_down_until[router] = self.clock.now + seconds
         if (lost := self.connections[router]) is not None:
             lost.is_open = False
@@ -53,12 +63,14 @@ class GatedProcess(Process):
 
     def _end(self, router, is_open):
         """Of a connection, or of an attempt."""
+        failure = UNCLEAR if self.connections[router] else self.failure
         self.connections[router] = Connection(self) if is_open else None
         self.opened += is_open
-        self.core.c.connection_changed(self.redials[router], self.core.core, router, is_open,
-                                       micro(self.clock.now))
+        self.core.c.connection_changed(self.redials[router], self.core.core, router,
+                                       OPENED if is_open else failure, micro(self.clock.now))
 
     def _connect(self, router):
+        self.attempts.append(self.clock.now)
         self._end(router, self.clock.now >= self.gate_down_until[router])
 
     def _carry_up(self, router, datagram):
@@ -68,6 +80,7 @@ class GatedProcess(Process):
             return
         if datagram[3] == REGISTER:
             datagram = datagram[:8] + bytes([datagram[8] | THROUGH_GATE >> 8]) + datagram[9:]
+            way.register = datagram
         self.up.carry(len(datagram), self.world.cluster.receive, self, router, datagram, way)
 
     def _settle(self):

@@ -125,11 +125,11 @@ void connection_heard(void* redial) {
     redial_heard(redial);
 }
 
-void connection_changed(void* redial, ph_core* core, unsigned router, bool is_open, uint64_t now) {
+void connection_changed(void* redial, ph_core* core, unsigned router, int failure, uint64_t now) {
     core->now = now;
-    if (is_open) {
+    if (failure < 0) {
         redial_opened(redial, core, router);
     } else {
-        redial_ended(redial, core, router, false, "refused");
+        redial_ended(redial, core, router, (enum redial_failure)failure, "refused");
     }
 }

@@ -32,7 +32,8 @@ uint64_t siphash_of(const uint64_t key[2], uint64_t word);
 int connection_step(void* redial, ph_core* core, unsigned router, uint64_t* due);
 void connection_used(void* redial, const uint8_t* frame, uint64_t now);
 void connection_heard(void* redial);
-void connection_changed(void* redial, ph_core* core, unsigned router, bool is_open, uint64_t now);
+/* `failure` is an enum redial_failure, or negative if the connection has opened. */
+void connection_changed(void* redial, ph_core* core, unsigned router, int failure, uint64_t now);
 #pragma GCC visibility pop
 #ifdef __cplusplus
 }

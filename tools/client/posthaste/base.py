@@ -25,7 +25,7 @@ from .connection import Connection, Done, Result, as_bytes
 from .errors import (
     Closed, GateRefused, NoAnswer, NoProvider, PosthasteError, RateLimited, Refused, concerning,
     failure_code, plain, with_delivery)
-from .gates import with_files
+from .gates import SEPARATOR, label_of, with_files
 from .headers import Headers
 from .identity import FilePath, Identity, identify
 from .message import Handler, Message, Missed
@@ -81,7 +81,7 @@ class Base:
         self._cause: PosthasteError | None = None  # of the state
         self.on_state = on_state
         self.on_conflict, self.on_missed = on_conflict, on_missed
-        self._routers, self._port, self._mtu = routers, port, mtu
+        self._port, self._mtu = port, mtu
         self._addresses = with_files(routers, ca=ca_file, cert=cert_file, key=cert_key_file)
         self._handlers_max, self._threads, self._ordered = handlers_max, threads, ordered
         self._conversations_key = os.urandom(16)
@@ -231,7 +231,7 @@ class Base:
         self._reset_reports()
         self._callbacks.locks += locks
         connection = Connection(native.Settings(
-            routers=b",".join(map(as_text, self._addresses)), name=name,
+            routers=as_text(SEPARATOR.join(self._addresses)), name=name,
             secret_file=identity.secret_file, id=identity.id.bytes, key=identity.key,
             offers=(ctypes.c_char_p * (len(texts) + 1))(*texts), token=self._token,
             messages_max=offers.HELD_MAX, bytes_max=offers.HELD_BYTES_MAX, lease_ms=lease_ms,
@@ -273,7 +273,7 @@ class Base:
         if isinstance(refusal, GateRefused) or \
                 isinstance(refusal, Refused) and refusal.name not in FOR_A_WHILE:
             return refusal
-        routers = ", ".join(self._routers)
+        routers = ", ".join(map(label_of, self._addresses))
         causes = f" ({causes})" if causes else ""
         return NoAnswer(f"no answer from {routers}{causes}" if refusal is None else
                         f"not registered at {routers} in time: {refusal}")
@@ -500,7 +500,7 @@ class Events:
         agent = self._agent
         if what in (native.GATE_REFUSED, native.NO_ANSWER):
             # With one gate, a failed opening raises the cause.
-            if agent.state != "new" or len(agent._addresses) > 1 or "," in agent._addresses[0]:
+            if agent.state != "new" or len(agent._addresses) > 1:
                 self._warn("no connection to %s", text)
         elif what != native.CONFLICT:
             self._warn("%s", text)

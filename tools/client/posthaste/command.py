@@ -15,11 +15,12 @@ import sys
 import time
 import uuid
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import Any, NoReturn
 
 from .agent import Agent
 from .base import HANDLERS_MAX
 from .errors import Closed, NoAnswer, PosthasteError
+from .gates import label_of
 from .identity import key_id
 from .message import NO_HANDLER, Message, Missed
 from .native import MESSAGE_BYTES_MAX
@@ -177,8 +178,14 @@ async def bench(agent: Agent, options: argparse.Namespace) -> None:
 Command = Callable[[Agent, argparse.Namespace], Awaitable[None]]
 
 
+class Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        """The message may quote a URL that was meant for --router."""
+        super().error(re.sub(r"\w+://\S+", lambda url: label_of(url[0]), message))
+
+
 def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
+    parser = Parser(
         prog="posthaste-agent", epilog=EPILOG,
         description="Send, receive and serve Posthaste messages from the command line.",
         formatter_class=argparse.RawDescriptionHelpFormatter)

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/link/base/agent.h"
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
-#include <sstream>
 
+#include "tools/client/c/frames/router_text.h"
 #include "tools/daemon/log.h"
 #include "tools/link/base/protocol.h"
 
@@ -24,6 +26,33 @@ Time time_of(std::uint64_t us) {
     return Time(std::chrono::microseconds(us));
 }
 
+std::vector<std::string> split_routers(const std::vector<std::string>& lists) {
+    std::vector<std::string> items;
+    for (const std::string& list : lists) {
+        for (std::size_t at = 0, bytes = 0; at < list.size(); at += bytes + 1) {
+            bytes = router_item_bytes(list.c_str() + at);
+            if (bytes != 0) {
+                items.push_back(list.substr(at, bytes));
+            }
+        }
+    }
+    return items.empty() ? std::vector<std::string>{"127.0.0.1"} : items;
+}
+
+// For the library: with credentials, and with the TLS files added to each wss://.
+std::string addresses_to_dial(const AgentOptions& options) {
+    const std::string files = options.tls_files();
+    std::string list;
+    for (const std::string& router : split_routers(options.routers)) {
+        list += router;
+        if (!files.empty() && text_begins(router.c_str(), "wss://")) {
+            list += (router.find('#') == router.npos ? "#" : "") + files;
+        }
+        list += ", ";
+    }
+    return list;
+}
+
 }  // namespace
 
 std::string AgentOptions::tls_files() const {
@@ -39,29 +68,20 @@ std::string AgentOptions::tls_files() const {
     return text;
 }
 
-std::string AgentOptions::router_list(const std::string& files) const {
+std::string AgentOptions::router_list() const {
     std::string list;
-    for (const std::string& several : routers) {
-        std::istringstream items(several);
-        for (std::string router; std::getline(items, router, ',');) {
-            const bool gets_files = !files.empty() && router.find("wss://") != router.npos;
-            router.erase(gets_files ? router.find_last_not_of(' ') + 1 : router.size());
-            list += (list.empty() ? "" : ",") + router +
-                    (gets_files ? (router.find('#') == router.npos ? "#" : "") + files : "");
-        }
+    for (const std::string& router : split_routers(routers)) {
+        std::array<char, ROUTER_LABEL_BYTES> label{};
+        list.append(list.empty() ? "" : ",").append(router_label(router.c_str(), label.data()));
     }
-    return list.empty() ? "127.0.0.1" : list;
+    return list;
 }
 
 bool AgentOptions::has_only_loopback() const {
-    std::istringstream list(router_list());
-    for (std::string router; std::getline(list, router, ',');) {
-        if (!router.starts_with("127.") && !router.starts_with("localhost") &&
-            !router.starts_with("[::1]") && router != "::1") {
-            return false;
-        }
-    }
-    return true;
+    return std::ranges::all_of(split_routers(routers), [](const std::string& router) {
+        return router.starts_with("127.") || router.starts_with("localhost") ||
+               router.starts_with("[::1]") || router == "::1";
+    });
 }
 
 Agent::Agent()
@@ -89,7 +109,7 @@ tl::expected<void, std::string> Agent::open(const AgentOptions& options, const p
             },
         .context = this};
     ph_sockets* const opened =
-        ph_sockets_open(options.router_list(options.tls_files()).c_str(), &given, &identity, &key);
+        ph_sockets_open(addresses_to_dial(options).c_str(), &given, &identity, &key);
     if (opened == nullptr) {
         return tl::unexpected(
             reason_.empty() ? "cannot open a UDP socket: " + error_text(errno)

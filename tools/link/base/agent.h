@@ -31,8 +31,8 @@ struct AgentOptions {
 
     // As the library takes them after the address of a gate; empty: none.
     [[nodiscard]] std::string tls_files() const;
-    // `files` is added to each wss://.
-    [[nodiscard]] std::string router_list(const std::string& files = "") const;
+    // For messages: without credentials.
+    [[nodiscard]] std::string router_list() const;
     [[nodiscard]] bool has_only_loopback() const;
 };
 

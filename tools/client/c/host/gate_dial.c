@@ -20,6 +20,7 @@ void dial_begin(struct dial* dial,
     const bool is_begun = fd >= 0 && (connect(fd, &to.any, to.bytes) == 0 || errno == EINPROGRESS);
     const int error = errno;
     dial->step = DIAL_TCP;
+    dial->is_busy = false;
     websocket_open(&dial->socket, fd);
     if (fault != NULL) {
         tcp_end(stream, STREAM_BROKEN, "%s", fault);
@@ -47,22 +48,32 @@ static bool is_connected(struct tcp_stream* stream, const struct gate_url* url) 
     return error == 0 && getpeername(stream->fd, &peer.any, &peer.bytes) == 0;
 }
 
+enum { LOGIN_HEADER_BYTES = 1440 };
+
+/* Without a login, the line is empty. */
+static const char* login_header(char line[LOGIN_HEADER_BYTES],
+                                const char* name,
+                                const char* login) {
+    char encoded[1400];
+    if (login == NULL || *login == 0) {
+        return "";
+    }
+    openssl.EVP_EncodeBlock(encoded, login, (int)strlen(login));
+    snprintf(line, LOGIN_HEADER_BYTES, "%.20s: Basic %s\r\n", name, encoded);
+    return line;
+}
+
 static void ask_proxy(struct dial* dial, const struct gate_url* url) {
-    char target[320], login[1400] = "", request[2200];
+    char target[320], login[LOGIN_HEADER_BYTES], request[2200];
     const char* const host = url->gate.host;
     const bool is_v6 = strchr(host, ':') != NULL;
     snprintf(target, sizeof target, is_v6 ? "[%.300s]:%u" : "%.300s:%u", host, url->gate.port);
-    if (url->proxy_login != NULL) {
-        openssl.EVP_EncodeBlock(login, url->proxy_login, (int)strlen(url->proxy_login));
-    }
     snprintf(request,
              sizeof request,
-             "CONNECT %s HTTP/1.1\r\nHost: %s\r\n%s%s%s\r\n",
+             "CONNECT %s HTTP/1.1\r\nHost: %s\r\n%s\r\n",
              target,
              target,
-             *login != 0 ? "Proxy-Authorization: Basic " : "",
-             login,
-             *login != 0 ? "\r\n" : "");
+             login_header(login, "Proxy-Authorization", url->proxy_login));
     tcp_write(&dial->socket.tcp, request, strlen(request));
     dial->step = DIAL_PROXY;
 }
@@ -75,7 +86,7 @@ static void begin_tls(struct dial* dial, const struct gate_url* url) {
 }
 
 static void ask_upgrade(struct dial* dial, const struct gate_url* url) {
-    char request[4608];
+    char login[LOGIN_HEADER_BYTES], request[4608 + sizeof login];
     if (!websocket_make_key(dial->key)) {
         tcp_end(&dial->socket.tcp, STREAM_LOST, "there are no random numbers");
         return;
@@ -83,10 +94,11 @@ static void ask_upgrade(struct dial* dial, const struct gate_url* url) {
     snprintf(request,
              sizeof request,
              "GET /%s HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-             "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: %s\r\n%s\r\n",
+             "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: %s\r\n%s%s\r\n",
              url->path,
              url->authority,
              dial->key,
+             login_header(login, "Authorization", url->login),
              url->has_tls ? "Sec-WebSocket-Extensions: " WEBSOCKET_NO_MASKING "\r\n" : "");
     tcp_write(&dial->socket.tcp, request, strlen(request));
     dial->step = DIAL_UPGRADE;
@@ -103,6 +115,7 @@ static const char* read_response(struct dial* dial, const char* who, unsigned lo
     const char* const text = is_http ? head + 9 : "with something else than HTTP";
     const unsigned long status = strtoul(text, NULL, 10);
     if (status != wanted) {
+        dial->is_busy = status == 429 || status == 503;
         tcp_end(&dial->socket.tcp,
                 status >= 500 || status == 429 || status == 408 ? STREAM_LOST : STREAM_BROKEN,
                 "%s answers %.*s",

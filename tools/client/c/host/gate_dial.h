@@ -11,6 +11,7 @@ enum dial_step { DIAL_NONE, DIAL_TCP, DIAL_PROXY, DIAL_TLS, DIAL_UPGRADE, DIAL_O
 /* After a failure, its stream has ended with the cause. */
 struct dial {
     enum dial_step step;
+    bool is_busy; /* the response was 429 or 503 */
     struct websocket socket;
     char key[WEBSOCKET_KEY_BYTES + 1];
 };

@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #include "host/system.h"
 #include "host/websocket/libraries.h"
@@ -10,7 +11,7 @@
 /* Numbers of OpenSSL's headers. */
 enum { SSL_CTRL_SERVER_NAME = 55, SSL_CTRL_LEAST_VERSION = 123, TLS_1_3 = 0x0304 };
 
-enum { VERIFY_PEER = 1, FILE_PEM = 1, NO_PARTIAL_WILDCARDS = 4 };
+enum { VERIFY_PEER = 1, FILE_PEM = 1, NO_PARTIAL_WILDCARDS = 4, PARTIAL_CHAIN = 0x80000 };
 
 /* Tells a file from another one, and from its earlier contents. */
 struct file_mark {
@@ -50,6 +51,8 @@ void gate_tls_release(void) {
 /* `file` NULL: the system's authorities. Returns an SSL_CTX to free, or NULL. */
 static void* context_for(const char* file) {
     const struct file_mark mark = mark_of(file);
+    /* Another change within the same second could leave the mark as it is. */
+    const bool is_settled = (uint64_t)time(NULL) - mark.changed_at > 1;
     lock_lists();
     void* context = memcmp(&mark, &last_mark, sizeof mark) == 0 ? last_context : NULL;
     if (context != NULL) {
@@ -65,8 +68,10 @@ static void* context_for(const char* file) {
         openssl.SSL_CTX_free(context);
         return NULL;
     }
-    openssl.SSL_CTX_up_ref(context);
-    keep_context(context, mark);
+    if (is_settled) {
+        openssl.SSL_CTX_up_ref(context);
+        keep_context(context, mark);
+    }
     return context;
 }
 
@@ -74,6 +79,7 @@ static void* context_for(const char* file) {
 static bool expect_name(void* tls, const char* host) {
     openssl.SSL_set_verify(tls, VERIFY_PEER, NULL);
     openssl.SSL_set_hostflags(tls, NO_PARTIAL_WILDCARDS);
+    openssl.X509_VERIFY_PARAM_set_flags(openssl.SSL_get0_param(tls), PARTIAL_CHAIN);
     return openssl.X509_VERIFY_PARAM_set1_ip_asc(openssl.SSL_get0_param(tls), host) == 1 ||
            (openssl.SSL_set1_host(tls, host) == 1 &&
             openssl.SSL_ctrl(tls, SSL_CTRL_SERVER_NAME, 0, (void*)host) == 1);
@@ -92,16 +98,23 @@ static const char* show_certificate(void* tls, const struct gate_url* url) {
                : key;
 }
 
+/* A query string that was appended after the fragment ends up in a file's name. */
+static int shown_bytes(const char* file) {
+    return (int)strcspn(file, "?");
+}
+
 void gate_tls_begin(struct tcp_stream* stream, const struct gate_url* url) {
     const char* file = url->ca_file != NULL ? url->ca_file : system_getenv("SSL_CERT_FILE");
     file = file != NULL && (*file != 0 || url->ca_file != NULL) ? file : NULL;
     openssl.ERR_clear_error();
     void* const context = context_for(file);
     if (context == NULL) {
+        const char* const source = file != NULL ? file : "the system";
         tcp_end(stream,
                 STREAM_NO_TLS,
-                "cannot read the authorities in %s: %s",
-                file != NULL ? file : "the system",
+                "cannot read the authorities in %.*s: %s",
+                shown_bytes(source),
+                source,
                 openssl_cause());
         return;
     }
@@ -111,9 +124,10 @@ void gate_tls_begin(struct tcp_stream* stream, const struct gate_url* url) {
         return;
     }
     openssl.SSL_set_connect_state(stream->tls);
-    if (!expect_name(stream->tls, url->gate.host)) {
+    if (!expect_name(stream->tls, url->name)) {
         tcp_end(stream, STREAM_NO_TLS, "cannot verify this name: %s", openssl_cause());
     } else if (url->cert_file != NULL && (file = show_certificate(stream->tls, url)) != NULL) {
-        tcp_end(stream, STREAM_NO_TLS, "cannot use %s: %s", file, openssl_cause());
+        tcp_end(
+            stream, STREAM_NO_TLS, "cannot use %.*s: %s", shown_bytes(file), file, openssl_cause());
     }
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "frames/router_text.h"
 #include "host/system.h"
 
 enum { URL_MAX = 4096, LOGIN_MAX = 1024 };
@@ -61,6 +62,11 @@ static bool read_authority(char* text, struct host_and_port* found) {
     return is_right;
 }
 
+static size_t bytes_without_dot(const char* host) {
+    const size_t bytes = strlen(host);
+    return bytes - (bytes > 1 && host[bytes - 1] == '.');
+}
+
 static bool read_files(struct gate_url* url, char* text) {
     for (char *rest = NULL, *item = strtok_r(text, "&", &rest); item != NULL;
          item = strtok_r(NULL, "&", &rest)) {
@@ -111,11 +117,12 @@ static bool is_exempt_by(const struct host_and_port* gate, const char* text, siz
     }
     struct host_and_port named = {NULL, gate->port};
     if (!read_authority(item + strspn(item, "*."), &named) || named.port != gate->port ||
-        strlen(named.host) > strlen(gate->host)) {
+        bytes_without_dot(named.host) > strlen(gate->host)) {
         return false;
     }
-    const char* const tail = gate->host + strlen(gate->host) - strlen(named.host);
-    return strcasecmp(tail, named.host) == 0 && (tail == gate->host || tail[-1] == '.');
+    const char* const tail = gate->host + strlen(gate->host) - bytes_without_dot(named.host);
+    return strncasecmp(tail, named.host, strlen(tail)) == 0 &&
+           (tail == gate->host || tail[-1] == '.');
 }
 
 static bool is_exempt(const struct host_and_port* gate) {
@@ -142,7 +149,7 @@ static const char* read_proxy(struct gate_url* url, char* text) {
         url->proxy_login = unescaped(text);
         text = sign + 1;
     }
-    text[strcspn(text, "/")] = 0;
+    text[strcspn(text, "/?#")] = 0;
     url->proxy.port = 80;
     return read_authority(text, &url->proxy) &&
                    (sign == NULL || strlen(url->proxy_login) <= LOGIN_MAX)
@@ -155,35 +162,43 @@ static const char* read_proxy(struct gate_url* url, char* text) {
 static const char* read_parts(struct gate_url* url, const char* text, const char* proxy) {
     char* end = url->texts;
     const char* const files = text + strcspn(text, "#");
-    url->shown = keep(&end, text, (size_t)(files - text));
+    char label[ROUTER_LABEL_BYTES];
+    url->shown = keep(&end, label, strlen(router_label(text, label)));
     url->has_tls = strncasecmp(text, "wss://", 6) == 0;
     if (!url->has_tls && strncasecmp(text, "ws://", 5) != 0) {
         return "a router is HOST:PORT, and a gate wss://HOST:PORT";
     }
-    const char* const authority = strstr(text, "://") + 3;
+    const char* authority = strstr(text, "://") + 3;
+    const size_t login = router_login_bytes(authority);
+    if (login <= LOGIN_MAX && strcspn(authority, ":") < login) {
+        url->login = unescaped(keep(&end, authority, login - 1));
+        authority += login;
+    }
     const char* path = authority + strcspn(authority, "/?#");
     url->authority = keep(&end, authority, (size_t)(path - authority));
     path += *path == '/';
     url->path = keep(&end, path, (size_t)(files - path));
     url->gate.port = url->has_tls ? 443 : 80;
     if (!read_authority(keep(&end, url->authority, strlen(url->authority)), &url->gate) ||
-        !is_printable(url->path) || strlen(url->shown) > URL_MAX) {
+        !is_printable(url->path) || files - text > URL_MAX) {
         return "it is no address; write wss://HOST:PORT or wss://HOST:PORT/PATH";
     }
+    url->name = keep(&end, url->gate.host, bytes_without_dot(url->gate.host));
     if (*files != 0 && !read_files(url, keep(&end, files + 1, strlen(files + 1)))) {
         return "after # it may have ca=FILE, cert=FILE and then key=FILE, joined by &";
     }
     if (!url->has_tls && (url->ca_file != NULL || url->cert_file != NULL)) {
         return "ws:// has no TLS, and so no certificates; write wss://";
     }
-    return url->has_tls && *proxy != 0 && !is_exempt(&url->gate)
+    return url->has_tls && *proxy != 0 &&
+                   !is_exempt(&(struct host_and_port){url->name, url->gate.port})
                ? read_proxy(url, keep(&end, proxy, strlen(proxy)))
                : NULL;
 }
 
 bool gate_url_read(struct gate_url* url, const char* text) {
     const char* const proxy = variable("https_proxy", "HTTPS_PROXY");
-    *url = (struct gate_url){.texts = malloc(3 * strlen(text) + strlen(proxy) + 8)};
+    *url = (struct gate_url){.texts = malloc(4 * strlen(text) + strlen(proxy) + 16)};
     if (url->texts != NULL) {
         url->fault = read_parts(url, text, proxy);
     }

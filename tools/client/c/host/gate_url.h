@@ -13,9 +13,11 @@ struct host_and_port {
 
 struct gate_url {
     const char* fault; /* why it cannot be used; NULL: it can */
-    const char* shown; /* for messages: without the files */
+    const char* shown; /* for messages: without credentials and files */
     bool has_tls;
     struct host_and_port gate;
+    const char* name;                           /* to verify: the host without a trailing dot */
+    const char* login;                          /* USER:PASSWORD; may be NULL */
     const char* authority;                      /* host and port as they were written */
     const char* path;                           /* with the query, without the first slash */
     const char *ca_file, *cert_file, *key_file; /* each may be NULL */

@@ -62,7 +62,8 @@ void gates_mark(const struct gates* gates, unsigned name, struct router_address*
 static void hang_up(struct gates* gates, struct gate* gate) {
     struct websocket* const socket = &gate->dial.socket;
     if (gate->dial.step == DIAL_OPEN) {
-        websocket_close(socket, CLOSE_NORMAL, "");
+        websocket_close(
+            socket, socket->tcp.end == STREAM_OPEN ? CLOSE_NORMAL : CLOSE_RECONNECTING, "");
         tcp_finish(&socket->tcp);
     }
     if (gate->events != 0) {
@@ -217,11 +218,14 @@ bool gates_read(struct gates* gates, uint8_t* buffer, size_t size) {
 
 static void take_end(struct gates* gates, struct gate* gate, unsigned router) {
     const struct tcp_stream* const stream = &gate->dial.socket.tcp;
-    const bool is_refusal = stream->end != STREAM_LOST;
+    const enum redial_failure failure = stream->end != STREAM_LOST    ? GATE_REFUSES
+                                        : gate->dial.step == DIAL_TCP ? GATE_ABSENT
+                                        : gate->dial.is_busy          ? GATE_BUSY
+                                                                      : GATE_UNCLEAR;
     char cause[400];
     snprintf(cause, sizeof cause, "%.200s: %s", gate->url->shown, stream->cause);
     hang_up(gates, gate);
-    redial_ended(&gate->redial, gates->core, router, is_refusal, cause);
+    redial_ended(&gate->redial, gates->core, router, failure, cause);
 }
 
 /* False: nothing is left to do now. */

@@ -6,6 +6,7 @@
 #include <netdb.h>
 #include <stdlib.h>
 
+#include "frames/router_text.h"
 #include "host/credentials.h"
 #include "host/gate_tls.h"
 
@@ -80,10 +81,11 @@ static void tell_left_out(const struct transport* transport) {
     const struct router_list* const list = &transport->routers;
     for (unsigned i = 0; transport->lookups != NULL && i < list->name_count; ++i) {
         if (!router_list_has_address(list, i)) {
+            char label[ROUTER_LABEL_BYTES];
             identity_notify(&transport->core->identity,
                             PH_INVALID,
                             "the router %s is left out: %s",
-                            list->names[i].host,
+                            router_label(list->names[i].host, label),
                             list->names[i].running ? "the name server has not answered yet"
                                                    : gai_strerror(transport->lookups[i].error));
         }

@@ -7,6 +7,37 @@ static const uint64_t kPauseFirst = 25 * MS, kPauseMax = 500 * MS, kAfterRefusal
 static const uint64_t kPingAfter = 1000 * MS, kSilentAfter = 5000 * MS;
 /* The default lease. A router that has missed a move would take the close for the agent's end. */
 static const uint64_t kKeepUnused = 30000 * MS;
+static const uint64_t kBackoffAfter = 5000 * MS, kBackoffMax = 11000 * MS;
+static const uint64_t kRestartMax = 30000 * MS;
+
+/* The least pause after a failure. It grows with the time for which attempts have failed. While the
+ * lease lasts, streams can still resume, so no pause outlasts it. */
+static uint64_t backoff(const struct redial* redial,
+                        const ph_core* core,
+                        enum redial_failure failure) {
+    const struct registration* const r = &core->registration;
+    const uint64_t failing = redial->failing_since != 0 ? core->now - redial->failing_since : 0;
+    const uint64_t pause = earlier((failing - earlier(failing, kBackoffAfter)) / 2, kBackoffMax);
+    const uint64_t expires_at = later(r->pace.renewed_at, r->pace.lease);
+    if (r->joins == 0 || core->now >= expires_at) {
+        return pause;
+    }
+    const bool may_restart = failure == GATE_UNCLEAR && failing < kRestartMax;
+    return may_restart ? 0 : earlier(pause, (expires_at - core->now) / 2);
+}
+
+/* The agent has been served since the failures began, perhaps elsewhere, and now needs this gate.
+ */
+static void reset_backoff(struct redial* redial, const ph_core* core, unsigned router) {
+    const struct registration* const r = &core->registration;
+    if (redial->failing_since != 0 && r->pace.renewed_at > redial->failing_since &&
+        router == r->router && !r->on_trial) {
+        if (redial->state == NOT_CONNECTED && core->now > redial->failing_since + kBackoffAfter) {
+            redial->at = core->now;
+        }
+        redial->failing_since = 0;
+    }
+}
 
 enum redial_step redial_next(struct redial* redial, ph_core* core, unsigned router, uint64_t* due) {
     const struct registration* const r = &core->registration;
@@ -14,6 +45,7 @@ enum redial_step redial_next(struct redial* redial, ph_core* core, unsigned rout
     const bool is_used =
         r->state < PH_REFUSED && (router == r->router || (router == r->joined && r->joins != 0));
     redial->used_at = is_used ? now : redial->used_at;
+    reset_backoff(redial, core, router);
     enum redial_step step = REDIAL_WAIT;
     uint64_t at = NEVER;
     if (redial->state != NOT_CONNECTED && now >= redial->used_at + kKeepUnused) {
@@ -61,13 +93,23 @@ void redial_opened(struct redial* redial, ph_core* core, unsigned router) {
     registration_connected(core, router, core->now);
 }
 
-void redial_ended(
-    struct redial* redial, ph_core* core, unsigned router, bool is_refusal, const char* cause) {
+void redial_ended(struct redial* redial,
+                  ph_core* core,
+                  unsigned router,
+                  enum redial_failure failure,
+                  const char* cause) {
     const uint64_t now = core->now;
     const bool was_open = redial->state == CONNECTED;
     const bool has_lasted = was_open && now >= redial->at + kPauseMax;
     redial->pause = has_lasted ? 0 : earlier(latest(2 * redial->pause, kPauseFirst), kPauseMax);
-    redial->at = now + jitter(core, is_refusal ? kAfterRefusal : latest(redial->pause, MS));
+    const bool has_timed_out = !was_open && now >= redial->at, is_refusal = failure == GATE_REFUSES;
+    if (has_lasted || has_timed_out || failure == GATE_ABSENT) {
+        redial->failing_since = 0;
+    } else if (redial->failing_since == 0) {
+        redial->failing_since = now;
+    }
+    const uint64_t pause = is_refusal ? kAfterRefusal : latest(redial->pause, MS);
+    redial->at = now + jitter(core, latest(pause, backoff(redial, core, failure)));
     redial->state = NOT_CONNECTED;
     if (was_open) {
         return; /* the next attempt tells whether the gate is gone */

@@ -2,7 +2,7 @@
 // Checks the arguments of calls, and puts them into the form that the core takes.
 import { CallFlag, EMPTY, encoder, type Call, type Core } from "./core.js";
 import { Code, TooLarge } from "./errors.js";
-import type { Addresses, Bytes, Data, Headers, Priority, RequestOptions } from "./types.js";
+import type { Bytes, Data, Headers, Priority, RequestOptions } from "./types.js";
 
 export const MESSAGE_MS = 30_000, ROUTER_MS = 10_000;
 const MESSAGE_BYTES_MAX = 10 * 2 ** 20, HEADERS_BYTES_MAX = 16_384;
@@ -28,15 +28,6 @@ export function bytesOf(data: Data): Bytes {
   const bytes = anyBytes(data) as Bytes; // shared memory only if the caller passed it
   if (bytes.length <= MESSAGE_BYTES_MAX) return bytes;
   throw new TooLarge(Code.TooLarge, `messages have at most ${MESSAGE_BYTES_MAX} bytes`);
-}
-
-export function addressesOf(given: Addresses): string[] {
-  return [given].flat().flatMap((address) => {
-    if (typeof address === "string") return address.split(/[, ]/).filter(Boolean);
-    // `instanceof URL` would reject a URL from another frame or a polyfill.
-    if (/^wss?:\/\//.test(address?.href)) return address.href;
-    throw new TypeError("an address must be a string, or a URL with the scheme wss: or ws:");
-  });
 }
 
 export function integer(name: string, value: number, least: number, most: number): number {

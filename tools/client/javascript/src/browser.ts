@@ -5,7 +5,7 @@ import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 
 import { AgentBase } from "./agent.js";
-import type { GateListener, Platform, Socket } from "./platform.js";
+import { Failure, type GateListener, type Platform, type Socket } from "./platform.js";
 import { credentialsOf, Session } from "./session.js";
 import type { Addresses, OpenOptions } from "./types.js";
 
@@ -17,7 +17,7 @@ function decompress(base64: string): Promise<ArrayBuffer> {
   return new Response(stream).arrayBuffer();
 }
 
-function connect(url: URL, listener: GateListener): Socket {
+function connect(url: string, listener: GateListener): Socket {
   const socket = new WebSocket(url);
   socket.binaryType = "arraybuffer";
   socket.onopen = () => listener.opened();
@@ -26,13 +26,14 @@ function connect(url: URL, listener: GateListener): Socket {
   };
   // Browsers hide the cause from scripts.
   socket.onclose = ({ reason }) => listener.ended(reason || "no connection. The browser's " +
-    "console has the cause, such as the certificate or the page's origin", false);
+    "console has the cause, such as the certificate or the page's origin",
+  globalThis.navigator?.onLine === false ? Failure.Absent : Failure.Unclear);
   return {
     send(data) {
       if (socket.readyState === WebSocket.OPEN) socket.send(data);
     },
     queued: () => socket.bufferedAmount,
-    close: () => socket.close(),
+    close: (code) => socket.close(code),
   };
 }
 
@@ -59,7 +60,7 @@ const platform: Platform = {
   },
   async gate(url) {
     if (url.hash) throw new TypeError("a browser takes no certificates from an address");
-    return (listener) => connect(url, listener);
+    return connect;
   },
   copy: (data) => data.slice(),
   soon,

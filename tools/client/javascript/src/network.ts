@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The sockets of an agent. wasm/network.c says when to open them, and what to send by which.
+import { labelOf, urlOf, withoutCredentials, withQuery } from "./addresses.js";
 import { cText, type Core } from "./core.js";
 import { textOf } from "./errors.js";
-import type { GateListener, Platform, Socket } from "./platform.js";
+import { Failure, type Dial, type Platform, type Socket } from "./platform.js";
+import type { OpenOptions, Query } from "./types.js";
 
 /** Of enum redial_step. */
 const enum Redial { Connect = 1, Ping, GiveUp, Close }
@@ -11,11 +13,16 @@ const enum Redial { Connect = 1, Ping, GiveUp, Close }
 const QUEUED_MAX = 1 << 20;
 /** The default lease. A router that has missed a move would take a closed port for an end. */
 const HOLD_PORT_MS = 30_000;
+/** With any other WebSocket status, the agent's streams would not last for its lease. */
+const CLOSE_RECONNECTING = 4000;
 
 interface Gate {
   /** For errors: without credentials and the names of files. */
   label: string;
-  connect: (listener: GateListener) => Socket;
+  url: URL;
+  dial: Dial;
+  /** While the application's query function runs. */
+  querying?: AbortController | undefined;
   socket?: Socket | undefined;
 }
 
@@ -29,6 +36,7 @@ export class Network {
   readonly #addresses: string[] = [];
   readonly #channels: ({ socket?: Socket | undefined } | undefined)[] = [];
   #formerPort: { socket: Socket; cancel: () => void } | undefined;
+  #query: OpenOptions["query"];
   #closed = false;
 
   /** `changed` is called when the core has got something. */
@@ -37,15 +45,15 @@ export class Network {
   }
 
   /** Returns the list for the core. */
-  async prepare(routers: string[]): Promise<string> {
+  async prepare(routers: string[], query: OpenOptions["query"]): Promise<string> {
+    this.#query = query;
     this.#gates = await Promise.all(routers.map(async (router) => {
       if (/^wss?:\/\//i.test(router)) {
-        const url = new URL(router);
-        const label = url.origin + url.pathname.replace(/^\/$/, "");
-        return { label, connect: await this.#platform.gate(url) };
+        const url = urlOf(router), label = labelOf(router).replace(/\/$/, "");
+        return { label, url, dial: await this.#platform.gate(url) };
       }
-      if (router.includes("/") || !this.#platform.udp) {
-        throw new TypeError(`"${router}" is no address of a router. Use wss://HOST:PORT` +
+      if (/[/?#@&;=]/.test(router) || !this.#platform.udp) {
+        throw new TypeError(`"${labelOf(router)}" is no address of a router. Use wss://HOST:PORT` +
           (this.#platform.udp ? " or HOST:PORT" : ", since browsers have no UDP"));
       }
       return undefined;
@@ -72,6 +80,7 @@ export class Network {
       owner?.socket?.close();
       if (owner) owner.socket = undefined;
     }
+    this.#gates.forEach((gate) => gate && this.#cancelQuery(gate));
     this.#releasePort();
   }
 
@@ -135,18 +144,43 @@ export class Network {
     if (step === Redial.Ping) {
       gate?.socket?.ping?.();
     } else if (gate && step === Redial.Connect) {
-      this.#connect(place, gate);
-    } else if (gate?.socket) {
-      gate.socket.close();
+      if (this.#query) void this.#connectWithQuery(place, gate);
+      else this.#connect(place, gate, "");
+    } else if (gate?.socket || gate?.querying) {
+      const cause = gate.querying ? "the query function has timed out" : "it does not answer";
+      this.#cancelQuery(gate);
+      gate.socket?.close(step === Redial.GiveUp ? CLOSE_RECONNECTING : undefined);
       gate.socket = undefined;
-      if (step === Redial.GiveUp) this.#endLater(place, gate, "it does not answer", false);
+      if (step === Redial.GiveUp) this.#endLater(place, gate, cause, Failure.Unclear);
     }
   }
 
-  #connect(place: number, gate: Gate): void {
+  /** The core may be running now, so the application's listeners are called later. */
+  #cancelQuery(gate: Gate): void {
+    const { querying } = gate;
+    gate.querying = undefined;
+    if (querying) queueMicrotask(() => querying.abort());
+  }
+
+  async #connectWithQuery(place: number, gate: Gate): Promise<void> {
+    const querying = gate.querying = new AbortController(), supply = this.#query;
+    const isWanted = () => gate.querying === querying;
+    await Promise.resolve(); // the core is running now
+    if (!isWanted()) return;
+    try {
+      const query = await supply?.({ gate: gate.label, signal: querying.signal });
+      if (isWanted()) this.#connect(place, gate, query ?? "");
+    } catch (error) {
+      const cause = `the query function has failed: ${textOf(error)}`;
+      if (isWanted()) this.#endLater(place, gate, cause, Failure.Unclear);
+    }
+    if (isWanted()) gate.querying = undefined;
+  }
+
+  #connect(place: number, gate: Gate, query: Query): void {
     const { core } = this;
     try {
-      const socket: Socket = gate.socket = gate.connect({
+      const socket: Socket = gate.socket = gate.dial(withQuery(gate.url, query), {
         opened: () => {
           if (gate.socket !== socket) return;
           core.exports.gateOpened(place);
@@ -157,24 +191,26 @@ export class Network {
           core.exports.gateMessage(place, core.pass(data), data.length);
           this.changed();
         },
-        ended: (cause, isRefusal) => {
+        ended: (cause, failure) => {
           if (gate.socket !== socket) return;
           gate.socket = undefined;
-          socket.close();
-          this.#endLater(place, gate, cause, isRefusal);
+          socket.close(CLOSE_RECONNECTING);
+          // Even without a gate, an attempt puts load on the service that issues tickets.
+          const isCostly = this.#query && failure === Failure.Absent;
+          this.#endLater(place, gate, cause, isCostly ? Failure.Unclear : failure);
         },
       });
     } catch (error) { // such as ws:// on a page that has come by https://
-      this.#endLater(place, gate, textOf(error), true);
+      this.#endLater(place, gate, textOf(error), Failure.Refuses);
     }
   }
 
   /** The core may be running now. */
-  #endLater(place: number, gate: Gate, cause: string, isRefusal: boolean): void {
+  #endLater(place: number, gate: Gate, cause: string, failure: Failure): void {
     queueMicrotask(() => {
       if (this.#closed) return;
-      const text = this.core.pass(cText(`${gate.label}: ${cause}`));
-      this.core.exports.gateEnded(place, Number(isRefusal), text);
+      const text = this.core.pass(cText(`${gate.label}: ${withoutCredentials(cause)}`));
+      this.core.exports.gateEnded(place, failure, text);
       this.changed();
     });
   }

@@ -18,8 +18,14 @@ export interface Socket {
   /** Bytes that the system has not taken yet. */
   queued(): number;
   ping?(): void;
-  close(): void;
+  /** `code` is a WebSocket status. */
+  close(code?: number): void;
 }
+
+/** Why an attempt to reach a gate has failed; see enum redial_failure. */
+export const enum Failure { Unclear, Refuses, Busy, Absent }
+
+export type Dial = (url: string, listener: GateListener) => Socket;
 
 export interface UdpListener {
   opened(bufferBytes: number): void;
@@ -30,8 +36,7 @@ export interface GateListener {
   opened(): void;
   /** Without bytes: a pong. */
   message(data: Uint8Array): void;
-  /** `isRefusal`: another attempt would fail too. */
-  ended(cause: string, isRefusal: boolean): void;
+  ended(cause: string, failure: Failure): void;
 }
 
 export interface Udp {
@@ -49,7 +54,7 @@ export interface Platform {
   /** Calls `task` if the process exits. Returns the function that cancels this. */
   atExit?: (task: () => void) => () => void;
   /** Checks a gate's address. Returns the function that connects to it. */
-  gate(url: URL): Promise<(listener: GateListener) => Socket>;
+  gate(url: URL): Promise<Dial>;
   copy(data: Uint8Array): Bytes;
   /** Calls a function after the event loop has looked at its sockets. No browser delays it. */
   soon(task: () => void): void;

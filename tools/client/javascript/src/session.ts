@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The life of an agent: how it opens, what it tells the program, and how it drains and closes.
-import { addressesOf, integer, MESSAGE_MS, milliseconds, ROUTER_MS } from "./arguments.js";
+import { addressesOf, labelOf } from "./addresses.js";
+import { integer, MESSAGE_MS, milliseconds, ROUTER_MS } from "./arguments.js";
 import { Connection, type Listener } from "./connection.js";
 import { EMPTY, encoder, idText, Kind, News, Take, Verb, type CoreEvent } from "./core.js";
 import {
@@ -51,13 +52,15 @@ export class Session implements Listener {
 
   async open(given: Addresses, port = 0): Promise<this> {
     const { connection, options } = this, { core, network } = connection;
-    const { id = "", name = "", serve = {}, signal } = options;
+    const { id = "", name = "", serve = {}, query, signal } = options;
     const routers = addressesOf(given);
     const timeout = milliseconds(options.timeout, ROUTER_MS);
     if (routers.length === 0) throw new TypeError("name at least one router");
     if (id && !UUID.test(id)) throw new IdentityError(`"${id}" is no UUID`);
     if (encoder.encode(name).length > 255) throw new RangeError("a name has at most 255 bytes");
-    const [list] = await Promise.all([network.prepare(routers), core.load(network.imports())]);
+    if (query && typeof query !== "function") throw new TypeError("query must be a function");
+    const [list] =
+      await Promise.all([network.prepare(routers, query), core.load(network.imports())]);
     for (const [text, handler] of Object.entries(serve)) {
       this.handlers.offered.set(core.offerName(text), handler);
     }
@@ -95,7 +98,7 @@ export class Session implements Listener {
     }
     const cause = refusal?.message ?? connection.reasons.get(Code.NoAnswer);
     return new NoAnswer(cause ? `not registered in time: ${cause}` :
-      `no answer from ${routers.map((router) => router.replace(/[?#].*/, "")).join(", ")}`);
+      `no answer from ${routers.map(labelOf).join(", ")}`);
   }
 
   // --- what the program is told ---

@@ -5,6 +5,8 @@ import type { Message } from "./message.js";
 
 /** One router or gate, or several. A string may list several, separated by commas or spaces. */
 export type Addresses = string | URL | readonly (string | URL)[];
+/** Parameters of a URL. A string is already encoded, as in `"ticket=abc"`. */
+export type Query = string | Record<string, string> | URLSearchParams;
 /** `Uint8Array<ArrayBuffer>`, written so that TypeScript before 5.7 accepts it too. */
 export type Bytes = ReturnType<Uint8Array["slice"]>;
 /** Up to 10 MiB. Text is sent as UTF-8. */
@@ -38,6 +40,12 @@ export interface OpenOptions extends WaitOptions {
   key?: Uint8Array;
   /** The tenant's secret. A function is called for each registration. */
   secret?: string | Uint8Array | (() => string | Uint8Array);
+  /**
+   * Called before each attempt to connect to a gate, for example to fetch a single-use ticket. The
+   * result is appended to the URL's query string. If it throws or takes 10 s, the attempt fails
+   * and is retried. `signal` is aborted when the result is no longer needed.
+   */
+  query?: (attempt: { gate: string; signal: AbortSignal }) => Query | Promise<Query>;
   /** For operators. */
   name?: string;
   /** By default the router's. */

@@ -258,7 +258,8 @@ EXPORT(gateOpened) void network_gate_opened(unsigned gate) {
     redial_opened(&network.gates[gate], kConnection->core, router_of(gate));
 }
 
-EXPORT(gateEnded) void network_gate_ended(unsigned gate, bool is_refusal, const char* cause) {
+EXPORT(gateEnded)
+void network_gate_ended(unsigned gate, enum redial_failure failure, const char* cause) {
     kConnection->core->now = now_us();
-    redial_ended(&network.gates[gate], kConnection->core, router_of(gate), is_refusal, cause);
+    redial_ended(&network.gates[gate], kConnection->core, router_of(gate), failure, cause);
 }

@@ -57,6 +57,7 @@
     F(int, SSL_write, void*, const void*, int) \
     F(const void*, TLS_client_method, void) \
     F(int, X509_VERIFY_PARAM_set1_ip_asc, void*, const char*) \
+    F(int, X509_VERIFY_PARAM_set_flags, void*, unsigned long) \
     F(const char*, X509_get_default_cert_file, void) \
     F(const char*, X509_verify_cert_error_string, long)
 

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "frames/router_text.h"
 #include "protocol/common/common.h"
 
 enum { DEFAULT_PORT = 4747 };
@@ -42,7 +43,7 @@ bool router_list_open(struct router_list* list, const char* text, uint16_t port,
     }
     memcpy(list->text, text, bytes + 1);
     for (size_t at = 0, length = 0; at < bytes; at += length + 1) {
-        length = strcspn(text + at, kSeparators);
+        length = router_item_bytes(text + at);
         list->text[at + length] = 0;
         if (length != 0) {
             list->names[list->name_count++] =
