@@ -239,7 +239,7 @@ void Connection::follow(FrameBytes response, link::Time now) {
     if (type == routing::Type::ack) {
         common_.router.overhear(response);
         if (was_owned ||
-            routing::Type{header_of(response).performative} == routing::Type::register_agent) {
+            routing::Type{header_of(response).performative} != routing::Type::deregister) {
             common_.registrations.acknowledged(holder_, response, now);
         }
     } else if (has_sent_only_registers_ &&

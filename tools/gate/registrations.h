@@ -25,7 +25,7 @@ class Registrations {
 
     // For each control frame to the router. False: it is a register above the limit.
     [[nodiscard]] bool allows(const IpAddress& holder, FrameBytes request, link::Time now);
-    // The router has acknowledged a request of an agent that the connection owns.
+    // The router has acknowledged a request. Omit the deregister of an agent that has moved away.
     void acknowledged(const IpAddress& holder, FrameBytes ack, link::Time now);
     // The router has responded to one register with an error or a cookie.
     void refused(const IpAddress& holder, const routing::AgentId& id);

@@ -35,7 +35,7 @@ async def main():
         while not is_over.is_set():
             yield b"%d" % number
             number += 1
-            await asyncio.sleep(0.01)
+            await provider.providers("count")  # a round trip paces the stream
     async with provider, posthaste.Agent(sys.argv[1]) as caller:
         parts = [int(part.data) async for part in caller.stream("count", b"", timeout=60)]
         assert parts and parts == [*range(len(parts))]

@@ -17,6 +17,12 @@ test(
   suite: 'unit',
   protocol: 'gtest',
 )
+test(
+  'unit-gate',
+  executable('unit-gate', 'gate_registrations_test.cpp', dependencies: [gate_parts, gtest_main]),
+  suite: 'unit',
+  protocol: 'gtest',
+)
 if not get_option('router')
   subdir_done()
 endif
