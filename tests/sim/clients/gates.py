@@ -81,7 +81,11 @@ class GatedProcess(Process):
         if datagram[3] == REGISTER:
             datagram = datagram[:8] + bytes([datagram[8] | THROUGH_GATE >> 8]) + datagram[9:]
             way.register = datagram
-        self.up.carry(len(datagram), self.world.cluster.receive, self, router, datagram, way)
+        self.up.carry(len(datagram), self.world.cluster.receive, self, self.router_behind(router),
+                      datagram, way)
+
+    def router_behind(self, gate):
+        return gate
 
     def _settle(self):
         super()._settle()

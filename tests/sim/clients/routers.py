@@ -79,6 +79,15 @@ class Cluster:
         self.crashed_at.append(self.clock.now)
         self._routers[router].process.kill()
 
+    def drain(self, router):
+        self._catch_up()
+        self.up[router] = False
+        self._routers[router].signal(signal.SIGTERM)
+
+    def cut_off(self, router):
+        self._catch_up()
+        return self._site.faults.cut(router + 1, "fabric", "mgmt")
+
     def restart(self, router):
         self.crash(router)
         self.up[router] = True
