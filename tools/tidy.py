@@ -114,6 +114,7 @@ TIMED_WAITS = (
      "waits for a time; wait for the event"),
 )
 WAITS_BY_DESIGN = (
+    "configs/web/backend.py",  # it paces its stream, so that a reader sees the parts arrive
     "tests/history/",  # its agents pace their messages, and its faults last for a time
     "tests/sim/simulator/calls/time_and_threads.cpp",  # it defines them for virtual time
     "tools/benchmark/shares/callers.py",  # they pace their calls
