@@ -127,6 +127,7 @@ def test_a_short_restart_keeps_the_connections(cores):
         assert [each.opened for each in world.processes] == [1, 1]
 
 
+@pytest.mark.slow
 def test_a_stream_survives_the_age_limit_at_both_ends(cores):
     with site(cores, [[0]], "caller, provider") as world:
         for turn in range(1, 11):
