@@ -84,7 +84,8 @@ static struct outcome run_dial(const struct gate_url* url, const struct field* i
             rest = in[PROXY_RESPONSE];
             rest.bytes = earlier(rest.bytes, HTTP_HEAD_MAX - 1); /* TLS would read any more */
         } else if (dial.step != before) {
-            check_request(stream, ends[1], 7 + url->has_tls);
+            const bool has_login = url->login != NULL && *url->login != 0;
+            check_request(stream, ends[1], 7 + url->has_tls + has_login);
             rest = in[GATE_RESPONSE];
         }
         if (rest.bytes == 0 || stream->end != STREAM_OPEN) {
