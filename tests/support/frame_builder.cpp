@@ -268,8 +268,8 @@ FrameBytes rewritten(const FrameBytes& frame,
                      const Hop& hop,
                      const HeaderChange& change) {
     constexpr std::size_t kRoom = 128;
-    FrameBytes buffer(kRoom);
-    buffer.insert(buffer.end(), frame.begin(), frame.begin() + frame_end(view));
+    FrameBytes buffer(kRoom + frame_end(view));
+    std::copy_n(frame.begin(), frame_end(view), buffer.begin() + kRoom);
     const std::uint16_t message_bytes = view.header_bytes + view.payload_bytes;
     const std::size_t message = kRoom + view.message;
     const std::size_t out = message - outer_bytes(hop.destination_ip.family, hop.vlan != 0);

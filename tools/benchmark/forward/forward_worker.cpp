@@ -11,6 +11,8 @@
 #include <iostream>
 #include <stdexcept>
 #include <string>
+#include <type_traits>
+#include <utility>
 
 #include "tools/benchmark/common/eal.h"
 #include "tools/benchmark/forward/forward_json.h"
@@ -21,11 +23,13 @@ namespace posthaste::tools {
 namespace {
 
 template <typename Result>
-Result succeeded(Result result) {
+auto value_or_throw(Result result) {
     if (!result.has_value()) {
         throw std::runtime_error(result.error());
     }
-    return result;
+    if constexpr (!std::is_void_v<typename Result::value_type>) {
+        return *std::move(result);
+    }
 }
 
 std::size_t load_scenario(Rig& rig, const std::string& key) {
@@ -34,16 +38,16 @@ std::size_t load_scenario(Rig& rig, const std::string& key) {
         throw std::runtime_error("this build has no scenario " + key);
     }
     const auto index = static_cast<std::size_t>(found - rig.scenarios().begin());
-    succeeded(rig.load(found->on_modelled_nic ? rig.nic_scenarios() : std::vector{index}));
+    value_or_throw(rig.load(found->on_modelled_nic ? rig.nic_scenarios() : std::vector{index}));
     return index;
 }
 
 void serve_slices(ForwardOptions options) {
     options.workers = 1;
     options.overload = false;
-    const ForwardPlan plan = *succeeded(plan_forward(options));
-    succeeded(start_eal(options.core, options.hugepages, plan.rig.eal_bytes()));
-    const std::unique_ptr<Rig> rig = *succeeded(Rig::open(plan.rig));
+    const ForwardPlan plan = value_or_throw(plan_forward(options));
+    value_or_throw(start_eal(options.core, options.hugepages, plan.rig.eal_bytes()));
+    const std::unique_ptr<Rig> rig = value_or_throw(Rig::open(plan.rig));
     std::optional<std::size_t> loaded;
     std::string command;
     std::string argument;
@@ -58,7 +62,7 @@ void serve_slices(ForwardOptions options) {
             const double ns = rig->slice(*loaded, std::stod(argument));
             std::cout << kSliceAnswer << ' ' << ns << '\n';
         } else if (command == "close") {
-            succeeded(rig->close());
+            value_or_throw(rig->close());
             std::cout << kSlicePrompt << std::flush;
             return;
         } else {

@@ -143,7 +143,7 @@ TEST_F(reload, is_answered_at_the_limit_even_if_it_is_not_finished) {
     EXPECT_EQ((*told->outcome)["result"], "compiling");
     EXPECT_EQ((*told->outcome)["changes"], Json::array());
     EXPECT_FALSE(patient.next().has_value());
-    await(result);
+    ASSERT_TRUE(await(result).has_value());
     const auto done = patient.next();
     ASSERT_TRUE(done.has_value());
     EXPECT_FALSE(done->outcome->contains("detail"));
