@@ -31,7 +31,7 @@ def make_grub(file: pathlib.Path, platform: str, *modules: str) -> None:
         *GRUB_MODULES, *modules)
 
 
-def write_at(disk: pathlib.Path, offset: int, data: bytes) -> None:
+def write_at(disk: pathlib.Path, offset: int, data: bytearray | bytes) -> None:
     with open(disk, "r+b") as stream:
         stream.seek(offset)
         stream.write(data)

@@ -126,7 +126,7 @@ def recorded_ports(devices: list[str]) -> Settings:
             for number, device in enumerate(devices)}
 
 
-def stored_settings(store: pathlib.Path, options: ReplayOptions, build: str,
+def stored_settings(store: pathlib.Path | str, options: ReplayOptions, build: str,
                     devices: list[str]) -> Settings:
     """For a router with the recorded agents, which are on two ports with these devices."""
     settings = worker_settings(options, build)

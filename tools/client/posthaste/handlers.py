@@ -11,7 +11,7 @@ import functools
 import inspect
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
-from typing import Any
+from typing import Any, cast
 
 from . import native
 from .closing import CLOSE_SECONDS, Losses
@@ -135,7 +135,8 @@ class Handlers:
             answer = context.run(handler, message) if is_fresh or not message.cancelled else None
             if answer is not None and type(answer) is not bytes:
                 if inspect.isgenerator(answer) or inspect.isasyncgen(answer):
-                    context.run(self._begin_task, message, self._send_parts(message, answer), True)
+                    sending = self._send_parts(message, cast(Yielded, answer))
+                    context.run(self._begin_task, message, sending, True)
                     return False
                 if inspect.isawaitable(answer):
                     context.run(self._begin_task, message, answer, False)
