@@ -1,10 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The providers that get a feed: who they are, when they are asked, and who is left behind. */
-#include <stdlib.h>
-
+/* The providers that get a feed: when they are asked, and who is left behind. */
 #include "protocol/feeds/feeds.h"
-
-enum { MEMBERS_MAX = 16384, ALL_MEMBERS_MAX = 1 << 18 }; /* of one feed, and of all */
 
 enum { ASKS_AT_ONCE = 64, ASKS_MAX = 4 };
 
@@ -13,47 +9,6 @@ enum { SOCKET_FRAMES = 128 }; /* what the socket of a provider holds at least */
 static const uint64_t kCheckList = 100 * MS; /* while a member is silent */
 static const uint64_t kLateReview = 50 * MS; /* beyond that, the sender has stood still itself */
 static const uint64_t kAskMax = 250 * MS, kAskLaggardMax = 2000 * MS;
-
-/* Where the member is, or belongs. */
-static size_t place_of(const struct feed* feed, const ph_id* id) {
-    size_t low = 0, high = feed->member_count;
-    while (low < high) {
-        const size_t middle = (low + high) / 2;
-        if (memcmp(&feed->members[middle].id, id, sizeof *id) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
-struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed) {
-    const size_t place = place_of(feed, id);
-    if (place < feed->member_count && same_id(&feed->members[place].id, id)) {
-        return &feed->members[place];
-    }
-    const size_t part = listed ? 1 : 2; /* reports alone cannot take the room of providers */
-    if (feed->member_count >= MEMBERS_MAX / part || core->feeds.members >= ALL_MEMBERS_MAX / part) {
-        return NULL;
-    }
-    if (feed->member_count == feed->member_size) {
-        struct member* const grown =
-            realloc(feed->members, (2 * feed->member_size + 2) * sizeof *grown);
-        if (grown == NULL) {
-            return NULL;
-        }
-        feed->members = grown;
-        feed->member_size = 2 * feed->member_size + 2;
-    }
-    struct member* const member = &feed->members[place];
-    memmove(member + 1, member, (feed->member_count++ - place) * sizeof *member);
-    ++core->feeds.members;
-    *member = (struct member){.id = *id, .since = core->now, .absent_at = NEVER};
-    return member;
-}
-
-/* --- the review --- */
 
 struct review {
     uint64_t now;

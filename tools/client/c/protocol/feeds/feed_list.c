@@ -5,6 +5,8 @@
 #include "protocol/feeds/feeds.h"
 #include "protocol/registration/registration.h"
 
+enum { MEMBERS_MAX = 16384, ALL_MEMBERS_MAX = 1 << 18 }; /* of one feed, and of all */
+
 enum { PAGE_PROVIDERS = 39, SUBSCRIBER_BYTES = 18 };
 
 enum { WITH_PATTERNS = 8 }; /* a flag of queries */
@@ -18,6 +20,45 @@ static const uint64_t kSilence = 3100 * MS; /* until a router calls an agent sil
 static const uint64_t kAgeUnit = 100 * MS;
 /* The time that a live subscriber needs to reach another router, or its gate again. */
 static const uint64_t kFailover = 3500 * MS, kReconnect = 1500 * MS;
+
+/* Where the member is, or belongs. */
+static size_t place_of(const struct feed* feed, const ph_id* id) {
+    size_t low = 0, high = feed->member_count;
+    while (low < high) {
+        const size_t middle = (low + high) / 2;
+        if (memcmp(&feed->members[middle].id, id, sizeof *id) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed) {
+    const size_t place = place_of(feed, id);
+    if (place < feed->member_count && same_id(&feed->members[place].id, id)) {
+        return &feed->members[place];
+    }
+    const size_t part = listed ? 1 : 2; /* reports alone cannot take the room of providers */
+    if (feed->member_count >= MEMBERS_MAX / part || core->feeds.members >= ALL_MEMBERS_MAX / part) {
+        return NULL;
+    }
+    if (feed->member_count == feed->member_size) {
+        struct member* const grown =
+            realloc(feed->members, (2 * feed->member_size + 2) * sizeof *grown);
+        if (grown == NULL) {
+            return NULL;
+        }
+        feed->members = grown;
+        feed->member_size = 2 * feed->member_size + 2;
+    }
+    struct member* const member = &feed->members[place];
+    memmove(member + 1, member, (feed->member_count++ - place) * sizeof *member);
+    ++core->feeds.members;
+    *member = (struct member){.id = *id, .since = core->now, .absent_at = NEVER};
+    return member;
+}
 
 uint64_t audience_refresh(const struct feed* feed) {
     return kRefresh * (1 + feed->list_length / PAGE_PROVIDERS);

@@ -73,13 +73,13 @@ void member_confirms(struct member* member, uint64_t frames);
 void member_loses(const struct feed* feed, struct member* member);
 
 /* --- feed_audience.c --- */
-/* Finds a member, or adds it as an unheard one. NULL: there is no room. */
-struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed);
 /* Asks members, leaves some behind, and reviews the pace. */
 void audience_review(ph_core* core, struct feed* feed);
 
 /* --- feed_list.c --- */
 struct query;
+/* Finds a member, or adds it as an unheard one. NULL: there is no room. */
+struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed);
 /* Starts a query, unless one runs or has begun within `age`. It waits if many are open. */
 void audience_list(ph_core* core, struct feed* feed, uint64_t age);
 void audience_list_waiting(ph_core* core);
