@@ -3,7 +3,6 @@
 import itertools
 import json
 import subprocess
-import time
 
 import pytest
 
@@ -151,8 +150,8 @@ def test_none_of_a_thousand_subscribers_loses_silently_behind_a_starved_router(p
                 for count, size in ((100, 100), (1, 100_000), (1, 8)):
                     sender.begin("publish", place.name, size=size, count=count)
                 sender.process.stdin.close()
-            time.sleep(0.29)
-        time.sleep(0.043)
+            place.lab.clock.let_pass(0.29)
+        place.lab.clock.let_pass(0.043)
     assert sender.process.wait(PATIENCE) == 0
 
     def unaware_and_told():
