@@ -81,6 +81,7 @@ controlplane_lib = static_library(
     'cluster/cluster_routes_resolve.cpp',
     'cluster/cluster_show.cpp',
     'cluster/cluster_text.cpp',
+    'cluster/load_exchange.cpp',
     'cluster/route_questions.cpp',
     'command/command_arguments.cpp',
     'command/command_tree.cpp',

@@ -55,7 +55,7 @@ ClusterRoutes::Done ClusterRoutes::turn(const Input& input) {
     const bool goes_on = may_write && write_routes(input.budget);
     parts_.plane.hold_work(changed_.size() > kChangedHigh);
     parts_.plane.hold_input(changed_.size() > kChangedMax);
-    tell_loads();
+    loads_.publish(now_ms_);
     questions_.discover();
     questions_.answer_questions();
     tell_misrouted(input.misrouted);
@@ -66,7 +66,7 @@ ClusterRoutes::Done ClusterRoutes::turn(const Input& input) {
         offers_go_on_ = true;
     }
     retry_refused();
-    const bool more = !changed_.empty() || !loads_due_.empty();
+    const bool more = !changed_.empty() || loads_.has_pending();
     const bool has_queued =
         !to_close_.empty() || questions_.has_more_to_ask() || !routers_to_retry_.empty();
     return {.more = (goes_on && more) || has_queued || parts_.rib.unclaimed_count() > 0,
@@ -101,7 +101,7 @@ void ClusterRoutes::close_sessions() {
 // The Rib's changes come first, so that an agent that left is not looked for here. False: the Fib
 // has no free entry until a grace period ends.
 bool ClusterRoutes::write_routes(std::size_t budget) {
-    take_loads(budget);  // of agents whose routes earlier turns have written
+    loads_.update(budget);  // of agents whose routes earlier turns have written
     const std::size_t count =
         std::min(changed_.size(), changed_.size() > kChangedMax ? 4 * budget : budget);
     if (!parts_.fib.write_changes() || !parts_.fib.write_some(changed_, count)) {
@@ -149,60 +149,6 @@ void ClusterRoutes::retry_offers() {
         }
     }
     offers_go_on_ = parts_.plane.store().marked(Mark::no_capabilities) < before;
-}
-
-// Copies loads of remote agents into the agent slots that lcores read, and loads of agents that
-// have just been attached here from the agent slots into their claims.
-void ClusterRoutes::take_loads(std::size_t budget) {
-    for (const AgentId& agent : parts_.plane.take_load_changes()) {
-        load_is_due(agent);
-    }
-    for (; !loads_due_.empty() && budget > 0; --budget) {
-        take_load(*loads_due_.pop());
-    }
-}
-
-void ClusterRoutes::load_is_due(const AgentId& agent) {
-    if (!loads_due_.push(agent)) {
-        take_load(*loads_due_.pop());
-        loads_due_.push(agent);
-    }
-}
-
-void ClusterRoutes::take_load(const AgentId& agent) {
-    const routing::FibEntry* const entry = parts_.fib.find(agent);
-    if (entry == nullptr) {
-        return;
-    }
-    if (entry->kind == routing::RouteKind::remote) {
-        const auto router = router_at(entry->router);
-        const auto claim = router ? parts_.plane.store().find(*router, agent) : std::nullopt;
-        if (claim) {
-            counts_.loads_heard += parts_.loads.set_remote(agent, claim->load) ? 1 : 0;
-        }
-        return;
-    }
-    const auto load = parts_.loads.local(agent);
-    const auto own = parts_.plane.store().own(agent);
-    if (load && own &&
-        (load->per_mille != own->load.per_mille || load->queue_depth != own->load.queue_depth)) {
-        ++counts_.loads_told;
-        parts_.plane.own().set_load(agent, *load);
-    }
-}
-
-void ClusterRoutes::tell_loads() {
-    if (now_ms_ < next_loads_ms_) {
-        return;
-    }
-    moved_.clear();
-    if (parts_.loads.take_moved(options_.loads_per_turn, moved_)) {
-        next_loads_ms_ = now_ms_ + options_.load_ms;
-    }
-    for (const AgentLoads::Moved& moved : moved_) {
-        ++counts_.loads_told;
-        parts_.plane.own().set_load(moved.agent, moved.load);
-    }
 }
 
 ClusterRoutesCounts ClusterRoutes::counts() const {

@@ -22,7 +22,7 @@
 #include "controlplane/agents/cluster_admission.h"
 #include "controlplane/agents/providers_here.h"
 #include "controlplane/cluster/agent_loads.h"
-#include "controlplane/cluster/agent_queue.h"
+#include "controlplane/cluster/load_exchange.h"
 #include "controlplane/cluster/route_questions.h"
 #include "controlplane/cluster/router_member.h"
 #include "controlplane/config/config.h"
@@ -79,8 +79,6 @@ class ClusterRoutes final : public ClusterAdmission,
                             public RemoteHolders,
                             public routing::ClaimResolver {
   public:
-    static constexpr std::size_t kLoadsMax = 65'536;
-
     // The parts it connects. All must outlive the object. `config` may change between calls.
     struct Parts {
         gossip::claims::RoutePlane& plane;
@@ -197,10 +195,6 @@ class ClusterRoutes final : public ClusterAdmission,
     void retry_waiting();
     bool write(const routing::AgentId& agent);
     void retry_offers();
-    void tell_loads();
-    void take_loads(std::size_t budget);
-    void take_load(const routing::AgentId& agent);
-    void load_is_due(const routing::AgentId& agent);
 
     // cluster_routes_own.cpp
     void claim_sessions();
@@ -235,6 +229,9 @@ class ClusterRoutes final : public ClusterAdmission,
     Options options_;
     ClusterRoutesCounts counts_;
     RouteQuestions questions_{{parts_.plane, parts_.discovery, parts_.providers, counts_}};
+    LoadExchange loads_{{parts_.plane, parts_.fib, parts_.loads, *this, counts_},
+                        options_.load_ms,
+                        options_.loads_per_turn};
 
     std::unordered_map<std::uint64_t, Peer> peers_;                    // by router id
     std::vector<std::optional<gossip::claims::RouterId>> routers_at_;  // by slot
@@ -267,9 +264,6 @@ class ClusterRoutes final : public ClusterAdmission,
     bool started_ = false;
     bool ended_ = false;  // all sessions from before the start are claimed
 
-    AgentQueue loads_due_{kLoadsMax};
-    std::vector<AgentLoads::Moved> moved_;
-    std::uint64_t next_loads_ms_ = 0;
     std::uint64_t next_retry_ms_ = 0;
 
     std::uint64_t now_ms_ = 0;

@@ -103,7 +103,7 @@ void ClusterRoutes::claim(const AgentRecord& session) {
         return;
     }
     if (!session.offers.empty()) {
-        load_is_due(agent);
+        loads_.schedule(agent);
     }
     // It has closed its old socket. While its new router is masked, it would count as stopped.
     if (session.unreachable && parts_.plane.own().is_over(agent)) {

@@ -121,7 +121,7 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     // A new route begins without load.
     const bool has_load = claim.load.per_mille != 0 || claim.load.queue_depth != 0;
     if (claim.set != CapabilitySets::kNone && (has_load || parts_.fib.find(agent) != nullptr)) {
-        load_is_due(agent);
+        loads_.schedule(agent);
     }
     return target;
 }
