@@ -502,6 +502,9 @@ bool ClusterModule::serve_cluster(std::uint64_t now_ms) {
 void ClusterModule::note_arrivals(std::span<const gossip::claims::Event> events,
                                   std::uint64_t now_ms) {
     Settling& settling = parts_.settling.settling();
+    if (cluster_->routes().has_isolated()) {
+        settling.note_isolated_router(now_ms);
+    }
     const std::uint64_t snapshots = cluster_->routes().counters().major_snapshots;
     if (std::exchange(snapshots_, snapshots) != snapshots) {
         settling.note_claims(now_ms);

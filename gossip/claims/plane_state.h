@@ -250,6 +250,8 @@ struct PlaneState {
 
     // Live routers whose claims have tenants. Others lose them when they pass a keyspace on.
     std::unordered_set<std::uint64_t> tell_tenants;
+    // See RoutePlane::set_isolated().
+    std::unordered_set<std::uint64_t> isolated;
     bool needs_tenants = false;
 
     // Ids that we asked other routers about.

@@ -32,7 +32,9 @@ void Session::take(const Discover& request, std::uint64_t now_ms) {
         answer.load = best->load;
         answer.set = state_.store.sets().text(best->set);
     }
-    send(answer);
+    if (answer.found || state_.isolated.empty()) {
+        send(answer);
+    }
 }
 
 // Leaves providers out if their capability sets are too long for a frame.

@@ -72,17 +72,9 @@ def twice(record: Record) -> Iterator[Violation]:
         if call.kind == "all" or not among_current(record, call):
             continue
         for first, second in itertools.combinations(sorted(call.arrivals, key=time_of), 2):
-            if (first.process is not second.process and second.at < first.process.ended
-                    and not was_revoked(record, first.process, Span(first.at, second.at))):
+            if first.process is not second.process and second.at < first.process.ended:
                 yield about(call, "twice", f"reached {second.process.name}, although "
                             f"{first.process.name} had it and was alive")
-
-
-def was_revoked(record: Record, process: Process, during: Span) -> bool:
-    """Whether a router that lacks its secret has deregistered it. For callers it is then gone."""
-    return any(span.begin < at < span.end and "unauthorised" in text
-               for span in filter(during.overlaps, revocations(record))
-               for at, text in process.states)
 
 
 def time_of(arrival: Arrival) -> float:
@@ -205,14 +197,6 @@ def met_unannounced_provider(record: Record, call: Call) -> bool:
                for at in (process.opened, process.ended))
 
 
-def met_uninformed_router(record: Record, call: Call) -> bool:
-    """A router that restarts while a peer lacks the management network never learns of that peer's
-    agents, and reports them as unknown. See "Flags in errors" in routing/wire-format.md."""
-    return "unknown" in call.error.lower() and any(
-        span.overlaps(call.span) and (damage := sum(each, Damage())).no_management
-        and (damage.down or damage.not_joined) for span, each in damages(record))
-
-
 def failed(record: Record) -> Iterator[Violation]:
     """A call to a living agent is tried until its timeout, and succeeds over a working way."""
     wayless, revoked = Outages(record), revocations(record)
@@ -223,7 +207,7 @@ def failed(record: Record) -> Iterator[Violation]:
             continue
         ends = [agent.name for agent in (call.sender.agent, *record.agents_of(call.to))]
         if call.span.seconds < call.timeout - 0.1:
-            if any(map(call.span.overlaps, revoked)) or met_uninformed_router(record, call):
+            if any(map(call.span.overlaps, revoked)):
                 continue  # for that router, the destination does not exist
             yield about(call, "gave up", f"failed after {call.span.seconds:.2f} s, although its "
                         f"destination was alive: {call.error}")
