@@ -285,6 +285,7 @@ void Router::add_agents() {
                                       maintenance.discovery(),
                                       maintenance.access(),
                                       identity});
+    agents.capabilities().settle_by(get<SettlingModule>().settling());
     agents.registrar().ask_tenants(std::bind_front(&AccessModule::tenant_of, &get<AccessModule>()));
     add<StrayModule>(
         {config_, tables, *publisher_, io, neighbours, identity.ownership(), agents.registrar()});

@@ -44,6 +44,20 @@ routing::MergeExecutor merges_on(SpareThreads& threads) {
     };
 }
 
+// With very many unavailable providers, it assumes so.
+bool has_provider_at(const routing::ProviderSet& set, const routing::RouterMask& marked) {
+    constexpr std::uint32_t kUnavailableMax = 2'048;
+    const routing::ProviderTotals& totals = set.totals();
+    const std::uint32_t running_end = totals.local + totals.remote_running;
+    bool found =
+        totals.count - running_end > kUnavailableMax ||
+        (totals.remote_running != 0 && set.next_remote(totals.local, marked, true) < running_end);
+    for (std::uint32_t at = running_end; !found && at < totals.count; ++at) {
+        found = marked.out(set.providers()[at].router);
+    }
+    return found;
+}
+
 }  // namespace
 
 Capabilities::Capabilities(routing::Rib& rib,
@@ -68,6 +82,7 @@ std::vector<std::uint32_t> Capabilities::take_changes(std::span<const routing::O
     for (const routing::OfferChange& change : changes) {
         index_.apply(change, now_ms);
         const routing::OfferNames::Name& name = rib_.names().at(change.number);
+        history_.note(name.kind, name.id, change.remove, now_ms);
         if (name.kind != routing::OfferKind::name && !(change.remove && name.is_contested)) {
             patterns.push_back(change.number);
         }
@@ -196,6 +211,35 @@ bool Capabilities::has_lost_router_since(std::uint64_t at_ms) const {
         return router.used &&
                (router.out_since_ms ? *router.out_since_ms >= at_ms : router.leaving);
     });
+}
+
+// A message went to a router that had a provider in the set, which may have given it to a provider
+// that is not known here. Such a router still has a provider in the set, or the set has changed.
+bool Capabilities::is_complete(const Query& query,
+                               const routing::ProviderSet& set,
+                               std::uint64_t now_ms) const {
+    if (settling_ == nullptr || !query.since_ms || query.subscribers_after ||
+        (query.flags & query_flag::listeners) != 0) {
+        return false;
+    }
+    const std::uint64_t sent_ms = now_ms - std::min<std::uint64_t>(now_ms, *query.since_ms);
+    const OfferHistory::Changes& changes = history_.of_name(routing::capability_id(query.name));
+    const bool may_use_patterns =
+        changes.updated_ms >= sent_ms ||
+        !index_.is_offered(rib_.names().find(routing::OfferKind::name, query.name));
+    if (settling_->is_itself_unsettled(now_ms) || !settling_->has_served_since(sent_ms) ||
+        changes.affect(sent_ms, now_ms) ||
+        (may_use_patterns && history_.of_patterns().affect(sent_ms, now_ms))) {
+        return false;
+    }
+    routing::RouterMask doubtful;
+    std::uint16_t slot = 0;
+    for (const RouterSlot& router : router_table_.routers()) {
+        doubtful.set_out(
+            slot, settling_->is_peer_unsettled(slot, now_ms) || router.out_since_ms >= sent_ms);
+        ++slot;
+    }
+    return !has_provider_at(set, doubtful);
 }
 
 std::string_view Capabilities::router_name(std::uint16_t router) const {

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "controlplane/agents/offer_history.h"
 #include "controlplane/agents/providers_here.h"
 #include "controlplane/agents/query.h"
 #include "controlplane/config/config.h"
@@ -70,6 +71,9 @@ class Capabilities final : public Directory, public ProvidersHere {
     // `discovery` asks other routers. It must outlive the last call of discover().
     void discover_by(routing::Discovery& discovery) noexcept { discovery_ = &discovery; }
 
+    // `settling` must outlive the last call of is_complete().
+    void settle_by(const Settling& settling) noexcept { settling_ = &settling; }
+
     [[nodiscard]] const routing::ProviderSet* providers(std::string_view name,
                                                         std::uint64_t now_ms) override;
     [[nodiscard]] const routing::ProviderSet* pattern_listeners(
@@ -86,6 +90,9 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] std::uint64_t unchanged_for_ms(const routing::Provider& provider,
                                                  std::uint64_t now_ms) const override;
     [[nodiscard]] bool has_lost_router_since(std::uint64_t at_ms) const override;
+    [[nodiscard]] bool is_complete(const Query& query,
+                                   const routing::ProviderSet& set,
+                                   std::uint64_t now_ms) const override;
     [[nodiscard]] std::string_view router_name(std::uint16_t router) const override;
 
     [[nodiscard]] std::vector<routing::AgentId> providers_here(const routing::AgentId& key,
@@ -106,6 +113,8 @@ class Capabilities final : public Directory, public ProvidersHere {
     const routing::AccessLog& access_;
     Patterns* patterns_ = nullptr;
     routing::Discovery* discovery_ = nullptr;
+    const Settling* settling_ = nullptr;
+    OfferHistory history_;
     bool cycle_begins_ = true;
     std::unique_ptr<const routing::AccessRules> access_rules_ =
         std::make_unique<const routing::AccessRules>();

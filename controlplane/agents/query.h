@@ -26,6 +26,9 @@ inline constexpr std::uint8_t unavailable_only = 4;
 inline constexpr std::uint8_t listeners = 8;  // all that get a message to all
 }  // namespace query_flag
 
+// In the header of an unsettled reply: see Directory::is_complete().
+inline constexpr std::uint16_t kCompleteListFlag = 32'768;
+
 // The payload of a query frame.
 struct Query {
     std::string name;
@@ -87,6 +90,14 @@ class Directory {
 
     // Whether a router is about to leave, or has gone out of use at this time or later.
     [[nodiscard]] virtual bool has_lost_router_since(std::uint64_t /*at_ms*/) const {
+        return false;
+    }
+
+    // Whether the reasons for which this router is unsettled cannot hide the receiver of a message
+    // that it has forwarded to the capability within the query's `since_ms`.
+    [[nodiscard]] virtual bool is_complete(const Query& /*query*/,
+                                           const routing::ProviderSet& /*set*/,
+                                           std::uint64_t /*now_ms*/) const {
         return false;
     }
 

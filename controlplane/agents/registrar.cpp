@@ -480,9 +480,11 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     if (!bytes) {
         return tl::unexpected(Refusal{ErrorCode::too_large, "pad a query to 64 bytes"});
     }
-    return ControlOutcome{
-        .answer_bytes = answer_with(
-            request, Type::query_reply, std::span(room).first(*bytes), unsettled_flag())};
+    const bool complete =
+        unsettled_ && set != nullptr && directory_.is_complete(*query, *set, now_ms);
+    const std::uint16_t flags = unsettled_flag() | (complete ? kCompleteListFlag : 0);
+    return ControlOutcome{.answer_bytes = answer_with(
+                              request, Type::query_reply, std::span(room).first(*bytes), flags)};
 }
 
 ControlOutcome Registrar::refuse(std::uint16_t ingress,

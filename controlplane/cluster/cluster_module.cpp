@@ -511,7 +511,7 @@ void ClusterModule::note_arrivals(std::span<const gossip::claims::Event> events,
     }
     for (const gossip::claims::Event& event : events) {
         if (event.kind == gossip::claims::EventKind::session_up) {
-            settling.note_router(now_ms);
+            settling.note_peer(cluster_routes_->slot_of(event.router), now_ms);
         }
     }
     parts_.settling.update(now_ms);

@@ -163,6 +163,7 @@ class ClusterRoutes final : public ClusterAdmission,
 
     // The router in a slot; nullopt: it is not in the cluster.
     [[nodiscard]] std::optional<gossip::claims::RouterId> router_at(std::uint16_t slot) const;
+    [[nodiscard]] std::optional<std::uint16_t> slot_of(gossip::claims::RouterId router) const;
 
   private:
     struct Peer {
@@ -207,7 +208,6 @@ class ClusterRoutes final : public ClusterAdmission,
     void rank_claims(const routing::AgentRecord* session);
     [[nodiscard]] routing::Reach reach_of(gossip::claims::RouterId router) const;
     [[nodiscard]] bool will_leave(gossip::claims::RouterId router) const;
-    [[nodiscard]] std::optional<std::uint16_t> slot_of(gossip::claims::RouterId router) const;
     [[nodiscard]] const std::vector<routing::Offer>& texts_of(std::uint32_t set);
     void note_left_out(const routing::RibError& why, gossip::claims::RouterId router);
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 
 namespace posthaste::controlplane {
@@ -37,15 +38,26 @@ class Settling {
         }
     }
 
-    // Another router has connected, or has come into use.
+    // Another router has connected, or has come into use. Only its own agents may be missing.
+    void note_peer(std::optional<std::uint16_t> slot, std::uint64_t now_ms) {
+        peers_settled_at_ms_ = now_ms + kSettleMs;
+        if (slot) {
+            peer_settled_at_ms_[*slot] = peers_settled_at_ms_;
+        }
+    }
+
+    // Agents of any router may be missing.
     void note_router(std::uint64_t now_ms) noexcept {
         settled_at_ms_ = std::max(settled_at_ms_, now_ms + kSettleMs);
     }
 
     // All claims of another router have been read anew: it has joined or restarted.
     void note_claims(std::uint64_t now_ms) noexcept {
+        if (awaits_claims_) {
+            note_router(now_ms);
+        }
         awaits_claims_ = false;
-        note_router(now_ms);
+        peers_settled_at_ms_ = now_ms + kSettleMs;
     }
 
     // A router that has given its agents away learns of their moves only from the claims of others.
@@ -78,6 +90,20 @@ class Settling {
     }
 
     [[nodiscard]] bool is_unsettled(std::uint64_t now_ms) const noexcept {
+        return now_ms < peers_settled_at_ms_ || is_itself_unsettled(now_ms);
+    }
+
+    [[nodiscard]] bool is_peer_unsettled(std::uint16_t slot, std::uint64_t now_ms) const {
+        const auto found = peer_settled_at_ms_.find(slot);
+        return found != peer_settled_at_ms_.end() && now_ms < found->second;
+    }
+
+    [[nodiscard]] bool has_served_since(std::uint64_t at_ms) const noexcept {
+        return began_ms_ && *began_ms_ <= at_ms;
+    }
+
+    // Unsettled for another reason than the arrival of a peer.
+    [[nodiscard]] bool is_itself_unsettled(std::uint64_t now_ms) const noexcept {
         return !began_ms_ || now_ms < settled_at_ms_ ||
                now_ms < *began_ms_ + (awaits_claims_ ? kFirstClaimsMs : kSettleMs);
     }
@@ -87,6 +113,8 @@ class Settling {
     std::optional<std::uint64_t> cycle_ms_;
     std::optional<std::size_t> agents_;  // when they last counted as many more
     std::uint64_t settled_at_ms_ = 0;
+    std::uint64_t peers_settled_at_ms_ = 0;
+    std::map<std::uint16_t, std::uint64_t> peer_settled_at_ms_;  // by slot
     std::uint64_t knows_moves_at_ms_ = 0;
     bool awaits_claims_ = false;
     bool misses_moves_ = false;

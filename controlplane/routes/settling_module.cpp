@@ -46,7 +46,7 @@ void SettlingModule::watch_routers(std::uint64_t now_ms) {
     for (std::size_t i = 0; i < routers.size(); ++i) {
         const bool in_use = routers[i].used && routers[i].in_use();
         if (in_use && !in_use_[i]) {
-            settling_.note_router(now_ms);
+            settling_.note_peer(static_cast<std::uint16_t>(i), now_ms);
         }
         in_use_[i] = in_use;
     }
