@@ -127,6 +127,16 @@ static void take_unacknowledged(ph_core* core, struct arrival* arrival) {
     }
 }
 
+/* A router that rejects this agent will soon remove it, which looks like a deregistration. The
+ * sender must not give its requests to a second provider then. */
+static void warn_of_revocation(ph_core* core, const struct frame* frame) {
+    if (core->registration.refusal == PH_UNAUTHORISED && (frame->flags & EXTENDED) != 0) {
+        const struct frame nothing = {.from = frame->from, .flags = EXTENDED};
+        const uint8_t code = PH_UNAUTHORISED;
+        report(core, &nothing, REFUSED, &code, 1, 0);
+    }
+}
+
 void arrivals_frame(ph_core* core,
                     const struct frame* frame,
                     struct sender* sender,
@@ -139,6 +149,7 @@ void arrivals_frame(ph_core* core,
         take_unacknowledged(core, &arrival);
         return;
     }
+    warn_of_revocation(core, frame);
     if ((core->now > came_at + kLate || !same_id(&frame->to, &core->id)) &&
         (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) &&
         (frame->marks & FOLLOWS) == 0 &&

@@ -37,7 +37,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     }
     peer->previous_incarnation = peer->incarnation;
     peer->incarnation = incarnation;
-    peer->closed_at = 0;
+    peer->closed_at = peer->rejected_at = 0;
     if (peer->previous_incarnation == 0) {
         return true;
     }
@@ -444,8 +444,11 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
                              read16(report + 20)};
     struct delivery* const delivery = find(core, report, peer, r.state == TAKEN);
     if (delivery == NULL) {
-        if (r.state == RETURNED && read64(report) == 0 && read64(report + 8) == 0) {
+        const bool is_about_peer = read64(report) == 0 && read64(report + 8) == 0;
+        if (is_about_peer && r.state == RETURNED) {
             deregisters(core, peer);
+        } else if (is_about_peer && r.state == REFUSED) {
+            peer->rejected_at = core->now;
         }
         probe_reported(core, report, peer);
         return;

@@ -15,6 +15,8 @@ static const uint64_t kStopped = 800 * MS, kStoppedButHeard = 2500 * MS;
 
 /* Longer than a new router is unsettled, and shorter than the default lease of a successor. */
 static const uint64_t kClosed = 12000 * MS;
+/* A router removes an agent within 3 s of rejecting it, and the next ping shows that. */
+static const uint64_t kRevocation = 4000 * MS;
 
 enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
 
@@ -152,7 +154,8 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
         delivery_resend(core, delivery, true);
     }
     if (path->code == PH_OK) {
-        path->lapsed = is_direct(delivery) && was_silent(core, path);
+        const bool revoked = path->rejected_at != 0 && core->now < path->rejected_at + kRevocation;
+        path->lapsed = is_direct(delivery) && (revoked || was_silent(core, path));
     }
     if (path->code == PH_OK || core->now > path->code_at + UNREACHABLE_MS * MS / 2) {
         path->absent_at = core->now;

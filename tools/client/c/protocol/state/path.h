@@ -125,6 +125,7 @@ struct path {
     /* Routers have forgotten it, but it may live: its lease has ended, or its router has failed. */
     bool lapsed;
     uint64_t closed_at;    /* it has said that it deregisters, so it has not lapsed; or 0 */
+    uint64_t rejected_at;  /* it has said that a router rejects its registration; or 0 */
     uint64_t troubled_at;  /* it last searched for a message here, or was unreachable; or 0 */
     struct listed* listed; /* providers, sorted by id */
     size_t listed_count;
