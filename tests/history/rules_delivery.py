@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from .faults import NO_FAULT
 from .record import Arrival, Call, Process, Record, Span
 from .violation import Outages, Violation, damages, revocations
-from .ways import Damage
 
 UNREAD_SECONDS = 2.0  # a process that ends may not have read the messages of this time
 KNOWN_SECONDS = 1.0  # all routers know of a new process after this time
