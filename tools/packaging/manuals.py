@@ -194,6 +194,7 @@ def page(file: str, version: str, body: Iterable[str]) -> str:
     others = ["\\fB{}\\fR({})".format(*roff(other).rsplit(".", 1))
               for other in PAGES if other != file]
     return "\n".join([f'.TH {name.upper()} {section} {day} "Posthaste {version}"', ".nh", ".ad l",
+                      ".nr HY 0", ".ds AD l",  # groff 1.24 resets both to these at each paragraph
                       ".SH NAME", roff(f"{name} - {PAGES[file]}"), *body,
                       ".SH SEE ALSO", ", ".join(others), ".PP",
                       roff(f"Full manual (in the posthaste package): {MANUAL}"), ""])
