@@ -91,6 +91,7 @@ local f = {
     unreachable = ProtoField.bool("posthaste.flags.unreachable", "Unreachable", 16, nil, 512),
     unsettled = ProtoField.bool("posthaste.flags.unsettled", "Unsettled", 16, nil, 1024),
     taken = ProtoField.bool("posthaste.flags.taken", "Taken", 16, nil, 2048),
+    complete = ProtoField.bool("posthaste.flags.complete", "Complete list", 16, nil, 32768),
     final = ProtoField.bool("posthaste.flags.final", "Final", 16, nil, 32768),
     payload_bytes = ProtoField.uint16("posthaste.payload_bytes", "Payload length"),
     lifetime = ProtoField.uint32("posthaste.lifetime_ms", "Lifetime, ms"),
@@ -330,7 +331,7 @@ local function add_fixed(buffer, tree, kind)
         flags:add(f[name], buffer(8, 2))
     end
     for _, name in ipairs((kind == 20 or kind == 22) and answer_flags or message_flags) do
-        flags:add(f[name], buffer(8, 2))
+        flags:add(kind == 20 and name == "final" and f.complete or f[name], buffer(8, 2))
     end
     tree:add(detoured[buffer(3, 1):uint()] and f.detour_label or f.payload_bytes, buffer(10, 2))
     tree:add(f.lifetime, buffer(12, 4))

@@ -70,7 +70,7 @@ def test_a_lost_request_is_answered_while_another_router_keeps_restarting(scene,
     for second in range(10):
         scene.clock.after(second, scene.cluster.restart, 1)
     scene.clock.run(1.5)
-    call = lost_call(scene, 0.001, strategy=strategy, timeout=2.5)
+    call = lost_call(scene, 0.001, strategy=strategy, timeout=0.3)
     scene.settle()
     assert (call.outcome, len(call.begun)) == ("ok", 1)
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Requests while providers and routers die for good, close or restart."""
 import contextlib
+import dataclasses
 import signal
 import struct
 import uuid
@@ -20,14 +21,15 @@ REQUESTS = 600
 class Service:
     """Nine providers. Provider N has host N + 1 and router N % 3 + 1; the caller has router 1."""
 
-    def __init__(self, site, agents, providers):
+    def __init__(self, site, agents, providers, offer):
+        self.offer = offer
         self.site, self.agents, self.wait = site.start(), agents, agents.clock.let_pass
         self.providers = {number: self.provider(number) for number in providers}
         self.caller = agents.guest("caller", R1, R3, host=12).opened()
         self.wait(3)
 
     def provider(self, number):
-        return self.agents.guest("provider", *ROUTER_LISTS[number % 3], capability=WORK,
+        return self.agents.guest("provider", *ROUTER_LISTS[number % 3], capability=self.offer,
                                  host=number + 1)
 
     def lose_host(self, number=4):
@@ -54,9 +56,9 @@ class Service:
 
 
 @contextlib.contextmanager
-def running(build, seed=1, providers=range(9)):
-    with opened(build, seed, SCENARIO) as (site, agents):
-        service = Service(site, agents, providers)
+def running(build, seed=1, providers=range(9), offer=WORK, **changes):
+    with opened(build, seed, dataclasses.replace(SCENARIO, **changes)) as (site, agents):
+        service = Service(site, agents, providers, offer)
         yield service
         assert all(len(call.arrivals) <= 1 for call in service.caller.calls)
 
@@ -122,3 +124,46 @@ def test_a_conversation_leaves_a_dead_machine(build, kind, timeout, idle_seconds
         assert {call.arrivals[0].process for call in moved} == {spare.recorded}
         assert 30 <= moved[0].end - died_at <= 35
         assert {call.outcome for call in calls if call.begin > died_at + 33} == {"ok"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("providers, store", [((0, 1, 4), True), ((0, 1, 2), False)],
+                         ids=["never used", "abandoned"])
+def test_short_timeouts_suffice_while_an_unrelated_router_keeps_crashing(build, store, providers):
+    with running(build, providers=providers, store=store) as service:
+        for crash in range(9):
+            with service.site.faults.kill(3):
+                service.wait(3 if crash == 0 else 0.5)
+            service.wait(0.3)
+            if crash >= 3:
+                with service.site.faults.drop('iifname "h12"'):
+                    service.caller.add(Traffic("request", [WORK], 0.001, burst=4, turns=1,
+                                               timeout=0.5))
+                    service.wait(0.005)
+            service.wait(0.6)
+        assert [call.outcome for call in service.caller.calls] == 24 * ["ok"]
+        assert all(call.span.seconds > 0.004 for call in service.caller.calls)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("router, offer", [(1, WORK), (2, WORK), (2, "a/*")])
+def test_no_duplicate_while_a_restarted_router_lacks_a_stalled_provider(build, router, offer):
+    """The routers forget the provider before the caller has seen it, and stay unsettled."""
+    with running(build, providers=(0, 1), offer=offer, store=False) as service:
+        service.caller.add(Traffic("request", [WORK], 0.001, burst=10, turns=1))
+        service.wait(1)
+        faults, stalled = service.site.faults, service.providers[router - 1]
+        with faults.drop(f'iifname "h{router}"'):
+            service.caller.add(Traffic("request", [WORK], 0.001, burst=20, turns=1, timeout=30))
+            service.wait(0.005)
+            stalled.process.send_signal(signal.SIGSTOP)
+        assert any(call.arrivals and call.outcome != "ok" for call in service.caller.calls)
+        with faults.drop('iifname "h12"'):
+            faults.kill(router).undo()
+            service.wait(0.2)
+        for _ in range(10):
+            faults.kill(3).undo()
+            service.wait(1.2)
+        stalled.process.send_signal(signal.SIGCONT)
+        service.wait(8)
+        assert {(call.outcome, len(call.arrivals)) for call in service.caller.calls} == {("ok", 1)}

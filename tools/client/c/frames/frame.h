@@ -53,6 +53,8 @@ enum {
 /* Flags of a router's errors and query replies. */
 enum { UNREACHABLE = 512, UNSETTLED = 1024, ID_TAKEN = 2048, FINAL = 32768 };
 
+enum { COMPLETE = 32768 }; /* in an UNSETTLED query reply */
+
 /* Error codes that have no name in posthaste.h. */
 #define MALFORMED ((ph_error)6)
 #define RATE_LIMITED ((ph_error)8)

@@ -125,7 +125,7 @@ static void end(ph_core* core, struct query** at, ph_error error) {
         return;
     }
     const struct listing listing = {
-        query->providers, query->count, error != PH_OK, query->unsettled};
+        query->providers, query->count, error != PH_OK, query->unsettled, query->incomplete};
     if (query->purpose == FOR_NOTE) {
         search_noted(core, &query->to.id, &listing);
     } else if (query->purpose == FOR_UNREACHABLE) {
@@ -211,9 +211,12 @@ bool query_answer(ph_core* core, const struct frame* frame) {
     if (query == NULL || frame->number != query_message_id(query)) {
         return query != NULL;
     }
-    query->unsettled |= (frame->flags & EXTENDED) != 0
-                            ? (frame->flags & (UNSETTLED | UNREACHABLE)) != 0
-                            : is_unsettled(core, now);
+    const bool unsettled = (frame->flags & EXTENDED) != 0
+                               ? (frame->flags & (UNSETTLED | UNREACHABLE)) != 0
+                               : is_unsettled(core, now);
+    query->unsettled |= unsettled;
+    query->incomplete |=
+        unsettled && (frame->type != TYPE_QUERY_REPLY || (frame->flags & COMPLETE) == 0);
     if (frame->type == TYPE_ERROR && frame->performative == PH_TOO_LARGE && !query->small) {
         query->small = true;
         query_send(core, query, QUERY_WAIT_FIRST, now);

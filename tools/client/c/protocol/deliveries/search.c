@@ -13,12 +13,6 @@ static const uint64_t kNews = 2000 * MS; /* until all routers have heard of a re
 
 static const uint64_t kSettling = 150 * MS; /* between two searches while the router settles */
 static const uint64_t kFreshCandidate = 100 * MS; /* or four RTOs */
-/* A router that has lost the provider by the first time is already serving again. So the provider
- * needs no failover, and is back by the second: after one heartbeat and its retransmissions. */
-static const uint64_t kPrompt = 70 * MS, kHeartbeat = 2000 * MS;
-static const uint64_t kRestarts = 30000 * MS; /* of probing, which spares new messages the wait */
-/* Routers allow these times for agents to register again, and for their own first routes. */
-static const uint64_t kReregister = 2500 * MS, kFirstRoutes = 10000 * MS;
 
 static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate, uint8_t flags) {
     assert(delivery->search.running == NULL && delivery->path != NULL);
@@ -42,11 +36,6 @@ void search_start(ph_core* core,
                   struct delivery* delivery,
                   const ph_id* candidate,
                   uint64_t offered) {
-    if (delivery->search.state < SEARCHED) {
-        delivery->search.prompt =
-            candidate != NULL &&
-            core->now < delivery->copies.first_at + kPrompt + core->registration.pace.round_trip;
-    }
     delivery->search.state = has_been_silent(delivery) ? SEARCHED_AFTER_SILENCE : SEARCHED;
     if (has_been_silent(delivery) || delivery->to.addressing != TO_ANY ||
         offered < core->now - delivery->copies.first_at + kNews ||
@@ -189,42 +178,13 @@ static void choose_another(ph_core* core, struct search* search, const struct li
     }
 }
 
-/* An unsettled router's list lacks the agents of a restarted router until they register again. But
- * any restart unsettles all routers, so the flag alone must not hold up a message indefinitely. */
-static bool is_complete(ph_core* core, struct delivery* delivery, const struct listing* listing) {
-    if (!listing->unsettled) {
-        return true;
-    }
-    if (core->registration.trials.condition == CUT_OFF) {
-        return false;
-    }
-    const uint64_t joined_at = core->registration.joined_at;
-    const bool has_moved = delivery->copies.first_at < joined_at;
-    struct inquiry* const inquiry = inquiry_of(core, delivery);
-    if (inquiry == NULL) {
-        return false;
-    }
-    uint64_t digest = joined_at;
-    bool has_routes = delivery->search.prompt;
-    for (size_t i = 0; i < listing->count; ++i) {
-        const ph_provider* const provider = &listing->providers[i];
-        digest +=
-            is_suspect(core, delivery, &provider->id) ? hash_id(&provider->id, core->seed) : 0;
-        has_routes |= provider->router[0] != 0;
-    }
-    if (delivery->search.prompt) {
-        delivery->path->outage.confirmed_until = core->now + kRestarts;
-    }
-    if (inquiry->list_since == 0 || inquiry->list_digest != digest) {
-        inquiry->list_digest = digest;
-        inquiry->list_since = core->now;
-    }
-    const uint64_t first_at = delivery->copies.first_at;
-    if (delivery->search.prompt && !has_moved && inquiry->list_since < first_at + kHeartbeat / 4) {
-        return core->now >= first_at + kPrompt + kHeartbeat;
-    }
-    return core->now >=
-           inquiry->list_since + (has_routes && !has_moved ? kReregister : kFirstRoutes);
+/* An unsettled router can vouch only for messages that it has forwarded itself. */
+static bool is_complete(const ph_core* core,
+                        const struct delivery* delivery,
+                        const struct listing* listing) {
+    const struct registration* const r = &core->registration;
+    return !listing->unsettled ||
+           (!listing->incomplete && !r->returning && delivery->copies.first_at >= r->joined_at);
 }
 
 void searches_listed(ph_core* core, struct link* searches, const struct listing* listing) {

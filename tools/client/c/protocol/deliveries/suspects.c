@@ -56,10 +56,17 @@ void suspect_clear(ph_core* core, const struct delivery* question) {
     if (all == NULL) {
         return;
     }
-    size_t at = inquiry->cleared_count++;
-    for (; at != 0 && by_id(&all[at - 1], &question->to.id) > 0; --at) {
-        all[at] = all[at - 1];
+    size_t at = 0;
+    for (size_t end = inquiry->cleared_count; at < end;) {
+        const size_t middle = at + (end - at) / 2;
+        if (by_id(&all[middle], &question->to.id) < 0) {
+            at = middle + 1;
+        } else {
+            end = middle;
+        }
     }
+    memmove(all + at + 1, all + at, (inquiry->cleared_count - at) * sizeof *all);
+    ++inquiry->cleared_count;
     all[at] = question->to.id;
     inquiry->cleared = all;
 }

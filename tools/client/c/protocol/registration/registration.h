@@ -166,6 +166,7 @@ struct query {
     uint64_t since;       /* providers whose router was out of use before are left out */
     struct link searches; /* that wait for it */
     bool unsettled;       /* the list may be incomplete */
+    bool incomplete;      /* an unsettled page lacked the flag COMPLETE */
     bool asked_again;     /* after the router had no provider */
     bool small;           /* its pages */
     /* For a feed. Only routers of earlier releases use `cursor` for it. */

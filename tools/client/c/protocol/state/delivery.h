@@ -87,7 +87,6 @@ struct inquiry {
     struct link survey; /* those QUESTIONs */
     ph_id* cleared;     /* providers that do not have the message, sorted */
     size_t cleared_count;
-    uint64_t list_digest, list_since; /* of an unsettled router's provider list */
 };
 
 /* What was done since the first copy to find the provider that has it. */
@@ -101,7 +100,6 @@ struct searching {
 
     enum ONE_BYTE { ASK_UNAVAILABLE, ASK_ALL } scope; /* of the providers */
 
-    bool prompt;           /* the first search began right after the first copy */
     uint32_t gone_counted; /* `gone` of the search that used up the last retry, or 0 */
     struct inquiry* inquiry;
     struct search* running; /* of a QUESTION: the search that asks */

@@ -111,7 +111,8 @@ struct listing {
     const ph_provider* providers;
     size_t count;
     bool failed;
-    bool unsettled; /* it may be incomplete */
+    bool unsettled;  /* it may be incomplete */
+    bool incomplete; /* and the router has not ruled that out */
 };
 
 struct offer_list {
