@@ -134,15 +134,16 @@ def test_short_timeouts_suffice_while_an_unrelated_router_keeps_crashing(build, 
         for crash in range(9):
             with service.site.faults.kill(3):
                 service.wait(3 if crash == 0 else 0.5)
-            service.wait(0.3)
             if crash >= 3:
+                service.caller.add(Traffic("request", [WORK], 0.001, turns=1))  # resets the RTO
+                service.wait(0.3)
                 with service.site.faults.drop('iifname "h12"'):
                     service.caller.add(Traffic("request", [WORK], 0.001, burst=4, turns=1,
-                                               timeout=0.5))
+                                               timeout=0.2))
                     service.wait(0.005)
             service.wait(0.6)
-        assert [call.outcome for call in service.caller.calls] == 24 * ["ok"]
-        assert all(call.span.seconds > 0.004 for call in service.caller.calls)
+        assert [call.outcome for call in service.caller.calls] == 30 * ["ok"]
+        assert sum(call.span.seconds > 0.004 for call in service.caller.calls) == 24
 
 
 @pytest.mark.slow
