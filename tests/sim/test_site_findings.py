@@ -133,7 +133,7 @@ def test_a_caller_that_was_removed_learns_that_its_stream_was_given_up(build):
         agents.clock.let_pass(3)
         stream = caller.call("paced", provider.name, 20_000, 600.0)
         with site.faults.lack_secret(1):
-            agents.clock.let_pass(10)
+            agents.clock.let_pass(16)  # the provider waits 10 s for a silent caller
         agents.clock.wait_until(lambda: stream.outcome, pause=0.1)
         assert stream.outcome == "failed"
 
