@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "controlplane/config/near_word.h"
+#include "controlplane/process/help_formatter.h"
 #include "controlplane/process/version.h"
 
 namespace posthaste::controlplane {
@@ -247,6 +248,7 @@ void declare_options(CLI::App& app, Words& words, bool listens) {
 
 tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
     CLI::App app(kDescription, "posthaste");
+    HelpFormatter::install(app);
     Words words;
     declare_options(app, words, std::any_of(argv, argv + argc, [](std::string_view word) {
                         return word.substr(0, word.find('=')) == "--listen";

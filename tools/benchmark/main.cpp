@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <string>
 
+#include "controlplane/process/help_formatter.h"
 #include "controlplane/process/version.h"
 #include "tools/benchmark/common/pages.h"
 #include "tools/benchmark/forward/forward.h"
@@ -16,6 +17,7 @@ int main(int argc, char** argv) {
         "Measures the router on this machine. Compare figures of one run only: each is given "
         "beside a rival measured in turn with it, as the median of several repetitions.",
         "posthaste-bench");
+    posthaste::controlplane::HelpFormatter::install(app);
     app.set_version_flag("-V,--version",
                          "posthaste-bench " + std::string(posthaste::controlplane::version()));
     app.require_subcommand(1);

@@ -11,6 +11,7 @@
 
 #include "controlplane/command/protocol.h"
 #include "controlplane/files/user_folder.h"
+#include "controlplane/process/help_formatter.h"
 #include "controlplane/process/version.h"
 #include "tools/ctl/batch.h"
 #include "tools/ctl/check.h"
@@ -100,6 +101,7 @@ Result refuse_to_choose(const std::vector<std::string>& sockets, const Line& lin
 
 int run(int argc, char** argv) {
     CLI::App app(kDescription, "posthastectl");
+    controlplane::HelpFormatter::install(app);
     Line line;
     line.settings.socket = controlplane::kDefaultSocket;
     declare(app, line);

@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <cmath>
 
+#include "controlplane/process/help_formatter.h"
 #include "controlplane/process/version.h"
 #include "tools/daemon/log.h"
 #include "tools/gate/addresses.h"
@@ -196,6 +197,7 @@ tl::expected<Options, int> parse_options(int count, char** words) {
     Line line;
     CLI::App app("posthaste-gate: connect agents to a router over WebSocket and TLS.",
                  "posthaste-gate");
+    controlplane::HelpFormatter::install(app);
     app.set_version_flag("-V,--version",
                          "posthaste-gate " + std::string(controlplane::version()),
                          "Print the version");

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "controlplane/process/help_formatter.h"
 #include "controlplane/process/version.h"
 #include "tools/daemon/log.h"
 
@@ -321,6 +322,7 @@ tl::expected<Options, int> parse_options(std::vector<std::string> words) {
     CLI::App app(
         "posthaste-link: encrypted tunnels for TCP and standard I/O, addressed by capability name.",
         "posthaste-link");
+    controlplane::HelpFormatter::install(app);
     app.set_version_flag("-V,--version",
                          "posthaste-link " + std::string(controlplane::version()),
                          "Print the version");
