@@ -259,6 +259,7 @@ EXPORT(gateOpened) void network_gate_opened(unsigned gate) {
 }
 
 EXPORT(gateEnded)
+
 void network_gate_ended(unsigned gate, enum redial_failure failure, const char* cause) {
     kConnection->core->now = now_us();
     redial_ended(&network.gates[gate], kConnection->core, router_of(gate), failure, cause);
