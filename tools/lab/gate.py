@@ -26,6 +26,8 @@ class Certificate(NamedTuple):
 
 class Authority:
     """Signs certificates. `file` has its own. With a `parent`, it is an intermediate CA."""
+    file: pathlib.Path
+    key: pathlib.Path
 
     def __init__(self, folder: pathlib.Path, name: str = "authority",
                  parent: Authority | None = None) -> None:
