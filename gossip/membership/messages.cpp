@@ -73,8 +73,20 @@ void MembershipState::take_ping(const Ping& ping, const SocketAddress& from) {
         refuse(Refusal::unexpected_message);
         return;
     }
-    send(answer_to(ping.source_address, ping.source_port, from),
-         Ack{.sequence = ping.sequence, .payload = layer_->ack_payload()});
+    const SocketAddress to = answer_to(ping.source_address, ping.source_port, from);
+    PacketRoom room = packet_room();
+    put(room, encode(Ack{.sequence = ping.sequence, .payload = layer_->ack_payload()}));
+    // Gossip about the sender's restart may have missed us. If so, it refutes this directly.
+    if (const MemberSlot slot = table_.find(ping.source_node); slot != kNoMember) {
+        const Member& sender = table_.at(slot);
+        if (sender.state == NodeState::left && sender.at == to) {
+            const Dead departure{
+                .incarnation = sender.incarnation, .node = sender.name, .from = sender.name};
+            put(room, encode(departure));
+        }
+    }
+    fill_with_broadcasts(room);
+    send_packet(to, std::move(room));
 }
 
 void MembershipState::take_indirect(const IndirectPing& ping,

@@ -344,6 +344,20 @@ TEST(rules, a_restart_at_the_same_address_overtakes_what_is_remembered) {
     EXPECT_TRUE(world.run_until([&] { return world.incarnation(1, 2) > 40; }, 5'000));
 }
 
+TEST(rules, a_ping_reveals_the_restart_of_a_member_that_left) {
+    MemberWorld world;
+    world.add_joined(3);
+    world.at(2).leave(world.now());
+    ASSERT_TRUE(world.run_until([&] { return world.status(0, 2) == "left"; }, 10'000));
+    world.run(5'000);  // until gossip about the departure has ended
+    ASSERT_EQ(world.status(0, 2), "left");
+    world.crash(2);
+    world.passes_stream = [](auto, auto) { return false; };  // no push/pull
+    world.restart(2, MemberWorld::options_of(2));
+    world.inject(2, 0, alive_of(0, world.incarnation(0, 0)));
+    EXPECT_TRUE(world.run_until([&] { return world.status(0, 2) == "alive"; }, 3'000));
+}
+
 TEST(rules, a_full_table_refuses_new_members_and_keeps_the_old) {
     MemberWorld world;
     MembershipOptions options = MemberWorld::options_of(0);
