@@ -248,7 +248,10 @@ void Agents::try_again(Turn turn) {
     Agent& agent = turn.agent;
     send(turn);
     const std::uint64_t wait = agent.pace.wait(++agent.tries, may_be_held(agent), turn.now);
-    wake_at(turn, turn.now + std::max(jitter(wait), agent.pace.least_wait()));
+    if (agent.tries > 1) {
+        agent.pace.repeated(turn.now);
+    }
+    wake_at(turn, turn.now + std::max(jitter(wait), agent.pace.least_wait(agent.tries)));
 }
 
 void Agents::send(Turn turn) {

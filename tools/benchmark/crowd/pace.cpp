@@ -2,6 +2,7 @@
 #include "tools/benchmark/crowd/pace.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace posthaste::tools::crowd {
 
@@ -15,6 +16,7 @@ constexpr std::uint64_t kHeartbeat = 1'000 * kMs;
 constexpr std::uint64_t kTry = 250 * kMs;
 constexpr std::uint64_t kRestart = 10'000 * kMs;
 constexpr std::uint64_t kRestartTry = 100 * kMs;
+constexpr std::uint64_t kAnswerSlack = 20 * kMs;
 
 }  // namespace
 
@@ -24,12 +26,22 @@ void Pace::take_interval(std::uint32_t interval_ms) {
 
 void Pace::answered(bool held, std::uint64_t now) {
     silences_ = 0;
-    if (asked_at_ <= now && (!held || last_round_trip_ == kUnknown)) {
-        const auto took = static_cast<std::uint32_t>(now - asked_at_);
-        round_trip_ = std::min(took, last_round_trip_);
-        last_round_trip_ = took;
+    const std::uint64_t asked_at = std::exchange(asked_at_, kNever);
+    if (asked_at > now) {
+        return;
     }
-    asked_at_ = kNever;
+    const auto sample = static_cast<std::uint32_t>(now - asked_at);
+    const bool is_first = last_round_trip_ == kUnknown;
+    if (held && !is_first) {
+        round_trip_ = std::min(sample, round_trip_);
+        return;
+    }
+    const bool was_lost =
+        repeated_after_ != 0 && !is_first &&
+        sample - repeated_after_ <= std::uint64_t{round_trip_} * 3 / 2 + kAnswerSlack;
+    round_trip_ = std::min(sample, was_lost ? round_trip_ : last_round_trip_);
+    last_round_trip_ = sample;
+    is_estimate_ = is_first && repeated_after_ != 0;
 }
 
 void Pace::note_silence() {

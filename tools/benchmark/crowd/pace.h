@@ -22,7 +22,14 @@ class Pace {
     // Whether the router has named a time for a register since the last ack of one.
     void set_booked(bool booked) { booked_ = booked; }
 
-    void asked(std::uint64_t now) { asked_at_ = now; }
+    void asked(std::uint64_t now) {
+        asked_at_ = now;
+        repeated_after_ = 0;
+    }
+
+    void repeated(std::uint64_t now) {
+        repeated_after_ = static_cast<std::uint32_t>(now - asked_at_);
+    }
 
     void answered(bool held, std::uint64_t now);
     // A series of requests had no answer.
@@ -41,7 +48,9 @@ class Pace {
     // For an answer to the `tries`-th copy of a request, before the jitter.
     [[nodiscard]] std::uint64_t wait(unsigned tries, bool held, std::uint64_t now) const;
 
-    [[nodiscard]] std::uint64_t least_wait() const { return std::uint64_t{round_trip_} * 3 / 2; }
+    [[nodiscard]] std::uint64_t least_wait(unsigned tries) const {
+        return is_estimate_ && tries == 1 ? 0 : std::uint64_t{round_trip_} * 3 / 2;
+    }
 
     // The pause, or a shorter one while the router restarts.
     [[nodiscard]] std::uint64_t pause_of(std::uint64_t pause, std::uint64_t now) const;
@@ -60,10 +69,12 @@ class Pace {
     std::uint32_t spread_ = 0;  // the interval over which that time was spread
     std::uint32_t round_trip_ = 0;
     std::uint32_t last_round_trip_ = kUnknown;
+    std::uint32_t repeated_after_ = 0;  // from the first copy of the request to the last
     std::uint32_t lease_ms_ = 0;
     std::uint16_t told_ms_ = 0;
     std::uint8_t silences_ = 0;
-    bool booked_ = false;
+    bool booked_ : 1 = false;
+    bool is_estimate_ : 1 = false;  // the only RTT sample may include a loss
 };
 
 }  // namespace posthaste::tools::crowd
