@@ -188,21 +188,13 @@ def went_silent(record: Record, process: Process) -> bool:
                 for one in each) for span, each in damages(record))
 
 
-def met_unannounced_provider(record: Record, call: Call) -> bool:
-    """Whether a provider started or exited while routers could not tell each other of that."""
-    return any(span.begin < at < min(span.end, call.end) for span, each in damages(record)
-               if span.overlaps(call.span) and any(one.no_management for one in each)
-               for process in record.processes_of(call.to)
-               for at in (process.opened, process.ended))
-
-
 def failed(record: Record) -> Iterator[Violation]:
     """A call to a living agent is tried until its timeout, and succeeds over a working way."""
     wayless, revoked = Outages(record), revocations(record)
     for call in record.calls.values():
         if (not has_failed(call) or call.sender.may_fail or call.kind in UNANSWERED
                 or call.sender.closing <= call.end or not among_current(record, call)
-                or lacked_receiver(record, call) or met_unannounced_provider(record, call)):
+                or lacked_receiver(record, call)):
             continue
         ends = [agent.name for agent in (call.sender.agent, *record.agents_of(call.to))]
         if call.span.seconds < call.timeout - 0.1:
