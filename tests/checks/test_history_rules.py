@@ -137,6 +137,27 @@ def test_the_first_flush_in_an_outage_must_report_the_loss(results, expected):
     assert story.found() == expected
 
 
+@pytest.mark.parametrize("total, expected", [("1", ["silent loss"]), ("2", [])])
+def test_a_late_message_leaves_the_notice_about_another_publisher(story, total, expected):
+    story.publish(20.0, 20.1)
+    story.publish(21.0)
+    story.record.add_line(SUBSCRIBER, 22.0, "missed", "1")
+    story.publish(23.0, sender="c-nat")
+    story.record.add_line(SUBSCRIBER, 24.0, "missed", total)
+    story.publish(25.0, 25.1)
+    story.record.add_line(SUBSCRIBER, 25.1, "gap", f"{[*story.record.calls][-1]} 1")
+    assert story.found() == expected
+
+
+@pytest.mark.parametrize("at", [20.5, 21.5])
+def test_the_message_of_a_killed_publisher_needs_no_notice(story, at):
+    story.publish(at)
+    story.record.add_line(PUBLISHER, 22.0, "killed")
+    story.publish(21.0, sender="c-nat")
+    story.record.add_line(SUBSCRIBER, 24.0, "missed", "1")
+    assert story.found() == []
+
+
 def test_a_notice_covers_only_the_messages_of_one_publisher(story):
     story.publish(20.0, 20.1)
     story.publish(21.0)

@@ -2,11 +2,13 @@
 """The guarantees of routing/messages-to-all.md, checked for each message and each subscriber."""
 from __future__ import annotations
 
+import bisect
 import collections
 import enum
 import itertools
 import math
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from .faults import GAP_SECONDS, NO_FAULT
 from .record import Call, Process, Record, Span
@@ -51,23 +53,47 @@ def is_reported(call: Call) -> bool:
     return False
 
 
+class Loss(NamedTuple):
+    """Consecutive missing messages that no later message of their publisher accounts for."""
+    calls: list[Call]
+    is_skipped: bool  # the next message has been delivered
+    due: list[Call]  # those that are a violation without a notice
+
+    @property
+    def at(self) -> float:
+        return (self.due or self.calls)[-1].begin
+
+
 class Notices:
     """The losses that a subscriber has counted, but that no later message has attributed to a
     publisher. Each of them can account for only one missing message."""
 
     def __init__(self, subscriber: Process) -> None:
         self._times = [*subscriber.missed]
-        for at, count in subscriber.gaps.values():
-            end = sum(time <= at for time in self._times)
-            del self._times[max(0, end - count):end]
+        previous: dict[Process, float] = {}
+        for call in subscriber.received if subscriber.gaps else ():
+            if call in subscriber.gaps:  # it was counted at some time since the previous message
+                at, count = subscriber.gaps[call]
+                self._remove(Span(previous.get(call.sender, call.sender.opening), at), count)
+            previous[call.sender] = call.begin
 
-    def take(self, missing: list[Call]) -> bool:
+    def _remove(self, span: Span, count: int) -> None:
+        first = bisect.bisect_left(self._times, span.begin)
+        del self._times[first:min(first + count, bisect.bisect(self._times, span.end))]
+
+    def _take(self, loss: Loss, within: float = math.inf) -> bool:
         """Uses up the first notice after the messages were published. Its count may be too low."""
-        at = next((time for time in self._times if time >= missing[-1].begin), None)
+        at = next((time for time in self._times if loss.at <= time < loss.at + within), None)
         if at is not None:
-            first = self._times.index(at)
-            del self._times[first:first + min(len(missing), self._times.count(at))]
+            self._remove(Span(at, at), len(loss.calls))
         return at is not None
+
+    def assign(self, losses: list[Loss]) -> list[tuple[Loss, bool]]:
+        """Whether each loss has a notice. A count names no publisher, so it goes to the latest loss
+        before it, and preferably to a recent one that needs it."""
+        timely = [(loss, bool(loss.due) and self._take(loss, REPORT_SECONDS))
+                  for loss in sorted(losses, key=lambda loss: -loss.at)]
+        return [(loss, is_notified or self._take(loss)) for loss, is_notified in timely]
 
 
 class PubSub:
@@ -91,33 +117,43 @@ class PubSub:
 
     def _check_subscriber(self, subscriber: Process, feeds: list[list[Call]]) -> None:
         places = {call: place for place, call in enumerate(dict.fromkeys(subscriber.received))}
-        notices, absent = Notices(subscriber), 0
-        for feed in sorted(feeds, key=lambda calls: calls[-1].begin):
+        losses: list[Loss] = []
+        absent = 0
+        for feed in feeds:
             missing: list[Call] = []
             received = [call for call in feed if call in places]
             self.counts[Verdict.DELIVERED] += len(received)
             for call in feed if len(received) < len(feed) else ():
                 if call in places and missing:
                     # A subscriber may learn only later that it has missed the start of a feed.
-                    is_notified = call in subscriber.gaps or call is received[0] and (
-                        any(each in subscriber.gaps for each in received) or notices.take(missing))
-                    self._settle(missing, subscriber, is_notified, is_skipped=True)
+                    if call is received[0] and subscriber.gaps.keys().isdisjoint(received):
+                        losses.append(self._loss(missing, subscriber, is_skipped=True))
+                    else:
+                        is_notified = call in subscriber.gaps or call is received[0]
+                        self._settle(missing, subscriber, is_notified, is_skipped=True)
                     missing = []
                 elif call not in places and call.begin < subscriber.ended:
                     # A message may wait in the publisher's queue until after the offer.
                     absent += subscriber.opening < call.end + SETTLE_SECONDS
                     missing += [call] * (subscriber.opened < call.begin)
-            due = [call for call in missing if self._excuse(call, subscriber, False) is None]
-            self._settle(missing, subscriber, bool(missing) and notices.take(due or missing))
+            if missing:
+                losses.append(self._loss(missing, subscriber, is_skipped=False))
             for before, call in itertools.pairwise(received if subscriber.agent.current else ()):
                 if places[call] < places[before]:
                     self.violations.append(
                         about(call, "order", f"reached {subscriber.name} before {before.label}"))
+        for loss, is_notified in Notices(subscriber).assign(losses):
+            self._settle(loss.calls, subscriber, is_notified, loss.is_skipped)
         if len(subscriber.missed) > absent:
             self.violations.append(Violation(
                 "false notice", Span(subscriber.missed[absent], subscriber.missed[-1]),
                 (subscriber.agent.name,), f"{subscriber.name} counts {len(subscriber.missed)} "
                 f"missed messages, but lacks only {absent} since its start"))
+
+    def _loss(self, missing: list[Call], subscriber: Process, is_skipped: bool) -> Loss:
+        return Loss(missing, is_skipped, [
+            call for call in missing
+            if not is_reported(call) and self._excuse(call, subscriber, is_skipped) is None])
 
     def _settle(self, missing: list[Call], subscriber: Process, is_notified: bool,
                 is_skipped: bool = False) -> None:
