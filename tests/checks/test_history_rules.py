@@ -274,6 +274,25 @@ def test_a_call_to_a_living_agent_fails_only_late_and_without_a_way(fault, secon
     assert story.found() == expected
 
 
+@pytest.mark.parametrize("at, expected", [(13.0, ["timeout"]), (15.0, [])])
+def test_an_outage_excuses_a_timeout_only_if_it_took_a_quarter_of_the_call(at, expected):
+    story = Story("power cut of routers")
+    story.call(at, "undelivered", seconds=8.0)
+    assert story.found() == expected
+
+
+def test_a_missing_secret_excuses_no_failure_between_other_tenants():
+    story = Story("r3 lacks a secret")
+    story.call(21.0, "undelivered", sender="py-nat", to="c-nat", seconds=0.2)
+    assert story.found() == ["gave up"]
+
+
+@pytest.mark.parametrize("seconds, expected", [(0.2, ["gave up"]), (8.0, [])])
+def test_a_request_without_a_reply_lasts_until_its_timeout(story, seconds, expected):
+    story.call(21.0, "failed", kind="stuck", seconds=seconds)
+    assert story.found() == expected
+
+
 def test_a_message_of_an_unsure_batch_must_have_arrived(story):
     story.call(21.0, "unsure", ("c-list.0", 21.1), sender="c-shared")
     story.call(21.0, "unsure", sender="c-shared")
@@ -449,7 +468,7 @@ def test_no_check_warns_without_a_fault(fault, at, code, expected):
     ("mgmt r1 cut + stop r2", set(NAMES)),
     ("r3 lacks a secret", {name for name in NAMES if name.startswith("old-")}),
     ("r1 lacks a secret + edge r1 cut",
-     {"py-shared", "c-shared", "py-nat", *(name for name in NAMES if name.startswith("old-"))})])
+     {"py-shared", "c-shared", *(name for name in NAMES if name.startswith("old-"))})])
 def test_the_model_knows_which_agents_have_no_working_way(fault, without):
     damages = [kind.damage for kind in plan_of(fault, 1, 1).kinds]
     assert {name for name, agent in AGENTS.items() if not has_way(agent, damages)} == without

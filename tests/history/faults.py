@@ -12,7 +12,7 @@ from lab.site import Site
 from lab.site_faults import Fault, Faults
 
 from .agents import MOVING_HOSTS, Processes
-from .ways import ROUTERS, Damage
+from .ways import REVOKED_TENANT, ROUTERS, Damage
 
 NO_FAULT = "none"
 GAP_SECONDS, LINK_GAP_SECONDS = 2.5, 1.0
@@ -136,8 +136,8 @@ def process_faults() -> Iterator[Kind]:
         yield Kind(f"r{n} starts without mgmt", of_site(Faults.start_without, n, "mgmt"),
                    Damage(not_joined=(n,)), needs=(n,))
     for n in (1, 3):
-        yield Kind(f"r{n} lacks a secret", of_site(Faults.lack_secret, n), Damage(no_secret=(n,)),
-                   needs=(n,))
+        yield Kind(f"r{n} lacks a secret", of_site(Faults.lack_secret, n, REVOKED_TENANT),
+                   Damage(no_secret=(n,)), needs=(n,))
     yield Kind("reload", reload_all, seconds=2.0, needs=ROUTERS)
     yield Kind("power cut of routers", lambda site, _: site.faults.kill(*site.numbers),
                Damage(down=ROUTERS), needs=ROUTERS)

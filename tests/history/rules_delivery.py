@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import collections
 import itertools
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from .faults import NO_FAULT
 from .record import Arrival, Call, Process, Record, Span
 from .violation import Outages, Violation, damages, revocations
+from .ways import REVOKED_TENANT
 
 UNREAD_SECONDS = 2.0  # a process that ends may not have read the messages of this time
 KNOWN_SECONDS = 1.0  # all routers know of a new process after this time
@@ -16,7 +17,7 @@ LATE_SECONDS = 2.0  # a call may return so long after its timeout
 SILENT_SECONDS = 3.5  # routers may select a provider for so long after its host has gone silent
 CONVERSATION_SECONDS = 35.0  # a named conversation may stay with it for so long
 UNHEARD_SECONDS = 0.8  # a close takes at least so long if no router confirms the deregistration
-UNANSWERED = ("stuck", "endless", "poison")  # kinds of request that no provider completes
+MEANT_TO_FAIL = ("endless", "poison")  # kinds of request: an unread stream, a crash of the provider
 
 
 def about(call: Call, rule: str, text: str, stalled: bool = False) -> Violation:
@@ -38,9 +39,9 @@ def among_current(record: Record, call: Call) -> bool:
         process.agent.current for process in record.processes_of(call.to))
 
 
-def explains_timeout(record: Record, call: Call) -> bool:
-    """Repetitions back off, so a stall can cost a call more time than it lasts."""
-    return record.stalled(call.span) > call.timeout / 4
+def explains_timeout(pauses: Iterable[Span], call: Call) -> bool:
+    """Retransmissions back off, so a stall or outage can cost a call more time than it lasts."""
+    return call.span.seconds - call.span.seconds_without(pauses) > call.timeout / 4
 
 
 def lost(record: Record) -> Iterator[Violation]:
@@ -106,7 +107,7 @@ def untold(record: Record) -> Iterator[Violation]:
                 and played.name == NO_FAULT and call.begin + UNREAD_SECONDS < played.repaired
                 and call.span.seconds >= call.timeout - 0.1 and steady(record, call.to, call.span)):
             yield about(call, "untold", f"had to be refused, but timed out: {call.error}",
-                        explains_timeout(record, call))
+                        explains_timeout(record.stalls, call))
 
 
 def untrue(record: Record) -> Iterator[Violation]:
@@ -192,19 +193,21 @@ def failed(record: Record) -> Iterator[Violation]:
     """A call to a living agent is tried until its timeout, and succeeds over a working way."""
     wayless, revoked = Outages(record), revocations(record)
     for call in record.calls.values():
-        if (not has_failed(call) or call.sender.may_fail or call.kind in UNANSWERED
+        if (not has_failed(call) or call.sender.may_fail or call.kind in MEANT_TO_FAIL
                 or call.sender.closing <= call.end or not among_current(record, call)
                 or lacked_receiver(record, call)):
             continue
-        ends = [agent.name for agent in (call.sender.agent, *record.agents_of(call.to))]
+        ends = (call.sender.agent, *record.agents_of(call.to))
+        outages = [span for agent in ends for span in wayless[agent.name]]
         if call.span.seconds < call.timeout - 0.1:
-            if any(map(call.span.overlaps, revoked)):
-                continue  # for that router, the destination does not exist
+            if any(map(call.span.overlaps, revoked)) and any(
+                    agent.tenant == REVOKED_TENANT for agent in ends):
+                continue  # a removed agent does not exist
             yield about(call, "gave up", f"failed after {call.span.seconds:.2f} s, although its "
                         f"destination was alive: {call.error}")
-        elif not any(call.span.overlaps(span) for name in ends for span in wayless[name]):
+        elif call.kind != "stuck" and not explains_timeout(outages, call):
             yield about(call, "timeout", f"failed, although a working way existed: {call.error}",
-                        explains_timeout(record, call))
+                        explains_timeout(record.stalls + outages, call))
 
 
 RULES = (lost, twice, damaged, leaked, intruded, untold, untrue, order, strayed, hung, failed)

@@ -12,6 +12,7 @@ from lab.site import SHARED
 from .agents import ROSTER, Agent
 
 ROUTERS = (1, 2, 3, 4, 5, 6, 7)  # by VRRP priority; a smaller site has the first ones
+REVOKED_TENANT = "a"  # the one whose secret a router may lack
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,6 +40,8 @@ class Damage:
 
 
 def has_way(agent: Agent, damages: Sequence[Damage], routers: int = ROSTER.routers) -> bool:
+    if agent.current and agent.tenant != REVOKED_TENANT:
+        damages = [dataclasses.replace(damage, no_secret=()) for damage in damages]
     return _has_way_throughout(agent.routers == (SHARED,), agent.current, tuple(damages), routers)
 
 
