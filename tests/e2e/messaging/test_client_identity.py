@@ -185,6 +185,15 @@ def test_a_key_of_openssl_has_the_same_id_everywhere(hosts: TwoHosts,
     assert Agent(hosts, "a", "c", key_file=key).registered().id == str(wanted)
 
 
+def test_a_new_key_file_is_what_openssl_would_write(hosts: TwoHosts,
+                                                    tmp_path: pathlib.Path) -> None:
+    made = hosts.run("a", *COMMAND, "--key-file", tmp_path / "key", "id")
+    pem = (tmp_path / "key").read_bytes()
+    assert openssl("pkey -in key", key=pem) == pem
+    public_key = openssl("pkey -in key -pubout -outform DER", key=pem)[-32:]
+    assert made == f"{uuid.UUID(bytes=key_id(public_key))}\n"
+
+
 @pytest.mark.slow
 def test_processes_that_create_a_key_file_at_once_get_the_same_key(hosts: TwoHosts,
                                                                    tmp_path: pathlib.Path) -> None:

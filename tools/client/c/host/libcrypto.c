@@ -4,10 +4,12 @@
 
 #include <pthread.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 
 #include "host/loader/library.h"
+#include "protocol/base/identity.h"
 
 enum {
     NID_X25519 = 1034,
@@ -28,13 +30,12 @@ struct parameter {
 /* clang-format off */
 #define FUNCTIONS(F) \
     F(int, BIO_free, void*) \
-    F(void*, BIO_new, const void*) \
     F(void*, BIO_new_mem_buf, const void*, int) \
-    F(int, BIO_read, void*, void*, int) \
-    F(const void*, BIO_s_mem, void) \
     F(void, ERR_clear_error, void) \
+    F(int, EVP_DecodeBlock, uint8_t*, const char*, int) \
     F(int, EVP_DigestSign, void*, uint8_t*, size_t*, const uint8_t*, size_t) \
     F(int, EVP_DigestSignInit, void*, void*, const void*, void*, void*) \
+    F(int, EVP_EncodeBlock, char*, const uint8_t*, int) \
     F(void, EVP_MAC_CTX_free, void*) \
     F(void*, EVP_MAC_CTX_new, void*) \
     F(int, EVP_MAC_CTX_set_params, void*, const struct parameter*) \
@@ -60,8 +61,6 @@ struct parameter {
     F(uint8_t*, HMAC, const void*, const void*, int, const uint8_t*, size_t, uint8_t*, unsigned*) \
     F(int, OPENSSL_init_crypto, uint64_t, const void*) \
     F(void*, PEM_read_bio_PrivateKey, void*, void*, void*, void*) \
-    F(int, PEM_write_bio_PrivateKey, void*, const void*, const void*, const void*, int, void*, \
-      void*) \
     F(uint8_t*, SHA256, const uint8_t*, size_t, uint8_t*)
 /* clang-format on */
 
@@ -215,22 +214,62 @@ bool libcrypto_new_key(ph_key* key) {
            take_key(key, open_private_key(NID_ED25519, key->private_key));
 }
 
-bool libcrypto_key_from_pem(ph_key* key, const char* text, size_t bytes) {
+/* The usual key file is a fixed prefix and the key (RFC 8410, section 7), in one line of base64.
+ * OpenSSL 3.0 is slow to set up its generic PEM codecs, and does so for each key. */
+static const char kPemBegin[] = "-----BEGIN PRIVATE KEY-----\n";
+static const char kPemEnd[] = "\n-----END PRIVATE KEY-----\n";
+static const uint8_t kDerPrefix[] = {
+    0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20};
+
+enum {
+    DER_BYTES = sizeof kDerPrefix + PH_KEY_BYTES,
+    BASE64_BYTES = DER_BYTES / 3 * 4,
+    BASE64_AT = sizeof kPemBegin - 1,
+    PEM_BYTES = BASE64_AT + BASE64_BYTES + sizeof kPemEnd - 1
+};
+
+static void write_pem(const uint8_t* private_key, char text[PEM_BYTES_MAX]) {
+    uint8_t der[DER_BYTES];
+    memcpy(der, kDerPrefix, sizeof kDerPrefix);
+    memcpy(der + sizeof kDerPrefix, private_key, PH_KEY_BYTES);
+    memcpy(text, kPemBegin, sizeof kPemBegin);
+    lib.EVP_EncodeBlock(text + BASE64_AT, der, DER_BYTES);
+    memcpy(text + BASE64_AT + BASE64_BYTES, kPemEnd, sizeof kPemEnd);
+    wipe(der, sizeof der);
+}
+
+/* NULL unless the text starts with exactly what write_pem() produces. */
+static void* open_usual_pem(const char* text, size_t bytes) {
+    uint8_t der[DER_BYTES];
+    const uint8_t* const private_key = der + sizeof kDerPrefix;
+    char usual[PEM_BYTES_MAX];
+    void* opened = NULL;
+    if (bytes >= PEM_BYTES &&
+        lib.EVP_DecodeBlock(der, text + BASE64_AT, BASE64_BYTES) == DER_BYTES) {
+        write_pem(private_key, usual);
+        opened =
+            memcmp(text, usual, PEM_BYTES) == 0 ? open_private_key(NID_ED25519, private_key) : NULL;
+    }
+    wipe(der, sizeof der);
+    wipe(usual, sizeof usual);
+    return opened;
+}
+
+static void* open_any_pem(const char* text, size_t bytes) {
     char password[] = ""; /* so that libcrypto asks for none */
     void* const source = lib.BIO_new_mem_buf(text, (int)bytes);
     void* const opened =
         source != NULL ? lib.PEM_read_bio_PrivateKey(source, NULL, NULL, password) : NULL;
     lib.BIO_free(source);
-    return take_key(key, opened);
+    return opened;
+}
+
+bool libcrypto_key_from_pem(ph_key* key, const char* text, size_t bytes) {
+    void* const opened = open_usual_pem(text, bytes);
+    return take_key(key, opened != NULL ? opened : open_any_pem(text, bytes));
 }
 
 size_t libcrypto_key_to_pem(const ph_key* key, char text[PEM_BYTES_MAX]) {
-    void* const opened = open_private_key(NID_ED25519, key->private_key);
-    void* const sink = lib.BIO_new(lib.BIO_s_mem());
-    const bool written = opened != NULL && sink != NULL &&
-                         lib.PEM_write_bio_PrivateKey(sink, opened, NULL, NULL, 0, NULL, NULL) == 1;
-    const int bytes = written ? lib.BIO_read(sink, text, PEM_BYTES_MAX) : 0;
-    lib.BIO_free(sink);
-    lib.EVP_PKEY_free(opened);
-    return checked(bytes > 0) ? (size_t)bytes : 0;
+    write_pem(key->private_key, text);
+    return PEM_BYTES;
 }

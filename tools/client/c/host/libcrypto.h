@@ -23,5 +23,5 @@ void libcrypto_delete_context(void* context);
 bool libcrypto_new_key(ph_key* key);
 /* False: the text has no Ed25519 key, or an encrypted one. */
 bool libcrypto_key_from_pem(ph_key* key, const char* text, size_t bytes);
-/* Returns the length of the text; 0: failed. */
+/* Returns the length of the text. */
 size_t libcrypto_key_to_pem(const ph_key* key, char text[PEM_BYTES_MAX]);
