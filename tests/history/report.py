@@ -22,11 +22,11 @@ LOG_LINE = re.compile(r"^(\d{4}-\S+)Z (.*)", re.M)
 COMMAND = "tests/history/run.py"
 
 
-def judge(record: Record, goals: bool) -> list[Violation]:
+def judge(record: Record, goals: bool, pubsub: PubSub | None = None) -> list[Violation]:
     rules = (*rules_delivery.RULES, *rules_service.RULES, *rules_health.RULES, *rules_links.RULES,
              *([rules_service.long_gaps] if goals else []))
     found = [violation for rule in rules for violation in rule(record)]
-    return sorted(found + PubSub(record, goals).violations, key=lambda it: it.span)
+    return sorted(found + (pubsub or PubSub(record, goals)).violations, key=lambda it: it.span)
 
 
 def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:

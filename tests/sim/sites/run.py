@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from history.faults import NO_FAULT
 from history.record import Round, Span
 from history.report import Report, judge
+from history.rules_pubsub import PubSub
 from history.schedule import AND, plan_of, shuffled_names
 from lab.router import AdminError
 
@@ -36,7 +37,8 @@ class Result(Report):
     record: VirtualRecord
 
     def __init__(self, record: VirtualRecord) -> None:
-        super().__init__(record, judge(record, goals=True))
+        self.pubsub = PubSub(record)
+        super().__init__(record, judge(record, goals=True, pubsub=self.pubsub))
         self.faults = [played.name for played in record.rounds]
         self.history = "".join(f"{line}\n" for line in record.lines)
         self.digest = hashlib.sha256(self.history.encode()).hexdigest()

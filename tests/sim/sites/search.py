@@ -11,7 +11,7 @@ from functools import partial
 from typing import NamedTuple
 
 from history.report import table
-from history.rules_pubsub import PubSub, Verdict, coverage
+from history.rules_pubsub import Verdict, coverage
 from history.schedule import AND
 from lab import clock
 
@@ -41,7 +41,7 @@ def try_seed(build: pathlib.Path, faults: Sequence[str] | None, seconds: float, 
                  [(names[number], span.seconds) for number, span in result.longest.items()
                   if AND not in names[number]],
                  [f"round {number} ({names[number]}): {rule}: {each.text.splitlines()[0]}"
-                  for (number, rule), each in firsts.items()], PubSub(result.record).counts)
+                  for (number, rule), each in firsts.items()], result.pubsub.counts)
 
 
 def end_by_exception(*_: object) -> None:

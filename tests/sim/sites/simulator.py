@@ -16,6 +16,8 @@ from lab.timing import HANG_SECONDS
 
 PROGRAM = "tests/sim/simulator/simulator"
 FOLDER = "/proc/self/cwd"  # the run's folder, by a name that is the same in each run
+# jemalloc keeps freed pages. In virtual time it would release and refault them many times a second.
+ENVIRONMENT = {"TZ": "UTC0", "MALLOC_CONF": "dirty_decay_ms:-1"}
 
 
 class Crashed(Exception):
@@ -38,7 +40,7 @@ class Simulator(Clock):
         with self._errors.open("wb") as errors:
             self._process = subprocess.Popen([build / PROGRAM, str(seed)], cwd=folder,
                                              stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                             stderr=errors, env={"TZ": "UTC0"}, process_group=0)
+                                             stderr=errors, env=ENVIRONMENT, process_group=0)
         self._now = 0.0
         self.frames_digest = self.do("run", seconds=0)
 

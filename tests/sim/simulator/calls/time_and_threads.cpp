@@ -215,6 +215,14 @@ pid_t getpid() noexcept {
     return Thread::running == nullptr ? real_call(SYS_getpid) : Process::running().pid();
 }
 
+// Routers poll their memory limits. Those of the real process do not apply to them.
+int getrlimit64(__rlimit_resource_t resource, rlimit64* limit) noexcept {
+    *limit = {RLIM_INFINITY, RLIM_INFINITY};
+    return Thread::running != nullptr && (resource == RLIMIT_AS || resource == RLIMIT_DATA)
+               ? 0
+               : real_call(SYS_prlimit64, 0, static_cast<int>(resource), 0L, limit);
+}
+
 // A socket router would turn off transparent hugepages for the whole simulator.
 int prctl(int option, ...) noexcept {
     std::array<long, 4> word{};

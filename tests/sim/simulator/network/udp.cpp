@@ -201,7 +201,9 @@ class Udp::UdpSocket final : public Socket {
     }
 
     void unbind() {
-        std::erase_if(udp_.by_port_, [this](const auto& each) { return each.second == this; });
+        for (auto [at, end] = udp_.by_port_.equal_range(own_.port); at != end;) {
+            at = at->second == this ? udp_.by_port_.erase(at) : std::next(at);
+        }
         own_ = peer_ = {};
     }
 

@@ -29,9 +29,13 @@ void Caller::add(Traffic traffic) {
     }
     added.due = now() + added.delay +
                 (added.turns == 1 || added.kind == "ping" ? 0 : dice().between(0, added.every));
+    due_ = std::min(due_, added.due);
 }
 
 Time Caller::work(ph_core* core) {
+    if (now() < due_ && !is_closing_) {
+        return due_;
+    }
     Time due = kNever;
     for (Series& series : series_) {
         if (is_closing_) {
@@ -49,7 +53,7 @@ Time Caller::work(ph_core* core) {
         }
         due = std::min(due, series.due);
     }
-    return due;
+    return due_ = due;
 }
 
 void Caller::take_turn(ph_core* core, Series& series) {

@@ -58,6 +58,7 @@ class Caller {
     void end(std::uint64_t ticket, ph_error error, bool is_undelivered);
 
     std::list<Series> series_;
+    Time due_ = kNever;                              // the earliest of the series
     std::unordered_map<std::uint64_t, Call> calls_;  // by ticket
     std::uint64_t next_number_ = 0;
     std::optional<Time> flushing_since_;
