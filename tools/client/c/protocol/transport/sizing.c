@@ -14,10 +14,15 @@ enum {
     ROUNDS_LOST = 4, /* in a row, until the size goes down */
 };
 
+enum { REFRAGMENT_BYTES = 256 * 1024 }; /* little enough to send again after a wrong decrease */
+
 static const unsigned kSteps[] = {
     4000, 1472, 1420, 1352, DATAGRAM_SMALL, 1152, 1024, 768, DATAGRAM_MIN};
 static const uint64_t kCheck = 1000 * MS;  /* for so long a size counts as confirmed */
 static const uint64_t kRaise = 10000 * MS; /* between two tries of larger sizes */
+
+/* From this RTO on, discovery spends more probes to save round trips. */
+static const uint64_t kDistantRto = 200 * MS;
 
 static bool is_extended(const struct path* path) {
     return path->unpacks && !path->basic;
@@ -94,6 +99,21 @@ static void send_steps(ph_core* core, const struct path* path, unsigned below, u
     }
 }
 
+/* Whether the second round stands for all remaining ones. A full queue may drop all of its long
+ * probes together, so a large transfer waits for separate rounds. */
+static bool merges_rounds(const ph_core* core, const struct path* path) {
+    if (path->sizing.rounds_lost == 0 || path_timeout(core, path) < kDistantRto) {
+        return false;
+    }
+    size_t bytes = 0;
+    for (const struct link* at = path->deliveries.next;
+         at != &path->deliveries && bytes <= REFRAGMENT_BYTES;
+         at = at->next) {
+        bytes += OWNER(at, struct delivery, route.in_path)->bytes;
+    }
+    return bytes <= REFRAGMENT_BYTES;
+}
+
 /* `about`: a message whose conversation leads to its provider, or NULL. */
 static void probe(ph_core* core, struct path* path, const struct delivery* about) {
     struct sizing* const sizing = &path->sizing;
@@ -109,7 +129,9 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
         sizing->conversation = about->conversation;
     }
     sizing->secret = sizing->secret != 0 ? sizing->secret : (uint32_t)random_id(core) | 1;
-    sizing->round = all->round = all->round % 0xffff + 1;
+    if (sizing->round == 0) { /* else its ACK may only be late, and must still count */
+        sizing->round = all->round = all->round % 0xffff + 1;
+    }
     if (sizing->to != NULL) {
         remember(core, path, sizing->conversation, number_of_round(sizing));
     }
@@ -122,7 +144,9 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
         send_probe(core, path, all->datagram_bytes);
         send_steps(core, path, all->datagram_bytes, size);
     }
-    send_probe(core, path, size);
+    for (unsigned left = merges_rounds(core, path) ? ROUNDS_LOST - 1 : 1; left != 0; --left) {
+        send_probe(core, path, size);
+    }
     if (sizing->rounds_lost != 0) {
         send_steps(core, path, size, 0);
     } else {
@@ -144,11 +168,13 @@ void size_repeated(ph_core* core, const struct delivery* delivery, size_t size) 
     if (size > size_of(core, delivery->path)) {
         path_refit(core, delivery->path);
     }
-    if (delivery->state == REPEATING && delivery->fragments.count > 1 &&
+    /* The ACKs on a capability's path are those of other messages. */
+    if (delivery->state == REPEATING && delivery->fragments.count > 1 && is_bound(delivery) &&
         delivery->path->heard_at != 0 && core->now < delivery->path->heard_at + kHeard) {
         return; /* it waits for a grant */
     }
-    if (++sizing->long_repeats >= REPEATS && core->now >= sizing->probe_at) {
+    const unsigned repeats = path_timeout(core, delivery->path) < kDistantRto ? REPEATS : 1;
+    if (++sizing->long_repeats >= repeats && core->now >= sizing->probe_at) {
         probe(core, delivery->path, delivery);
     }
 }
@@ -175,16 +201,18 @@ uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation,
 
 /* --- what comes back --- */
 
-static void end_round(ph_core* core, struct path* path) {
+/* The probes to a capability have also tested the path to the `peer` that acknowledges them. */
+static void end_round(ph_core* core, struct path* path, struct path* peer) {
     struct sizing* const sizing = &path->sizing;
     sizing->round = sizing->rounds_silent = 0;
     sizing->confirmed = sizing->longest_probe >= size_of(core, path);
     if (!sizing->confirmed) {
-        if (++sizing->rounds_lost < ROUNDS_LOST) {
+        if (!merges_rounds(core, path) && ++sizing->rounds_lost < ROUNDS_LOST) {
             probe(core, path, NULL);
             return;
         }
         size_lower(core, path, sizing->longest_probe);
+        size_lower(core, peer, sizing->longest_probe);
     }
     sizing->confirmed = true;
     sizing->rounds_lost = sizing->long_repeats = 0;
@@ -208,7 +236,7 @@ struct path* size_reported(ph_core* core, const uint8_t* report, struct path* pe
             sizing->raise_at = size >= core->deliveries.datagram_bytes ? NEVER : sizing->raise_at;
         }
     } else if ((number >> 16 & 0xffff) == sizing->round) {
-        end_round(core, path);
+        end_round(core, path, peer);
         return path;
     }
     return NULL;
