@@ -77,13 +77,17 @@ void MembershipState::take_ping(const Ping& ping, const SocketAddress& from) {
     PacketRoom room = packet_room();
     put(room, encode(Ack{.sequence = ping.sequence, .payload = layer_->ack_payload()}));
     // Gossip about the sender's restart may have missed us. If so, it refutes this directly.
-    if (const MemberSlot slot = table_.find(ping.source_node); slot != kNoMember) {
-        const Member& sender = table_.at(slot);
-        if (sender.state == NodeState::left && sender.at == to) {
-            const Dead departure{
-                .incarnation = sender.incarnation, .node = sender.name, .from = sender.name};
-            put(room, encode(departure));
-        }
+    const MemberSlot slot = table_.find(ping.source_node);
+    const Member* const sender = slot == kNoMember ? nullptr : &table_.at(slot);
+    if (sender != nullptr && sender->state == NodeState::left && sender->at == to) {
+        const Dead departure{
+            .incarnation = sender->incarnation, .node = sender->name, .from = sender->name};
+        put(room, encode(departure));
+    } else if (options_.members_move && knows_anybody() && !ping.source_node.empty() &&
+               (sender == nullptr || (!sender->here() && sender->at != to))) {
+        // The sender is new or has moved. An outdated suspicion only makes it send its state.
+        put(room,
+            encode(Suspect{.incarnation = 0, .node = ping.source_node, .from = options_.name}));
     }
     fill_with_broadcasts(room);
     send_packet(to, std::move(room));
