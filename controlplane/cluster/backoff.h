@@ -26,6 +26,8 @@ class Backoff {
         wait(now_ms, grown(kRefusedFirstMs, refusals_++, kRefusedLastMs), random);
     }
 
+    void postpone(std::uint64_t until_ms) noexcept { due_ms_ = std::max(due_ms_, until_ms); }
+
     // After a success the next failure counts as the first.
     void succeeded() { *this = {}; }
 

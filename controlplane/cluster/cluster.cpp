@@ -164,6 +164,10 @@ bool Cluster::turn(std::uint64_t now_ms) {
             transport_->update_session(asker->second, now_ms);
         }
     }
+    for (const auto& [name, text] : take_direct(Introductions::kTopic)) {
+        const std::span bytes(reinterpret_cast<const std::uint8_t*>(text.data()), text.size());
+        transport_->introductions.take(bytes.subspan(1), now_ms);
+    }
     return transport_->turn(now_ms);
 }
 
@@ -188,6 +192,14 @@ DirectMessages Cluster::take_direct(char topic) {
         }
     }
     return std::exchange(wanted, {});
+}
+
+void Cluster::receive_from_fabric(std::span<const std::uint8_t> datagram) {
+    transport_->fabric_links.receive(datagram);
+}
+
+FabricDatagrams Cluster::take_fabric_output() {
+    return transport_->fabric_links.take_output();
 }
 
 void Cluster::set_reached(gossip::claims::RouterId router, bool reached, std::uint64_t now_ms) {
@@ -226,6 +238,10 @@ gossip::claims::RouterId Cluster::self() const noexcept {
 
 bool Cluster::has_seeds() const noexcept {
     return !transport_->seeds.empty() || !transport_->unresolved_seeds.empty();
+}
+
+bool Cluster::has_met_member() const noexcept {
+    return transport_->has_met_member;
 }
 
 std::uint64_t Cluster::claims_ms(std::uint64_t now_ms) const noexcept {

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <tl/expected.hpp>
 #include <utility>
@@ -36,6 +37,7 @@ struct ClusterStart {
 };
 
 using DirectMessages = std::vector<std::pair<std::string, std::string>>;
+using FabricDatagrams = std::vector<std::pair<gossip::claims::RouterId, std::vector<std::uint8_t>>>;
 
 struct ClusterCounters {
     LinkCounters links;
@@ -47,6 +49,7 @@ struct ClusterCounters {
     std::uint64_t keyring_failures = 0;   // failed writes of the keyring file
     std::uint64_t turns = 0;
     std::uint64_t turn_us_max = 0;
+    std::size_t fabric_links = 0;  // open now
 };
 
 // Each is a sentence for the operator; empty: there is no such trouble.
@@ -97,6 +100,10 @@ class Cluster {
     // a topic that nobody takes are dropped.
     [[nodiscard]] DirectMessages take_direct(char topic);
 
+    // The datagrams of FabricLinks, which the caller carries.
+    void receive_from_fabric(std::span<const std::uint8_t> datagram);
+    [[nodiscard]] FabricDatagrams take_fabric_output();
+
     // Tells whether the router answers on the fabric; see Routers::set_reached().
     void set_reached(gossip::claims::RouterId router, bool reached, std::uint64_t now_ms);
 
@@ -108,6 +115,8 @@ class Cluster {
     [[nodiscard]] gossip::claims::RouterId self() const noexcept;
     // Whether the configuration has a seed other than this router.
     [[nodiscard]] bool has_seeds() const noexcept;
+    // Whether this router has met any member on the management network since it started.
+    [[nodiscard]] bool has_met_member() const noexcept;
     // The time of the ClaimsClock at the instant `now_ms`. The route plane uses only this clock.
     [[nodiscard]] std::uint64_t claims_ms(std::uint64_t now_ms) const noexcept;
     // Call this now and then; see ClaimsClock::follow().

@@ -274,7 +274,7 @@ tl::expected<std::unique_ptr<ClusterModule>, std::string> ClusterModule::open(co
     start.fabric_port = cluster_fabric_udp_port(config);
     start.random_seed = routing::KeyHash::random_key().words[0];
     start.wall_ahead_ms = parts.clock.wall_ahead_ms();
-    start.tags = {{kPeerQuestionsTag, "1"}, {kPathProofsTag, "1"}};
+    start.tags = {{kPeerQuestionsTag, "1"}, {kPathProofsTag, "2"}};
     if (std::ranges::none_of(config.ports, is_fabric_without_gso)) {
         start.tags.emplace(kGsoTag, "1");
     }
@@ -326,6 +326,14 @@ ClusterModule::ClusterModule(const Parts& parts, std::unique_ptr<Cluster> cluste
     if (!parts.config.cluster.seeds.empty()) {
         parts.settling.settling().expect_claims();
     }
+    parts.paths.on_datagram([this](std::uint64_t to, std::span<const std::uint8_t> datagram) {
+        const gossip::claims::RouterId router{to};
+        if (router != cluster_->self()) {
+            return cluster_routes_->slot_of(router);
+        }
+        cluster_->receive_from_fabric(datagram);
+        return std::optional<std::uint16_t>();
+    });
     parts.paths.on_change([this](std::uint16_t slot, bool reached, std::uint64_t now_ms) {
         if (const auto router = cluster_routes_->router_at(slot)) {
             cluster_->set_reached(*router, reached, now_ms);
@@ -380,7 +388,9 @@ void ClusterModule::report(Json& snapshot) {
     const auto is_alive = [](const RouterMember& router) {
         return router.membership == gossip::claims::Membership::alive;
     };
-    cluster["alone"] = cluster_->has_seeds() && std::ranges::none_of(cluster_->routers(), is_alive);
+    cluster["alone"] =
+        cluster_->has_seeds() &&
+        (!cluster_->has_met_member() || std::ranges::none_of(cluster_->routers(), is_alive));
     cluster["refused_routers"] = Json::array();
     for (const auto& [id, refused] : cluster_routes_->refused_routers()) {
         if (is_alive(refused.member)) {
@@ -435,11 +445,18 @@ void ClusterModule::watch_address() {
     });
 }
 
+// A session moves to the fabric before the member is declared failed.
+bool ClusterModule::is_failing(const RouterMember& router) const {
+    const auto member = cluster_->membership().member(router.name);
+    return router.failed ||
+           (member && member->suspect && cluster_->routes().session_of(router.id) != nullptr);
+}
+
 void ClusterModule::note_sessions(std::uint64_t now_ms) {
     std::map<std::string, std::uint64_t> without;
     for (const RouterMember& router : cluster_->routers()) {
         if (router.membership == gossip::claims::Membership::alive && !router.connected &&
-            !router.failed && !router.leaving && !source_.leaving()) {
+            !is_failing(router) && !router.leaving && !source_.leaving()) {
             without.insert(*without_session_.try_emplace(router.name, now_ms).first);
         }
     }
@@ -502,16 +519,22 @@ bool ClusterModule::serve_cluster(std::uint64_t now_ms) {
 void ClusterModule::note_arrivals(std::span<const gossip::claims::Event> events,
                                   std::uint64_t now_ms) {
     Settling& settling = parts_.settling.settling();
-    if (cluster_->routes().has_isolated()) {
-        settling.note_isolated_router(now_ms);
-    }
     const std::uint64_t snapshots = cluster_->routes().counters().major_snapshots;
-    if (std::exchange(snapshots_, snapshots) != snapshots) {
+    const bool has_snapshot = std::exchange(snapshots_, snapshots) != snapshots;
+    if (has_snapshot) {
         settling.note_claims(now_ms);
+        for (const std::uint16_t slot : std::exchange(switched_, {})) {
+            settling.note_peer(slot, now_ms);  // its switchover may have hidden a restart
+        }
     }
     for (const gossip::claims::Event& event : events) {
         if (event.kind == gossip::claims::EventKind::session_up) {
-            settling.note_peer(cluster_routes_->slot_of(event.router), now_ms);
+            const auto slot = cluster_routes_->slot_of(event.router);
+            if (slot && event.number != 0 && !has_snapshot) {
+                switched_.insert(*slot);
+            } else {
+                settling.note_peer(slot, now_ms);
+            }
         }
     }
     parts_.settling.update(now_ms);
@@ -519,6 +542,11 @@ void ClusterModule::note_arrivals(std::span<const gossip::claims::Event> events,
 
 bool ClusterModule::serve_sockets(std::uint64_t now_ms) {
     const bool more = cluster_->turn(now_ms);
+    for (const auto& [router, datagram] : cluster_->take_fabric_output()) {
+        if (const auto slot = cluster_routes_->slot_of(router)) {
+            parts_.paths.send_datagram(*slot, datagram);
+        }
+    }
     for (const gossip::membership::MemberEvent& event : cluster_->take_member_events()) {
         if (event.kind == gossip::membership::MemberEventKind::keys_changed) {
             share_keys();

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <tl/expected.hpp>
@@ -89,6 +90,7 @@ class ClusterModule final : public Module {
     [[nodiscard]] bool serve_sockets(std::uint64_t now_ms);
     void note_arrivals(std::span<const gossip::claims::Event> events, std::uint64_t now_ms);
     void note_sessions(std::uint64_t now_ms);
+    [[nodiscard]] bool is_failing(const RouterMember& router) const;
     void share_keys();
     void watch_address();
     void note_refused_claims(std::uint64_t now_ms);
@@ -105,7 +107,8 @@ class ClusterModule final : public Module {
     bool reads_addresses_ = false;
     std::uint64_t claims_refused_ = 0;  // updates of other routers that had no room, as seen last
     std::uint64_t refuses_until_ms_ = 0;
-    std::uint64_t snapshots_ = 0;  // of other routers' claims, as seen last
+    std::uint64_t snapshots_ = 0;       // of other routers' claims, as seen last
+    std::set<std::uint16_t> switched_;  // slots whose sessions have changed networks since then
     // Living routers that have no route connection with this one, and since when.
     std::map<std::string, std::uint64_t> without_session_;
 };

@@ -51,11 +51,6 @@ void ClusterRoutes::serve_router(const RouterMember& member) {
     }
     parts_.plane.set_tells_tenants(
         member.id, member.enforces_access && member.membership == Membership::alive);
-    // A router that is back on the management network stays isolated until it has connected.
-    const bool is_alive = member.membership == Membership::alive;
-    if (member.failed || member.connected || !is_alive) {
-        parts_.plane.set_isolated(member.id, member.failed && is_alive);
-    }
     const auto known = peers_.find(id);
     const bool waits = refused_routers_.erase(id) > 0;
     if (member.membership == Membership::forgotten) {

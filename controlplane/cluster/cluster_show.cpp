@@ -298,7 +298,7 @@ Outcome ClusterCommands::show_gossip() const {
                 {"keys", source_.keys()},
                 {"leaving", source_.leaving()},
                 {"routers", source_.routers().size()},
-                {"sessions", plane.sessions()},
+                {"sessions", plane.sessions() - sockets.fabric_links},
                 {"members", std::move(members)},
                 {"messages", std::move(messages)},
                 {"refusals", std::move(refusals)},

@@ -68,7 +68,7 @@ SealedStream RouteLinks::new_seal(bool initiated) const {
 
 ConnectionId RouteLinks::next_number() {
     do {
-        ++last_number_;
+        last_number_ = (last_number_ + 1) & ~kFabricConnectionBit;
     } while (links_.contains(last_number_));
     return last_number_;
 }
@@ -378,12 +378,25 @@ void RouteLinks::call_anew(RouterId router, std::uint64_t now_ms) {
     calls_.erase(router);
 }
 
+void RouteLinks::postpone_call(RouterId router, std::uint64_t until_ms) {
+    calls_[router].postpone(until_ms);
+}
+
+bool RouteLinks::is_stalled(RouterId router) const {
+    const auto* const session = plane_.session_of(router);
+    const auto found = session == nullptr ? links_.end() : links_.find(session->connection());
+    return found != links_.end() && found->second.tcp.is_stalled();
+}
+
 void RouteLinks::end(ConnectionId number, End how, std::uint64_t now_ms) {
     const auto found = links_.find(number);
     const Link& link = found->second;
     const auto* const session = link.router ? plane_.session_of(*link.router) : nullptr;
-    const bool was_up = session != nullptr && session->connection() == number;
     const auto why = plane_.closed(number);
+    const bool moved_to_fabric = session != nullptr &&
+                                 why == gossip::claims::Refusal::duplicate_session &&
+                                 (session->connection() & kFabricConnectionBit) != 0;
+    const bool was_up = moved_to_fabric || (session != nullptr && session->connection() == number);
     counters_.ended += was_up ? 1 : 0;
     if (link.initiated) {
         Backoff& calls = calls_[*link.router];

@@ -26,6 +26,9 @@
 
 namespace posthaste::controlplane {
 
+// Set in the connection ids of FabricLinks, and in no others.
+inline constexpr gossip::claims::ConnectionId kFabricConnectionBit = 0x8000'0000;
+
 // Reasons to end a connection before the route plane learns of it. Errors of the encryption have
 // their own names (StreamRefusal).
 enum class LinkRefusal : std::uint8_t {
@@ -87,6 +90,9 @@ class RouteLinks {
     void hang_up_stale(gossip::claims::RouterId router, std::uint64_t now_ms);
     // A router is back. A call that still waits for it begins again, without a pause.
     void call_anew(gossip::claims::RouterId router, std::uint64_t now_ms);
+    void postpone_call(gossip::claims::RouterId router, std::uint64_t until_ms);
+    // Whether the session with the router runs over TCP, and gets no ACKs.
+    [[nodiscard]] bool is_stalled(gossip::claims::RouterId router) const;
 
     // At the end: the route plane is not told.
     void close_all() noexcept { links_.clear(); }

@@ -2,6 +2,7 @@
 // A router as its member tags describe it: role=posthaste, rid (16 hex digits), rp (port of the
 // route plane), dp (ADDRESS:PORT of the fabric), dp2 (a second address there, optional), gso=1
 // (its fabric takes GSO trains in one piece), pt=1 (it answers path tests), pp=1 (with a proof),
+// pp=2 (it also exchanges claims over the fabric),
 // hq=1 (it answers questions about the holder of an id), hb=1 (also those for a stray heartbeat),
 // ar=1 (it enforces access rules, and its claims name the tenants of agents), pq=1 (it answers the
 // questions of controlplane/peers/), http (ADDRESS:PORT of its status page, unless that is off or
@@ -40,13 +41,14 @@ struct RouterMember {
     bool takes_gso = false;
     bool answers_path_tests = false;
     bool proves_paths = false;
+    bool takes_fabric_links = false;
     bool answers_holder_questions = false;
     bool answers_peer_questions = false;
     bool judges_heartbeats = false;
     bool enforces_access = false;
     gossip::claims::Membership membership = gossip::claims::Membership::alive;
     bool leaving = false;    // it will leave, but still forwards
-    bool connected = false;  // its route connection is up
+    bool connected = false;  // its route connection over TCP is up
     bool failed = false;     // it does not answer on the management network
     bool reached = false;    // it answers on the fabric
 };

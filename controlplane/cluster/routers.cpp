@@ -100,24 +100,27 @@ tl::expected<std::optional<RouterMember>, MemberRefusal> router_of(const MemberV
         return tl::unexpected(MemberRefusal::foreign_id);
     }
     const auto second = seed_address(tag(member.tags, "dp2"), 0);
-    return RouterMember{.name = member.name,
-                        .id = RouterId{*id},
-                        .management = ip_of(member.address),
-                        .route_port = *port,
-                        .fabric = ip_of(*fabric),
-                        .fabric_port = fabric->port,
-                        .second_fabric = second ? std::optional(ip_of(*second)) : std::nullopt,
-                        .more_fabric = more_fabric_addresses(member.tags),
-                        .takes_gso = !tag(member.tags, kGsoTag).empty(),
-                        .answers_path_tests = !tag(member.tags, "pt").empty(),
-                        .proves_paths = !tag(member.tags, kPathProofsTag).empty(),
-                        .answers_holder_questions = !tag(member.tags, "hq").empty(),
-                        .answers_peer_questions = !tag(member.tags, kPeerQuestionsTag).empty(),
-                        .judges_heartbeats = !tag(member.tags, "hb").empty(),
-                        .enforces_access = !tag(member.tags, "ar").empty(),
-                        .membership = membership_of(member.status),
-                        .leaving = member.status == MemberStatus::leaving,
-                        .failed = member.status == MemberStatus::failed};
+    return RouterMember{
+        .name = member.name,
+        .id = RouterId{*id},
+        .management = ip_of(member.address),
+        .route_port = *port,
+        .fabric = ip_of(*fabric),
+        .fabric_port = fabric->port,
+        .second_fabric = second ? std::optional(ip_of(*second)) : std::nullopt,
+        .more_fabric = more_fabric_addresses(member.tags),
+        .takes_gso = !tag(member.tags, kGsoTag).empty(),
+        .answers_path_tests = !tag(member.tags, "pt").empty(),
+        .proves_paths = !tag(member.tags, kPathProofsTag).empty(),
+        .takes_fabric_links =
+            number_of<unsigned>(tag(member.tags, kPathProofsTag), 10).value_or(0) >= 2,
+        .answers_holder_questions = !tag(member.tags, "hq").empty(),
+        .answers_peer_questions = !tag(member.tags, kPeerQuestionsTag).empty(),
+        .judges_heartbeats = !tag(member.tags, "hb").empty(),
+        .enforces_access = !tag(member.tags, "ar").empty(),
+        .membership = membership_of(member.status),
+        .leaving = member.status == MemberStatus::leaving,
+        .failed = member.status == MemberStatus::failed};
 }
 
 Routers::Routers(std::string cluster, RouterId self, std::size_t routers_max)

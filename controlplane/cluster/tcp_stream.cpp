@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/cluster/tcp_stream.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -18,6 +20,14 @@ bool would_block(int error) {
 
 bool TcpStream::watch(Watch& watch) {
     return watch.add(socket_, as_, writing_);
+}
+
+// Linux counts probes instead of retransmissions if it could not send at all, as without a route.
+bool TcpStream::is_stalled() const {
+    tcp_info info{};
+    socklen_t bytes = sizeof info;
+    return ::getsockopt(socket_.get(), IPPROTO_TCP, TCP_INFO, &info, &bytes) == 0 &&
+           (info.tcpi_retransmits > 0 || info.tcpi_probes > 1);
 }
 
 bool TcpStream::finish_connect(Watch& watch) {

@@ -24,6 +24,9 @@ class TcpStream {
 
     [[nodiscard]] bool connecting() const noexcept { return connecting_; }
 
+    // Whether a retransmission timeout has passed without an ACK.
+    [[nodiscard]] bool is_stalled() const;
+
     // Call it when the socket of a pending connection is ready. False: the connection failed.
     [[nodiscard]] bool finish_connect(Watch& watch);
 

@@ -108,6 +108,8 @@ Cluster::Transport::Transport(Parts parts)
             *parts.config.address,
             link_limits(parts.config),
             routing::mix(parts.start.random_seed + 2)),
+      introductions({membership, routers, plane.store(), parts.config.name}),
+      fabric_links({plane, claims_clock, membership, routers, links, introductions}),
       hearing_(parts.now_ms),
       join_(parts.now_ms),
       keyring_path_(parts.config.keyring),
@@ -214,13 +216,17 @@ bool Cluster::Transport::turn(std::uint64_t now_ms) {
     const TurnBudget budget(kTurn);
     const std::uint64_t plane_ms = claims_ms(now_ms);
     hearing_.note_turn(now_ms);
+    fabric_links.maintain(now_ms);
     bool more = serve(budget, now_ms);
+    more = fabric_links.serve(budget, now_ms) || more;
     follow_seed_names(now_ms);
     if (now_ms >= membership.next_due_ms()) {
         membership.on_timer(now_ms, hearing_.heard_ms(datagrams.unread_ms(), datagrams.lost()));
         streams.end_lingering(now_ms);
     }
     note_members(now_ms);
+    has_met_member = has_met_member || membership.knows_anybody();
+    introductions.spread(now_ms);
     watch_trouble(now_ms);
     watch_seeds(now_ms);
     send_of_members(now_ms);
@@ -231,7 +237,8 @@ bool Cluster::Transport::turn(std::uint64_t now_ms) {
     }
     links.maintain(plane_ms);
     more = links.send(TurnBudget(kSending), plane_ms) || more;
-    note_routes();
+    more = fabric_links.send(now_ms) || more;
+    note_routes(now_ms);
     more = more || plane.next_due_ms() == 0 || !unnoted_.empty();
     const auto took = std::chrono::steady_clock::now() - begun;
     turn_us_max_ =
@@ -356,11 +363,17 @@ void Cluster::Transport::update_session(const RouterMember& changed, std::uint64
     }
 }
 
-void Cluster::Transport::note_routes() {
+void Cluster::Transport::note_routes(std::uint64_t now_ms) {
     auto events = plane.take_events();
-    for (const auto& event : events) {
+    for (auto& event : events) {
         if (event.kind == EventKind::session_up || event.kind == EventKind::session_down) {
-            routers.set_connected(event.router, plane.session_of(event.router) != nullptr);
+            const auto* const session = plane.session_of(event.router);
+            routers.set_connected(
+                event.router,
+                session != nullptr && (session->connection() & kFabricConnectionBit) == 0);
+        }
+        if (event.kind == EventKind::session_up) {
+            event.number = fabric_links.is_switchover(event.router, now_ms) ? 1 : 0;
         }
     }
     append(route_events, events, events_lost_);
@@ -401,7 +414,8 @@ bool Cluster::Transport::take_keys_of_file(gossip::seal::Keyring keyring) {
 }
 
 std::string Cluster::Transport::obstacle_to_join(std::uint64_t now_ms) const {
-    if (plane.counters().snapshots_published > 0 || (seeds.empty() && unresolved_seeds.empty())) {
+    if ((has_met_member && plane.counters().snapshots_published > 0) ||
+        (seeds.empty() && unresolved_seeds.empty())) {
         return {};
     }
     const bool has_no_routers = membership.knows_anybody() && routers.all().empty();
@@ -409,7 +423,7 @@ std::string Cluster::Transport::obstacle_to_join(std::uint64_t now_ms) const {
         routers.refused()[static_cast<std::size_t>(MemberRefusal::foreign_id)] > 0) {
         return "the other routers have another [cluster] name";
     }
-    if (std::ranges::any_of(routers.all(), [](const auto& each) {
+    if (has_met_member && std::ranges::any_of(routers.all(), [](const auto& each) {
             return each.second.membership == gossip::claims::Membership::alive;
         })) {
         return "it knows other routers, but has not got their routes; see their logs";
@@ -432,7 +446,8 @@ ClusterCounters Cluster::Transport::counters() const {
             .events_lost = events_lost_,
             .keyring_failures = keyring_failures_,
             .turns = turns_,
-            .turn_us_max = turn_us_max_};
+            .turn_us_max = turn_us_max_,
+            .fabric_links = fabric_links.count()};
 }
 
 }  // namespace posthaste::controlplane

@@ -12,6 +12,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_alarm.h"
 #include "controlplane/cluster/datagrams.h"
+#include "controlplane/cluster/fabric_links.h"
 #include "controlplane/cluster/gossip_hearing.h"
 #include "controlplane/cluster/join_watch.h"
 #include "controlplane/cluster/keyring_writer.h"
@@ -75,6 +76,9 @@ class Cluster::Transport {
     Datagrams datagrams;
     MemberStreams streams;
     RouteLinks links;
+    Introductions introductions;
+    FabricLinks fabric_links;
+    bool has_met_member = false;
     std::vector<gossip::membership::MemberEvent> member_events;
     std::vector<gossip::claims::Event> route_events;
 
@@ -91,7 +95,7 @@ class Cluster::Transport {
     void send_of_members(std::uint64_t now_ms);
     void note_members(std::uint64_t now_ms);
     void watch_trouble(std::uint64_t now_ms);
-    void note_routes();
+    void note_routes(std::uint64_t now_ms);
     void note_keyring(std::uint64_t now_ms);
 
     gossip::membership::MembershipOptions configured_;

@@ -8,6 +8,7 @@
 #include "controlplane/core/punted_frame.h"
 #include "dataplane/sockets/socket_macs.h"
 #include "dataplane/stages/rewrite.h"
+#include "routing/frame/own_frame.h"
 #include "routing/frame/path_test.h"
 
 namespace posthaste::controlplane {
@@ -25,6 +26,9 @@ constexpr std::size_t kProbesPerCycle = 48;
 constexpr std::uint64_t kProbeBit = std::uint64_t{1} << 47;
 constexpr std::uint64_t kQuestionBit = std::uint64_t{1} << dataplane::PathReplies::kCountBits;
 constexpr std::uint64_t kQueueTestBits = kProbeBit | kQuestionBit;
+// No detour request has these numbers.
+constexpr std::uint64_t kDatagramNumber = std::uint64_t{0xffff} << 48 | kQuestionBit;
+constexpr std::uint64_t kDatagramToRelay = kDatagramNumber + 1;
 
 std::uint64_t number_of(std::uint64_t bit,
                         std::uint16_t high,
@@ -165,6 +169,11 @@ void PathsModule::serve(unsigned worker, const dataplane::Punted& punted, std::u
     const std::span payload = frame.subspan(view.message + view.header_bytes, view.payload_bytes);
     if (header->type == static_cast<std::uint8_t>(routing::Type::path_reply)) {
         take_reply(*header, payload, now_ms);
+        parts_.io.finish(punted, routing::Drop::none);
+        return;
+    }
+    if (header->message == kDatagramNumber || header->message == kDatagramToRelay) {
+        take_datagram(*header, payload);
         parts_.io.finish(punted, routing::Drop::none);
         return;
     }
@@ -382,21 +391,12 @@ void PathsModule::ask(const Detours::Question& question) {
               &about);
 }
 
-// A test without a next hop counts as unanswered: a message could not be sent either.
-bool PathsModule::send_test(std::uint16_t adjacency,
-                            routing::PathTest test,
-                            std::uint16_t udp_source,
-                            const routing::DetourQuestion* question,
-                            unsigned worker) {
+std::optional<routing::Hop> PathsModule::hop_to(std::uint16_t adjacency) const {
     const dataplane::Adjacency& to = parts_.neighbours.adjacencies()[adjacency];
     const dataplane::PortView& port = parts_.publisher.state().ports[to.port];
     const std::span own = port.rules.own_addresses(to.ip.family);
     if (!to.resolved || own.empty()) {
-        return true;
-    }
-    if (!guard_.is_published(adjacency, parts_.publisher.state())) {
-        parts_.publisher.invalidate();
-        return false;
+        return std::nullopt;
     }
     routing::Hop hop;
     hop.source_mac = port.rules.mac;
@@ -405,15 +405,63 @@ bool PathsModule::send_test(std::uint16_t adjacency,
     hop.source_ip = own[dataplane::nearest_address(own, to.ip)];  // as for messages
     hop.destination_ip = to.ip;
     hop.udp_port = to.udp_port;
-    hop.udp_source = udp_source != 0 ? udp_source : path_tests_.working_port(adjacency);
-    test.keeps_ports = hop.udp_source != 0;
-    hop.udp_source = test.keeps_ports ? hop.udp_source : port.rules.udp_port;
+    const std::uint16_t working_port = path_tests_.working_port(adjacency);
+    hop.udp_source = working_port != 0 ? working_port : port.rules.udp_port;
+    return hop;
+}
+
+// It has the form of a detour request, which workers pass to the control thread.
+void PathsModule::send_datagram(std::uint16_t router, std::span<const std::uint8_t> datagram) {
+    const std::vector<RouterSlot>& routers = parts_.router_table.routers();
+    const RouterSlot& to = routers[router];
+    const RouterSlot& via = to.detour ? routers[to.detour->via] : to;
+    const auto hop = via.used ? hop_to(via.direct_adjacency()) : std::nullopt;
+    if (!hop || parts_.io.room_to_originate() == 0) {
+        return;
+    }
+    routing::WireHeader header{};
+    header.type = static_cast<std::uint8_t>(routing::Type::path_test);
+    header.performative = static_cast<std::uint8_t>(routing::PathTestKind::detour_question);
+    header.destination = routing::kRouterId;
+    header.conversation = to.proved_id();
+    header.message = to.detour ? kDatagramToRelay : kDatagramNumber;
+    parts_.io.originate(via.paths.direct().to.port,
+                        routing::write_own_frame(*hop, header, datagram));
+}
+
+void PathsModule::take_datagram(const routing::WireHeader& header,
+                                std::span<const std::uint8_t> datagram) {
+    constexpr std::size_t kRelayedBytesMax = 1'200;
+    const auto next =
+        datagram_receiver_ ? datagram_receiver_(header.conversation, datagram) : std::nullopt;
+    if (next && header.message == kDatagramToRelay && datagram.size() <= kRelayedBytesMax &&
+        !parts_.router_table.routers()[*next].detour) {
+        send_datagram(*next, datagram);
+    }
+}
+
+// A test without a next hop counts as unanswered: a message could not be sent either.
+bool PathsModule::send_test(std::uint16_t adjacency,
+                            routing::PathTest test,
+                            std::uint16_t udp_source,
+                            const routing::DetourQuestion* question,
+                            unsigned worker) {
+    auto hop = hop_to(adjacency);
+    if (!hop) {
+        return true;
+    }
+    if (!guard_.is_published(adjacency, parts_.publisher.state())) {
+        parts_.publisher.invalidate();
+        return false;
+    }
+    test.keeps_ports = udp_source != 0 || path_tests_.working_port(adjacency) != 0;
+    hop->udp_source = udp_source != 0 ? udp_source : hop->udp_source;
     test.session = path_tests_.session();
     test.proof = guard_.proof_for(adjacency, test);
-    return parts_.io.originate(to.port,
+    return parts_.io.originate(parts_.neighbours.adjacencies()[adjacency].port,
                                question == nullptr
-                                   ? routing::write_path_test(hop, test)
-                                   : routing::write_detour_question(hop, test, *question),
+                                   ? routing::write_path_test(*hop, test)
+                                   : routing::write_detour_question(*hop, test, *question),
                                worker);
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <tl/expected.hpp>
 #include <utility>
@@ -48,6 +49,11 @@ class PathsModule final : public Module {
     // by a detour.
     using Reached = std::function<void(std::uint16_t router, bool reached, std::uint64_t now_ms)>;
 
+    // Takes a datagram for the member with the id `to`. Returns that member's slot if the datagram
+    // is to be relayed.
+    using DatagramReceiver = std::function<std::optional<std::uint16_t>(
+        std::uint64_t to, std::span<const std::uint8_t> datagram)>;
+
     explicit PathsModule(const Parts& parts);
 
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
@@ -65,6 +71,11 @@ class PathsModule final : public Module {
 
     // The observer is called for all routers after any path has changed.
     void on_change(Reached observer) { reached_ = std::move(observer); }
+
+    void on_datagram(DatagramReceiver receiver) { datagram_receiver_ = std::move(receiver); }
+
+    // Sends to the control thread of the member in that slot. The datagram may be lost.
+    void send_datagram(std::uint16_t router, std::span<const std::uint8_t> datagram);
 
     // Call it in a cluster: at the start, and when its keys change.
     void set_proofs(routing::PathProofs proofs);
@@ -84,6 +95,7 @@ class PathsModule final : public Module {
     };
 
     void serve(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
+    void take_datagram(const routing::WireHeader& header, std::span<const std::uint8_t> datagram);
     void take_reply(const routing::WireHeader& header,
                     std::span<const std::uint8_t> payload,
                     std::uint64_t now_ms);
@@ -99,6 +111,8 @@ class PathsModule final : public Module {
     void list_probed_paths(std::uint64_t now_ms);
     void probe_mtus(std::size_t room, std::uint64_t now_ms);
     void ask(const Detours::Question& question);
+    // nullopt: there is no next hop.
+    [[nodiscard]] std::optional<routing::Hop> hop_to(std::uint16_t adjacency) const;
     // With a question, the test asks for a detour. `udp_source` 0: one that is known to work.
     // False: this router had no room for the frame.
     bool send_test(std::uint16_t adjacency,
@@ -125,6 +139,7 @@ class PathsModule final : public Module {
     Rebalancing rebalancing_;
     std::optional<PathBasis> path_basis_;  // nullopt: the list must be made anew
     std::uint64_t choose_at_ms_ = 0;
+    DatagramReceiver datagram_receiver_;
     Reached reached_ = [](std::uint16_t, bool, std::uint64_t) {};
 };
 

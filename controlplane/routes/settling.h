@@ -70,12 +70,6 @@ class Settling {
         }
     }
 
-    // Another router serves agents but cannot send its claims. This may last for long, so it does
-    // not make this router unsettled.
-    void note_isolated_router(std::uint64_t now_ms) noexcept {
-        knows_moves_at_ms_ = now_ms + kSettleMs;
-    }
-
     // The control thread runs. If it has stood still, agents may have left for other routers.
     void note_cycle(std::uint64_t now_ms) noexcept {
         if (cycle_ms_ && now_ms >= *cycle_ms_ + kPauseMs) {

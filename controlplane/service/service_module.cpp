@@ -116,14 +116,17 @@ void ServiceModule::take_messages(std::uint64_t now_ms) {
 
 void ServiceModule::look_at_members() {
     members_ = {};
+    if (!parts_.cluster->has_met_member()) {
+        return;
+    }
     for (RouterMember& member : parts_.cluster->routers()) {
         const bool alive = member.membership == gossip::claims::Membership::alive;
         if (member.id == parts_.cluster->self() || member.leaving || !(alive || member.failed)) {
             continue;
         }
         members_.any_expected = true;
+        members_.any_session |= parts_.cluster->routes().session_of(member.id) != nullptr;
         if (!member.failed) {
-            members_.any_session |= member.connected;
             if (member.connected && member.reached && !member.proves_paths) {
                 members_.earlier_release = member.name;
             }
@@ -215,12 +218,17 @@ bool ServiceModule::has_left() const {
 
 bool ServiceModule::is_in_cluster() const {
     return parts_.cluster == nullptr ||
-           (parts_.cluster->routes().counters().snapshots_published > 0 && !has_left());
+           (parts_.cluster->has_met_member() &&
+            parts_.cluster->routes().counters().snapshots_published > 0 && !has_left());
 }
 
 // A path that is used before its first answer does not count, if an answer is due.
 bool ServiceModule::is_reached(const RouterSlot& router) const {
     if (!router.is_reached()) {
+        return false;
+    }
+    // A router that has not joined knows only the members that have found it on the fabric.
+    if (!router.configured && parts_.cluster != nullptr && !parts_.cluster->has_met_member()) {
         return false;
     }
     const bool is_tested = router.member && router.member->answers_path_tests &&

@@ -95,9 +95,7 @@ std::uint16_t error_flags(const Burst& burst,
             forwarding.condition == routing::RouterCondition::cut_off || forwarding.missed_moves;
         return may_have_moved && forwarding.unsettled ? answer_flag::unsettled : 0;
     }
-    // The destination may be at a router that cannot send its claims.
-    const bool may_be_hidden = forwarding.missed_moves && !forwarding.unsettled;
-    return (may_be_hidden || is_unreachable(burst, lane, tables) ? answer_flag::unreachable : 0) |
+    return (is_unreachable(burst, lane, tables) ? answer_flag::unreachable : 0) |
            (forwarding.unsettled ? answer_flag::unsettled : 0);
 }
 

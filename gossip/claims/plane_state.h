@@ -62,7 +62,7 @@ struct PlaneOptions {
 };
 
 enum class EventKind : std::uint8_t {
-    session_up,
+    session_up,       // the transport sets `number` to 1 if the session only changed networks
     session_down,     // `why` is set if we closed it
     close_session,    // `router` has the winning claim for `agent`
     frozen,           // moves of `agent` to this router are refused for `number` ms
@@ -250,8 +250,6 @@ struct PlaneState {
 
     // Live routers whose claims have tenants. Others lose them when they pass a keyspace on.
     std::unordered_set<std::uint64_t> tell_tenants;
-    // See RoutePlane::set_isolated().
-    std::unordered_set<std::uint64_t> isolated;
     bool needs_tenants = false;
 
     // Ids that we asked other routers about.

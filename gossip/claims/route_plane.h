@@ -72,18 +72,6 @@ class RoutePlane {
         }
     }
 
-    // An isolated router serves agents, but cannot send its claims. Any agent may be there, so
-    // queries for agents get no negative reply while there is such a router.
-    void set_isolated(RouterId router, bool isolated) {
-        if (isolated) {
-            state_.isolated.insert(number(router));
-        } else {
-            state_.isolated.erase(number(router));
-        }
-    }
-
-    [[nodiscard]] bool has_isolated() const noexcept { return !state_.isolated.empty(); }
-
     // take_changes() returns all agents of this router once more, in slices.
     void tell_again(RouterId router) { state_.store.tell_again(router); }
 

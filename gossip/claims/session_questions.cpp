@@ -32,9 +32,7 @@ void Session::take(const Discover& request, std::uint64_t now_ms) {
         answer.load = best->load;
         answer.set = state_.store.sets().text(best->set);
     }
-    if (answer.found || state_.isolated.empty()) {
-        send(answer);
-    }
+    send(answer);
 }
 
 // Leaves providers out if their capability sets are too long for a frame.

@@ -69,6 +69,10 @@ void Membership::join(std::span<const SocketAddress> seeds, std::uint64_t now_ms
     state_->join(seeds, now_ms);
 }
 
+void Membership::add_failed(const MemberView& member, std::uint64_t now_ms) {
+    state_->add_failed(member, now_ms);
+}
+
 const MembershipOptions& Membership::options() const {
     return state_->options();
 }

@@ -64,6 +64,9 @@ class Membership {
     // Contacts these seeds once. Seeds in the options are contacted repeatedly: while no other
     // member is known, and at intervals if a seed's address has no live member.
     void join(std::span<const SocketAddress> seeds, std::uint64_t now_ms);
+    // Lists a member as failed that is known to run, but cannot be reached. Uses its name, address
+    // and tags. A member that is alive, or was forced to leave, stays as it is.
+    void add_failed(const MemberView& member, std::uint64_t now_ms);
     // Changes options at run time. Only the seeds and reap_ms are used. New seeds are contacted at
     // once if no other member is known.
     void set_options(const MembershipOptions& next);

@@ -88,6 +88,7 @@ class MembershipState final : public SerfHost {
     [[nodiscard]] std::vector<MemberEvent> take_events();
     [[nodiscard]] std::vector<UnreadablePeer> take_unreadable();
     void join(std::span<const SocketAddress> seeds, std::uint64_t now_ms);
+    void add_failed(const MemberView& view, std::uint64_t now_ms);
     void set_options(const MembershipOptions& next);
     void announce_leave(std::uint64_t now_ms);
     void leave(std::uint64_t now_ms);

@@ -4,6 +4,7 @@
 
 #include "gossip/membership/address.h"
 #include "gossip/membership/membership_state.h"
+#include "gossip/membership/serf_codec.h"
 
 namespace posthaste::gossip::membership {
 
@@ -82,6 +83,37 @@ MemberSlot MembershipState::meet(const Alive& message, const SocketAddress& at) 
     member.round_trip_us = 0;
     table_.enter_ring(slot, draw());
     return slot;
+}
+
+// Nothing is gossiped. A new member gets incarnation 0, so any alive message supersedes this.
+void MembershipState::add_failed(const MemberView& view, std::uint64_t now_ms) {
+    const Alive life{
+        .node = view.name, .address = address_bytes_of(view.address), .port = view.address.port};
+    const auto meta = meta_of_tags(view.tags);
+    if (leaving() || !meta || view.name.empty() || view.name.size() > kNameBytesMax ||
+        !socket_address_of(life.address, life.port)) {
+        return;
+    }
+    MemberSlot slot = table_.find(view.name);
+    if (slot != kNoMember && table_.at(slot).state != NodeState::left &&
+        layer_->status(view.name) != MemberStatus::failed) {
+        return;
+    }
+    if (slot == kNoMember || !table_.at(slot).in_ring) {
+        slot = meet(life, view.address);
+    }
+    if (slot == kNoMember) {
+        return;
+    }
+    table_.set_versions(slot, self().versions);
+    table_.set_state(slot, NodeState::dead, now_ms);
+    Member& member = table_.at(slot);
+    member.meta = *meta;
+    member.changed_ms = now_ms;
+    member.since_ms = now_ms;
+    layer_->on_alive(view.name, now_ms);
+    layer_->on_gone(view.name, NodeState::dead);
+    emit_member(MemberEventKind::failed, view.name);
 }
 
 void MembershipState::conflict(const Alive& message, MemberSlot slot, std::uint64_t now_ms) {

@@ -3,6 +3,7 @@
 // process can open a real socket.
 #include <linux/sock_diag.h>
 #include <linux/sockios.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
@@ -181,11 +182,16 @@ int getsockname(int fd, sockaddr* own, socklen_t* bytes) noexcept {
     return give_name(file_of<Socket>(fd).own_name(), own, bytes);
 }
 
-int getsockopt(int fd, int /*level*/, int name, void* value, socklen_t* bytes) noexcept {
+int getsockopt(int fd, int level, int name, void* value, socklen_t* bytes) noexcept {
     if (!is_simulated(fd)) {
         return with_errno(-ENOTSOCK);
     }
     Socket& socket = file_of<Socket>(fd);
+    if (level == IPPROTO_TCP && name == TCP_INFO) {
+        tcp_info info{};
+        info.tcpi_retransmits = socket.timeouts;
+        return give(info, value, bytes);
+    }
     std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
     switch (name) {
         case SO_ERROR:

@@ -115,7 +115,8 @@ class Socket : public File {
     int error = 0;  // SO_ERROR
     std::uint32_t unread_bytes = 0;
     std::uint32_t drops = 0;
-    Time last_came_at = 0;  // of the datagram that was read last
+    std::uint8_t timeouts = 0;  // of TCP, since the last ACK
+    Time last_came_at = 0;      // of the datagram that was read last
 };
 
 }  // namespace posthaste::sim

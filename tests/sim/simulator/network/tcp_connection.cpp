@@ -59,6 +59,9 @@ void TcpConnection::time_out() {
         end(ETIMEDOUT);
     } else if (sent_ > acknowledged_) {
         timeout_ *= 2;
+        if (socket_ != nullptr) {
+            ++socket_->timeouts;
+        }
         sent_ = acknowledged_;
         transmit();
         timer_.set_at_latest(gives_up_at);
@@ -77,6 +80,9 @@ void TcpConnection::take_acknowledgement(std::uint32_t up_to) {
     unacknowledged_.erase(unacknowledged_.begin(), unacknowledged_.begin() + bytes);
     acknowledged_ = up_to;
     timeout_ = kLeastTimeout;
+    if (socket_ != nullptr) {
+        socket_->timeouts = 0;
+    }
     progress_at_ = now();
     timer_.set(kNever);
 }
