@@ -278,6 +278,7 @@ router_lib = static_library(
     'agents/port_removal.cpp',
     'agents/foreign_offers.cpp',
     'agents/offer_acks.cpp',
+    'agents/outage_notices.cpp',
     'backup/backup_module.cpp',
     'backup/backup_stream.cpp',
     'bonds/bond_health.cpp',

@@ -364,6 +364,7 @@ Router::Result Router::open_cluster() {
                                                            get<IdentityModule>().ownership(),
                                                            get<StrayModule>().strays(),
                                                            get<AgentsModule>(),
+                                                           get<SilenceModule>().outage_notices(),
                                                            builder_});
 }
 

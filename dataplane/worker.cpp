@@ -28,6 +28,7 @@
 #include "dataplane/stages/resolve.h"
 #include "dataplane/stages/rewrite.h"
 #include "dataplane/stages/source_check.h"
+#include "dataplane/stages/subscriber_polls.h"
 #include "dataplane/stages/tag_check.h"
 #include "dataplane/trace/burst_tracer.h"
 #include "dataplane/trains/queue_room.h"
@@ -358,6 +359,7 @@ void Worker::forward(const ForwardingState& forwarding, StageTimer& timer) noexc
         fast_path_.run(burst_, tables);
         sampler_.sample(burst_, burst_.messages, fib_, sample_ring_);
         cache_sampler_.sample(burst_, burst_.messages, forwarding);
+        report_polled_subscribers(burst_, burst_.messages, tables, sample_ring_);
         timer.lap(Stage::fast_path, burst_.received.count());
     }
     if (burst_.fast != burst_.received) {
@@ -422,6 +424,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     guide_access(burst_, tables);
     sampler_.sample(burst_, burst_.live | (checked & burst_.dropped), fib_, sample_ring_);
     cache_sampler_.sample(burst_, burst_.live, forwarding);
+    report_polled_subscribers(burst_, burst_.live, tables, sample_ring_);
     timer.lap(Stage::capability, frames);
     fan_out_.run(
         burst_,

@@ -37,7 +37,8 @@ bool beats_each_second(const routing::AgentRecord& agent) {
 
 }  // namespace
 
-SilenceModule::SilenceModule(const Parts& parts) : parts_(parts), rib_(parts.tables.rib()) {
+SilenceModule::SilenceModule(const Parts& parts)
+    : parts_(parts), rib_(parts.tables.rib()), outage_notices_(rib_, parts.publisher, parts.io) {
     parts.maintenance.on_use([this](const routing::FibEntry& route) {
         const bool may_be_idle = is_crowded() && route.kind == routing::RouteKind::local;
         const routing::AgentRecord* const agent =
@@ -57,6 +58,7 @@ SilenceModule::SilenceModule(const Parts& parts) : parts_(parts), rib_(parts.tab
     });
     parts.neighbours.on_unreachable([this](const ClosedPort& closed, std::uint64_t /*now_ms*/) {
         for (const routing::AgentRecord* const agent : rib_.agents_at(closed.at)) {
+            outage_notices_.note_closed_port(*agent);
             if (agent->registration.has_gate && is_running_provider(*agent)) {
                 watch(*agent).absence = "its connection to the gate is closed";
             }
@@ -90,6 +92,7 @@ bool SilenceModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
         followed_ = next->first;
         next = follow(next->first, next->second) ? std::next(next) : watched_.erase(next);
     }
+    outage_notices_.turn(now_ms);
     return false;
 }
 
@@ -192,6 +195,9 @@ bool SilenceModule::follow(const routing::AgentId& id, Watch& watch) {
         }
         if (agent->silent) {
             rib_.set_silent(id, false);
+        }
+        if (watch.load && is_crowded()) {  // an idle agent may not have noticed the outage
+            outage_notices_.notify(*agent, now_ms_);
         }
         agent->prompt_looks = 0;
         return false;

@@ -2,14 +2,15 @@
 // SilenceModule: keeps new work from providers whose heartbeats are missing. Control thread only.
 //
 // It looks at all agents in turn, and watches those that are late. At a crowded router idle agents
-// are always late. There it watches the receivers of sampled frames, and asks them for a heartbeat.
-// Providers that were restored at startup are watched until their first heartbeat.
+// are always late. There it watches the receivers of sampled frames and of pub/sub polls, and asks
+// them for a heartbeat. Providers that were restored at startup are watched until their first one.
 #pragma once
 
 #include <map>
 #include <vector>
 
 #include "controlplane/agents/capabilities.h"
+#include "controlplane/agents/outage_notices.h"
 #include "controlplane/core/frame_io.h"
 #include "controlplane/core/module.h"
 #include "controlplane/core/tables.h"
@@ -40,6 +41,8 @@ class SilenceModule final : public Module {
     [[nodiscard]] tl::expected<void, std::string> start(std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
 
+    [[nodiscard]] OutageNotices& outage_notices() noexcept { return outage_notices_; }
+
   private:
     struct Watch {
         std::uint64_t heard_ms = 0;
@@ -64,6 +67,7 @@ class SilenceModule final : public Module {
 
     Parts parts_;
     routing::Rib& rib_;
+    OutageNotices outage_notices_;
     std::map<routing::AgentId, Watch> watched_;
     routing::AgentId followed_;   // last
     std::uint64_t round_ms_ = 0;  // that have passed of this round over all agents

@@ -13,11 +13,13 @@
 #include <vector>
 
 #include "controlplane/agents/agents_module.h"
+#include "controlplane/agents/outage_notices.h"
 #include "controlplane/cluster/agent_loads.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_commands.h"
 #include "controlplane/cluster/cluster_routes.h"
 #include "controlplane/cluster/live_cluster.h"
+#include "controlplane/cluster/partition_watch.h"
 #include "controlplane/command/event_log.h"
 #include "controlplane/core/control_clock.h"
 #include "controlplane/core/module.h"
@@ -50,6 +52,7 @@ class ClusterModule final : public Module {
         Ownership& ownership;
         StrayHeartbeats& strays;
         AgentsModule& agents;
+        OutageNotices& outage_notices;
         Builder& builder;
     };
 
@@ -103,6 +106,7 @@ class ClusterModule final : public Module {
     LiveCluster source_;
     ClusterCommands commands_;
     TableAlarm claims_alarm_;
+    PartitionWatch partitions_;
     std::optional<routing::IpAddress> new_address_;
     bool reads_addresses_ = false;
     std::uint64_t claims_refused_ = 0;  // updates of other routers that had no room, as seen last

@@ -128,9 +128,14 @@ void FibMaintenance::take_uses(std::uint64_t now_ms) {
                 access_.used(
                     use.agent_slot, use.version, use.at_ms, static_cast<std::uint32_t>(now_ms));
             }
-            senders_.add(use.id, use.frames);
+            const bool is_sample = use.frames != 0;  // otherwise from subscriber_polls.h
+            if (is_sample) {
+                senders_.add(use.id, use.frames);
+            }
             if (const routing::FibEntry* const entry = fib_.entry_of_slot(use.agent_slot)) {
-                receivers_.add(entry->agent, use.frames);
+                if (is_sample) {
+                    receivers_.add(entry->agent, use.frames);
+                }
                 used_(*entry);
             }
         }

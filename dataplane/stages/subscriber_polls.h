@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Reports local subscribers that a publisher polls and that have sent no recent heartbeat. A busy
+// router checks only idle agents that receive frames, and random samples miss the few polls.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "dataplane/stages/capability_tables.h"
+#include "dataplane/stages/route_use.h"
+#include "routing/frame/client_flags.h"
+
+namespace posthaste::dataplane {
+
+// `lanes`: as for RouteSampler::sample(). Half of the ring stays free for the samples.
+inline void report_polled_subscribers(const Burst& burst,
+                                      LaneMask lanes,
+                                      const CapabilityTables& tables,
+                                      SpscRing<RouteUse>& uses) noexcept {
+    constexpr std::uint16_t kPollFlags = routing::flag::probe | routing::flag::part;
+    constexpr std::int32_t kRecentHeartbeatMs = 1'000;
+    if (tables.forwarding.heartbeat_ms == 0) [[likely]] {
+        return;
+    }
+    const routing::Fib& fib = tables.fib;
+    for (const unsigned lane : lanes) {
+        const routing::WireHeader& header =
+            burst.finished.has(lane)  // saves the call for frames of the fast path
+                ? *reinterpret_cast<const routing::WireHeader*>(burst.message[lane])
+                : sampled_header(burst, lane);
+        if ((header.flags & kPollFlags) != kPollFlags) [[likely]] {
+            continue;
+        }
+        const routing::AgentId* const agent = &header.destination;
+        const routing::FibEntry* route = nullptr;
+        fib.lookup(std::span(&agent, 1), &route);
+        if (route == nullptr || route->kind != routing::RouteKind::local) {
+            continue;
+        }
+        const auto quiet_ms = static_cast<std::int32_t>(burst.now_ms - fib.last_heard_ms(*route));
+        if (quiet_ms > kRecentHeartbeatMs && uses.size() < uses.capacity() / 2) {
+            static_cast<void>(uses.push({.agent_slot = route->agent_slot, .is_extra = true}));
+        }
+    }
+}
+
+}  // namespace posthaste::dataplane
