@@ -79,7 +79,11 @@ Capabilities::Capabilities(routing::Rib& rib,
 std::vector<std::uint32_t> Capabilities::take_changes(std::span<const routing::OfferChange> changes,
                                                       std::uint64_t now_ms) {
     std::vector<std::uint32_t> patterns;
+    follow_outages(now_ms);
     for (const routing::OfferChange& change : changes) {
+        if (change.remove && change.provider.state != routing::AgentState::stopped) {
+            note_former(change, now_ms);
+        }
         index_.apply(change, now_ms);
         const routing::OfferNames::Name& name = rib_.names().at(change.number);
         history_.note(name.kind, name.id, change.remove, now_ms);
@@ -88,6 +92,52 @@ std::vector<std::uint32_t> Capabilities::take_changes(std::span<const routing::O
         }
     }
     return patterns;
+}
+
+void Capabilities::follow_outages(std::uint64_t now_ms) {
+    if (std::exchange(router_changes_, router_table_.changes()) == router_table_.changes()) {
+        return;
+    }
+    const auto& slots = router_table_.routers();
+    outages_.resize(slots.size());
+    for (std::size_t slot = 0; slot < slots.size(); ++slot) {
+        Outage& outage = outages_[slot];
+        if (slots[slot].in_use()) {
+            outage.ended_ms = std::min(outage.ended_ms, now_ms);
+        } else if (outage.ended_ms != UINT64_MAX) {
+            outage = {now_ms, UINT64_MAX};
+        }
+    }
+}
+
+// A router that returns first reports the agents that it has lost during its outage.
+void Capabilities::note_former(const routing::OfferChange& change, std::uint64_t now_ms) {
+    const routing::Provider& provider = change.provider;
+    const std::uint64_t settled_ms = now_ms - std::min(now_ms, settled_for_ms(provider, now_ms));
+    const Outage outage = provider.router < outages_.size() ? outages_[provider.router] : Outage{};
+    const bool was_out = outage.ended_ms > now_ms - std::min(now_ms, Settling::kSettleMs);
+    const routing::OfferNames::Name& name = rib_.names().at(change.number);
+    formers_.add({.agent = provider.agent,
+                  .removed_ms = now_ms,
+                  .reachable_until_ms = was_out ? std::max(outage.began_ms, settled_ms) : now_ms,
+                  .heard_until_ms = provider.is_silent(fib_.loads()) ? settled_ms : now_ms,
+                  .router = provider.router,
+                  .tenant = provider.tenant},
+                 name.kind,
+                 name.text);
+}
+
+bool Capabilities::may_use_patterns(std::string_view name, std::uint64_t sent_ms) const {
+    return history_.of_name(routing::capability_id(name)).updated_ms >= sent_ms ||
+           !index_.is_offered(rib_.names().find(routing::OfferKind::name, name));
+}
+
+Directory::Formers Capabilities::formers(const Query& query, std::uint64_t now_ms) const {
+    const std::uint64_t sent_ms = query.sent_ms(now_ms);
+    return {.log = &formers_,
+            .is_complete = settling_ != nullptr && settling_->has_served_since(sent_ms) &&
+                           formers_.is_complete_since(sent_ms),
+            .with_patterns = may_use_patterns(query.name, sent_ms)};
 }
 
 void Capabilities::publish(std::uint64_t now_ms) {
@@ -224,12 +274,9 @@ bool Capabilities::is_complete(const Query& query,
     }
     const std::uint64_t sent_ms = now_ms - std::min<std::uint64_t>(now_ms, *query.since_ms);
     const OfferHistory::Changes& changes = history_.of_name(routing::capability_id(query.name));
-    const bool may_use_patterns =
-        changes.updated_ms >= sent_ms ||
-        !index_.is_offered(rib_.names().find(routing::OfferKind::name, query.name));
     if (settling_->is_itself_unsettled(now_ms) || !settling_->has_served_since(sent_ms) ||
         changes.affect(sent_ms, now_ms) ||
-        (may_use_patterns && history_.of_patterns().affect(sent_ms, now_ms))) {
+        (may_use_patterns(query.name, sent_ms) && history_.of_patterns().affect(sent_ms, now_ms))) {
         return false;
     }
     routing::RouterMask doubtful;

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "controlplane/agents/former_providers.h"
 #include "controlplane/agents/offer_history.h"
 #include "controlplane/agents/providers_here.h"
 #include "controlplane/agents/query.h"
@@ -93,6 +94,7 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] bool is_complete(const Query& query,
                                    const routing::ProviderSet& set,
                                    std::uint64_t now_ms) const override;
+    [[nodiscard]] Formers formers(const Query& query, std::uint64_t now_ms) const override;
     [[nodiscard]] std::string_view router_name(std::uint16_t router) const override;
 
     [[nodiscard]] std::vector<routing::AgentId> providers_here(const routing::AgentId& key,
@@ -107,6 +109,16 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] const routing::CapabilityIndex& index() const noexcept { return index_; }
 
   private:
+    // The latest time for which a router was out of service.
+    struct Outage {
+        std::uint64_t began_ms = 0;
+        std::uint64_t ended_ms = 0;  // UINT64_MAX: it lasts
+    };
+
+    void follow_outages(std::uint64_t now_ms);
+    void note_former(const routing::OfferChange& change, std::uint64_t now_ms);
+    [[nodiscard]] bool may_use_patterns(std::string_view name, std::uint64_t sent_ms) const;
+
     routing::Rib& rib_;
     const routing::Fib& fib_;
     const RouterTable& router_table_;
@@ -115,6 +127,9 @@ class Capabilities final : public Directory, public ProvidersHere {
     routing::Discovery* discovery_ = nullptr;
     const Settling* settling_ = nullptr;
     OfferHistory history_;
+    FormerProviders formers_;
+    std::vector<Outage> outages_;  // by router
+    std::uint64_t router_changes_ = 0;
     bool cycle_begins_ = true;
     std::unique_ptr<const routing::AccessRules> access_rules_ =
         std::make_unique<const routing::AccessRules>();

@@ -7,6 +7,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "controlplane/agents/departures.h"
 #include "routing/rib/rib.h"
 
 namespace posthaste::controlplane {
@@ -24,6 +25,15 @@ class ClusterAdmission {
         return false;
     }
 
+    // The registrar has accepted such a request. The change is not in the Fib yet.
+    virtual void note_registered(const routing::AgentId& /*agent*/, std::uint64_t /*now_ms*/) {}
+
+    virtual void note_deregistered(const routing::AgentId& /*agent*/, std::uint64_t /*now_ms*/) {}
+
+    [[nodiscard]] virtual Departure departure_of(const routing::AgentId& /*agent*/) const {
+        return {};
+    }
+
     // The offers of the agent's newest claim.
     [[nodiscard]] virtual std::vector<routing::Offer> claimed_offers(
         const routing::AgentId& /*agent*/) const {
@@ -38,6 +48,22 @@ class NoCluster final : public ClusterAdmission {
         const routing::Registration& /*wanted*/, std::uint64_t /*now_ms*/) override {
         return {};
     }
+
+    void note_registered(const routing::AgentId& agent, std::uint64_t now_ms) override {
+        departures_.set(agent, 0, now_ms);
+    }
+
+    void note_deregistered(const routing::AgentId& agent, std::uint64_t now_ms) override {
+        departures_.set(agent, Departures::stamp(0, Departures::End::gone), now_ms);
+    }
+
+    [[nodiscard]] Departure departure_of(const routing::AgentId& agent) const override {
+        const Departures::Record known = departures_.find(agent);
+        return known.stamp == 0 ? Departure{} : Departure{Departure::Verdict::gone, known.at_ms};
+    }
+
+  private:
+    Departures departures_;
 };
 
 }  // namespace posthaste::controlplane

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "controlplane/agents/departure_query.h"
 #include "controlplane/agents/subscriber_list.h"
 #include "routing/base/big_endian.h"
 #include "routing/capability/capability_name.h"
@@ -72,20 +73,6 @@ bool is_long_silent(const Provider& provider,
            directory.settled_for_ms(provider, now_ms) > *query.since_ms;
 }
 
-// Whether some provider has run throughout that time, so that no silent one was chosen.
-bool has_steady_provider(const routing::ProviderSet& set,
-                         const Query& query,
-                         const Directory& directory,
-                         std::uint64_t now_ms) {
-    const auto is_steady = [&](const Provider& provider) {
-        return !directory.routers().out(provider.router) &&
-               !directory.hides(provider, query.tenant) &&
-               directory.settled_for_ms(provider, now_ms) > query.since_ms;
-    };
-    return query.since_ms && (std::ranges::any_of(set.local().part(0, kSearchedMax), is_steady) ||
-                              std::ranges::any_of(set.remote().part(0, kSearchedMax), is_steady));
-}
-
 // The providers of a router that leaves or fails are passed over, and then register elsewhere. So
 // any provider may have been unavailable in the time that the query asks about. Routers also choose
 // differently while a provider moves; a large set is not searched for one.
@@ -117,6 +104,19 @@ routing::Listeners sets_to_list(const Query& query,
 
 }  // namespace
 
+bool has_steady_provider(const routing::ProviderSet& set,
+                         const Query& query,
+                         const Directory& directory,
+                         std::uint64_t now_ms) {
+    const auto is_steady = [&](const Provider& provider) {
+        return !directory.routers().out(provider.router) &&
+               !directory.hides(provider, query.tenant) &&
+               directory.settled_for_ms(provider, now_ms) > query.since_ms;
+    };
+    return query.since_ms && (std::ranges::any_of(set.local().part(0, kSearchedMax), is_steady) ||
+                              std::ranges::any_of(set.remote().part(0, kSearchedMax), is_steady));
+}
+
 tl::expected<Query, std::string> parse_query(std::span<const std::uint8_t> payload) {
     Query query;
     bool named = false;
@@ -126,6 +126,7 @@ tl::expected<Query, std::string> parse_query(std::span<const std::uint8_t> paylo
         if (tlvs.type() == kTlvSubscribersAfter && value.size() == sizeof(routing::AgentId)) {
             std::ranges::copy(value, query.subscribers_after.emplace().bytes.begin());
         }
+        query.wants_formers = query.wants_formers || tlvs.type() == kTlvFormerProviders;
         switch (static_cast<Tlv>(tlvs.type())) {
             case Tlv::capability_name:
                 if (named) {

@@ -17,6 +17,8 @@
 
 namespace posthaste::controlplane {
 
+class FormerProviders;
+
 namespace query_flag {
 inline constexpr std::uint8_t all_states =
     1;  // also agents that are draining, stopped or behind a dead router
@@ -39,6 +41,12 @@ struct Query {
     std::uint64_t tenant = 0;  // of the asker, as in Credentials; it is not in the payload
     std::uint64_t asker_here_ms = UINT64_MAX;  // time since the asker registered at this router
     std::optional<routing::AgentId> subscribers_after{};  // asks for a subscriber list
+    bool wants_formers = false;
+
+    // The start of the period that the query asks about.
+    [[nodiscard]] std::uint64_t sent_ms(std::uint64_t now_ms) const noexcept {
+        return now_ms > since_ms.value_or(0) ? now_ms - since_ms.value_or(0) : 0;
+    }
 };
 
 // The data that queries are answered from. Valid for one call.
@@ -101,6 +109,16 @@ class Directory {
         return false;
     }
 
+    struct Formers {
+        const FormerProviders* log = nullptr;
+        bool is_complete = false;    // it covers the query's period
+        bool with_patterns = false;  // patterns may have served the name in that period
+    };
+
+    [[nodiscard]] virtual Formers formers(const Query& /*query*/, std::uint64_t /*now_ms*/) const {
+        return {};
+    }
+
     // Up to 32 bytes.
     [[nodiscard]] virtual std::string_view router_name(std::uint16_t router) const = 0;
 };
@@ -120,6 +138,12 @@ class Directory {
 [[nodiscard]] const routing::ProviderSet* providers_for(const Query& query,
                                                         Directory& directory,
                                                         std::uint64_t now_ms);
+
+// Whether some provider has run throughout the query's period, so that no silent one was chosen.
+[[nodiscard]] bool has_steady_provider(const routing::ProviderSet& set,
+                                       const Query& query,
+                                       const Directory& directory,
+                                       std::uint64_t now_ms);
 
 // Bytes for one provider and a cursor. A query whose payload has this length always gets at
 // least one provider.

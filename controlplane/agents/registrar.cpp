@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "controlplane/agents/departure_query.h"
 #include "controlplane/agents/sender_endpoint.h"
 #include "controlplane/agents/subscriber_list.h"
 #include "routing/access/access_rules.h"
@@ -110,11 +111,15 @@ routing::ShareUser share_user_of(routing::Rib& rib,
 std::size_t acknowledge_registration(const ControlRequest& request,
                                      std::uint32_t lease_ms,
                                      bool adds) {
-    std::array<std::uint8_t, 2 * routing::kTlvHeadBytes + sizeof lease_ms> buffer{};
+    std::array<std::uint8_t, 3 * routing::kTlvHeadBytes + sizeof lease_ms> buffer{};
     routing::TlvWriter tlvs(buffer);
     tlvs.put_u32(Tlv::lease_ms, lease_ms);
     if (adds) {
         tlvs.put(Tlv::adds, std::string_view());
+    }
+    if ((request.header.flags & routing::flag::extended) != 0 &&
+        tlvs.size() + routing::kTlvHeadBytes <= answer_room(request.view)) {
+        tlvs.put(static_cast<Tlv>(kTlvDeparture), std::string_view());
     }
     return answer_with(request, Type::ack, std::span(buffer).first(tlvs.size()));
 }
@@ -389,6 +394,7 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
         return tl::unexpected(refusal_of(ingress, outcome.error()));
     }
     patterns_.supersede(agent, nullptr, kept_ == nullptr ? PatternValidator::kAll : kept_->number);
+    admission_->note_registered(agent, now_ms);
     ++counters_.accepted[static_cast<std::size_t>(*outcome)];
     const std::uint32_t lease_ms = rib_.find_agent(agent)->registration.lease_ms;
     return ControlOutcome{.drop = Drop::none,
@@ -429,6 +435,9 @@ Registrar::Served Registrar::deregister_agent(const ControlRequest& request, std
     if (!gone && !ended) {
         return tl::unexpected(gone.error());
     }
+    if (gone) {
+        admission_->note_deregistered(agent, now_ms);
+    }
     ++counters_.deregistered;
     return ControlOutcome{.drop = Drop::none,
                           .answer_bytes = answer_with(request, Type::ack),
@@ -453,6 +462,9 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
             return ControlOutcome{.answer_bytes = answer_with(request, Type::query_reply, reply)};
         });
     }
+    if (const auto told = answer_departure_query(request.payload(), rib_, *admission_, now_ms)) {
+        return ControlOutcome{.answer_bytes = answer_with(request, Type::query_reply, *told)};
+    }
     auto query = parse_query(request.payload());
     if (!query) {
         return tl::unexpected(Refusal{ErrorCode::malformed, query.error()});
@@ -460,10 +472,6 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     query->tenant = asker->registration.credentials.tenant;
     query->asker_here_ms = now_ms - std::min(now_ms, asker->registered_at_ms);
     const routing::ProviderSet* const set = providers_for(*query, directory_, now_ms);
-    if (set == nullptr && (query->flags & query_flag::unavailable_only) == 0) {
-        return tl::unexpected(Refusal{ErrorCode::unknown_capability, "nobody has " + query->name});
-    }
-    ++counters_.queries;
     std::vector<std::uint8_t> room(answer_room(request.view));
     const auto is_extended = [this](const routing::Provider& provider) {
         const routing::AgentRecord* const held =
@@ -472,13 +480,22 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
                                : admission_->is_extended(provider.agent);
     };
     std::optional<std::size_t> bytes = 0;
-    if (set != nullptr) {
+    if (query->wants_formers) {
+        bytes = SearchPage{*query, set, directory_, *admission_, now_ms}.write(room);
+    } else if (set != nullptr) {
         bytes = query->subscribers_after
                     ? write_subscribers(*query, *set, directory_, is_extended, room, now_ms)
                     : write_reply(*query, *set, directory_, room, now_ms);
     }
+    if (set == nullptr && bytes == std::size_t{0} &&
+        (query->flags & query_flag::unavailable_only) == 0) {
+        return tl::unexpected(Refusal{ErrorCode::unknown_capability, "nobody has " + query->name});
+    }
+    ++counters_.queries;
     if (!bytes) {
-        return tl::unexpected(Refusal{ErrorCode::too_large, "pad a query to 64 bytes"});
+        return tl::unexpected(Refusal{
+            ErrorCode::too_large,
+            query->wants_formers ? "pad this query to 73 bytes" : "pad a query to 64 bytes"});
     }
     const bool complete =
         unsettled_ && set != nullptr && directory_.is_complete(*query, *set, now_ms);

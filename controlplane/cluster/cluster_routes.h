@@ -125,6 +125,8 @@ class ClusterRoutes final : public ClusterAdmission,
 
     [[nodiscard]] tl::expected<void, routing::RibError> may_attach(
         const routing::Registration& wanted, std::uint64_t now_ms) override;
+    void note_deregistered(const routing::AgentId& agent, std::uint64_t now_ms) override;
+    [[nodiscard]] Departure departure_of(const routing::AgentId& agent) const override;
     [[nodiscard]] bool is_extended(const routing::AgentId& agent) const override;
     [[nodiscard]] std::vector<routing::Offer> claimed_offers(
         const routing::AgentId& agent) const override;
@@ -203,6 +205,10 @@ class ClusterRoutes final : public ClusterAdmission,
     void claim(const routing::AgentRecord& session);
     void update_claim(const routing::AgentId& agent, const routing::AgentRecord* session);
 
+    // cluster_routes_departures.cpp
+    void withdraw_claim(const routing::AgentId& agent, const gossip::claims::ClaimBody& own);
+    void follow_departure(const routing::AgentId& agent);
+
     // cluster_routes_resolve.cpp
     void note_future_claims(const routing::AgentId& agent);
     void rank_claims(const routing::AgentRecord* session);
@@ -248,6 +254,7 @@ class ClusterRoutes final : public ClusterAdmission,
     std::set<routing::AgentId> by_earlier_session_;
     // The latest agents that had a distrusted claim when they were resolved.
     std::deque<routing::AgentId> with_future_claim_;
+    Departures departures_;
     bool table_was_full_ = false;
     std::vector<gossip::claims::Winner> found_;  // claims of the agent that is being looked at
     std::vector<routing::Claim> ranked_;         // the same, and its session

@@ -123,8 +123,8 @@ void ClusterRoutes::update_claim(const AgentId& agent, const AgentRecord* sessio
     const auto own =
         std::ranges::find(found_, parts_.plane.store().self(), &claims::Winner::router);
     if (session == nullptr && own != found_.end()) {
+        withdraw_claim(agent, own->body);
         found_.erase(own);
-        parts_.plane.own().detach(agent, now_ms_ + claims_ahead_ms_);
     } else if (session != nullptr && session->update != ClaimUpdate::none &&
                (claims_left_ > 0 || agent == registered_)) {
         claims_left_ -= claims_left_ > 0 ? 1 : 0;

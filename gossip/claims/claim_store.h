@@ -66,6 +66,14 @@ struct Winner {
     bool eligible = true;  // its router is alive
 };
 
+// A withdrawn claim that is not forgotten yet.
+struct Withdrawal {
+    RouterId router{};
+    std::uint64_t end = 0;  // as in Entry
+
+    [[nodiscard]] std::uint64_t since() const noexcept { return end >> 2U; }
+};
+
 // A part of a keyspace: all changes after version `from`, up to `to`. If `from` is 0, it is a
 // snapshot.
 struct Range {
@@ -124,6 +132,7 @@ class ClaimStore {
     [[nodiscard]] std::vector<Winner> claims_of(const routing::AgentId& agent) const;
     // The same, with a provisional claim if no other is valid. Replaces the contents of `claims`.
     void find_claims(const routing::AgentId& agent, std::vector<Winner>& claims) const;
+    [[nodiscard]] std::vector<Withdrawal> withdrawals_of(const routing::AgentId& agent) const;
 
     // Whether there may be claims of more than one router for the agent.
     [[nodiscard]] bool contested(const routing::AgentId& agent) const {

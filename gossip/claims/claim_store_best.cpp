@@ -105,6 +105,17 @@ void ClaimStore::find_claims(const routing::AgentId& agent, std::vector<Winner>&
     }
 }
 
+std::vector<Withdrawal> ClaimStore::withdrawals_of(const routing::AgentId& agent) const {
+    std::vector<Withdrawal> withdrawals;
+    for (std::uint32_t slot = table_.first(agent); slot != kNoSlot; slot = table_.next(slot)) {
+        const Keyspace& held = *keyspaces_[table_[slot].keyspace];
+        if (table_[slot].gone != 0 && held.role == KeyspaceRole::live) {
+            withdrawals.push_back({origins_[held.origin].router, table_[slot].tenant});
+        }
+    }
+    return withdrawals;
+}
+
 bool ClaimStore::set_mark(Mark mark, const routing::AgentId& agent, bool on) {
     routing::NumberSet& marked = table_.marked(static_cast<std::size_t>(mark));
     const std::size_t before = marked.size();

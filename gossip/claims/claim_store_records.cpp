@@ -175,6 +175,7 @@ void ClaimStore::put(KeyspaceNumber number, const Entry& entry, std::uint64_t no
     table_[slot].version = entry.version;
     if (entry.gone) {
         link_gone(keyspace, slot, now_ms);
+        table_[slot].tenant = entry.end;
     } else {
         fill(table_[slot], keyspace, entry);
 
@@ -310,6 +311,7 @@ Entry ClaimStore::entry_of(const Slot& slot) const {
     entry.key = slot.key;
     entry.version = slot.version;
     if (entry.gone) {
+        entry.end = slot.tenant;
         return entry;
     }
     if (slot.kind == RecordKind::claim) {

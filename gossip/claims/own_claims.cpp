@@ -181,6 +181,9 @@ tl::expected<ClaimBody, Refusal> OwnClaims::make_body(const routing::AgentId& ag
         keep_up_with(claim.body);
         clock_.witness(claim.body.since, now_ms);
     }
+    for (const Withdrawal& earlier : store_.withdrawals_of(agent)) {
+        clock_.witness(earlier.since(), now_ms);
+    }
     if (moved) {
         if (counts && !moves_.note(agent, now_ms)) {
             return tl::unexpected(Refusal::frozen);
@@ -204,7 +207,7 @@ void OwnClaims::drop_unused_set(std::uint64_t hash, std::uint64_t now_ms) {
     store_.write(std::move(gone), now_ms);
 }
 
-bool OwnClaims::detach(const routing::AgentId& agent, std::uint64_t now_ms) {
+bool OwnClaims::detach(const routing::AgentId& agent, std::uint64_t now_ms, std::uint64_t end) {
     const std::optional<Entry> before = store_.own(agent);
     if (!before || before->kind != RecordKind::claim) {
         return false;
@@ -212,6 +215,7 @@ bool OwnClaims::detach(const routing::AgentId& agent, std::uint64_t now_ms) {
     Entry gone;
     gone.gone = true;
     gone.key = agent;
+    gone.end = end;
     store_.write(std::move(gone), now_ms);
     drop_unused_set(before->body.capabilities, now_ms);
     loads_.erase(agent);
@@ -270,6 +274,12 @@ bool OwnClaims::begins_anew(const routing::AgentId& agent, std::uint64_t now_ms)
     }
     if (own && !trusts(own->body, now_ms)) {  // restored from a run whose clock was ahead
         return true;
+    }
+    for (const Withdrawal& other : store_.withdrawals_of(agent)) {  // it was elsewhere meanwhile
+        if (own && !own->body.multi && other.since() > own->body.since &&
+            clock_.believes(other.since(), now_ms)) {
+            return true;
+        }
     }
     // The agent has been at a router since that is down, or that did not know of the session here.
     // That router must not get the agent back later.

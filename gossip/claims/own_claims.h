@@ -83,8 +83,8 @@ class OwnClaims {
     [[nodiscard]] tl::expected<AttachOutcome, Refusal> attach(const routing::AgentId& agent,
                                                               const Attachment& attachment,
                                                               std::uint64_t now_ms);
-    // False: there was no claim.
-    bool detach(const routing::AgentId& agent, std::uint64_t now_ms);
+    // False: there was no claim. `end` is as in Entry.
+    bool detach(const routing::AgentId& agent, std::uint64_t now_ms, std::uint64_t end = 0);
     // Call this when all agents from before a restart have attached again or were given up.
     void end_of_rib(std::uint64_t now_ms);
     // Loads have no version, and are sent with a delay.

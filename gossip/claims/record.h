@@ -43,12 +43,15 @@ struct ClaimBody {
 
 struct Entry {
     RecordKind kind = RecordKind::claim;
-    bool gone = false;  // withdrawn: only key and version are valid
+    bool gone = false;  // withdrawn: only key, version and `end` are valid
     routing::AgentId key;
     std::uint64_t version = 0;
     ClaimBody body;        // of claims
     routing::Load load{};  // of claims; has no version and is not in the fingerprint
     std::string set;       // of capability sets: the text, see capability_sets.h
+    // Of withdrawn claims: the session's `since` << 2 | how it has ended. 0: not stated. It is sent
+    // and stored in place of the tenant.
+    std::uint64_t end = 0;
 };
 
 // Keys of records that are not claims. No agent can have them

@@ -8,17 +8,17 @@
 namespace posthaste::gossip::claims {
 namespace {
 
-// Calls `use` for the body of each record in a message.
+// Calls `use` for the body of each record in a message, and for its word in the tenants message.
 template <typename AnyMessage, typename Use>
 void for_each_body(AnyMessage& message, const Use& use) {
     std::visit(
         [&use]<typename Kind>(Kind& part) {
             if constexpr (requires { part.entries.front().body; }) {
                 for (auto& entry : part.entries) {
-                    use(entry.body);
+                    use(entry.body, entry.gone ? entry.end : entry.body.tenant);
                 }
             } else if constexpr (std::is_same_v<const Kind, const Discovered>) {
-                use(part.body);
+                use(part.body, part.body.tenant);
             }
         },
         message);
@@ -65,16 +65,19 @@ void Session::add_owners(Message& message) {
 
 std::vector<std::uint8_t> Session::tenants_frame(const Message& message) const {
     bool any = false;
-    for_each_body(
-        message, [&any](const ClaimBody& body) { any = any || body.tenant != 0 || body.extended; });
+    for_each_body(message, [&any](const ClaimBody& body, std::uint64_t word) {
+        any = any || word != 0 || body.extended;
+    });
     if (!any) {
         return {};
     }
     ClaimTenants told;
-    for_each_body(message, [&told](const ClaimBody& body) { told.tenants.push_back(body.tenant); });
+    for_each_body(message, [&told](const ClaimBody& /*body*/, std::uint64_t word) {
+        told.tenants.push_back(word);
+    });
     const std::size_t count = told.tenants.size();
     std::size_t next = 0;
-    for_each_body(message, [&](const ClaimBody& body) {
+    for_each_body(message, [&](const ClaimBody& body, std::uint64_t /*word*/) {
         if (body.extended) {
             told.tenants.resize(count + next / 64 + 1);
             told.tenants.back() |= std::uint64_t{1} << next % 64;
@@ -101,10 +104,11 @@ void Session::add_tenants(Message& message) {
     const std::vector<std::uint64_t> tenants = std::exchange(tenants_, {});
     std::size_t next = 0;
     std::size_t count = 0;
-    for_each_body(message, [&count](const ClaimBody& /*body*/) { ++count; });
+    for_each_body(message,
+                  [&count](const ClaimBody& /*body*/, std::uint64_t /*word*/) { ++count; });
     const auto word = [&](std::size_t at) { return at < tenants.size() ? tenants[at] : 0; };
-    for_each_body(message, [&](ClaimBody& body) {
-        body.tenant = word(next);
+    for_each_body(message, [&](ClaimBody& body, std::uint64_t& value) {
+        value = word(next);
         body.extended = (word(count + next / 64) >> next % 64 & 1U) != 0;
         ++next;
     });

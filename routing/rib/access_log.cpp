@@ -55,7 +55,9 @@ void AccessLog::route_gone(std::uint32_t agent_slot) noexcept {
     if (agent_slot < slot_count_) {
         // the candidate list still contains the agent slot
         const std::uint32_t candidate = records_[agent_slot].candidate;
+        const std::uint32_t changed_at_ms = records_[agent_slot].changed_at_ms;
         records_[agent_slot] = Record{};
+        records_[agent_slot].changed_at_ms = changed_at_ms;  // read when its offers are removed
         records_[agent_slot].candidate = candidate & 1U;
     }
 }

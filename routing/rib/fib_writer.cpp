@@ -309,9 +309,14 @@ void FibWriter::announce(const AgentId& agent,
         before.router == now.router && before.state == now.state && before.tenant == now.tenant;
     const HeldOffer* old = before.offers.begin();
     const auto gone = [&](const HeldOffer& offer) {
-        offer_changes_.push_back({.number = offer.number, .remove = true});
-        offer_changes_.back().provider.agent = agent;
-        offer_changes_.back().provider.agent_slot = agent_slot;
+        // The record of former providers needs to know where and what this one was.
+        offer_changes_.push_back({.number = offer.number,
+                                  .remove = true,
+                                  .provider = {.agent = agent,
+                                               .agent_slot = agent_slot,
+                                               .router = before.router,
+                                               .state = before.state,
+                                               .tenant = before.tenant}});
     };
     for (const HeldOffer& offer : now.offers) {
         for (; old != before.offers.end() && old->number < offer.number; ++old) {
