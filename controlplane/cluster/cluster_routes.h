@@ -22,6 +22,7 @@
 #include "controlplane/agents/cluster_admission.h"
 #include "controlplane/agents/providers_here.h"
 #include "controlplane/cluster/agent_loads.h"
+#include "controlplane/cluster/cluster_departures.h"
 #include "controlplane/cluster/load_exchange.h"
 #include "controlplane/cluster/route_questions.h"
 #include "controlplane/cluster/router_member.h"
@@ -205,10 +206,6 @@ class ClusterRoutes final : public ClusterAdmission,
     void claim(const routing::AgentRecord& session);
     void update_claim(const routing::AgentId& agent, const routing::AgentRecord* session);
 
-    // cluster_routes_departures.cpp
-    void withdraw_claim(const routing::AgentId& agent, const gossip::claims::ClaimBody& own);
-    void follow_departure(const routing::AgentId& agent);
-
     // cluster_routes_resolve.cpp
     void note_future_claims(const routing::AgentId& agent);
     void rank_claims(const routing::AgentRecord* session);
@@ -238,6 +235,7 @@ class ClusterRoutes final : public ClusterAdmission,
     LoadExchange loads_{{parts_.plane, parts_.fib, parts_.loads, *this, counts_},
                         options_.load_ms,
                         options_.loads_per_turn};
+    ClusterDepartures departures_{{parts_.plane, parts_.fib, parts_.router_table, *this}};
 
     std::unordered_map<std::uint64_t, Peer> peers_;                    // by router id
     std::vector<std::optional<gossip::claims::RouterId>> routers_at_;  // by slot
@@ -254,7 +252,6 @@ class ClusterRoutes final : public ClusterAdmission,
     std::set<routing::AgentId> by_earlier_session_;
     // The latest agents that had a distrusted claim when they were resolved.
     std::deque<routing::AgentId> with_future_claim_;
-    Departures departures_;
     bool table_was_full_ = false;
     std::vector<gossip::claims::Winner> found_;  // claims of the agent that is being looked at
     std::vector<routing::Claim> ranked_;         // the same, and its session

@@ -123,7 +123,7 @@ void ClusterRoutes::update_claim(const AgentId& agent, const AgentRecord* sessio
     const auto own =
         std::ranges::find(found_, parts_.plane.store().self(), &claims::Winner::router);
     if (session == nullptr && own != found_.end()) {
-        withdraw_claim(agent, own->body);
+        departures_.withdraw(agent, own->body, now_ms_ + claims_ahead_ms_);
         found_.erase(own);
     } else if (session != nullptr && session->update != ClaimUpdate::none &&
                (claims_left_ > 0 || agent == registered_)) {
@@ -171,6 +171,14 @@ tl::expected<void, RibError> ClusterRoutes::may_attach(const routing::Registrati
     ++counts_.attach_refused;
     counts_.frozen += *refusal == Refusal::frozen ? 1 : 0;
     return tl::unexpected(error_of(*refusal));
+}
+
+void ClusterRoutes::note_deregistered(const AgentId& agent, std::uint64_t now_ms) {
+    departures_.note_deregistered(agent, now_ms);
+}
+
+Departure ClusterRoutes::departure_of(const AgentId& agent) const {
+    return departures_.departure_of(agent);
 }
 
 bool ClusterRoutes::is_extended(const AgentId& agent) const {

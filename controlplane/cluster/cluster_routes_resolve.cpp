@@ -92,7 +92,7 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     if (started_) {
         update_claim(agent, session);
         note_future_claims(agent);
-        follow_departure(agent);
+        departures_.follow(agent, found_, now_ms_);
     }
     rank_claims(session);
     const std::vector<RouterSlot>& routers = parts_.router_table.routers();

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// ClusterRoutes: how the sessions of agents have ended, here and at other routers.
+#include "controlplane/cluster/cluster_departures.h"
+
 #include <algorithm>
 
 #include "controlplane/cluster/cluster_routes.h"
@@ -16,7 +17,7 @@ constexpr std::uint64_t kOutranksClaimMs = 15'000;
 
 }  // namespace
 
-void ClusterRoutes::note_deregistered(const routing::AgentId& agent, std::uint64_t now_ms) {
+void ClusterDepartures::note_deregistered(const routing::AgentId& agent, std::uint64_t now_ms) {
     if (const auto own = parts_.plane.store().own(agent)) {
         const std::uint64_t stamp = Departures::stamp(own->body.since, SessionEnd::gone);
         departures_.set(agent, std::max(stamp, departures_.find(agent).stamp), now_ms);
@@ -24,21 +25,22 @@ void ClusterRoutes::note_deregistered(const routing::AgentId& agent, std::uint64
 }
 
 // An agent that has moved may have closed its old socket, so that does not show that it is gone.
-void ClusterRoutes::withdraw_claim(const routing::AgentId& agent,
-                                   const gossip::claims::ClaimBody& own) {
+void ClusterDepartures::withdraw(const routing::AgentId& agent,
+                                 const gossip::claims::ClaimBody& own,
+                                 std::uint64_t claims_ms) {
     const std::uint64_t gone = Departures::stamp(own.since, SessionEnd::gone);
     const bool is_gone =
         departures_.find(agent).stamp == gone ||
         (own.state == routing::AgentState::stopped && !parts_.plane.own().is_over(agent));
-    parts_.plane.own().detach(agent,
-                              now_ms_ + claims_ahead_ms_,
-                              is_gone ? gone : Departures::stamp(own.since, SessionEnd::removed));
+    parts_.plane.own().detach(
+        agent, claims_ms, is_gone ? gone : Departures::stamp(own.since, SessionEnd::removed));
 }
 
-// `found_` has the agent's claims, and the Fib still has its previous route. Withdrawals are kept
-// for long, so one may be about an earlier process whose successor's claim was lost in a restart.
+// Withdrawals are kept for long, so one may be about a process whose successor's claim was lost.
 // They count only if this router can compare them with the session that it knew last.
-void ClusterRoutes::follow_departure(const routing::AgentId& agent) {
+void ClusterDepartures::follow(const routing::AgentId& agent,
+                               std::span<const gossip::claims::Winner> found,
+                               std::uint64_t now_ms) {
     const gossip::claims::ClaimStore& store = parts_.plane.store();
     const Departures::Record known = departures_.find(agent);
     const auto withdrawals = store.withdrawals_of(agent);
@@ -47,36 +49,37 @@ void ClusterRoutes::follow_departure(const routing::AgentId& agent) {
     }
     const routing::FibEntry* const route = parts_.fib.find(agent);
     const auto had_route_to = [&](gossip::claims::RouterId router) {
-        return route != nullptr &&
-               (route->kind == routing::RouteKind::local ? router == store.self()
-                                                         : router_at(route->router) == router);
+        return route != nullptr && (route->kind == routing::RouteKind::local
+                                        ? router == store.self()
+                                        : parts_.routes.router_at(route->router) == router);
     };
-    bool counts = known.stamp != 0 || !found_.empty();
+    bool counts = known.stamp != 0 || !found.empty();
     std::uint64_t stamp = known.stamp;
     for (const auto& withdrawal : withdrawals) {
         counts = counts || had_route_to(withdrawal.router);
         stamp = std::max(stamp, withdrawal.end);
     }
-    for (const gossip::claims::Winner& claim : found_) {
+    for (const gossip::claims::Winner& claim : found) {
         stamp = std::max(stamp, Departures::stamp(claim.body.since, SessionEnd::none));
     }
-    if (known.end() == SessionEnd::gone && now_ms_ > known.at_ms + kOutranksClaimMs &&
+    if (known.end() == SessionEnd::gone && now_ms > known.at_ms + kOutranksClaimMs &&
         route != nullptr && !route->has_left()) {
         stamp = std::max(stamp, Departures::stamp(known.since(), SessionEnd::refuted));
     }
     if (counts) {
-        departures_.set(agent, stamp, now_ms_);
+        departures_.set(agent, stamp, now_ms);
     }
 }
 
-Departure ClusterRoutes::departure_of(const routing::AgentId& agent) const {
+Departure ClusterDepartures::departure_of(const routing::AgentId& agent) const {
     const gossip::claims::ClaimStore& store = parts_.plane.store();
     const Departures::Record known = departures_.find(agent);
     std::vector<gossip::claims::Winner> current;
     store.find_claims(agent, current);
     const bool is_claimed = std::ranges::any_of(current, [&](const gossip::claims::Winner& claim) {
+        const auto slot = parts_.routes.slot_of(claim.router);
         return claim.router == store.self() || claim.body.multi ||
-               reach_of(claim.router) == routing::Reach::good ||
+               (slot && parts_.router_table.routers()[*slot].in_use()) ||
                (known.stamp != 0 && claim.body.since > known.since());
     });
     if (is_claimed) {
