@@ -149,7 +149,7 @@ void ClusterCommands::note(const gossip::claims::Event& event) {
         noted.detail = std::to_string(event.number > now_ms ? event.number - now_ms : 0) + " ms";
     } else if (event.why) {
         noted.detail = name_of(*event.why);
-    } else if (event.number != 0) {
+    } else if (event.number != 0 && event.kind != gossip::claims::EventKind::session_up) {
         noted.detail = std::to_string(event.number);
     }
     log_.note(std::move(noted));

@@ -368,7 +368,7 @@ bool ClusterModule::poll(Phase phase, std::uint64_t now_ms) {
             cluster_->follow_wall_clock(parts_.clock.wall_ahead_ms());
             note_sessions(now_ms);
             note_refused_claims(now_ms);
-            if (partitions_.update(cluster_->routers(), cluster_->routes().store())) {
+            if (partitions_.update(cluster_->routers(), cluster_->routes())) {
                 parts_.outage_notices.notify_all();
             }
             watch_address();

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "controlplane/cluster/router_member.h"
-#include "gossip/claims/claim_store.h"
+#include "gossip/claims/route_plane.h"
 
 namespace posthaste::controlplane {
 
@@ -16,11 +16,11 @@ class PartitionWatch {
   public:
     // Call it every second. True: a partition has ended.
     [[nodiscard]] bool update(std::span<const RouterMember> routers,
-                              const gossip::claims::ClaimStore& claims) {
+                              const gossip::claims::RoutePlane& plane) {
         bool has_ended = false;
         std::map<gossip::claims::RouterId, Lost> still_lost;
         for (const RouterMember& router : routers) {
-            const gossip::claims::Keyspace* const keyspace = claims.keyspace(router.id);
+            const gossip::claims::Keyspace* const keyspace = plane.store().keyspace(router.id);
             const auto generation =
                 keyspace != nullptr ? keyspace->at.generation : gossip::claims::Generation{};
             const auto known = lost_.find(router.id);
@@ -31,7 +31,7 @@ class PartitionWatch {
                 continue;
             }
             Lost& lost = known->second;
-            const bool is_back = router.connected && !router.failed && keyspace != nullptr;
+            const bool is_back = plane.session_of(router.id) != nullptr && keyspace != nullptr;
             lost.seconds_back = is_back ? lost.seconds_back + 1 : 0;
             if (lost.seconds_back < kSecondsToReadClaims) {
                 still_lost.insert(*known);
