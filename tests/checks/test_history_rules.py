@@ -465,7 +465,7 @@ def test_no_check_warns_without_a_fault(fault, at, code, expected):
     ("kill r1 + kill r2", set()), ("fabric r1 cut + edge r3 cut", set()),
     ("mgmt r1 cut + NAT rebinding", set()), ("power cut of routers", set(NAMES)),
     ("fabric r1 cut + kill r2", set(NAMES)), ("fabric link r1-r3 + kill r2", set(NAMES)),
-    ("mgmt r1 cut + stop r2", set(NAMES)),
+    ("mgmt r1 cut + stop r2", set()),
     ("r3 lacks a secret", {name for name in NAMES if name.startswith("old-")}),
     ("r1 lacks a secret + edge r1 cut",
      {"py-shared", "c-shared", *(name for name in NAMES if name.startswith("old-"))})])

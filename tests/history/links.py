@@ -6,11 +6,10 @@ import pathlib
 import random
 import socket
 import threading
-import uuid
 
 from lab import clock
 from lab.link import Link
-from lab.site import R1, R2, R3, SHARED, Site
+from lab.site import Site
 
 from .agents import LINKS, Agent, Processes
 from .record import write_event
@@ -19,7 +18,6 @@ PAUSE_SECONDS = 0.2
 ECHO_BYTES_MAX = 8_000
 ECHO_SECONDS_MAX = 70.0  # longer than any fault
 NEW_STREAM_EVERY = 5  # echoes
-ROUTER_AT = {SHARED: 1, R1: 1, R2: 2, R3: 3}
 
 
 def echo(stream: socket.socket) -> None:
@@ -41,7 +39,7 @@ class LinkPair:
                         "--secret-file", site.secret_files[agent.tenant], *words,
                         space=agents.space_of(agent.host))
         caller, provider = LINKS[name]
-        self._name, self._site, self._events = name, site, folder / f"{caller.name}.events"
+        self._name, self._events = name, folder / f"{caller.name}.events"
         self._space = agents.space_of(caller.host)
         self._provider = start(provider, "expose", name, "--allow-anyone", "--", "cat").offering()
         self._caller = start(caller, "connect", name, "--listen", 0).listening()
@@ -55,11 +53,6 @@ class LinkPair:
         self._thread.join()
         self._caller.kill()
         self._provider.kill()
-
-    def has_returned(self) -> bool:
-        """Whether each end is at the first of its routers, and at no other."""
-        return all(self._site.routers_of(uuid.UUID(link.id)) == [ROUTER_AT[end.routers[0]]]
-                   for link, end in zip((self._caller, self._provider), LINKS[self._name]))
 
     def _dial(self) -> socket.socket:
         with self._space.entered():

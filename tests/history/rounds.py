@@ -24,7 +24,6 @@ from .ways import has_way
 IDLE_SLEEP_US = 1_000
 POLL_SECONDS = 0.25
 PATIENCE_SECONDS = DEAF_SECONDS + 2.0  # after it, the record has enough for the rule
-RETURN_SECONDS = 45.0  # a client tries a router again 30 s after that has refused it
 RESTARTS_MAX = 5  # of an agent after one round
 SOCKET_ROUTERS = (1, 2)  # most faults are theirs
 
@@ -51,9 +50,6 @@ class Rounds:
     def play(self, plan: Plan) -> None:
         """The faults last for their time, and until pings pass wherever a working way exists."""
         damages = [kind.damage for kind in plan.kinds]
-        if any(damage.no_management for damage in damages):
-            # A move that the previous round still causes would be a second fault.
-            self._await(self._have_returned, RETURN_SECONDS)
         self._record.write("round", plan.number, plan.name)
         faults = []
         for place, kind in enumerate(plan.kinds):
@@ -84,9 +80,6 @@ class Rounds:
                   for name, status in self._site.lab.stop().items() if status]
         for text in wrong:
             self._record.write("router", text)
-
-    def _have_returned(self) -> bool:
-        return all(link.has_returned() for link in self._links)
 
     def _recover(self) -> None:
         """Does what a supervisor and an operator would do, and waits until all is well."""

@@ -40,11 +40,7 @@ class Outages(dict[str, list[Span]]):
         return self.setdefault(name, without_way(self._record, self._record.roster.agents[name]))
 
     def of(self, process: Process) -> list[Span]:
-        """Routers learn of a new process over the management network."""
-        played = self._record.round_at(process.opened)
-        unannounced = [Span(process.opening, played.repaired)] if played and any(
-            kind.damage.no_management for kind in played.kinds) else []
-        return self[process.agent.name] + process.outages + unannounced
+        return self[process.agent.name] + process.outages
 
 
 def revocations(record: Record) -> list[Span]:

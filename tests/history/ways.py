@@ -30,10 +30,6 @@ class Damage:
     def __add__(self, other: Damage) -> Damage:
         return Damage(*(a + b for a, b in zip(vars(self).values(), vars(other).values())))
 
-    @property
-    def moves_agents(self) -> bool:
-        return dataclasses.replace(self, no_management=()) != Damage()
-
     def linked(self, one: int, other: int) -> bool:
         return (one != other and not {one, other} & {*self.down, *self.not_joined}
                 and (one, other) not in self.no_links and (other, one) not in self.no_links)
@@ -55,8 +51,6 @@ def _has_way_throughout(shares: bool, current: bool, damages: tuple[Damage, ...]
 
 
 def _has_way(shares: bool, current: bool, damage: Damage, routers: Sequence[int]) -> bool:
-    if damage.no_management and damage.moves_agents and len(routers) > 1:
-        return False
     reached = [router for router in routers if router not in damage.down + damage.no_edge]
     serving = reached if len(reached) == 1 else [
         router for router in reached if any(damage.linked(router, other) for other in routers)]

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Agents that run although routers do not know them: behind an isolated router, or revoked."""
+"""Agents at a router without its management network, and agents that are revoked."""
+import contextlib
+
 import pytest
 
 from lab.site import R1, R2, R3
@@ -13,26 +15,91 @@ def check_fails_quickly(agents, caller, name):
     assert call.outcome == "undelivered"
 
 
-def test_calls_wait_for_an_agent_at_an_isolated_router(build):
+def check_new_provider_serves(agents, at, *callers):
+    capability = agents.new_capability()
+    provider = agents.guest("provider", at, capability=capability).opened()
+    agents.clock.let_pass(0.8)
+    calls = [caller.call("request", to) for caller in callers for to in (capability, provider.name)]
+    agents.clock.let_pass(0.5)
+    assert [call.outcome for call in calls] == ["ok"] * len(calls)
+
+
+def sessions(router):
+    return router.command("show", "gossip")["sessions"]
+
+
+@pytest.mark.parametrize("sockets", [(), (1, 2)], ids=["DPDK", "sockets"])
+@pytest.mark.parametrize("fault", ["cut", "cannot_send", "cannot_hear"])
+def test_claims_cross_the_fabric_from_the_start_of_an_outage(build, fault, sockets):
+    with opened(build, 1, Scenario(sockets=sockets)) as (site, agents):
+        site.start()
+        inside, outside = (agents.guest("caller", at).opened() for at in (R1, R3))
+        agents.clock.let_pass(4)
+        with getattr(site.faults, fault)(1, "mgmt"):
+            for _ in range(4):
+                check_new_provider_serves(agents, R1, outside)
+                check_new_provider_serves(agents, R2, inside)
+                for caller in (inside, outside):
+                    check_fails_quickly(agents, caller, "a/mistyped")
+                assert "no_route_session" not in site.routers[3].findings()
+            assert list(site.routers[3].findings()) == ["member_failed"]
+            assert [sessions(router) for router in site.routers.values()] == [0, 1, 1]
+        site.await_cluster()
+        check_fails_quickly(agents, outside, "a/mistyped")
+        assert [sessions(router) for router in site.routers.values()] == [2, 2, 2]
+
+
+@pytest.mark.parametrize("way", ["crash", "stop", "stop before the outage", "unknown to the other"])
+def test_a_router_that_starts_during_an_outage_exchanges_claims(build, way):
     with opened(build, 1, Scenario()) as (site, agents):
         site.start()
-        with site.faults.cut(1, "mgmt"):
-            agents.clock.let_pass(10)
-            site.faults.kill(2).undo()
-            hidden = agents.guest("provider", R1, capability="a/work").opened()
-            at_restarted, at_other = (agents.guest("caller", at).opened() for at in (R2, R3))
-            agents.clock.let_pass(6)
-            calls = [at_restarted.call("request", hidden.name, 100, 30.0),
-                     at_other.call("request", hidden.name, 100, 30.0),
-                     at_other.call("request", "a/work", 100, 30.0)]
+        with contextlib.ExitStack() as down:
+            if way not in ("crash", "stop"):
+                down.enter_context(site.faults.stop(2))
+                agents.clock.let_pass(3)
+            if way == "unknown to the other":
+                site.faults.kill(1).undo()
+                agents.clock.let_pass(6)
+            site.faults.cut(1, "mgmt")
+            agents.clock.let_pass(40)
+            if way in ("crash", "stop"):
+                down.enter_context(site.faults.kill(2) if way == "crash" else site.faults.stop(2))
+        inside, outside = (agents.guest("caller", at).opened() for at in (R1, R2))
+        agents.clock.let_pass(1.5)
+        check_new_provider_serves(agents, R1, outside)
+        check_new_provider_serves(agents, R2, inside)
+        agents.clock.let_pass(1)
+        check_fails_quickly(agents, outside, "a/mistyped")
+
+
+def test_a_router_that_cannot_join_serves_the_agents_that_cannot_leave(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        with site.faults.start_without(1, "mgmt"):
+            inside, outside = (agents.guest("caller", at).opened() for at in (R1, R3))
             agents.clock.let_pass(3)
-        agents.clock.wait_until(lambda: all(call.outcome for call in calls), pause=0.1)
-        assert [call.outcome for call in calls] == ["ok"] * 3
-        agents.clock.let_pass(6)
-        check_fails_quickly(agents, at_other, "a/mistyped")
+            check_new_provider_serves(agents, R1, outside)
+            check_new_provider_serves(agents, R3, inside)
+            assert {"cut_off", "router_alone"} <= set(site.routers[1].findings())
+        site.await_cluster()
 
 
-def test_a_dead_router_does_not_count_as_isolated(build):
+def test_claims_take_a_detour(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        caller = agents.guest("caller", R3).opened()
+        with site.faults.cut(1, "mgmt"), site.faults.cut_between(1, 3):
+            agents.clock.let_pass(10)
+            for _ in range(5):
+                capability = agents.new_capability()
+                agents.guest("provider", R1, capability=capability).opened()
+                agents.clock.let_pass(0.1)  # too short for the digests of router 2
+                call = caller.call("request", capability)
+                agents.clock.let_pass(0.1)
+                assert call.outcome == "ok"
+
+
+def test_a_router_that_dies_during_an_outage_delays_no_error(build):
     with opened(build, 1, Scenario()) as (site, agents):
         site.start()
         caller = agents.guest("caller", R3).opened()

@@ -95,6 +95,18 @@ def test_messages_go_on_without_the_management_network(lab):
     exchange(sender, receiver, 10)
 
 
+def test_routes_cross_the_fabric_before_a_member_is_declared_failed(lab):
+    """The kernel's TCP reports the stall. With this profile, a failure takes over 30 s."""
+    cluster = Cluster(lab, 2, {"profile": "wan"}).start()
+    sender = cluster.agent(1)
+    cluster.await_path(1, 2, UP)
+    drop(cluster, 'iifname "m*"')
+    receiver = cluster.agent(2)
+    cluster.await_route(receiver.id, 2, timeout=10.0)  # TCP gives up after 15 s
+    exchange(sender, receiver, 10)
+    mend(cluster)
+
+
 @pytest.mark.virtual
 def test_the_second_fabric_port_takes_over_and_order_is_kept(lab):
     cluster = Cluster(lab, 2, second_fabric=True).start()

@@ -10,7 +10,7 @@ from history.record import LINGERING
 from history.rounds import Rounds
 from history.rules_health import OUTAGE_SECONDS
 from lab.router import AdminError
-from lab.site import SHARED, edge_address
+from lab.site import SHARED
 
 from .agents import VirtualProcesses
 from .laboratory import VirtualRouter
@@ -65,14 +65,6 @@ class VirtualRounds(Rounds):
             except (OSError, AdminError) as error:
                 problems = {"check": str(error)}
             self._record.write("health", begin, router.name, problems)
-
-    def _have_returned(self) -> bool:
-        """Whether each agent with a list of routers is at the first one."""
-        roster = self._agents.roster
-        return all({roster.id_of(name) for name in roster.names
-                    if roster.agents[name].routers[0] == edge_address(number)}
-                   <= {row["agent"] for row in rows_of(router, "agents")}
-                   for number, router in self._site.routers.items())
 
     def _green(self) -> bool:
         if self._clock.now() >= self._checked_at + 1.0:

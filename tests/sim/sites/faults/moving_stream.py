@@ -14,12 +14,6 @@ from ..agents import VirtualProcesses
 from ..scenario import Scenario
 from ..virtual_site import VirtualSite
 
-UNHEARD_SECONDS = 3.0  # see routing/access/README.md
-
-
-def refused_answers(site: VirtualSite) -> int:
-    return sum(site.routers[number].drops("no_way_back") for number in (1, 3))
-
 
 def move(lacks_management: bool, site: VirtualSite, agents: VirtualProcesses) -> Fault:
     provider = agents.guest("streaming", R2, R3, tenant="b").opened()
@@ -28,16 +22,11 @@ def move(lacks_management: bool, site: VirtualSite, agents: VirtualProcesses) ->
     agents.clock.let_pass(1.0)
     cut = site.faults.drop('iifname "m*"') if lacks_management else Fault()
     crash = site.faults.kill(2)
-    agents.clock.let_pass(GAP_SECONDS + lacks_management * (UNHEARD_SECONDS - 1.0))
-    refused = refused_answers(site)
-    agents.clock.let_pass(lacks_management * 1.0)
-    # Without reports a provider repeats one part a second, and not always the next one.
-    goes_on = (stream.outcome == "ok" or any(call is stream for _, call in agents.record.pauses)
-               or lacks_management and refused_answers(site) == refused)
+    agents.clock.let_pass(GAP_SECONDS)
+    goes_on = stream.outcome == "ok" or any(call is stream for _, call in agents.record.pauses)
     agents.record.require(goes_on, "deaf", f"{stream.label} stands still")
-    cut.undo()  # only then can the caller's reports follow the provider
     agents.expect("deaf", 15.0, lambda: stream.outcome == "ok", f"{stream.label} is complete")
-    return Fault(caller.kill, provider.kill, crash.undo)
+    return Fault(caller.kill, provider.kill, cut.undo, crash.undo)
 
 
 def kinds(_: Scenario) -> Iterator[Kind]:

@@ -75,6 +75,24 @@ TEST(rivals, a_failed_member_returns_at_another_address_at_once) {
     EXPECT_TRUE(world.run_until([&] { return world.all_have(2, moved); }, 1'500));
 }
 
+TEST(rivals, a_ping_reveals_a_new_or_moved_member_whose_gossip_was_missed) {
+    for (const MovingWorld::Number name : {2U, 3U}) {
+        SCOPED_TRACE(name);
+        MovingWorld world(1, 3);
+        world.crash(2);
+        world.run(15'000);
+        ASSERT_EQ(world.status(1, 2), "failed");
+        bool hears_gossip = false;
+        world.passes_stream = [](auto from, auto to) { return from != 1 && to != 1; };
+        world.passes_datagram = [&](auto, auto to) { return hears_gossip || to != 1; };
+        const auto added = world.add_named(name);
+        world.run(1'500);
+        ASSERT_FALSE(world.all_have(name, added));
+        hears_gossip = true;
+        EXPECT_TRUE(world.run_until([&] { return world.all_have(name, added); }, 5'000));
+    }
+}
+
 TEST(rivals, a_late_message_from_before_the_failure_moves_nobody) {
     MovingWorld world(1, 3);
     world.crash(2);
