@@ -118,6 +118,8 @@ def test_published_messages_keep_their_order(story):
     ([(SUBSCRIBER, 35.0, "killed")], ["silent loss"]),
     ([(SUBSCRIBER, 20.5, "open")], []),
     ([(PUBLISHER, 25.0, "killed")], []),
+    ([(SUBSCRIBER, 26.0, "warned")], []),
+    ([(SUBSCRIBER, 20.5, "warned")], ["silent loss"]),
     ([(PUBLISHER, 25.0, "flushed", "4"), (PUBLISHER, 25.0, "killed")], ["silent loss"]),
     ([(PUBLISHER, 25.0, "flushed", "4 no answer")], ["false failure"])])
 def test_a_failover_loses_no_published_message_silently(story, lines, expected):
@@ -156,6 +158,20 @@ def test_the_message_of_a_killed_publisher_needs_no_notice(story, at):
     story.publish(21.0, sender="c-nat")
     story.record.add_line(SUBSCRIBER, 24.0, "missed", "1")
     assert story.found() == []
+
+
+def test_a_successful_close_in_an_outage_excuses_no_loss():
+    story = Story("power cut of routers")
+    story.publish(21.0)
+    story.record.add_line(PUBLISHER, 26.0, "flushed", "5")
+    story.record.add_line(PUBLISHER, 26.0, "killed")
+    assert story.found() == ["silent loss"]
+
+
+def test_an_outage_notice_needs_a_fault():
+    story = Story("none")
+    story.record.add_line(SUBSCRIBER, 26.0, "warned")
+    assert story.found() == ["false notice"]
 
 
 def test_a_notice_covers_only_the_messages_of_one_publisher(story):

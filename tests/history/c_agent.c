@@ -143,11 +143,14 @@ static void request_stream(const call* made) {
 
 static void record_missed(void) {
 #ifndef EARLIER_RELEASE
-    static _Thread_local uint64_t recorded;
+    static _Thread_local uint64_t recorded, outages;
     const uint64_t missed = ph_agent_missed(agent);
     if (missed != recorded) {
         recorded = missed;
         say("missed %" PRIu64, missed);
+    }
+    for (; outages < ph_agent_outages(agent); ++outages) {
+        say("warned");
     }
 #endif
 }

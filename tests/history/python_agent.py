@@ -46,7 +46,8 @@ class Program:
             *routers.split(","), id=own_id, secret_file=secret_file, key_file=key_file,
             name=process, on_state=lambda state, error: say("state", state, error or ""))
         if CURRENT:
-            self.agent.on_missed = lambda _: say("missed", self.agent.missed)
+            self.agent.on_missed = lambda missed: (
+                say("missed", self.agent.missed) if missed.messages else say("warned"))
         if capability:
             self.agent.serve(capability, self.take)
 

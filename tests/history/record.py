@@ -9,6 +9,7 @@ Each line begins with its time. A process of an agent writes NAME.NUMBER.agent:
     closing, vanished         it starts to close; its host has gone silent
     flushed SECONDS [ERROR]   a flush or close took so long; 0: the next one would return this error
     missed TOTAL              the library's count of missed pub/sub messages has risen
+    warned                    the library has given an outage notice
     gap LABEL COUNT           this message states that so many before it were missed
     ping SENDER               a ping has come; pings are sent once, ten times a second
     call LABEL TIMEOUT        a call begins
@@ -85,6 +86,7 @@ class Process:
     states: list[tuple[float, str]] = dataclasses.field(default_factory=list)
     calls: list[Call] = dataclasses.field(default_factory=list, repr=False)
     outages: list[Span] = dataclasses.field(default_factory=list)  # of this process alone
+    outage_notices: list[float] = dataclasses.field(default_factory=list)
     flushes: list[Flush] = dataclasses.field(default_factory=list)
     # Pub/sub: the messages in order of arrival, the time at which each missed one was counted, and
     # the time and count of each `gap` line.
@@ -225,6 +227,8 @@ class Record:
             process.flushes.append(Flush(Span(round(at - float(seconds), 6), at), error))
         elif word == "missed":
             process.missed += [at] * (int(rest) - len(process.missed))
+        elif word == "warned":
+            process.outage_notices.append(at)
         elif word == "state":
             process.states.append((at, rest))
         elif word in ("end", "killed") and process.ended == math.inf:

@@ -10,13 +10,14 @@ import math
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from .faults import GAP_SECONDS, NO_FAULT
+from .faults import NO_FAULT
 from .record import Call, Process, Record, Span
 from .rules_delivery import KNOWN_SECONDS, about
-from .violation import Outages, Violation, revocations
+from .violation import Outages, Violation
 
 SETTLE_SECONDS = 10.0  # of connectivity, after which a missing message counts as lost
 REPORT_SECONDS = 45.0  # an error that arises later is not about this message
+NOTICE_SECONDS = 45.0  # from a repair until an outage notice; routers may have to reconnect first
 LEFT_BEHIND_SECONDS = 2.0  # how long a publisher waits for a subscriber that makes no progress
 
 
@@ -24,6 +25,7 @@ class Verdict(enum.Enum):
     """What became of one message for one subscriber that was running when it was published."""
     DELIVERED = "delivered"
     NOTIFIED = "subscriber notified"
+    WARNED = "outage notice"
     REPORTED = "publisher notified"
     SILENT = "lost silently"
     EXITED = "either end exited"
@@ -103,13 +105,13 @@ class PubSub:
         self.counts: collections.Counter[Verdict] = collections.Counter()
         self.violations: list[Violation] = []
         self._record, self._goals, self._outages = record, goals, Outages(record)
-        self._revoked = revocations(record)
         feeds: dict[str, dict[Process, list[Call]]] = collections.defaultdict(dict)
         for process in record.processes.values():
             for call in process.calls:
                 if call.outcome == "sent":
                     feeds[call.to].setdefault(process, []).append(call)
             self._check_flushes(process)
+            self._check_outage_notices(process)
         for name, by_publisher in feeds.items():
             for subscriber in record.processes_of(name):
                 self._check_subscriber(subscriber, [feed for publisher, feed in by_publisher.items()
@@ -174,23 +176,40 @@ class PubSub:
             for rule, calls in lost.items())
 
     def _excuse(self, call: Call, subscriber: Process, is_skipped: bool) -> Verdict | None:
-        """Why the guarantee does not apply to a missing message, or cannot be checked."""
+        """Why a missing message need not be counted, or cannot be checked."""
         publisher = call.sender
         if not subscriber.agent.current:
             return Verdict.OLD_CLIENT
         outages = self._outages.of(publisher) + self._outages.of(subscriber) + self._record.stalls
-        if (Span(subscriber.opened, call.begin).seconds_without(outages) < KNOWN_SECONDS
-                or not is_skipped and any(map(call.span.overlaps, self._revoked))):
+        if Span(subscriber.opened, call.begin).seconds_without(outages) < KNOWN_SECONDS:
             return Verdict.UNKNOWN_OFFER
-        # A publisher that exits cannot tell a subscriber in a long outage from a dead one.
-        seems_dead = any(begin + GAP_SECONDS < publisher.ended < end + GAP_SECONDS
-                         for begin, end in self._outages.of(subscriber))
+        if self._is_warned(call, subscriber, is_skipped):
+            return Verdict.WARNED
         is_flushed = any(span.begin >= call.end and not error for span, error in publisher.flushes)
         end = min(subscriber.closing, subscriber.ended, self._record.end,
-                  math.inf if is_flushed and not seems_dead else publisher.ended)
+                  math.inf if is_flushed else publisher.ended)
         if not is_skipped and Span(call.end, end).seconds_without(outages) < SETTLE_SECONDS:
             return Verdict.EXITED
         return None
+
+    def _is_warned(self, call: Call, subscriber: Process, is_skipped: bool) -> bool:
+        """Whether an outage notice has followed the fault. It does not replace the count of a gap
+        between two delivered messages."""
+        played = self._record.round_at(call.begin)
+        end = max(call.end, played.repaired if played else 0.0) + NOTICE_SECONDS
+        return any(call.begin <= at < end for at in subscriber.outage_notices) and not (
+            is_skipped and any(each.sender is call.sender and each.begin < call.begin
+                               for each in subscriber.received))
+
+    def _check_outage_notices(self, subscriber: Process) -> None:
+        for at in subscriber.outage_notices if self._goals else ():
+            before = Span(at - NOTICE_SECONDS, at)
+            if self._record.stalled(before) < 1.0 and not any(
+                    played.name != NO_FAULT and before.overlaps(Span(played.begin, played.repaired))
+                    for played in self._record.rounds):
+                self.violations.append(Violation(
+                    "false notice", before, (subscriber.agent.name,),
+                    f"{subscriber.name} got an outage notice without a fault"))
 
     def _was_healthy(self, call: Call, subscriber: Process) -> bool:
         span = Span(call.begin, call.end + LEFT_BEHIND_SECONDS)

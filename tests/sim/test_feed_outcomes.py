@@ -92,6 +92,44 @@ def test_a_subscriber_learns_of_the_last_message_after_an_outage(world, is_known
     assert close(world, 0.1) == 0
 
 
+@pytest.mark.parametrize("seconds", [0.5, 2.4, 3.2, 4, 6, 40])
+@pytest.mark.parametrize("others", [0, 1])
+def test_a_subscriber_learns_of_an_outage_that_outlasts_the_publisher(world, others, seconds):
+    for _ in range(others):
+        world.join()
+    subscriber = subscriber_at(world, 0)
+    cut_off(world, subscriber, seconds)
+    world.sender.send([8])
+    assert close(world, 5.5) == 0
+    world.clock.run(seconds + 4)
+    assert subscriber.accounts_for_all(world.sender) or subscriber.core.outages() == 1
+    assert seconds > 1 or subscriber.core.outages() == 0
+    assert not any(each.core.outages() for each in world.listeners)
+
+
+@pytest.mark.parametrize("delay", [0.0001, 0.1, 0.4])
+def test_a_healthy_subscriber_gets_no_outage_notice(world, delay):
+    subscriber = world.join(delay=delay)
+    world.clock.run(30)
+    subscriber.later(0, subscriber.core.offer, "more", world.clock.now)
+    world.clock.run(30)
+    assert subscriber.core.outages() == 0
+
+
+def test_a_new_process_does_not_inherit_the_losses_of_its_id(world):
+    first = subscriber_at(world, 0)
+    world.sender.send([8])
+    world.clock.run(1)
+    first.kill()
+    world.sender.send([8, 8])
+    world.clock.run(8.5)
+    second = world.join(like=first)
+    world.clock.run(5)
+    world.sender.send([8])
+    assert close(world, 1) == 0
+    assert second.got[world.sender] == [3] and second.core.missed() == 0
+
+
 def test_a_subscriber_that_had_to_guess_its_start_counts_the_messages_before(world):
     subscriber = subscriber_at(world, 0)
     world.script.lose = lambda frame: payload_of(frame) != world.sender.sent[2]

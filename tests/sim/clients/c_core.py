@@ -43,6 +43,7 @@ PROTOTYPES = {
     "ph_core_deadline": (TIME, P), "ph_core_drain": (c_int, P, TIME),
     "ph_core_set_load": (c_int, P, c_uint, ctypes.c_uint32), "ph_core_end": (None, P, TIME),
     "ph_to_all": (Address, P), "ph_missed": (c_uint64, P), "ph_core_missed": (c_uint64, P),
+    "ph_core_outages": (c_uint64, P),
     "ph_core_unreported": (SIZE, P), "ph_core_failure": (c_int, P),
     "ph_next_header": (c_bool, P, P), "ph_may_have_arrived": (c_bool, c_int),
     "ph_core_offer": (c_int, P, c_char_p, TIME), "ph_core_withdraw": (c_int, P, c_char_p, TIME),
@@ -240,6 +241,9 @@ class CCore:
 
     def missed(self):
         return self.c.ph_core_missed(self.core)
+
+    def outages(self):
+        return self.c.ph_core_outages(self.core)
 
     def reply(self, request, data, headers, last, now):
         send = self.c.ph_core_reply_with if last else self.c.ph_core_reply_part

@@ -391,6 +391,9 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms);
 ph_message* ph_receive(ph_agent* agent, int timeout_ms);
 /* How many messages to all the agent has missed, also those that no message has followed yet. */
 uint64_t ph_agent_missed(ph_agent* agent);
+/* How often the agent has been unreachable for so long that publishers may have presumed it dead.
+ * After each such outage it may lack pub/sub messages that ph_agent_missed() does not count. */
+uint64_t ph_agent_outages(ph_agent* agent);
 /* Answers a request; the second one with headers, which may be NULL. */
 ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes);
 ph_error ph_reply_with(ph_agent* agent,
@@ -610,6 +613,8 @@ uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeo
 uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now);
 /* See ph_agent_missed(). */
 uint64_t ph_core_missed(const ph_core* core);
+/* See ph_agent_outages(). */
+uint64_t ph_core_outages(const ph_core* core);
 /* Bytes of acknowledged messages, requests and answers that are not reported yet. The report of a
  * quick answer may take a second. */
 size_t ph_core_unreported(const ph_core* core);

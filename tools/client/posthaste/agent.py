@@ -106,6 +106,7 @@ class Agent(Base):
     id without the key; by default a warning is logged. The agent stays registered.
     on_missed: called with a Missed when messages to all providers will not reach this agent, also
     if no message follows them. It must return soon. `missed` counts all of them.
+    It is also called with an outage notice (see Missed), which `outages` counts.
     handlers_max: async handlers that run at a time; further messages wait, and their senders
     take turns.
     threads: handlers that are plain generators run in up to so many threads, and not in the loop.

@@ -78,6 +78,7 @@ class Base:
         self.lease = lease
         self.state = "new"
         self.missed = 0  # messages to all providers that have not reached this agent
+        self.outages = 0  # after which it may lack more of them
         self._cause: PosthasteError | None = None  # of the state
         self.on_state = on_state
         self.on_conflict, self.on_missed = on_conflict, on_missed
@@ -512,6 +513,7 @@ class Events:
     def messages_missed(self, sender: bytes, capability: str, count: int) -> None:
         agent = self._agent
         self._add_missed(count, 0)
+        agent.outages += count == 0
         if agent.on_missed is not None:
             self._tell("on_missed", Missed(uuid.UUID(bytes=sender), capability, count))
 

@@ -107,6 +107,9 @@ async def listen(agent: Agent, options: argparse.Namespace) -> None:
 
     def note(missed: Missed) -> None:
         """The line stands before the next message, or comes by itself if none follows."""
+        if missed.messages == 0:
+            print("this agent was unreachable, and may have missed pub/sub messages",
+                  file=sys.stderr, flush=True)
         untold[missed.source, missed.capability] += missed.messages
         asyncio.get_running_loop().call_later(MISSED_SECONDS, tell, *missed)
 

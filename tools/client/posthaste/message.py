@@ -144,7 +144,11 @@ class Message:
 
 
 class Missed(NamedTuple):
-    """Consecutive messages of one sender to all providers that the agent will not get."""
+    """Consecutive messages of one sender to all providers that the agent will not get.
+
+    With `messages` 0, the nil id and no capability, it is an outage notice: the agent has been
+    unreachable, and may lack messages of publishers that have closed meanwhile.
+    """
     source: uuid.UUID
     capability: str
     messages: int

@@ -62,6 +62,9 @@ bool Agent::take_events(ph_core* core, Provider& provider) {
         missed_ = missed;
         Process::running().say("missed " + std::to_string(missed));
     }
+    for (; outages_ < ph_core_outages(core); ++outages_) {
+        Process::running().say("warned");
+    }
     for (bool any = false;; any = true) {
         const bool is_undelivered = next_event_is_undelivered(core);
         ph_event event;

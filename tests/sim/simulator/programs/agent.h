@@ -37,6 +37,7 @@ class Agent {
     ph_state state_ = PH_NEW;
     bool is_open_ = false;
     std::uint64_t missed_ = 0;
+    std::uint64_t outages_ = 0;
 };
 
 }  // namespace posthaste::sim

@@ -93,14 +93,22 @@ ph_state ph_agent_state(ph_agent* agent) {
     return state;
 }
 
-uint64_t ph_agent_missed(ph_agent* agent) {
+static uint64_t read_counter(ph_agent* agent, uint64_t (*counter)(const ph_core*)) {
     if (agent->transport.forked) {
         return 0;
     }
     pthread_mutex_lock(&agent->lock);
-    const uint64_t missed = ph_core_missed(agent->core);
+    const uint64_t count = counter(agent->core);
     pthread_mutex_unlock(&agent->lock);
-    return missed;
+    return count;
+}
+
+uint64_t ph_agent_missed(ph_agent* agent) {
+    return read_counter(agent, ph_core_missed);
+}
+
+uint64_t ph_agent_outages(ph_agent* agent) {
+    return read_counter(agent, ph_core_outages);
 }
 
 /* Without it, an agent saves a descriptor, and two system calls for each message. */

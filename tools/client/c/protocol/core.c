@@ -219,7 +219,7 @@ static bool take_from_router(ph_core* core, const struct frame* frame) {
             kept_answers_hurry(core, now);
         }
         follow_registration(core, before);
-    } else if (frame->type == TYPE_ERROR) {
+    } else if (frame->type == TYPE_ERROR && !reachability_take_notice(core, frame, now)) {
         repairs_error(core, frame);
         errors_frame(core, frame);
         datagrams_error(core, frame);
@@ -262,6 +262,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     const ph_state before = core->registration.state;
     next = earlier(next, registration_due(core, now));
     follow_registration(core, before);
+    next = earlier(next, reachability_due(core, now));
     next = earlier(next, arrivals_due(core));
     next = earlier(next, callers_due(core));
     if (core->shares.contended) {

@@ -62,6 +62,7 @@ client_sources += files(
   'registration/offer_list.c',
   'registration/pace.c',
   'registration/queries.c',
+  'registration/reachability.c',
   'registration/refusals.c',
   'registration/registration.c',
   'registration/retry_after.c',

@@ -44,6 +44,11 @@ export class AgentBase {
     return Math.max(this.#session.missed.byNotices, this.#session.missed.byMessages);
   }
 
+  /** Outages after which the agent may lack pub/sub messages that `missed` does not count. */
+  get outages(): number {
+    return this.#session.missed.outages;
+  }
+
   // --- requests ---
 
   /**

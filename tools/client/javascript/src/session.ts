@@ -32,7 +32,7 @@ export class Session implements Listener {
   id = "";
   isClosing = false;
   /** A notice and the next message tell of the same gap, and either may come first. */
-  readonly missed = { byNotices: 0, byMessages: 0 };
+  readonly missed = { byNotices: 0, byMessages: 0, outages: 0 };
   /** The rest of a batch for receive(). Further messages wait in the core. */
   readonly #received: Message[] = [];
   readonly #lost: Unsent[] = [];
@@ -150,6 +150,7 @@ export class Session implements Listener {
     } else if (event.kind === Kind.Missed) {
       const messages = Number(event.ticket), source = idText(event.key);
       this.missed.byNotices += messages;
+      if (messages === 0) this.missed.outages += 1;
       tell(() => this.options.onMissed?.({ source, capability: event.name, messages }));
     } else if (event.kind === Kind.Unsent && event.error === Code.NoAnswer) {
       const unsent = { to: event.name, data: EMPTY, error: new NoAnswer(UNCONFIRMED) };

@@ -127,5 +127,6 @@ export interface Provider {
 export interface Missed {
   source: string;
   capability: string;
+  /** 0 in an outage notice, which has the nil id and no capability. See `Agent.outages`. */
   messages: number;
 }

@@ -136,13 +136,16 @@ ph_error audience_take_page(ph_core* core, struct query* query, const struct fra
     return PH_OK;
 }
 
-/* An unavailable subscriber is presumed dead if a query from this time on still lists it so. */
-static uint64_t expected_back_by(const struct subscriber* one) {
+/* An unavailable subscriber is presumed dead if a query from this time on still lists it so.
+ * One that returns later gets an outage notice; see registration/reachability.c. */
+static uint64_t expected_back_by(const struct feed* feed, const struct subscriber* one) {
     if ((one->flags & (LISTED_DRAINING | LISTED_STOPPED)) != 0) {
         return 0;
     }
     if ((one->flags & LISTED_SILENT) != 0) {
-        return one->changed_at + kReconnect;
+        /* It may have been reachable until the change, as when its gate connection closes. */
+        return latest(one->changed_at + kReconnect,
+                      earlier(one->changed_at + kSilence, feed->sent_at + kFailover));
     }
     return (one->flags & LISTED_ROUTER_ALIVE) != 0 ? NEVER : one->changed_at + kFailover;
 }
@@ -170,7 +173,7 @@ static bool take_subscriber(ph_core* core, struct feed* feed, const struct subsc
         return true;
     }
     if (!available && (!extended || ((one->flags & LISTED_SILENT) == 0 &&
-                                     expected_back_by(one) <= feed->listing_at))) {
+                                     expected_back_by(feed, one) <= feed->listing_at))) {
         feed->watch_until = extended ? feed->sent_at + kWatch : feed->watch_until;
         return true;
     }
@@ -187,7 +190,7 @@ static bool take_subscriber(ph_core* core, struct feed* feed, const struct subsc
         take_available(feed, member, core->now);
     } else {
         member->was_listed = true;
-        member->expected_until = expected_back_by(one);
+        member->expected_until = expected_back_by(feed, one);
     }
     return true;
 }

@@ -310,6 +310,7 @@ static void answer_report(ph_core* core,
                           const struct reported* reported) {
     const uint64_t now = core->now;
     const bool unplaced = (reported->flags & UNPLACED) != 0;
+    member->wants_start = unplaced;
     member->must_answer = unplaced || reported->gap_count != 0;
     if (!member->listed && (unplaced || member->next < feed->unsent.position)) {
         /* Only providers get repetitions. */

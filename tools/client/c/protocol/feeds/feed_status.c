@@ -38,7 +38,10 @@ void status_ask(ph_core* core,
     /* The status may overtake the last frames in a router. */
     const uint64_t top =
         start_of_frame(feed, history_frame_since(feed, core->now + 1 - earlier(core->now, MS)));
-    const uint64_t start = member->standing == UNHEARD || member->is_placing ? NEVER : member->next;
+    /* A new process with its id inherits its position, but must not inherit its losses. */
+    const bool has_start = member->standing != UNHEARD && !member->is_placing &&
+                           (member->wants_start || member->next >= floor_of(feed));
+    const uint64_t start = has_start ? member->next : NEVER;
     send_status(
         core, feed, member, (uint64_t[]){start, floor_of(feed), top, stamp_of(core->now)}, size);
 }

@@ -6,7 +6,7 @@
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
-enum { TLV_HEARTBEAT = 50, HELD_TRIES = 10 };
+enum { HELD_TRIES = 10 };
 
 static const uint64_t kHeartbeat = 1000 * MS; /* so that a restarted router is noticed soon */
 static const uint64_t kIdleMax = 15000 * MS;  /* between two heartbeats, whatever the router says */

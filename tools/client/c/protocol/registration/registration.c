@@ -478,6 +478,7 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
 
 static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
+    reachability_take_ack(core, frame, asked, now);
     pace_renewed(&r->pace, now);
     const uint8_t* const state = payload_tlv(frame, TLV_STATE, 1);
     const bool leaves = asked == TYPE_HEARTBEAT && state != NULL && state[0] == STATE_DRAINING;

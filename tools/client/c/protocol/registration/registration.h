@@ -99,6 +99,13 @@ void retry_after_cancel(struct retry_after* retry_after, unsigned router);
 /* When the router wants to be asked again. 0: its answer names no time. */
 uint64_t retry_at_of(ph_core* core, const struct frame* frame, uint64_t now);
 
+/* --- reachability.c --- */
+/* Call it before the ACK changes the registration. `asked`: the type that it acknowledges. */
+void reachability_take_ack(ph_core* core, const struct frame* ack, uint8_t asked, uint64_t now);
+/* False: the error is not an outage notice. */
+bool reachability_take_notice(ph_core* core, const struct frame* error, uint64_t now);
+uint64_t reachability_due(ph_core* core, uint64_t now);
+
 /* --- slow_link.c --- */
 
 /* A request of a registered agent is overdue. Returns whether its router may only be slow. */

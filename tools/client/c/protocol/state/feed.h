@@ -118,6 +118,7 @@ struct member {
     bool was_listed;     /* by any query */
     bool extended;       /* the router says so: it answers statuses */
     bool is_original;    /* it was listed as silent, and its offer is older than the feed */
+    bool wants_start;    /* its last report was unplaced */
     bool is_placing;     /* its start position awaits the response to a status */
     uint64_t since;      /* it is known */
     uint64_t absent_at;  /* since when queries lack it; NEVER: they do not */

@@ -39,6 +39,15 @@ struct slow_link {
     bool is_congested;   /* when it began */
 };
 
+/* For outage notices; see reachability.c. */
+struct reachability {
+    bool is_cut_off;        /* the router, by the last ACK of a heartbeat */
+    uint64_t connected_at;  /* when it last was not */
+    uint64_t repeats_until; /* further notices of the router are copies */
+    uint64_t notify_at;     /* 0: no notice is pending */
+    uint64_t outages;
+};
+
 /* The time that a full router has named for a register. */
 struct retry_after {
     unsigned router;
@@ -95,6 +104,7 @@ struct registration {
     struct retry_after retry_after;
     struct pace pace;
     struct slow_link slow_link;
+    struct reachability reachability;
     uint64_t opened_at;
     uint64_t registered_at; /* of the last ack of a register */
     uint64_t joined_at;     /* of the last one after a router had lost the agent, or a move */
@@ -135,4 +145,4 @@ struct offers {
     uint32_t queued;
 };
 
-enum { TLV_LEASE = 33, TLV_STATE = 34, STATE_DRAINING = 2 };
+enum { TLV_LEASE = 33, TLV_STATE = 34, TLV_HEARTBEAT = 50, STATE_DRAINING = 2 };

@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Subscribers that a closing publisher presumes dead, in the cases that only a router detects."""
+import pytest
+
+from lab.site import R1, R2
+from sim.sites.agents import Traffic
+from sim.sites.run import opened
+from sim.sites.scenario import Scenario
+
+TOPIC = "a/news"
+
+
+@pytest.fixture(name="opened_site", params=[(), (1, 2, 3)], ids=["cards", "sockets"])
+def three_routers(build, request):
+    with opened(build, 1, Scenario(sockets=request.param)) as made:
+        yield made
+
+
+def subscribe(agents, *routers, host=1):
+    return agents.guest("subscriber", *routers, capability=TOPIC, host=host).opened()
+
+
+def publish_and_close(agents, publisher):
+    publisher.add(Traffic("all", (TOPIC,), turns=1, timeout=30.0, then="close"))
+    while not publisher.recorded.flushes and publisher.runs:
+        agents.clock.let_pass(0.1)
+    (flush,) = publisher.recorded.flushes
+    assert not flush.error
+    return flush.span.seconds
+
+
+@pytest.mark.parametrize("router", [R1, R2], ids=["remote", "local"])
+def test_idle_subscribers_vanish_from_a_busy_router_and_return(opened_site, router):
+    site, agents = opened_site
+    site.configure(2, {"agents": {"heartbeats_per_second": 1}})
+    site.start()
+    vanishing, staying = [subscribe(agents, R2) for _ in range(40)], subscribe(agents, R2, host=2)
+    agents.guest("provider", R2, capability="a/work", host=2).opened()
+    agents.clock.let_pass(15)
+    # This traffic takes most of the router's samples.
+    agents.guest("caller", R2).add(Traffic("request", ["a/work"], 0.002, turns=3_000))
+    with site.faults.drop('iifname "h1"', 'oifname "h1"'):
+        assert publish_and_close(agents, agents.guest("publisher", router)) < 6
+    agents.clock.let_pass(13)
+    assert all(each.recorded.outage_notices for each in vanishing)
+    assert staying.recorded.received and not staying.recorded.outage_notices
+
+
+def test_subscribers_on_both_sides_of_a_partition_get_a_notice(opened_site):
+    site, agents = opened_site
+    site.start()
+    subscribers = [subscribe(agents, router) for router in (R1, R2)]
+    publishers = [agents.guest("publisher", router).opened() for router in (R1, R2)]
+    agents.clock.let_pass(3)
+    with site.faults.cut(2, "fabric"), site.faults.cut(2, "mgmt"):
+        agents.clock.let_pass(30)
+        for publisher in publishers:
+            publish_and_close(agents, publisher)
+    agents.clock.let_pass(20)
+    assert all(len(each.recorded.received) == 1 for each in subscribers)
+    assert all(each.recorded.outage_notices for each in subscribers)
+
+
+@pytest.mark.parametrize("end", ["kill", "stop"])
+def test_a_failover_and_the_return_of_its_router_cause_no_notice(opened_site, end):
+    site, agents = opened_site
+    site.start()
+    subscribers = [subscribe(agents, R1), subscribe(agents, R2, R1)]
+    agents.clock.let_pass(3)
+    with getattr(site.faults, end)(2):
+        agents.clock.let_pass(20)
+    agents.clock.let_pass(20)
+    assert not any(each.recorded.outage_notices for each in subscribers)

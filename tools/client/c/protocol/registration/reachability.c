@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Outage notices. A publisher cannot tell an unreachable subscriber from a dead one, and may close
+ * before it returns. So the subscriber reports each outage that was long enough for that.
+ * The limits here must not exceed the waits in feeds/feed_list.c. */
+#include "protocol/common/common.h"
+#include "protocol/registration/registration.h"
+
+static const uint64_t kHeartbeatGap = 3000 * MS;
+static const uint64_t kRegisterGap = 2500 * MS;   /* then a restarted router's lists are settled */
+static const uint64_t kNoticeDelay = 1000 * MS;   /* until all routers list the agent again */
+static const uint64_t kNoticeRepeats = 2250 * MS; /* a router sends its notice several times */
+
+static void note_outage(ph_core* core, uint64_t now) {
+    struct reachability* const state = &core->registration.reachability;
+    if (core->offers.wanted.count != 0) {
+        state->notify_at = now + kNoticeDelay;
+    }
+}
+
+/* The time without an ACK after which a publisher may have presumed the agent dead. */
+static uint64_t gap_limit(const struct registration* r, const struct frame* ack, uint8_t asked) {
+    if (asked == TYPE_REGISTER && r->returning) {
+        /* A router that refuses an agent has deregistered it. */
+        return r->refusal != PH_OK ? 0 : earlier(kRegisterGap, r->pace.lease);
+    }
+    /* A busy router expects long gaps. It sends a notice if it has listed the agent as silent. */
+    const bool is_busy =
+        asked == TYPE_HEARTBEAT ? payload_tlv(ack, TLV_HEARTBEAT, 4) != NULL : r->pace.told != 0;
+    return is_busy ? NEVER : kHeartbeatGap;
+}
+
+void reachability_take_ack(ph_core* core, const struct frame* ack, uint8_t asked, uint64_t now) {
+    struct registration* const r = &core->registration;
+    struct reachability* const state = &r->reachability;
+    if (r->state == PH_NEW) {
+        return;
+    }
+    const uint64_t gap = now - earlier(now, r->pace.renewed_at + r->pace.round_trip);
+    if (gap >= gap_limit(r, ack, asked)) {
+        note_outage(core, now);
+    }
+    if (asked == TYPE_HEARTBEAT) {
+        const bool is_cut_off = condition_in(ack, WELL) == CUT_OFF;
+        if (!state->is_cut_off) {
+            state->connected_at = r->pace.renewed_at;
+        } else if (!is_cut_off && now >= state->connected_at + kHeartbeatGap) {
+            note_outage(core, now);
+        }
+        state->is_cut_off = is_cut_off;
+    }
+}
+
+bool reachability_take_notice(ph_core* core, const struct frame* error, uint64_t now) {
+    struct reachability* const state = &core->registration.reachability;
+    if (error->performative != PH_UNAUTHORISED || error->conversation != 0 || error->number != 0 ||
+        (error->flags & (UNREACHABLE | FINAL | ID_TAKEN)) != UNREACHABLE) {
+        return false;
+    }
+    if (now >= state->repeats_until) {
+        state->repeats_until = now + kNoticeRepeats;
+        note_outage(core, now);
+    }
+    return true;
+}
+
+uint64_t reachability_due(ph_core* core, uint64_t now) {
+    struct reachability* const state = &core->registration.reachability;
+    if (state->notify_at == 0) {
+        return NEVER;
+    }
+    if (now < state->notify_at && !core->closing) {
+        return state->notify_at;
+    }
+    state->notify_at = 0;
+    ++state->outages;
+    if (core->for_binding) {
+        const ph_event event = {.kind = EVENT_MISSED, .message = message_of_text("", NULL, 0)};
+        core_event(core, &event);
+    }
+    return NEVER;
+}
+
+uint64_t ph_core_outages(const ph_core* core) {
+    return core->registration.reachability.outages;
+}
