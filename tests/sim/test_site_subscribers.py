@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Subscribers that a closing publisher presumes dead, in the cases that only a router detects."""
+import signal
+
 import pytest
 
+from history.agents import NAT
 from lab.site import R1, R2
 from sim.sites.agents import Traffic
 from sim.sites.run import opened
@@ -44,6 +47,21 @@ def test_idle_subscribers_vanish_from_a_busy_router_and_return(opened_site, rout
     agents.clock.let_pass(13)
     assert all(each.recorded.outage_notices for each in vanishing)
     assert staying.recorded.received and not staying.recorded.outage_notices
+
+
+def test_a_subscriber_whose_port_seemed_closed_gets_a_notice(opened_site):
+    site, agents = opened_site
+    site.start()
+    publisher = agents.guest("publisher", R1)
+    agents.clock.let_pass(5)
+    subscriber = subscribe(agents, R1, host=NAT)
+    subscriber.process.send_signal(signal.SIGSTOP)
+    site.faults.nat_rebinding()
+    agents.clock.let_pass(1.4)
+    assert publish_and_close(agents, publisher) < 0.6  # too short for the client's own notice
+    subscriber.process.send_signal(signal.SIGCONT)
+    agents.clock.let_pass(6)
+    assert not subscriber.recorded.received and len(subscriber.recorded.outage_notices) == 1
 
 
 def test_subscribers_on_both_sides_of_a_partition_get_a_notice(opened_site):

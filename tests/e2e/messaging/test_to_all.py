@@ -283,6 +283,18 @@ def test_a_stopped_listener_stalls_nobody_and_is_told_what_it_has_missed(place):
 
 
 @pytest.mark.slow
+def test_a_listener_that_was_presumed_dead_gets_an_outage_notice(place):
+    command = place.start("sh", "-c", 'exec "$@" 2>&1', "sh", *place.programs["python"], "-m",
+                          "posthaste", "--router", place.address, "listen", place.name)
+    place.listener("c")
+    assert "registered" in command.words()[0]
+    place.await_providers(2)
+    with command.stopped():
+        place.await_providers(1)
+    assert any("may have missed" in " ".join(command.words()) for _ in range(5))
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("release", releases.RELEASES)
 @pytest.mark.parametrize("kind", KINDS[:2])
 def test_earlier_clients_listen_and_send_beside_new_ones(place, request, release, kind):
