@@ -40,7 +40,7 @@ local tlv_types = {
     [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",
     [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature", [48] = "since",
     [49] = "router-condition", [50] = "heartbeat-ms", [51] = "retry-ms", [52] = "age-ms",
-    [60] = "lead",
+    [53] = "departure", [54] = "former-providers", [60] = "lead",
     [64] = "piece", [65] = "pacing", [66] = "status", [67] = "progress", [68] = "void",
     [69] = "subscribers-after", [70] = "subscriber", [71] = "announced-offers",
     [75] = "left out", [255] = "removed",

@@ -190,6 +190,13 @@ def test_a_notice_covers_only_the_messages_of_one_publisher(story):
         "lost silently 1, either end exited 1")
 
 
+def test_a_provider_with_connectivity_must_deregister_however_long_it_takes(story):
+    story.record.add_line("c-list.0", 20.5, "closing")
+    story.record.add_line("c-list.0", 22.0, "killed")
+    story.call(21.0, "failed", kind="request", to="a/work", seconds=8.0)
+    assert story.found() == ["timeout"]
+
+
 @pytest.mark.parametrize("words, expected", [(["closing", "killed"], ["timeout"]),
                                              (["vanished", "killed"], [])])
 def test_only_a_silent_provider_excuses_a_timeout(story, words, expected):

@@ -181,9 +181,13 @@ def lacked_receiver(record: Record, call: Call) -> bool:
 
 
 def went_silent(record: Record, process: Process) -> bool:
-    """Whether it has exited without a router learning of that."""
-    has_deregistered = 0 <= process.ended - process.closing < UNHEARD_SECONDS
-    return process.has_vanished or not has_deregistered and any(
+    """Whether it has exited without a router learning of that. One that closes must find a router
+    if it has connectivity."""
+    if process.closing <= process.ended and not process.has_vanished:
+        close = Span(process.closing, process.ended)
+        return close.seconds >= UNHEARD_SECONDS and any(
+            map(close.overlaps, Outages(record)[process.agent.name]))
+    return process.has_vanished or any(
         span.begin - KNOWN_SECONDS <= process.ended <= span.end
         and any(one.down or one.no_edge or one.no_links or one.not_joined or one.no_secret
                 for one in each) for span, each in damages(record))

@@ -6,8 +6,8 @@
 #include "host/agent/agent.h"
 
 enum {
-    DRAIN_MS = 1000, /* a silent router must not hold up the requests that have come */
-    DEREGISTER_MS = 2000,
+    DRAIN_MS = 1000,      /* a silent router must not hold up the requests that have come */
+    DEREGISTER_MS = 4000, /* a provider may have to fail over first */
 };
 
 struct losses {

@@ -35,6 +35,7 @@ client_sources += files(
   'deliveries/batches.c',
   'deliveries/binding.c',
   'deliveries/callers.c',
+  'deliveries/departures.c',
   'deliveries/ending.c',
   'deliveries/moving.c',
   'deliveries/providers.c',

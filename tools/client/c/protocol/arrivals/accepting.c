@@ -66,23 +66,11 @@ void report_chosen_again(ph_core* core) {
     }
 }
 
-void expect_search(ph_core* core, const ph_id* caller) {
-    struct path* const peer = path_find(core, caller);
-    if (core->registration.asked == TYPE_DEREGISTER) {
-        report(core, &(struct frame){.from = *caller, .flags = EXTENDED}, RETURNED, NULL, 0, 0);
-    } else if (peer != NULL) {
-        peer->troubled_at = core->now;
-    }
-}
-
 /* A basic sender gives up after any refusal, and tries again after silence. */
 void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code) {
     const uint8_t detail = (uint8_t)code;
     if ((frame->flags & EXTENDED) != 0) {
         report(core, frame, REFUSED, &detail, 1, 0);
-        if (code == DRAINING && !same_id(&frame->to, &core->id)) {
-            expect_search(core, &frame->from);
-        }
     } else if (code != OVERLOADED && code != DRAINING) {
         report_basic(core, frame, &(struct basic_report){.code = code}, 0);
     }

@@ -57,8 +57,6 @@ void report_chosen_again(ph_core* core);
 /* Whether a new message is taken. If not, the sender is told why. */
 bool arrival_admit(ph_core* core, struct arrival* arrival);
 void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code);
-/* This caller may search for a message here, so it must learn of this agent's deregistration. */
-void expect_search(ph_core* core, const ph_id* caller);
 /* Hands over the early messages whose turn it is, even if the program is full by now. */
 void order_release(ph_core* core, struct order* order);
 /* Delivers a whole message, or holds it until its turn. Takes over its `message`. */

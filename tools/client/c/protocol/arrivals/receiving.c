@@ -52,11 +52,13 @@ static void probe(ph_core* core, struct arrival* arrival) {
                                     .performative = REQUEST,
                                     .priority = frame->priority};
         const uint64_t hash = hash_key(core, &about.from, about.conversation, about.number);
+        if (frame->data[0] == ASK) {
+            path_of(arrival->sender)->troubled_at = core->now;
+        }
         if (frame->data[0] == ASK && arrival_is_known(core, &about, hash) &&
             !was_returned(core, &about)) {
             answer_asked_again(core, &about);
             report(core, &about, TAKEN, NULL, 0, 0);
-            expect_search(core, &frame->from);
             return;
         }
         seen_add(core, frame->data[0] == ASK ? fence_of(hash) : hash);
@@ -64,9 +66,6 @@ static void probe(ph_core* core, struct arrival* arrival) {
         job_abandon(core, job_find(core, &about.from, about.conversation, about.number));
     }
     report(core, frame, TAKEN, NULL, 0, 0);
-    if (frame->bytes >= PROBE_BYTES && frame->data[0] == ASK) {
-        expect_search(core, &frame->from);
-    }
 }
 
 /* --- frames --- */
@@ -127,16 +126,6 @@ static void take_unacknowledged(ph_core* core, struct arrival* arrival) {
     }
 }
 
-/* A router that rejects this agent will soon remove it, which looks like a deregistration. The
- * sender must not give its requests to a second provider then. */
-static void warn_of_revocation(ph_core* core, const struct frame* frame) {
-    if (core->registration.refusal == PH_UNAUTHORISED && (frame->flags & EXTENDED) != 0) {
-        const struct frame nothing = {.from = frame->from, .flags = EXTENDED};
-        const uint8_t code = PH_UNAUTHORISED;
-        report(core, &nothing, REFUSED, &code, 1, 0);
-    }
-}
-
 void arrivals_frame(ph_core* core,
                     const struct frame* frame,
                     struct sender* sender,
@@ -149,7 +138,6 @@ void arrivals_frame(ph_core* core,
         take_unacknowledged(core, &arrival);
         return;
     }
-    warn_of_revocation(core, frame);
     if ((core->now > came_at + kLate || !same_id(&frame->to, &core->id)) &&
         (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) &&
         (frame->marks & FOLLOWS) == 0 &&

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How an agent ends: it takes no more messages, delivers those on their way, and deregisters. */
 
-#include "protocol/arrivals/arrivals.h"
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
@@ -36,19 +35,14 @@ void core_ended(ph_core* core) {
 }
 
 static bool will_deregister(const ph_core* core) {
-    return core->registration.state < PH_REFUSED && core->registration.asked != TYPE_DEREGISTER;
+    return core->registration.state < PH_REFUSED && core->registration.leave_by == 0;
 }
 
-/* Routers report a deregistration like the end of a lease, after which a caller goes on waiting.
+/* Older routers report a deregistration like the end of a lease, after which a caller waits.
  * So would a caller that is searching for a lost message. */
 static void tell_waiting_callers(ph_core* core) {
     if (core->ended || !will_deregister(core)) {
         return;
-    }
-    for (unsigned i = 0; i < CHOSEN_MAX; ++i) { /* a question of theirs may be in flight */
-        if (core->now < core->arrivals.chosen[i].until) {
-            expect_search(core, &core->arrivals.chosen[i].key.from);
-        }
     }
     const bool is_provider = core->offers.wanted.count + core->offers.withdrawn.count != 0;
     const struct link* const paths = &core->deliveries.paths_by_age;

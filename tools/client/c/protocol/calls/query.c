@@ -124,8 +124,12 @@ static void end(ph_core* core, struct query** at, ph_error error) {
         end_with(core, at, error, query->providers, query->count * sizeof *query->providers);
         return;
     }
-    const struct listing listing = {
-        query->providers, query->count, error != PH_OK, query->unsettled, query->incomplete};
+    const struct listing listing = {query->providers,
+                                    query->count,
+                                    error != PH_OK,
+                                    query->unsettled,
+                                    query->incomplete,
+                                    query->lacks_formers};
     if (query->purpose == FOR_NOTE) {
         search_noted(core, &query->to.id, &listing);
     } else if (query->purpose == FOR_UNREACHABLE) {
@@ -186,6 +190,8 @@ static void take_reply(ph_core* core, struct query** at, const struct frame* fra
     const bool for_feed = query->purpose == FOR_FEED;
     const ph_error error =
         for_feed ? audience_take_page(core, query, frame) : take_page(core, query, frame);
+    const uint8_t* const formers = payload_tlv(frame, TLV_FORMERS, 1);
+    query->lacks_formers |= formers != NULL && formers[0] == 0;
     const uint8_t* const cursor = payload_tlv(frame, TLV_CURSOR, 4);
     const uint8_t* const after =
         for_feed ? payload_tlv(frame, TLV_SUBSCRIBERS_AFTER, sizeof(ph_id)) : NULL;
@@ -233,6 +239,9 @@ bool query_answer(ph_core* core, const struct frame* frame) {
         size_t bytes = 0;
         const uint8_t* const name = tlv_find(frame->data, frame->bytes, TLV_TENANT, &bytes);
         end_tenant(core, at, PH_OK, name, name != NULL ? bytes : 0);
+    } else if (frame->type == TYPE_QUERY_REPLY && query->purpose == FOR_DEPARTURE) {
+        departure_told(core, &query->to.id, frame);
+        delete_query(at);
     } else if (frame->type == TYPE_QUERY_REPLY) {
         take_reply(core, at, frame);
     }

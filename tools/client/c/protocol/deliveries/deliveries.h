@@ -94,7 +94,7 @@ ph_error answer_start(ph_core* core,
 enum { LISTING_MS = 2000 }; /* the timeout of a query for providers */
 
 /* Notes the providers while a message gets no report. One that has begun it may stand still until
- * its lease ends, and then no query lists it. */
+ * its lease ends, and then an older or restarted router does not list it. */
 void search_note(ph_core* core, struct delivery* delivery);
 /* The result of that. */
 void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing);
@@ -104,10 +104,21 @@ struct inquiry* inquiry_of(ph_core* core, struct delivery* delivery);
 bool is_suspect(ph_core* core, const struct delivery* delivery, const ph_id* provider);
 /* The receiver of a QUESTION does not have the message. */
 void suspect_clear(ph_core* core, const struct delivery* question);
-/* Whether a provider that may have the message is no longer listed. */
-bool suspect_has_vanished(ph_core* core,
-                          const struct delivery* delivery,
-                          const struct listing* listing);
+/* Iterates over the providers that may have the message and are no longer listed. `*at` starts at
+ * 0. NULL: there are no more. */
+const ph_id* next_vanished(ph_core* core,
+                           const struct delivery* delivery,
+                           const struct listing* listing,
+                           size_t* at);
+
+/* --- departures.c --- */
+/* Whether this provider may hold a message or request, and the router can tell if it is gone. */
+bool departure_matters(const ph_core* core, const struct path* peer);
+/* Queries the router, if that matters and is due. */
+void departure_ask(ph_core* core, struct path* peer);
+void departure_told(ph_core* core, const ph_id* agent, const struct frame* reply);
+/* PEER_MAY_RUN until the router has said otherwise. */
+enum departure_verdict departure_of(const ph_core* core, const struct path* peer);
 
 /* --- search.c --- */
 /* `candidate` gets the message if no other provider has it; it may be NULL. `offered`: for how long
@@ -130,6 +141,8 @@ void searches_listed(ph_core* core, struct link* searches, const struct listing*
 void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, ph_message* answer);
 /* Ends a message that cannot arrive any more, with the code or PH_GONE. */
 void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code);
+/* The agent is gone, so searches need not wait for its response. */
+void questions_fail(ph_core* core, const struct path* peer);
 /* Cancels the job, which may be NULL, and ends what is on its way for it. */
 void job_abandon(ph_core* core, struct job* job);
 /* The same, and its caller gets a failure. `attempt`: the last one of its answer, or 0. */
@@ -170,7 +183,13 @@ void unreachable_listed(ph_core* core,
                         const struct listing* listing);
 
 /* --- timing.c --- */
+enum { STALL_MS = 500 }; /* by which a timer is late if the process stood still */
+
 /* Whether this process has just stood still, and so has counted no timeouts. */
-bool has_stalled(const ph_core* core);
+static inline bool has_stalled(const ph_core* core) {
+    return core->now > later(core->deliveries.due_at, STALL_MS * MS) ||
+           core->now < core->deliveries.stalled_until;
+}
+
 uint64_t deliveries_due(ph_core* core);
 void deliveries_close(ph_core* core);

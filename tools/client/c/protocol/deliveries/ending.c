@@ -279,6 +279,20 @@ void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code) {
     delivery_finish(core, delivery, is_undelivered(delivery) ? code : PH_GONE, NULL);
 }
 
+void questions_fail(ph_core* core, const struct path* peer) {
+    struct link questions;
+    list_clear(&questions);
+    for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        if (each->role == QUESTION) {
+            list_append(&questions, &each->picked);
+        }
+    }
+    for (struct delivery* each; (each = take_picked(&questions)) != NULL;) {
+        delivery_fail(core, each, PH_NO_PROVIDER);
+    }
+}
+
 /* The latest first, so that none is sent. */
 void deliveries_end(ph_core* core) {
     struct link* const open = &core->deliveries.open;

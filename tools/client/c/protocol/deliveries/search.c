@@ -105,7 +105,7 @@ static void conclude(ph_core* core, struct search* search) {
 }
 
 /* The lease of a provider that has the message may end just as it is asked. So the search for a
- * silent message begins again then, and finds that the provider has vanished. */
+ * silent message begins again then, unless the router has said that the provider is gone. */
 void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
     struct search* const search = probe->search.running;
     list_remove(&probe->search.link);
@@ -117,17 +117,30 @@ void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
     }
     const ph_error code = error == PH_GONE ? probe->code : error;
     search->gone += code != PH_OK ? (uint32_t)(hash_id(&probe->to.id, 0) >> 32) | 1U : 0;
-    if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && has_been_silent(search->delivery))) {
+    if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && has_been_silent(search->delivery) &&
+                                  departure_of(core, probe->origin) != PEER_GONE)) {
         search_end(core, search);
     } else if (list_is_empty(&search->probes)) {
         conclude(core, search);
     }
 }
 
-static bool is_other(const ph_core* core,
-                     const struct search* search,
-                     const ph_provider* provider) {
-    return !same_id(&provider->id, &search->candidate) && !same_id(&provider->id, &core->id);
+static bool is_other(const ph_core* core, const struct search* search, const ph_id* provider) {
+    return !same_id(provider, &search->candidate) && !same_id(provider, &core->id);
+}
+
+/* False: no memory. */
+static bool ask_one(ph_core* core, struct search* search, const ph_id* provider) {
+    if (!is_other(core, search, provider) || !is_suspect(core, search->delivery, provider)) {
+        return true;
+    }
+    struct delivery* const probe = probe_new(core, QUESTION, search->delivery, provider, ASK);
+    if (probe == NULL || !probe_start(core, probe)) {
+        return false;
+    }
+    probe->search.running = search;
+    list_append(&search->probes, &probe->search.link);
+    return true;
 }
 
 /* A provider that has the message reports it, and that ends the search. The others report the
@@ -137,21 +150,18 @@ static void ask(ph_core* core, struct search* search, const struct listing* list
     if (inquiry != NULL) {
         questions_end(core, &inquiry->survey);
     }
-    for (size_t i = 0; i < listing->count; ++i) {
-        if (!is_other(core, search, &listing->providers[i]) ||
-            !is_suspect(core, search->delivery, &listing->providers[i].id)) {
-            continue;
-        }
-        struct delivery* const probe =
-            probe_new(core, QUESTION, search->delivery, &listing->providers[i].id, ASK);
-        if (probe == NULL || !probe_start(core, probe)) {
-            search_end(core, search);
-            return;
-        }
-        probe->search.running = search;
-        list_append(&search->probes, &probe->search.link);
+    bool has_asked = true;
+    for (size_t i = 0; has_asked && i < listing->count; ++i) {
+        has_asked = ask_one(core, search, &listing->providers[i].id);
     }
-    if (list_is_empty(&search->probes)) {
+    size_t at = 0;
+    for (const ph_id* id;
+         has_asked && (id = next_vanished(core, search->delivery, listing, &at)) != NULL;) {
+        has_asked = ask_one(core, search, id);
+    }
+    if (!has_asked) {
+        search_end(core, search);
+    } else if (list_is_empty(&search->probes)) {
         conclude(core, search);
     }
 }
@@ -170,7 +180,7 @@ static void choose_another(ph_core* core, struct search* search, const struct li
     const ph_provider* chosen = NULL;
     for (size_t i = 0, first = random_id(core) >> 32; i < listing->count && chosen == NULL; ++i) {
         const ph_provider* const provider = &listing->providers[(first + i) % listing->count];
-        chosen = is_other(core, search, provider) ? provider : NULL;
+        chosen = is_other(core, search, &provider->id) ? provider : NULL;
     }
     search_end(core, search);
     if (chosen != NULL) {
@@ -187,13 +197,23 @@ static bool is_complete(const ph_core* core,
            (!listing->incomplete && !r->returning && delivery->copies.first_at >= r->joined_at);
 }
 
+/* Whether a provider may have left with the message, and nobody can tell. */
+static bool has_lost_track(ph_core* core,
+                           const struct delivery* delivery,
+                           const struct listing* listing) {
+    size_t at = 0;
+    return core->registration.tells_departures
+               ? listing->lacks_formers && has_been_silent(delivery) && delivery->search.unobserved
+               : next_vanished(core, delivery, listing, &at) != NULL;
+}
+
 void searches_listed(ph_core* core, struct link* searches, const struct listing* listing) {
     core->searches_changed = true;
     for (struct link* at; (at = list_take(searches)) != NULL;) {
         struct search* const search = OWNER(at, struct search, link);
         if (listing->failed ||
             (search->flags != 0 && (!is_complete(core, search->delivery, listing) ||
-                                    suspect_has_vanished(core, search->delivery, listing)))) {
+                                    has_lost_track(core, search->delivery, listing)))) {
             if (listing->unsettled) {
                 search->delivery->search.scope = ASK_ALL;
                 search->delivery->retry.wait = kSettling / 4; /* in case that copy is lost too */

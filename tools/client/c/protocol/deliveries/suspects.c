@@ -78,8 +78,8 @@ static bool is_listed_suspect(ph_core* core,
            is_suspect(core, delivery, &listed->id);
 }
 
-/* Asks the listed providers while they are still registered. Once one has left, routers cannot tell
- * whether it closed or stalled with the message. Returns the number of questions. */
+/* Asks the listed providers while they are still registered. One that goes silent later then does
+ * not block the search. Returns the number of questions. */
 static size_t survey(ph_core* core, struct delivery* delivery) {
     const struct path* const path = delivery->path;
     if (delivery->state != REPEATING || is_probe(delivery) || is_redirected(delivery) ||
@@ -129,6 +129,9 @@ void search_note(ph_core* core, struct delivery* delivery) {
         core->now < delivery->copies.first_at + latest(kSilent, 2 * path_timeout(core, path))) {
         return;
     }
+    if (delivery->search.state == NOT_SEARCHED) {
+        delivery->search.unobserved = has_stalled(core);
+    }
     delivery->search.state = SILENT;
     if (path->listed_at < delivery->copies.first_at &&
         query_new(core, FOR_NOTE, &delivery->to, core->now + LISTING_MS * MS) != NULL) {
@@ -158,7 +161,7 @@ void search_noted(ph_core* core, const ph_id* capability, const struct listing* 
         if (before != NULL) {
             before->at = 0;
         }
-        all[kept++] = (struct listed){listing->providers[i].id, path->listed_at};
+        all[kept++] = (struct listed){.id = listing->providers[i].id, .at = path->listed_at};
     }
     for (size_t i = 0; i < path->listed_count; ++i) {
         all[kept] = path->listed[i];
@@ -171,17 +174,28 @@ void search_noted(ph_core* core, const ph_id* capability, const struct listing* 
     survey_all(core, path);
 }
 
-bool suspect_has_vanished(ph_core* core,
-                          const struct delivery* delivery,
-                          const struct listing* listing) {
+const ph_id* next_vanished(ph_core* core,
+                           const struct delivery* delivery,
+                           const struct listing* listing,
+                           size_t* at) {
     const struct path* const path = delivery->path;
-    size_t suspects = 0, found = 0;
-    for (size_t i = 0; has_been_silent(delivery) && i < path->listed_count; ++i) {
-        suspects += is_listed_suspect(core, delivery, &path->listed[i]) ? 1 : 0;
+    if (!has_been_silent(delivery)) {
+        return NULL;
     }
-    for (size_t i = 0; suspects != 0 && i < listing->count; ++i) {
-        found +=
-            is_listed_suspect(core, delivery, find_listed(path, &listing->providers[i].id)) ? 1 : 0;
+    for (size_t i = 0; *at == 0 && i < path->listed_count; ++i) {
+        path->listed[i].is_current = false;
     }
-    return found < suspects;
+    for (size_t i = 0; *at == 0 && i < listing->count; ++i) {
+        struct listed* const listed = find_listed(path, &listing->providers[i].id);
+        if (listed != NULL) {
+            listed->is_current = true;
+        }
+    }
+    while (*at < path->listed_count) {
+        const struct listed* const listed = &path->listed[(*at)++];
+        if (!listed->is_current && is_listed_suspect(core, delivery, listed)) {
+            return &listed->id;
+        }
+    }
+    return NULL;
 }

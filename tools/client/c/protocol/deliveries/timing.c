@@ -6,7 +6,6 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kStall = 500 * MS; /* by which a timer is late if the process stood still */
 static const uint64_t kAfterStall = 1000 * MS; /* until silent agents have had their timeouts */
 
 /* Notes how far it has come by its deadline. */
@@ -118,14 +117,9 @@ static void serve_path(ph_core* core, struct path* path) {
     }
 }
 
-bool has_stalled(const ph_core* core) {
-    return core->now > later(core->deliveries.due_at, kStall) ||
-           core->now < core->deliveries.stalled_until;
-}
-
 uint64_t deliveries_due(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
-    if (core->now > later(all->due_at, kStall)) {
+    if (core->now > later(all->due_at, STALL_MS * MS)) {
         all->stalled_until = core->now + kAfterStall;
     }
     leads_due(core);

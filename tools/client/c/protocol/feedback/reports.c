@@ -37,7 +37,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     }
     peer->previous_incarnation = peer->incarnation;
     peer->incarnation = incarnation;
-    peer->closed_at = peer->rejected_at = 0;
+    peer->closed_at = 0;
     if (peer->previous_incarnation == 0) {
         return true;
     }
@@ -418,23 +418,6 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report) {
     send_more(core, delivery, read16(report + 18), &has);
 }
 
-/* The agent is gone, so searches need not wait for its response. */
-static void deregisters(ph_core* core, struct path* peer) {
-    peer->closed_at = core->now;
-    peer->gone = true;
-    struct link questions;
-    list_clear(&questions);
-    for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
-        if (each->role == QUESTION) {
-            list_append(&questions, &each->picked);
-        }
-    }
-    for (struct delivery* each; (each = take_picked(&questions)) != NULL;) {
-        delivery_fail(core, each, PH_NO_PROVIDER);
-    }
-}
-
 static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
     const struct report r = {peer,
                              report[16],
@@ -444,11 +427,10 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
                              read16(report + 20)};
     struct delivery* const delivery = find(core, report, peer, r.state == TAKEN);
     if (delivery == NULL) {
-        const bool is_about_peer = read64(report) == 0 && read64(report + 8) == 0;
-        if (is_about_peer && r.state == RETURNED) {
-            deregisters(core, peer);
-        } else if (is_about_peer && r.state == REFUSED) {
-            peer->rejected_at = core->now;
+        if (r.state == RETURNED && read64(report) == 0 && read64(report + 8) == 0) {
+            peer->closed_at = core->now;
+            peer->gone = true;
+            questions_fail(core, peer);
         }
         probe_reported(core, report, peer);
         return;

@@ -15,8 +15,11 @@ static const uint64_t kStopped = 800 * MS, kStoppedButHeard = 2500 * MS;
 
 /* Longer than a new router is unsettled, and shorter than the default lease of a successor. */
 static const uint64_t kClosed = 12000 * MS;
-/* A router removes an agent within 3 s of rejecting it, and the next ping shows that. */
-static const uint64_t kRevocation = 4000 * MS;
+
+/* Most unreachable providers have registered elsewhere by then, so no query is needed. */
+static const uint64_t kFailover = 1500 * MS;
+/* A frame that arrives so long after a deregistration is from a new process. */
+static const uint64_t kLastFrame = 250 * MS;
 
 enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
 
@@ -61,7 +64,8 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
         const bool uncertain = may_have_arrived(delivery) && !is_probe(delivery);
         const bool chosen = is_direct(delivery) && is_for_any(delivery);
         const bool answers =
-            delivery->role >= AN_ANSWER && (path->lapsed || delivery->role != QUESTION);
+            delivery->role >= AN_ANSWER &&
+            (path->lapsed || core->registration.tells_departures || delivery->role != QUESTION);
         if (!chosen && !uncertain && delivery->route.absence == WAIT_IF_ABSENT) {
             continue;
         }
@@ -131,6 +135,42 @@ static void retry_with_ping(ph_core* core, struct path* peer) {
     }
 }
 
+/* Routers of earlier releases do not say why an agent is unknown, so its last frames must tell. */
+static bool has_deregistered(const ph_core* core, const struct path* path) {
+    if (path->closed_at != 0 && core->now < path->closed_at + kClosed) {
+        return true;
+    }
+    const enum departure_verdict verdict =
+        departure_matters(core, path) ? departure_of(core, path) : PEER_UNEXPLAINED;
+    if (verdict == PEER_BEHIND_STATIC_ROUTE) { /* one that leaves requests unanswered says so */
+        return !path->lapsed && (path->in_hand == 0 || path->basic);
+    }
+    return verdict == PEER_UNEXPLAINED ? !path->lapsed : verdict == PEER_GONE;
+}
+
+/* The agent is unreachable, or the router is unsettled. Even if the agent is gone, messages to its
+ * id go on waiting, since the router may not know of a new process. */
+static void leave_if_gone(ph_core* core, struct path* peer) {
+    if (core->now >= peer->absent_at + kFailover) {
+        departure_ask(core, peer);
+    }
+    if (departure_of(core, peer) != PEER_GONE ||
+        peer->sender.frame_at > peer->departure.gone_at + kLastFrame) {
+        return;
+    }
+    peer->gone = true;
+    struct link moved;
+    list_clear(&moved);
+    for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        if (is_for_any(each)) {
+            list_append(&moved, &each->picked);
+        }
+    }
+    deliveries_move(core, &moved, peer, peer->code, false);
+    questions_fail(core, peer);
+}
+
 /* The router does not find the destination. One message tries again for all. */
 static void absent(ph_core* core, struct delivery* delivery, const struct frame* frame) {
     struct path* const path = delivery->path;
@@ -154,11 +194,11 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
         delivery_resend(core, delivery, true);
     }
     if (path->code == PH_OK) {
-        const bool revoked = path->rejected_at != 0 && core->now < path->rejected_at + kRevocation;
-        path->lapsed = is_direct(delivery) && (revoked || was_silent(core, path));
+        path->lapsed = is_direct(delivery) && was_silent(core, path);
     }
     if (path->code == PH_OK || core->now > path->code_at + UNREACHABLE_MS * MS / 2) {
         path->absent_at = core->now;
+        path->departure.told_at = path->departure.ask_at = 0;
     }
     path->code = code;
     path->code_at = core->now;
@@ -169,12 +209,16 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
         path->denied_at = NEVER;
         path->troubled_at = core->now;
         if (path->retried == delivery && is_direct(delivery)) {
+            leave_if_gone(core, path);
             unreachable_leave(core, path);
         }
         return;
     }
     path->denied_at = earlier(path->denied_at, core->now);
     const bool stopped = code == PH_NO_PROVIDER && is_direct(delivery);
+    if (!stopped && path->retried == delivery && is_direct(delivery)) {
+        departure_ask(core, path);
+    }
     if (stopped && core->now < believed_stopped_at(path)) {
         retry_with_ping(core, path);
         path->retried->retry.at = earlier(path->retried->retry.at, believed_stopped_at(path));
@@ -184,9 +228,8 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     if (stopped || (!extended && delivery->fragments.count == 1) ||
         (path->retried == delivery &&
          delivery->retry.at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
-        const bool has_closed = path->closed_at != 0 && core->now < path->closed_at + kClosed;
-        const bool deregistered = extended && (has_closed || !path->lapsed);
-        destination_missing(core, path, code, stopped || deregistered);
+        destination_missing(
+            core, path, code, stopped || (extended && has_deregistered(core, path)));
     }
 }
 

@@ -11,15 +11,20 @@ enum {
 };
 
 void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now) {
-    query->small |= wait > QUERY_WAIT_FIRST;
+    query->small |= wait > QUERY_WAIT_FIRST || query->purpose == FOR_DEPARTURE;
     uint8_t page[PAGE_BYTES] = {0};
+    const uint8_t about = query->purpose == FOR_TENANT ? TLV_ABOUT : TLV_DEPARTURE;
     uint8_t* at =
-        query->purpose == FOR_TENANT
-            ? write_bytes(begin_tlv(page, TLV_ABOUT, sizeof(ph_id)), &query->to.id, sizeof(ph_id))
+        query->purpose == FOR_TENANT || query->purpose == FOR_DEPARTURE
+            ? write_bytes(begin_tlv(page, about, sizeof(ph_id)), &query->to.id, sizeof(ph_id))
             : page + write_name(&query->to, page);
     at = write32(begin_tlv(at, TLV_CURSOR, 4), query->cursor);
     if (query->flags != 0) {
         at = write_bytes(begin_tlv(at, TLV_FLAGS, 1), &query->flags, 1);
+    }
+    if (query->flags != 0 && query->purpose == FOR_SEARCHES &&
+        core->registration.tells_departures) {
+        at = begin_tlv(at, TLV_FORMERS, 0);
     }
     if (query->purpose == FOR_FEED) {
         write_bytes(

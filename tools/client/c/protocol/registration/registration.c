@@ -15,6 +15,15 @@ enum {
 static const uint64_t kAllRefused = 2000 * MS;
 static const uint64_t kSettle = 2500 * MS; /* after a router's start, until its agents are back */
 
+static const uint64_t kLeaving = 4000 * MS;   /* for a provider to find a router to deregister at */
+static const uint64_t kLastSession = 50 * MS; /* until other routers know of a new session */
+
+/* Callers wait for a provider that no router has seen leave. So it fails over even now, registers
+ * without offers, and deregisters there. */
+static bool must_reach_router(const struct registration* r) {
+    return r->leave_by != 0 && r->leave_by != NEVER;
+}
+
 static bool may_be_held(const ph_core* core) {
     const struct registration* const r = &core->registration;
     /* An agent without a key gets no cookie, so it cannot tell whether the router is there. */
@@ -51,6 +60,10 @@ static unsigned tries_max(const ph_core* core) {
 
 static void changed(ph_core* core, ph_state state, ph_error error) {
     struct registration* const r = &core->registration;
+    if (r->leave_by != 0 && state >= PH_REFUSED) {
+        state = PH_ENDED;
+        error = PH_OK;
+    }
     const bool ends = state >= PH_REFUSED && r->state < PH_REFUSED;
     if (state >= PH_REFUSED) {
         r->asked = 0;
@@ -64,7 +77,7 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
     r->state = state;
     if (ends) { /* the core ends all calls first, and then tells the program */
         r->end_error = error;
-    } else {
+    } else if (r->leave_by == 0) {
         core_event(core, &(ph_event){.kind = PH_STATE, .state = state, .error = error});
     }
 }
@@ -168,7 +181,7 @@ static void send_register(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     end_trial(r);
     if (!retry_after_holds_back(&r->retry_after, r->router, now)) {
-        r->offered = 0;
+        r->offered = r->leave_by != 0 ? core->offers.wanted.count : 0;
         const bool tells_age = r->state != PH_NEW && has_key(&core->identity);
         uint8_t* const at = write_settings(core, tells_age ? write_age(r, now) : r->tlvs);
         ask_offers(core, at, r->state != PH_NEW, now);
@@ -203,22 +216,38 @@ void registration_check_routes(ph_core* core, uint64_t now) {
     }
 }
 
+static void deregister(ph_core* core, uint64_t now) {
+    core->registration.tlv_bytes = core->registration.delays = 0;
+    ask(core, TYPE_DEREGISTER, now);
+}
+
 void registration_end(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->state >= PH_REFUSED) {
         changed(core, PH_ENDED, PH_OK);
         return;
     }
-    if (r->asked == TYPE_DEREGISTER) {
+    if (r->leave_by != 0) {
         return;
     }
+    const bool is_provider = core->offers.wanted.count + core->offers.withdrawn.count != 0;
+    r->leave_by = is_provider && r->tells_departures && r->state != PH_NEW ? now + kLeaving : NEVER;
+    if (must_reach_router(r) && r->returning && r->asked == TYPE_REGISTER &&
+        r->pace.silent < r->routers) {
+        return; /* its move ends first */
+    }
     end_trial(r);
+    if (must_reach_router(r) && !r->returning && r->joined_at != 0 &&
+        now < r->joined_at + kLastSession) {
+        r->asked = 0;
+        r->next_at = r->joined_at + kLastSession;
+        return;
+    }
     if (r->moving && r->state == PH_REGISTERED) { /* the old router has the registration */
         r->router = r->joined;
         r->moving = false;
     }
-    r->tlv_bytes = r->delays = 0;
-    ask(core, TYPE_DEREGISTER, now);
+    deregister(core, now);
 }
 
 void registration_abort(ph_core* core) {
@@ -227,6 +256,10 @@ void registration_abort(ph_core* core) {
 
 static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
     struct registration* const r = &core->registration;
+    if (r->leave_by != 0 && (!must_reach_router(r) || pause != 0 || r->pace.silent >= r->routers)) {
+        changed(core, PH_ENDED, PH_OK);
+        return;
+    }
     if (r->state == PH_REGISTERED || r->state == PH_LOST) {
         r->epoch += r->routers > 1; /* a session at another router outranks the one left behind */
         r->moving = r->returning = true;
@@ -309,8 +342,15 @@ static void leave_router(ph_core* core, uint64_t now) {
     }
 }
 
+static uint64_t next_due(const struct registration* r) {
+    return earlier(r->next_at, r->leave_by != 0 && r->state < PH_REFUSED ? r->leave_by : NEVER);
+}
+
 uint64_t registration_due(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
+    if (must_reach_router(r) && r->state < PH_REFUSED && now >= r->leave_by) {
+        changed(core, PH_ENDED, PH_OK);
+    }
     if (r->pace.had_work) {
         r->next_at = earlier(r->next_at, pace_note_work(&r->pace, now));
     }
@@ -319,9 +359,11 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         ask_next(core, 0, now);
     }
     if (now < r->next_at) {
-        return r->next_at;
+        return next_due(r);
     }
-    if (r->asked == 0) {
+    if (r->asked == 0 && r->leave_by != 0 && !r->returning) {
+        deregister(core, now);
+    } else if (r->asked == 0) {
         if (may_beat(r) && !(r->retry_after.waits && now >= r->retry_after.at)) {
             heartbeat(core, now);
         } else {
@@ -329,14 +371,12 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         }
     } else if (r->tries < tries_max(core)) {
         try_again(core, now);
-    } else if (r->asked == TYPE_DEREGISTER) {
-        changed(core, PH_ENDED, PH_OK);
     } else if (r->on_trial) {
         give_up_trial(core, 0, now);
     } else {
-        next_router(core, true, now);
+        next_router(core, r->leave_by == 0, now);
     }
-    return r->next_at;
+    return next_due(r);
 }
 
 /* Another endpoint claims the id. A new heartbeat shows that this agent lives. */
@@ -375,7 +415,7 @@ static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now
  * has got the cause already. */
 static void tell_lost(ph_core* core, const struct frame* frame, ph_error error) {
     struct registration* const r = &core->registration;
-    if (r->refusal != error) {
+    if (r->refusal != error && r->leave_by == 0) {
         r->refusal = error;
         if (frame != NULL) {
             tell_reason(core, error, frame);
@@ -393,8 +433,15 @@ static void repeat_at(struct registration* r, uint8_t asked, uint64_t at) {
 }
 
 /* Closing does not wait long for a full router. The lease ends the registration then. */
-static void deregistered(ph_core* core, uint64_t retry_at, uint64_t now) {
-    if (retry_at != 0 && !is_long_wait(retry_at, now) && ++core->registration.delays < DELAYS_MAX) {
+static void deregistered(ph_core* core,
+                         const struct frame* frame,
+                         uint64_t retry_at,
+                         uint64_t now) {
+    if (frame->type == TYPE_ERROR && frame->performative == PH_UNKNOWN_AGENT &&
+        must_reach_router(&core->registration)) {
+        heartbeat(core, now); /* its error tells whether another process has the id */
+    } else if (retry_at != 0 && !is_long_wait(retry_at, now) &&
+               ++core->registration.delays < DELAYS_MAX) {
         repeat_at(&core->registration, TYPE_DEREGISTER, retry_at);
     } else {
         changed(core, PH_ENDED, PH_OK);
@@ -498,6 +545,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         }
         r->joined = r->router;
         ++r->joins;
+        r->tells_departures = has_tlv(frame, TLV_DEPARTURE);
         r->moving = r->on_trial = false;
         pace_take_lease(&r->pace, frame);
         offers_accepted(&core->offers, r->offered, now);
@@ -518,7 +566,9 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
     r->next_at = earlier(pace_plan_beat(core, asked == TYPE_HEARTBEAT, now),
                          r->retry_after.waits ? r->retry_after.at : NEVER);
     changed(core, PH_REGISTERED, PH_OK);
-    if (may_try) {
+    if (r->leave_by != 0) {
+        r->next_at = r->pace.busy_at = now + kLastSession;
+    } else if (may_try) {
         r->next_at = earlier(r->next_at, trials_next_sample(&r->trials, now));
         begin_trial(core, condition, leaves, now);
     }
@@ -551,7 +601,7 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
     r->asked = 0;
     const uint64_t retry_at = asked == TYPE_HEARTBEAT ? 0 : retry_at_of(core, frame, now);
     if (asked == TYPE_DEREGISTER) {
-        deregistered(core, retry_at, now);
+        deregistered(core, frame, retry_at, now);
     } else if (frame->type == TYPE_ACK) {
         acknowledged(core, frame, asked, now);
     } else if (r->on_trial) {
@@ -590,8 +640,8 @@ void registration_no_connection(ph_core* core, unsigned router, bool is_refusal,
     if (r->state >= PH_REFUSED || router != r->router) {
         return;
     }
-    if (r->asked == TYPE_DEREGISTER) {
-        changed(core, PH_ENDED, PH_OK);
+    if (r->leave_by != 0) {
+        next_router(core, false, now);
     } else if (r->on_trial) {
         give_up_trial(core, 0, now);
     } else if (r->slow_link.since != 0 && router != r->joined) {

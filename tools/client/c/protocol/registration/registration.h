@@ -145,7 +145,7 @@ enum condition condition_in(const struct frame* frame, enum condition otherwise)
 
 enum { TLV_PROVIDER = 38, TLV_CURSOR, TLV_FLAGS, PROVIDER_BYTES = 24, PROVIDERS_MAX = 100000 };
 
-enum { TLV_ABOUT = 15, TLV_TENANT, TLV_SINCE = 48 };
+enum { TLV_ABOUT = 15, TLV_TENANT, TLV_SINCE = 48, TLV_DEPARTURE = 53, TLV_FORMERS };
 
 enum { QUERY_WAIT_FIRST = 250000, QUERY_WAIT_MAX = 1000000 }; /* microseconds, for a reply */
 
@@ -155,6 +155,7 @@ enum purpose {
     FOR_TENANT /* of the agent `to` */,
     FOR_SEARCHES,
     FOR_NOTE,
+    FOR_DEPARTURE /* of the agent `to` */,
     FOR_UNREACHABLE,
     FOR_FEED
 };
@@ -174,6 +175,7 @@ struct query {
     struct link searches; /* that wait for it */
     bool unsettled;       /* the list may be incomplete */
     bool incomplete;      /* an unsettled page lacked the flag COMPLETE */
+    bool lacks_formers;   /* as in struct listing */
     bool asked_again;     /* after the router had no provider */
     bool small;           /* its pages */
     /* For a feed. Only routers of earlier releases use `cursor` for it. */

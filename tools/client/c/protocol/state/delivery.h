@@ -100,6 +100,7 @@ struct searching {
 
     enum ONE_BYTE { ASK_UNAVAILABLE, ASK_ALL } scope; /* of the providers */
 
+    bool unobserved;       /* this process stalled before it could list the providers */
     uint32_t gone_counted; /* `gone` of the search that used up the last retry, or 0 */
     struct inquiry* inquiry;
     struct search* running; /* of a QUESTION: the search that asks */

@@ -39,6 +39,18 @@ struct flow {
 struct listed {
     ph_id id;
     uint64_t at;
+    bool is_current; /* see next_vanished() */
+};
+
+/* The values are those of the wire format. */
+enum departure_verdict { PEER_UNEXPLAINED, PEER_MAY_RUN, PEER_GONE, PEER_BEHIND_STATIC_ROUTE };
+
+/* What the router has said of a missing provider. See deliveries/departures.c. */
+struct departure {
+    enum departure_verdict verdict;
+    uint64_t told_at; /* 0: it has said nothing */
+    uint64_t gone_at;
+    uint64_t ask_at; /* not before */
 };
 
 /* Signs that messages to a capability are lost. See transport/outage.c. */
@@ -124,8 +136,8 @@ struct path {
     bool gone; /* the agent, until a frame of it comes */
     /* Routers have forgotten it, but it may live: its lease has ended, or its router has failed. */
     bool lapsed;
+    struct departure departure;
     uint64_t closed_at;    /* it has said that it deregisters, so it has not lapsed; or 0 */
-    uint64_t rejected_at;  /* it has said that a router rejects its registration; or 0 */
     uint64_t troubled_at;  /* it last searched for a message here, or was unreachable; or 0 */
     struct listed* listed; /* providers, sorted by id */
     size_t listed_count;

@@ -78,12 +78,14 @@ struct trials {
 struct registration {
     ph_state state;
     unsigned routers, router;
-    unsigned moves;   /* counts the changes of the router; it may be the same one again */
-    unsigned joined;  /* the router that has last acknowledged a register; messages go there */
-    unsigned joins;   /* counts these acknowledgements */
-    bool moving;      /* `router` has not acknowledged yet, and `joined` is still in use */
-    bool shares;      /* `joined` takes shared datagrams, by its last ack */
-    bool takes_marks; /* else the bits beside the priority are reserved there */
+    unsigned moves;        /* counts the changes of the router; it may be the same one again */
+    unsigned joined;       /* the router that has last acknowledged a register; messages go there */
+    unsigned joins;        /* counts these acknowledgements */
+    bool moving;           /* `router` has not acknowledged yet, and `joined` is still in use */
+    bool shares;           /* `joined` takes shared datagrams, by its last ack */
+    bool takes_marks;      /* else the bits beside the priority are reserved there */
+    bool tells_departures; /* `joined` tells how providers have left */
+    uint64_t leave_by;     /* the agent deregisters, and gives up then; 0: it stays */
     char* name;
     size_t offered; /* offers that were sent in this registration */
     uint32_t lease_ms;
@@ -121,8 +123,9 @@ struct listing {
     const ph_provider* providers;
     size_t count;
     bool failed;
-    bool unsettled;  /* it may be incomplete */
-    bool incomplete; /* and the router has not ruled that out */
+    bool unsettled;     /* it may be incomplete */
+    bool incomplete;    /* and the router has not ruled that out */
+    bool lacks_formers; /* the router may not know all providers that have left */
 };
 
 struct offer_list {

@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Routers tell callers whether a missing provider has deregistered or may still run."""
+import signal
+
+import pytest
+
+from lab.site import R1, R2, R3
+from sim.sites.run import opened
+from sim.sites.scenario import Scenario
+
+HOST = 22  # of the provider that leaves
+WORK = "a/work"
+
+
+def start(site, agents, *routers, capability=WORK, **settings):
+    site.start()
+    provider = agents.guest("provider", *routers, capability=capability, host=HOST, **settings)
+    caller = agents.guest("caller", R3).opened()
+    agents.clock.let_pass(4)
+    return provider.opened(), caller
+
+
+def mute(site):
+    """The provider still receives."""
+    return site.faults.drop(f'iifname "h{HOST}"')
+
+
+def add_provider(agents):
+    agents.guest("provider", R2, capability=WORK).opened()
+
+
+@pytest.mark.parametrize("routers", [1, 3])
+def test_a_removed_provider_keeps_its_request(build, routers):
+    with opened(build, 1, Scenario(routers=routers)) as (site, agents):
+        provider, caller = start(site, agents, R1)
+        call = caller.call("stuck", WORK, timeout=4.0)
+        agents.clock.let_pass(0.1)
+        add_provider(agents)
+        site.routers[1].command("agent", "remove", provider.id)
+        with mute(site):
+            agents.clock.let_pass(4)
+        assert (call.outcome, len(call.arrivals)) == ("failed", 1)
+
+
+@pytest.mark.parametrize("routers", [1, 3])
+def test_a_short_lease_that_expires_is_no_deregistration(build, routers):
+    """It expires between two pings, so the caller sees no silence."""
+    with opened(build, 1, Scenario(routers=routers)) as (site, agents):
+        for number in site.numbers:
+            site.configure(number, {"agents": {"lease_min_ms": 100}})
+        provider, caller = start(site, agents, R1, lease=0.2)
+        call = caller.call("stuck", WORK, timeout=4.0)
+        agents.clock.let_pass(0.05)
+        provider.process.send_signal(signal.SIGSTOP)
+        add_provider(agents)
+        agents.clock.let_pass(4)
+        assert (call.outcome, len(call.arrivals)) == ("failed", 1)
+
+
+@pytest.mark.parametrize("routers, offer, restarts", [
+    (1, WORK, False), (3, WORK, False), (3, "a/w*", False), (3, WORK, True)])
+def test_a_stalled_caller_waits_for_a_provider_that_it_never_saw(build, routers, offer, restarts):
+    """The lease expires while the caller stalls. Its router may also lose its record of that."""
+    with opened(build, 1, Scenario(routers=routers)) as (site, agents):
+        _, caller = start(site, agents, R1, capability=offer, lease=2.0)
+        if offer != WORK:  # so that the first copy has the name
+            caller.call("request", WORK)
+            agents.clock.let_pass(1)
+        with mute(site):
+            call = caller.call("request", WORK, timeout=15.0)
+            agents.clock.let_pass(0.005)
+            caller.process.send_signal(signal.SIGSTOP)
+            agents.clock.let_pass(3)
+            if restarts:
+                site.faults.kill(3).undo()
+            add_provider(agents)
+            caller.process.send_signal(signal.SIGCONT)
+            agents.clock.let_pass(5)
+        agents.clock.wait_until(lambda: call.outcome, pause=0.1)
+        assert (call.outcome, len(call.arrivals)) == ("ok", 1)
+
+
+@pytest.mark.parametrize("delay", [0.0, 0.8, 1.1])
+def test_a_provider_that_closes_at_a_dead_router_deregisters_elsewhere(build, delay):
+    with opened(build, 1, Scenario()) as (site, agents):
+        provider, caller = start(site, agents, R1, R2)
+        call = caller.call("stuck", WORK)
+        agents.clock.let_pass(0.1)
+        add_provider(agents)
+        with site.faults.cut_power(1):
+            agents.clock.let_pass(delay)
+            provider.process.send_signal(signal.SIGTERM)
+            agents.clock.let_pass(5)
+            assert (provider.process.poll(), len(call.arrivals)) == (0, 2)
+
+
+def test_a_provider_deregisters_at_a_router_that_has_forgotten_it(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        provider, caller = start(site, agents, R1)
+        call = caller.call("stuck", WORK)
+        agents.clock.let_pass(0.1)
+        add_provider(agents)
+        site.routers[1].command("agent", "remove", provider.id)
+        provider.process.send_signal(signal.SIGTERM)
+        agents.clock.let_pass(3)
+        assert (provider.process.poll(), len(call.arrivals)) == (0, 2)
+
+
+def test_former_providers_fill_several_pages(build):
+    """The one that has the request is removed last. The others come back and deny having it."""
+    with opened(build, 1, Scenario(routers=1)) as (site, agents):
+        provider, caller = start(site, agents, R1)
+        with mute(site):
+            call = caller.call("request", WORK, timeout=15.0)
+            agents.clock.let_pass(0.005)
+            caller.process.send_signal(signal.SIGSTOP)
+            others = [agents.guest("provider", capability=WORK) for _ in range(45)]
+            for each in (*others, provider):
+                site.routers[1].command("agent", "remove", each.opened().id)
+            agents.clock.let_pass(2)
+            caller.process.send_signal(signal.SIGCONT)
+            agents.clock.let_pass(2)
+        agents.clock.wait_until(lambda: call.outcome, pause=0.1)
+        assert (call.outcome, len(call.arrivals)) == ("ok", 1)
+
+
+def test_other_routers_remember_a_provider_that_a_restart_has_lost(build):
+    with opened(build, 1, Scenario(store=False)) as (site, agents):
+        _, caller = start(site, agents, R1)
+        with mute(site):
+            call = caller.call("request", WORK, timeout=15.0)
+            agents.clock.let_pass(0.005)
+            caller.process.send_signal(signal.SIGSTOP)
+            site.faults.kill(1).undo()
+            add_provider(agents)
+            agents.clock.let_pass(4)
+            caller.process.send_signal(signal.SIGCONT)
+            agents.clock.let_pass(2)
+        agents.clock.wait_until(lambda: call.outcome, pause=0.1)
+        assert (call.outcome, len(call.arrivals)) == ("ok", 1)

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Asks the router whether a missing provider is gone, or may still run with a message. */
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+enum { DEPARTURE_QUERIES_MAX = 32 }; /* they count against the router's rate of registrations */
+
+static const uint64_t kAskAgainMin = 50 * MS, kAskAgainMax = 1000 * MS;
+static const uint64_t kVerdictLasts = 3000 * MS; /* a new process may take the id */
+
+static bool depends_on_provider(const struct delivery* delivery) {
+    return delivery->role == QUESTION || delivery->state == IN_HAND ||
+           (is_direct(delivery) && is_for_any(delivery) && !is_probe(delivery) &&
+            may_have_arrived(delivery));
+}
+
+bool departure_matters(const ph_core* core, const struct path* peer) {
+    for (const struct link* at = peer->deliveries.next;
+         core->registration.tells_departures && at != &peer->deliveries;
+         at = at->next) {
+        if (depends_on_provider(OWNER(at, struct delivery, route.in_path))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum departure_verdict departure_of(const ph_core* core, const struct path* peer) {
+    const struct departure* const known = &peer->departure;
+    return known->told_at != 0 && core->now < known->told_at + kVerdictLasts ? known->verdict
+                                                                             : PEER_MAY_RUN;
+}
+
+void departure_ask(ph_core* core, struct path* peer) {
+    if (core->now < peer->departure.ask_at || departure_of(core, peer) != PEER_MAY_RUN ||
+        !departure_matters(core, peer)) {
+        return;
+    }
+    unsigned open = 0;
+    for (const struct query* each = core->queries; each != NULL; each = each->next) {
+        if (each->purpose == FOR_DEPARTURE &&
+            (same_id(&each->to.id, &peer->id) || ++open == DEPARTURE_QUERIES_MAX)) {
+            return;
+        }
+    }
+    peer->departure.ask_at =
+        core->now + earlier(kAskAgainMin + (core->now - peer->absent_at) / 2, kAskAgainMax);
+    query_new(core, FOR_DEPARTURE, &(ph_address){.id = peer->id}, core->now + LISTING_MS * MS);
+}
+
+void departure_told(ph_core* core, const ph_id* agent, const struct frame* reply) {
+    struct path* const peer = path_find(core, agent);
+    const uint8_t* const verdict = payload_tlv(reply, TLV_DEPARTURE, 1);
+    const uint8_t* const age = payload_tlv(reply, TLV_SINCE, 4);
+    if (peer != NULL && verdict != NULL && verdict[0] <= PEER_BEHIND_STATIC_ROUTE) {
+        peer->departure.verdict = (enum departure_verdict)verdict[0];
+        peer->departure.told_at = core->now;
+        peer->departure.gone_at =
+            core->now - earlier(core->now, age != NULL ? read32(age) * MS : 0);
+    }
+}
