@@ -5,6 +5,7 @@
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
+#include "protocol/feedback/feedback.h"
 #include "protocol/feeds/feeds.h"
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
@@ -240,8 +241,9 @@ bool query_answer(ph_core* core, const struct frame* frame) {
         const uint8_t* const name = tlv_find(frame->data, frame->bytes, TLV_TENANT, &bytes);
         end_tenant(core, at, PH_OK, name, name != NULL ? bytes : 0);
     } else if (frame->type == TYPE_QUERY_REPLY && query->purpose == FOR_DEPARTURE) {
-        departure_told(core, &query->to.id, frame);
+        const ph_id agent = query->to.id;
         delete_query(at);
+        errors_departure(core, &agent, frame);
     } else if (frame->type == TYPE_QUERY_REPLY) {
         take_reply(core, at, frame);
     }

@@ -116,7 +116,7 @@ const ph_id* next_vanished(ph_core* core,
 bool departure_matters(const ph_core* core, const struct path* peer);
 /* Queries the router, if that matters and is due. */
 void departure_ask(ph_core* core, struct path* peer);
-void departure_told(ph_core* core, const ph_id* agent, const struct frame* reply);
+void departure_told(ph_core* core, struct path* peer, const struct frame* reply);
 /* PEER_MAY_RUN until the router has said otherwise. */
 enum departure_verdict departure_of(const ph_core* core, const struct path* peer);
 

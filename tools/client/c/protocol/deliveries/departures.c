@@ -2,7 +2,6 @@
 /* Asks the router whether a missing provider is gone, or may still run with a message. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/registration/registration.h"
-#include "protocol/transport/transport.h"
 
 enum { DEPARTURE_QUERIES_MAX = 32 }; /* they count against the router's rate of registrations */
 
@@ -49,11 +48,10 @@ void departure_ask(ph_core* core, struct path* peer) {
     query_new(core, FOR_DEPARTURE, &(ph_address){.id = peer->id}, core->now + LISTING_MS * MS);
 }
 
-void departure_told(ph_core* core, const ph_id* agent, const struct frame* reply) {
-    struct path* const peer = path_find(core, agent);
+void departure_told(ph_core* core, struct path* peer, const struct frame* reply) {
     const uint8_t* const verdict = payload_tlv(reply, TLV_DEPARTURE, 1);
     const uint8_t* const age = payload_tlv(reply, TLV_SINCE, 4);
-    if (peer != NULL && verdict != NULL && verdict[0] <= PEER_BEHIND_STATIC_ROUTE) {
+    if (verdict != NULL && verdict[0] <= PEER_BEHIND_STATIC_ROUTE) {
         peer->departure.verdict = (enum departure_verdict)verdict[0];
         peer->departure.told_at = core->now;
         peer->departure.gone_at =

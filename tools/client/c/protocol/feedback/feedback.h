@@ -29,3 +29,5 @@ void reports_answered(ph_core* core,
 
 /* --- router_errors.c --- */
 void errors_frame(ph_core* core, const struct frame* frame);
+/* Takes the reply to the query that departure_ask() has started. */
+void errors_departure(ph_core* core, const ph_id* agent, const struct frame* reply);

@@ -16,8 +16,8 @@ static const uint64_t kStopped = 800 * MS, kStoppedButHeard = 2500 * MS;
 /* Longer than a new router is unsettled, and shorter than the default lease of a successor. */
 static const uint64_t kClosed = 12000 * MS;
 
-/* Most unreachable providers have registered elsewhere by then, so no query is needed. */
-static const uint64_t kFailover = 1500 * MS;
+/* After a restart, most providers have registered again by then and need no query. */
+static const uint64_t kReturn = 1000 * MS;
 /* A frame that arrives so long after a deregistration is from a new process. */
 static const uint64_t kLastFrame = 250 * MS;
 
@@ -151,9 +151,6 @@ static bool has_deregistered(const ph_core* core, const struct path* path) {
 /* The agent is unreachable, or the router is unsettled. Even if the agent is gone, messages to its
  * id go on waiting, since the router may not know of a new process. */
 static void leave_if_gone(ph_core* core, struct path* peer) {
-    if (core->now >= peer->absent_at + kFailover) {
-        departure_ask(core, peer);
-    }
     if (departure_of(core, peer) != PEER_GONE ||
         peer->sender.frame_at > peer->departure.gone_at + kLastFrame) {
         return;
@@ -169,6 +166,18 @@ static void leave_if_gone(ph_core* core, struct path* peer) {
     }
     deliveries_move(core, &moved, peer, peer->code, false);
     questions_fail(core, peer);
+}
+
+/* Routers hold a frame for an unreachable agent before they refuse it, so this does not wait for
+ * the next error. */
+void errors_departure(ph_core* core, const ph_id* agent, const struct frame* reply) {
+    struct path* const peer = path_find(core, agent);
+    if (peer != NULL && peer->code != PH_OK) {
+        departure_told(core, peer, reply);
+        if (peer->unreachable) {
+            leave_if_gone(core, peer);
+        }
+    }
 }
 
 /* The router does not find the destination. One message tries again for all. */
@@ -209,6 +218,9 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
         path->denied_at = NEVER;
         path->troubled_at = core->now;
         if (path->retried == delivery && is_direct(delivery)) {
+            if (path->unreachable || core->now >= path->absent_at + kReturn) {
+                departure_ask(core, path);
+            }
             leave_if_gone(core, path);
             unreachable_leave(core, path);
         }
