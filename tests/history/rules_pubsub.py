@@ -204,7 +204,7 @@ class PubSub:
     def _check_outage_notices(self, subscriber: Process) -> None:
         for at in subscriber.outage_notices if self._goals else ():
             before = Span(at - NOTICE_SECONDS, at)
-            if self._record.stalled(before) < 1.0 and not any(
+            if self._record.round_at(at) and self._record.stalled(before) < 1.0 and not any(
                     played.name != NO_FAULT and before.overlaps(Span(played.begin, played.repaired))
                     for played in self._record.rounds):
                 self.violations.append(Violation(
