@@ -27,7 +27,8 @@ bool is_poll(std::span<const std::uint8_t> frame,
 }
 
 void HearingWatch::advance(const Seen& seen, std::uint64_t now_ms) noexcept {
-    constexpr std::uint64_t kStepMaxMs = 50;  // a pause of this router is no silence
+    // One pause of this router is no silence, but a series of pauses without any frame is.
+    constexpr std::uint64_t kStepMaxMs = kSilenceMs / 5;
     silent_ms_ += std::min(now_ms - std::exchange(advanced_ms_, now_ms), kStepMaxMs);
     if (std::exchange(frames_received_, seen.frames_received) != seen.frames_received) {
         heard_ms_ = now_ms;

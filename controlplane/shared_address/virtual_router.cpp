@@ -101,8 +101,10 @@ void VirtualRouter::advance(std::uint64_t now_ms) {
         return;
     }
     if (state_ == State::backup && passed_ms > options_.interval_ms) {
-        // An advertisement that was read after the pause has set the timer already.
-        due_ms_ = std::min(due_ms_ + passed_ms, now_ms + master_down_ms());
+        // A pause counts as half an interval, or a router that is starved of CPU time would never
+        // take over. An advertisement that was read after the pause has set the timer already.
+        const std::uint64_t ignored_ms = passed_ms - options_.interval_ms / 2;
+        due_ms_ = std::min(due_ms_ + ignored_ms, now_ms + master_down_ms());
     }
     // Another router has served the address during such a pause, so hosts may have its MAC address.
     // Its advertisements may have been lost in the full receive queue.
