@@ -382,6 +382,7 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                         routes.router_table(),
                         get<PathsModule>().path_tests(),
                         agents,
+                        get<SettlingModule>().settling(),
                         cluster == nullptr ? nullptr : &cluster->cluster()});
     add<SiteAddressModule>({config_,
                             clock_,

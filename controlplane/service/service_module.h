@@ -14,6 +14,7 @@
 #include "controlplane/core/publisher.h"
 #include "controlplane/core/workers.h"
 #include "controlplane/routes/router_table.h"
+#include "controlplane/routes/settling.h"
 #include "controlplane/service/service_judge.h"
 #include "controlplane/shared_address/shared_address_module.h"
 
@@ -29,6 +30,7 @@ class ServiceModule final : public Module {
         const RouterTable& router_table;
         const PathTests& path_tests;
         const AgentsModule& agents;
+        Settling& settling;
         Cluster* cluster;  // null: this router is in none
     };
 

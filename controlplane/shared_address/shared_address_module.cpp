@@ -201,6 +201,12 @@ bool SharedAddressModule::hears_able_master() const {
     return std::ranges::any_of(families_, &SharedAddresses::hears_able_master);
 }
 
+bool SharedAddressModule::hears_other_router(std::uint64_t now_ms) const {
+    return std::ranges::any_of(families_, [now_ms](const SharedAddresses& family) {
+        return family.hears_other_router(now_ms);
+    });
+}
+
 void SharedAddressModule::observe_ports(SharedAddresses& addresses) const {
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
         if (addresses.virtual_router(i) == nullptr) {

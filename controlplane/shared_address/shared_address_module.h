@@ -54,6 +54,7 @@ class SharedAddressModule final : public Module {
     // As those of SharedAddresses, for both families.
     void set_fitness(Fitness fitness, bool reaches_router, std::uint64_t now_ms);
     [[nodiscard]] bool hears_able_master() const;
+    [[nodiscard]] bool hears_other_router(std::uint64_t now_ms) const;
     void note_polled(const routing::IpAddress& master, std::uint64_t now_ms);
     [[nodiscard]] std::vector<routing::IpAddress> polled_masters() const;
 

@@ -161,7 +161,8 @@ Drop SharedAddresses::receive(std::uint16_t port,
     std::ranges::copy(frame.subspan(master.mac.bytes.size(), master.mac.bytes.size()),
                       master.mac.bytes.begin());
     at.router->receive(master, now_ms);
-    at.wants_poll = reaches_router_;
+    // A master that could not join its cluster has no other sign that it is not alone.
+    at.wants_poll = reaches_router_ || master.priority == kLastResortPriority;
     return Drop::none;
 }
 
@@ -348,6 +349,18 @@ bool SharedAddresses::hears_able_master() const noexcept {
     return std::ranges::any_of(ports_, [](const Port& port) {
         return port.router && port.router->other_master() &&
                port.router->other_master()->priority > kLastResortPriority;
+    });
+}
+
+bool SharedAddresses::hears_other_router(std::uint64_t now_ms) const noexcept {
+    return std::ranges::any_of(ports_, [now_ms](const Port& port) {
+        if (!port.router) {
+            return false;
+        }
+        const std::uint64_t valid_ms =
+            HearingWatch::kIntervals * port.router->options().interval_ms;
+        return port.router->other_master() ||
+               (port.polled_ms != 0 && now_ms < port.polled_ms + valid_ms);
     });
 }
 

@@ -100,6 +100,8 @@ class SharedAddresses {
     void add_polled_masters(std::vector<routing::IpAddress>& masters) const;
     // Whether a router that is no last resort serves one of the addresses.
     [[nodiscard]] bool hears_able_master() const noexcept;
+    // Whether any master or backup of the same address is heard.
+    [[nodiscard]] bool hears_other_router(std::uint64_t now_ms) const noexcept;
     [[nodiscard]] const SharedAddressCounters& counters(std::size_t port) const noexcept;
 
   private:

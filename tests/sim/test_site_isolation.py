@@ -84,6 +84,20 @@ def test_a_router_that_cannot_join_serves_the_agents_that_cannot_leave(build):
         site.await_cluster()
 
 
+def test_routers_that_share_a_virtual_ip_but_cannot_join_deny_no_agent(build):
+    with opened(build, 1, Scenario(routers=2)) as (site, agents):
+        site.start()
+        with site.faults.cut(1, "mgmt"):
+            site.faults.kill(1, 2).undo()
+            one, other = (agents.guest("provider", at).opened() for at in (R1, R2))
+            agents.clock.let_pass(12)
+            calls = [one.call("request", other.name, timeout=30),
+                     other.call("request", one.name, timeout=30)]
+            agents.clock.let_pass(2)
+        agents.clock.wait_until(lambda: all(call.outcome for call in calls), pause=0.1)
+        assert [call.outcome for call in calls] == ["ok"] * 2
+
+
 def test_claims_take_a_detour(build):
     with opened(build, 1, Scenario()) as (site, agents):
         site.start()

@@ -108,6 +108,25 @@ def test_routes_cross_the_fabric_before_a_member_is_declared_failed(lab):
 
 
 @pytest.mark.virtual
+def test_members_without_a_keyring_introduce_routers_that_meet_only_on_the_fabric(lab):
+    cluster = Cluster(lab, 3)
+    for number in (1, 2):
+        cluster.routers[number].start()
+    cluster.await_peers([1, 2])
+    cluster.await_path(1, 2, UP)
+    drop(cluster, 'iifname "m1"')
+    cluster.await_status(1, "failed", by=[2])
+    cluster.routers[3].start()
+    sender, receiver = cluster.agent(1), cluster.agent(3)
+    cluster.await_route(sender.id, 1)
+    cluster.await_route(receiver.id, 3)
+    exchange(sender, receiver, 10)
+    assert cluster.peers(3) == {"r1": "failed", "r2": "linked"}
+    mend(cluster)
+    cluster.await_peers()
+
+
+@pytest.mark.virtual
 def test_the_second_fabric_port_takes_over_and_order_is_kept(lab):
     cluster = Cluster(lab, 2, second_fabric=True).start()
     sender, receiver = cluster.agent(1), cluster.agent(2)
