@@ -5,6 +5,7 @@ import signal
 import pytest
 
 from lab.site import R1, R2, R3
+from sim.sites.agents import Traffic
 from sim.sites.run import opened
 from sim.sites.scenario import Scenario
 
@@ -92,6 +93,19 @@ def test_a_provider_that_closes_at_a_dead_router_deregisters_elsewhere(build, de
             provider.process.send_signal(signal.SIGTERM)
             agents.clock.let_pass(5)
             assert (provider.process.poll(), len(call.arrivals)) == (0, 2)
+
+
+def test_a_deregistration_outlives_a_router_that_has_not_told_the_others(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        provider, caller = start(site, agents, R1, R2)
+        add_provider(agents)
+        with site.faults.cut(1, "mgmt", "fabric"):
+            provider.process.send_signal(signal.SIGTERM)
+            agents.clock.let_pass(0.01)
+            with site.faults.cut(1, "edge"):
+                caller.add(Traffic("request", [WORK], burst=20, turns=1))
+                agents.clock.let_pass(6)
+        assert [call.outcome for call in caller.calls] == ["ok"] * 20
 
 
 def test_a_provider_deregisters_at_a_router_that_has_forgotten_it(build):

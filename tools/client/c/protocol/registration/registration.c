@@ -203,7 +203,7 @@ static void heartbeat(ph_core* core, uint64_t now) {
 
 void registration_check(ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
-    if (may_beat(r) && (r->asked == 0 || r->asked == TYPE_HELLO)) {
+    if (may_beat(r) && r->leave_by == 0 && (r->asked == 0 || r->asked == TYPE_HELLO)) {
         heartbeat(core, now);
     }
 }
@@ -317,6 +317,10 @@ static void give_up_trial(ph_core* core, uint64_t retry_at, uint64_t now) {
 
 static void hello_answered(ph_core* core, const struct frame* frame, uint64_t now) {
     struct registration* const r = &core->registration;
+    if (r->leave_by != 0) {
+        changed(core, PH_ENDED, PH_OK);
+        return;
+    }
     if (frame->type != TYPE_COOKIE ||
         !trials_is_better(&r->trials, condition_in(frame, CONDITION_UNKNOWN))) {
         give_up_trial(core, retry_at_of(core, frame, now), now);
@@ -385,7 +389,7 @@ void registration_conflict(ph_core* core, const struct frame* frame, uint64_t no
     if (r->state != PH_REGISTERED) {
         return;
     }
-    if (may_beat(r) && r->asked != TYPE_REGISTER && r->asked != TYPE_DEREGISTER &&
+    if (may_beat(r) && r->asked != TYPE_REGISTER && r->leave_by == 0 &&
         pace_answers_conflict(&r->pace, now)) {
         heartbeat(core, now);
     }
@@ -440,6 +444,12 @@ static void deregistered(ph_core* core,
     if (frame->type == TYPE_ERROR && frame->performative == PH_UNKNOWN_AGENT &&
         must_reach_router(&core->registration)) {
         heartbeat(core, now); /* its error tells whether another process has the id */
+    } else if (frame->type == TYPE_ACK && must_reach_router(&core->registration) &&
+               core->registration.routers > 1 && has_key(&core->identity)) {
+        /* A response shows that the router has lived long enough to tell the others. */
+        core->registration.pace.busy_at = NEVER;
+        repeat_at(&core->registration, TYPE_HELLO, now + kLastSession / 2);
+        encode_request(core, now);
     } else if (retry_at != 0 && !is_long_wait(retry_at, now) &&
                ++core->registration.delays < DELAYS_MAX) {
         repeat_at(&core->registration, TYPE_DEREGISTER, retry_at);
