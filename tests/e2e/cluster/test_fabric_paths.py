@@ -95,6 +95,7 @@ def test_messages_go_on_without_the_management_network(lab):
     exchange(sender, receiver, 10)
 
 
+@pytest.mark.timed
 def test_routes_cross_the_fabric_before_a_member_is_declared_failed(lab):
     """The kernel's TCP reports the stall. With this profile, a failure takes over 30 s."""
     cluster = Cluster(lab, 2, {"profile": "wan"}).start()

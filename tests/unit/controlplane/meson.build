@@ -26,6 +26,7 @@ test(
       'cluster/cluster_routes_start_test.cpp',
       'cluster/cluster_routes_test.cpp',
       'cluster/cluster_text_test.cpp',
+      'cluster/fabric_links_test.cpp',
       'cluster/fabric_stream_test.cpp',
       'cluster/fake_cluster.cpp',
       'cluster/gossip_hearing_test.cpp',

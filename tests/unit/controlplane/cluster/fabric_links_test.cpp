@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/cluster/fabric_links.h"
+
+#include <gtest/gtest.h>
+
+#include <array>
+
+namespace posthaste::controlplane {
+namespace {
+
+// Two routers that have never met. Only the first knows of the other. The test is their fabric.
+class FabricPair {
+  public:
+    FabricPair(const std::vector<std::string>& first_keys,
+               const std::vector<std::string>& second_keys)
+        : ends_{open("a", first_keys), open("b", second_keys)} {
+        ends_[0]->membership().add_failed(*ends_[1]->membership().member("b"), now_ms_);
+    }
+
+    [[nodiscard]] Cluster& second() { return *ends_[1]; }
+
+    [[nodiscard]] const gossip::claims::Session* session() {
+        return second().routes().session_of(ends_[0]->self());
+    }
+
+    // Returns the datagrams for the second router.
+    FabricDatagrams run(unsigned turns, std::uint64_t step_ms) {
+        FabricDatagrams carried;
+        for (; turns > 0; --turns, now_ms_ += step_ms) {
+            for (std::size_t end = 0; end < 2; ++end) {
+                Cluster& other = *ends_[1 - end];
+                ends_[end]->set_reached(other.self(), true, now_ms_);
+                ends_[end]->turn(now_ms_);
+                for (const auto& datagram : ends_[end]->take_fabric_output()) {
+                    other.receive_from_fabric(datagram.second);
+                    if (end == 0) {
+                        carried.push_back(datagram);
+                    }
+                }
+            }
+        }
+        return carried;
+    }
+
+  private:
+    // Both announce ports on which nothing responds.
+    [[nodiscard]] std::unique_ptr<Cluster> open(const std::string& name,
+                                                const std::vector<std::string>& keys) const {
+        ClusterConfig config;
+        config.address = loopback_;
+        config.port = 0;
+        config.route_port = 0;
+        config.announce_route_port = bound_port(unserved_);
+        config.announce = text_of(socket_address(loopback_, bound_port(unread_)));
+        config.claims_max = 1'024;
+        const ClusterStart start{.generation = {1, 1},
+                                 .fabric_port = 4'747,
+                                 .fabric = loopback_,
+                                 .keys = keys,
+                                 .random_seed = static_cast<std::uint64_t>(name[0]),
+                                 .tags = {{kPathProofsTag, "2"}}};
+        return Cluster::open(config, name, start, now_ms_).value();
+    }
+
+    std::uint64_t now_ms_ = 1'000;
+    routing::IpAddress loopback_ = *routing::IpAddress::from_text("127.0.0.1");
+    Descriptor unserved_ = open_listener(socket_address(loopback_, 0)).value();
+    Descriptor unread_ = open_datagrams(socket_address(loopback_, 0)).value();
+    std::array<std::unique_ptr<Cluster>, 2> ends_;
+};
+
+TEST(fabric_links, an_unknown_router_needs_the_cluster_key) {
+    using Keys = std::vector<std::string>;
+    const Keys right{std::string(16, 'r')};
+    const Keys wrong{std::string(16, 'w')};
+    for (const auto& [first, second] :
+         {std::pair(wrong, right), std::pair(Keys(), right), std::pair(Keys(), Keys())}) {
+        FabricPair pair(first, second);
+        ASSERT_FALSE(pair.run(90, 10).empty());
+        EXPECT_TRUE(pair.second().routers().empty());
+    }
+}
+
+TEST(fabric_links, replayed_and_truncated_datagrams_change_no_session) {
+    FabricPair pair({std::string(16, 'r')}, {std::string(16, 'r')});
+    const FabricDatagrams recorded = pair.run(90, 10);
+    ASSERT_NE(pair.session(), nullptr);
+    const auto connection = pair.session()->connection();
+    EXPECT_NE(connection & kFabricConnectionBit, 0U);
+    for (const auto& [to, datagram] : recorded) {
+        for (std::size_t size = 0; size <= datagram.size(); ++size) {
+            pair.second().receive_from_fabric(std::span(datagram).first(size));
+            pair.run(1, 0);
+        }
+    }
+    pair.run(5, 0);
+    ASSERT_NE(pair.session(), nullptr);
+    EXPECT_EQ(pair.session()->connection(), connection);
+}
+
+}  // namespace
+}  // namespace posthaste::controlplane
