@@ -8,10 +8,13 @@ enum { DEPARTURE_QUERIES_MAX = 32 }; /* they count against the router's rate of 
 static const uint64_t kAskAgainMin = 50 * MS, kAskAgainMax = 1000 * MS;
 static const uint64_t kVerdictLasts = 3000 * MS; /* a new process may take the id */
 
+/* A request that is never retried may fail on a guess, since no other provider gets it. */
 static bool depends_on_provider(const struct delivery* delivery) {
-    return delivery->role == QUESTION || delivery->state == IN_HAND ||
-           (is_direct(delivery) && is_for_any(delivery) && !is_probe(delivery) &&
-            may_have_arrived(delivery));
+    if (is_probe(delivery) || delivery->repeat == PH_NEVER) {
+        return delivery->role == QUESTION;
+    }
+    return delivery->state == IN_HAND ||
+           (is_direct(delivery) && is_for_any(delivery) && may_have_arrived(delivery));
 }
 
 bool departure_matters(const ph_core* core, const struct path* peer) {
