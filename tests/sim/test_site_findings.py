@@ -126,6 +126,28 @@ def test_a_caller_probes_the_path_to_an_agent_that_was_once_unknown(build):
         assert call.outcome == "ok"
 
 
+def test_short_requests_do_not_hide_a_narrow_path_to_their_capability(build):
+    with opened(build, 1, Scenario(routers=1)) as (site, agents):
+        site.start()
+        agents.guest("provider", capability="a/work").opened()
+        caller = agents.guest("caller").add(Traffic("request", ["a/work"], 0.05))
+        caller.add(Traffic("request", ["a/work"], sizes=(20_000,), turns=1, delay=4.0, timeout=2.0))
+        with site.faults.path_mtu(1300, "edge"):
+            agents.clock.let_pass(7)
+        assert [call.outcome for call in caller.calls if call.timeout == 2.0] == ["ok"]
+
+
+def test_distant_agents_find_a_narrow_path_in_few_round_trips(build):
+    with opened(build, 1, Scenario(routers=1, distance=0.1)) as (site, agents):
+        site.start()
+        provider, caller = (agents.guest(role, host=DISTANT_HOST).opened()
+                            for role in ("provider", "caller"))
+        with site.faults.path_mtu(1300, "edge"):
+            call = caller.call("request", provider.name, 1_300, timeout=5.5)
+            agents.clock.wait_until(lambda: call.outcome, pause=0.1)
+        assert call.outcome == "ok"
+
+
 def test_a_caller_that_was_removed_learns_that_its_stream_was_given_up(build):
     with opened(build, 1, Scenario()) as (site, agents):
         site.start()
@@ -194,6 +216,34 @@ def test_a_frame_on_a_detour_from_a_router_that_is_out_is_only_dropped(build):
     """The router aborts if a frame is both dropped and sent. The frame must overtake the first
     path test after the pause, which depends on the order in which the seed resumes the threads."""
     assert any(drops_on_a_detour_after_a_pause(build, seed) for seed in range(1, 61))
+
+
+@pytest.mark.parametrize("starved, fault", [(2, "cut"), (1, "cannot_hear")])
+def test_the_virtual_ip_fails_over_although_a_router_is_starved(build, starved, fault):
+    with opened(build, 1, Scenario(routers=2)) as (site, agents):
+        site.start()
+        site.routers[starved].namespace.set(cpu_period=0.3, cpu_quota=0.006)
+        agents.clock.let_pass(5)
+        assert "this router serves the shared address" not in site.routers[2].log_text()
+        with getattr(site.faults, fault)(1, "edge"):
+            agents.clock.let_pass(3)
+            assert site.masters() == [2]
+
+
+@pytest.mark.parametrize("restarts, seconds", [(True, 5), (False, 35)])
+def test_the_first_agent_back_from_an_outage_waits_for_the_others(build, restarts, seconds):
+    """The router has lost the registrations in a restart, or the leases have expired."""
+    with opened(build, 1, Scenario(routers=1, store=False)) as (site, agents):
+        site.start()
+        ring = [agents.guest("agent", capability="a/work").opened() for _ in range(12)]
+        with site.faults.cut(1, "edge"):
+            if restarts:
+                site.faults.kill(1).undo()
+            agents.clock.let_pass(seconds)
+            calls = [each.call("request", to) for n, each in enumerate(ring)
+                     for to in (ring[n - 1].name, "a/work")]
+        agents.clock.wait_until(lambda: all(call.outcome for call in calls), pause=0.1)
+        assert {call.outcome for call in calls} == {"ok"}
 
 
 def test_a_distant_provider_that_closes_strands_no_request(build):

@@ -50,7 +50,7 @@ DEFECTS = (
            '"DELETE FROM agent WHERE id = ?"', '"DELETE FROM agent WHERE id = ? AND 0"'),
     Defect("client: any provider takes a repetition", CORE + "arrivals/accepting.c",
            "(frame->flags & REPEATED) != 0", "false"),
-    Defect("client: an unsettled router is believed", CORE + "feedback/router_errors.c",
+    Defect("client: an unsettled router is believed", CORE + "registration/registration.c",
            "(UNREACHABLE | UNSETTLED)", "UNREACHABLE"),
     Defect("pub/sub: a long subscriber list is abandoned", CORE + "feeds/feed_list.c",
            "query->count >= PROVIDERS_MAX", "query->pages > 1"),

@@ -75,10 +75,11 @@ static ph_refusal_kind kind_of(const ph_core* core, const struct frame* error) {
     if (code > PH_NO_PROVIDER) {
         return PH_REFUSAL_OTHER;
     }
-    if ((error->flags & EXTENDED) == 0) { /* such a router does not say why */
-        return is_unsettled(core, core->now) ? PH_REFUSAL_AWAY : PH_REFUSAL_OTHER;
+    if (may_lack_agents(core, error)) {
+        return PH_REFUSAL_AWAY;
     }
-    return (error->flags & (UNREACHABLE | UNSETTLED)) != 0 ? PH_REFUSAL_AWAY : PH_REFUSAL_GONE;
+    /* A router without that flag does not say why. */
+    return (error->flags & EXTENDED) != 0 ? PH_REFUSAL_GONE : PH_REFUSAL_OTHER;
 }
 
 void datagrams_error(ph_core* core, const struct frame* error) {

@@ -218,9 +218,7 @@ bool query_answer(ph_core* core, const struct frame* frame) {
     if (query == NULL || frame->number != query_message_id(query)) {
         return query != NULL;
     }
-    const bool unsettled = (frame->flags & EXTENDED) != 0
-                               ? (frame->flags & (UNSETTLED | UNREACHABLE)) != 0
-                               : is_unsettled(core, now);
+    const bool unsettled = may_lack_agents(core, frame);
     query->unsettled |= unsettled;
     query->incomplete |=
         unsettled && (frame->type != TYPE_QUERY_REPLY || (frame->flags & COMPLETE) == 0);

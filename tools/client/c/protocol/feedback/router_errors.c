@@ -212,8 +212,7 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     path->code = code;
     path->code_at = core->now;
     path->unreachable = (frame->flags & UNREACHABLE) != 0;
-    if ((frame->flags & (UNREACHABLE | UNSETTLED)) != 0 ||
-        (!extended && is_unsettled(core, core->now))) {
+    if (may_lack_agents(core, frame)) {
         path->lapsed |= is_direct(delivery) && code == PH_UNKNOWN_AGENT;
         path->denied_at = NEVER;
         path->troubled_at = core->now;

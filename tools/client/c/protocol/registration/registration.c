@@ -14,6 +14,7 @@ enum {
 /* Until the next round, after all routers have refused a running agent. */
 static const uint64_t kAllRefused = 2000 * MS;
 static const uint64_t kSettle = 2500 * MS; /* after a router's start, until its agents are back */
+static const uint64_t kOthersBack = 2000 * MS; /* after the first agent: a retry and a handshake */
 
 static const uint64_t kLeaving = 4000 * MS;   /* for a provider to find a router to deregister at */
 static const uint64_t kLastSession = 50 * MS; /* until other routers know of a new session */
@@ -22,6 +23,11 @@ static const uint64_t kLastSession = 50 * MS; /* until other routers know of a n
  * without offers, and deregisters there. */
 static bool must_reach_router(const struct registration* r) {
     return r->leave_by != 0 && r->leave_by != NEVER;
+}
+
+/* Its router may have restarted and settled while no agent could reach it. */
+static bool is_long_lost(const struct registration* r, uint64_t now) {
+    return r->state == PH_LOST && r->refusal == PH_OK && now >= later(r->pace.renewed_at, kSettle);
 }
 
 static bool may_be_held(const ph_core* core) {
@@ -536,6 +542,7 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
 static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     reachability_take_ack(core, frame, asked, now);
+    r->others_back_at = is_long_lost(r, now) ? now + kOthersBack : r->others_back_at;
     pace_renewed(&r->pace, now);
     const uint8_t* const state = payload_tlv(frame, TLV_STATE, 1);
     const bool leaves = asked == TYPE_HEARTBEAT && state != NULL && state[0] == STATE_DRAINING;
@@ -664,7 +671,14 @@ void registration_no_connection(ph_core* core, unsigned router, bool is_refusal,
     }
 }
 
-bool is_unsettled(const ph_core* core, uint64_t now) {
+bool may_lack_agents(const ph_core* core, const struct frame* answer) {
     const struct registration* const r = &core->registration;
-    return r->returning || (r->joined_at != 0 && now < r->joined_at + kSettle);
+    const uint64_t now = core->now;
+    if ((answer->flags & (UNREACHABLE | UNSETTLED)) != 0) {
+        return true;
+    }
+    if ((answer->flags & EXTENDED) == 0) { /* such a router sets neither flag */
+        return r->returning || (r->joined_at != 0 && now < r->joined_at + kSettle);
+    }
+    return is_long_lost(r, now) || now < r->others_back_at;
 }

@@ -219,5 +219,5 @@ void registration_no_connection(ph_core* core, unsigned router, bool is_refusal,
 void registration_end(ph_core* core, uint64_t now);
 /* Waits no longer for the router's answer to that. The caller tells the program. */
 void registration_abort(ph_core* core);
-/* Whether the router may just have started. Newer routers say so themselves. */
-bool is_unsettled(const ph_core* core, uint64_t now);
+/* Whether a router's error or provider list may leave out agents that are alive. */
+bool may_lack_agents(const ph_core* core, const struct frame* answer);

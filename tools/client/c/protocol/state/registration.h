@@ -107,6 +107,7 @@ struct registration {
     struct pace pace;
     struct slow_link slow_link;
     struct reachability reachability;
+    uint64_t others_back_at; /* after a long outage, which other agents may have shared */
     uint64_t opened_at;
     uint64_t registered_at; /* of the last ack of a register */
     uint64_t joined_at;     /* of the last one after a router had lost the agent, or a move */
