@@ -70,6 +70,15 @@ def test_a_close_frame_or_a_dead_provider_does_not_wait_for_the_lease(scenes, of
     assert (call.outcome is not None) == is_stopped
 
 
+def test_a_provider_deregisters_although_its_connection_breaks(scenes):
+    scene = scenes(offers=["page"])
+    phone = scene.phone
+    phone.lose_gate(0, 0)
+    phone.later(0.0, phone.core.end, scene.clock.now)
+    scene.clock.run(1)
+    assert phone.core.has_ended() and phone.id not in scene.cluster.sessions
+
+
 @pytest.mark.parametrize("failure, at_first", [(REFUSES, 4), (BUSY, 13), (UNCLEAR, 13)])
 def test_a_refused_client_backs_off_until_it_is_admitted(scenes, failure, at_first):
     scene = scenes()

@@ -640,7 +640,9 @@ void registration_connected(ph_core* core, unsigned router, uint64_t now) {
         return;
     }
     r->pace.silent = 0;
-    if (is_asked && (r->asked == TYPE_HELLO || r->asked == TYPE_DEREGISTER || r->on_trial)) {
+    const bool needs_no_session =
+        r->asked == TYPE_HELLO || (r->asked == TYPE_DEREGISTER && !must_reach_router(r));
+    if (is_asked && (needs_no_session || r->on_trial)) {
         r->pace.asked_at = now;
         r->tries = 0;
         try_again(core, now);
