@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <random>
 
 namespace posthaste::controlplane {
 namespace {
@@ -15,6 +16,10 @@ class FabricPair {
                const std::vector<std::string>& second_keys)
         : ends_{open("a", first_keys), open("b", second_keys)} {
         ends_[0]->membership().add_failed(*ends_[1]->membership().member("b"), now_ms_);
+    }
+
+    void introduce_first() {
+        second().membership().add_failed(*ends_[0]->membership().member("a"), now_ms_);
     }
 
     [[nodiscard]] Cluster& second() { return *ends_[1]; }
@@ -96,6 +101,33 @@ TEST(fabric_links, replayed_and_truncated_datagrams_change_no_session) {
     pair.run(5, 0);
     ASSERT_NE(pair.session(), nullptr);
     EXPECT_EQ(pair.session()->connection(), connection);
+}
+
+// Without a keyring, corrupt copies reach the parsers of segments and introductions.
+TEST(fabric_links, corrupt_datagrams_add_no_router_and_the_link_recovers) {
+    for (unsigned seed = 0; seed < 4; ++seed) {
+        std::mt19937 random(seed);
+        FabricPair pair({}, {});
+        pair.introduce_first();
+        pair.run(90, 10);
+        ASSERT_NE(pair.session(), nullptr);
+        for (unsigned turn = 0; turn < 100; ++turn) {
+            for (const auto& [to, datagram] : pair.run(1, 100)) {
+                for (unsigned copy = 0; copy < 32; ++copy) {
+                    auto corrupt = datagram;
+                    const std::size_t at = random() % corrupt.size();
+                    corrupt[at] = static_cast<std::uint8_t>(random());
+                    pair.second().receive_from_fabric(corrupt);
+                    pair.second().receive_from_fabric(std::span(datagram).first(at));
+                }
+            }
+        }
+        for (unsigned turn = 0; turn < 2'000 && (turn < 100 || pair.session() == nullptr); ++turn) {
+            pair.run(1, 50);
+        }
+        EXPECT_NE(pair.session(), nullptr) << seed;
+        EXPECT_EQ(pair.second().routers().size(), 1U) << seed;
+    }
 }
 
 }  // namespace
