@@ -122,9 +122,9 @@ void Capabilities::note_former(const routing::OfferChange& change, std::uint64_t
                   .reachable_until_ms = was_out ? std::max(outage.began_ms, settled_ms) : now_ms,
                   .heard_until_ms = provider.is_silent(fib_.loads()) ? settled_ms : now_ms,
                   .router = provider.router,
-                  .tenant = provider.tenant},
-                 name.kind,
-                 name.text);
+                  .tenant = provider.tenant,
+                  .kind = name.kind,
+                  .text = name.text});
 }
 
 bool Capabilities::may_use_patterns(std::string_view name, std::uint64_t sent_ms) const {

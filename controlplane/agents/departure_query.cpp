@@ -6,6 +6,7 @@
 
 #include "controlplane/agents/former_providers.h"
 #include "routing/frame/message.h"
+#include "routing/pattern/name_automaton.h"
 
 namespace posthaste::controlplane {
 
@@ -15,7 +16,23 @@ namespace {
 constexpr std::uint32_t kFormerCursor = 1U << 31U;
 constexpr std::size_t kFormerBytes = 24;  // a provider TLV without a router's name
 constexpr std::size_t kSearchTrailerBytes = 2 * routing::kTlvHeadBytes + 4 + 1;
-constexpr std::size_t kFormersPerPage = 2'048;  // that are looked at
+constexpr std::size_t kFormersPerPage = 2'048;     // that are looked at
+constexpr std::size_t kFormerPatternsPerPage = 4;  // that are compiled
+
+bool former_pattern_matches(const FormerProviders::Former& former, std::string_view name) {
+    const bool is_glob = former.kind == routing::OfferKind::glob;
+    const auto pattern = routing::read_pattern(
+        is_glob ? routing::PatternKind::glob : routing::PatternKind::regex, former.text);
+    if (!pattern) {
+        return false;
+    }
+    routing::NameAutomaton automaton(*pattern);
+    routing::NameAutomaton::State state = routing::NameAutomaton::kStart;
+    for (const char byte : name) {
+        state = automaton.next(state, byte);
+    }
+    return automaton.accepts(state);
+}
 
 bool has_cursor_tlv(std::span<const std::uint8_t> page) {
     routing::TlvReader tlvs(page);
@@ -56,14 +73,20 @@ bool write_formers(const SearchPage& page, routing::TlvWriter& tlvs, std::size_t
     const bool omits_silent = at < end && page.set != nullptr &&
                               has_steady_provider(*page.set, query, page.directory, page.now_ms);
     bool is_complete = formers.is_complete;
-    for (const std::uint64_t last = std::min<std::uint64_t>(end, at + kFormersPerPage); at < last;
-         ++at) {
+    const std::uint64_t last = std::min<std::uint64_t>(end, at + kFormersPerPage);
+    for (std::size_t patterns = 0; at < last && patterns < kFormerPatternsPerPage; ++at) {
         const FormerProviders::Former& former = formers.log->at(at);
-        if ((former.is_pattern && !formers.with_patterns) || !former.may_match(query.name) ||
+        if ((former.is_pattern() && !formers.with_patterns) || !former.may_match(query.name) ||
             !may_have_message(page, former, omits_silent)) {
             continue;
         }
         const Departure::Verdict verdict = page.cluster.departure_of(former.agent).verdict;
+        if (former.is_pattern() && verdict != Departure::Verdict::gone) {
+            ++patterns;
+            if (!former_pattern_matches(former, query.name)) {
+                continue;
+            }
+        }
         is_complete = is_complete && verdict != Departure::Verdict::unknown;
         if (verdict != Departure::Verdict::may_run) {
             continue;

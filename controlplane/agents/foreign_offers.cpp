@@ -71,7 +71,7 @@ void ForeignOffers::review_some() {
     next_slot_ = slot < writer_.offer_slots() ? std::optional(slot) : std::nullopt;
 }
 
-// A barred offer becomes the removal of its provider.
+// A barred offer becomes the removal of a stopped provider, which no search lists as a former one.
 void ForeignOffers::apply_rules(routing::OfferChange& change) {
     const std::uint64_t key = foreign_offer_key(change.number, change.provider.agent_slot);
     bool was_barred = false;
@@ -83,17 +83,22 @@ void ForeignOffers::apply_rules(routing::OfferChange& change) {
         records_.erase(old);
     }
     const routing::OfferNames::Name& name = rib_.names().at(change.number);
+    bool is_barred = was_barred && change.remove;
     if (const auto record = change.remove ? std::nullopt : judge(change.number, change.provider)) {
         records_.emplace(key, *record);
         ++by_owner_[record->owner];
-        change.remove = record->is_barred;
-        if (record->is_barred && !was_barred) {
+        is_barred = record->is_barred;
+        if (is_barred && !was_barred) {
             log_at(LogLevel::warning,
                    "foreign offer",
                    "agent " + change.provider.agent.to_text() + " gets no messages for " +
                        name.text +
                        ", which is exclusive to another tenant; see show foreign-offers");
         }
+    }
+    if (is_barred) {
+        change.remove = true;
+        change.provider.state = routing::AgentState::stopped;
     }
     const auto first = records_.lower_bound(foreign_offer_key(change.number, 0));
     const bool is_contested = first != records_.end() && offer_of(first->first) == change.number;

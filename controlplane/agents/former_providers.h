@@ -7,8 +7,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <functional>
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "routing/capability/offer.h"
 
@@ -25,23 +26,19 @@ class FormerProviders {
         std::uint64_t heard_until_ms = 0;      // then it became silent
         std::uint16_t router = routing::kNoRouter;
         std::uint16_t tenant = 0;
-        // The name, or the literal prefix of a pattern. add() sets these.
-        bool is_pattern = false;
-        std::uint8_t text_bytes = 0;
-        std::size_t text_hash = 0;
+        routing::OfferKind kind = routing::OfferKind::name;
+        std::string text{};
 
+        [[nodiscard]] bool is_pattern() const noexcept { return kind != routing::OfferKind::name; }
+
+        // A quick test: of a pattern, it compares only the literal prefix.
         [[nodiscard]] bool may_match(std::string_view name) const {
-            return (is_pattern || name.size() == text_bytes) &&
-                   std::hash<std::string_view>{}(name.substr(0, text_bytes)) == text_hash;
+            return is_pattern() ? name.starts_with(literal_prefix(kind, text)) : name == text;
         }
     };
 
-    void add(Former former, routing::OfferKind kind, std::string_view text) {
-        const std::string_view prefix = literal_prefix(kind, text);
-        former.is_pattern = kind != routing::OfferKind::name;
-        former.text_bytes = static_cast<std::uint8_t>(prefix.size());
-        former.text_hash = std::hash<std::string_view>{}(prefix);
-        log_.push_back(former);
+    void add(Former former) {
+        log_.push_back(std::move(former));
         if (log_.size() > kOffersMax) {
             complete_from_ms_ = log_.front().removed_ms + 1;
             log_.pop_front();

@@ -173,6 +173,32 @@ def test_offers_from_before_the_rule_get_nothing_and_hide_no_pattern(teams_of):
     assert foreign(router) == set()
 
 
+def searched(agent, name):
+    """The current and former providers that a caller would ask about a lost message."""
+    since, formers = (48, (600_000).to_bytes(4, "big")), (54, b"")
+    query = client.encode_tlvs([(client.TLV_CAPABILITY, name.encode()), since, formers])
+    reply = agent.request(client.QUERY, query.ljust(1_024, b"\0"), HANG_SECONDS)
+    return {uuid.UUID(bytes=value[:16]) for kind, value in client.decode_tlvs(reply.payload)
+            if kind == client.TLV_PROVIDER}
+
+
+def test_a_search_lists_only_former_providers_that_could_have_the_message(teams_of):
+    teams = teams_of(1)
+    router = teams.cluster.start().routers[1]
+    owner, asker = teams.agent("billing", "billing/pay", "mail/send"), teams.agent("billing")
+    barred = teams.cluster.agent(1, capabilities=["mail/send"], **LONG_LEASE)
+    unrelated, matching = (teams.cluster.agent(1, patterns=[pattern], **LONG_LEASE)
+                           for pattern in (("regex", "x|y"), ("glob", "*/pay")))
+    searcher = teams.cluster.agent(1, **LONG_LEASE)
+    for agent in (unrelated, matching):
+        router.command("agent", "remove", agent.id)
+    change(router, exclusive=True)
+    teams.await_providers(asker, "mail/send", owner)
+    router.command("agent", "remove", barred.id)
+    assert searched(searcher, "mail/send") == {owner.id}
+    assert searched(searcher, "billing/pay") == {owner.id, matching.id}
+
+
 def test_a_query_shows_only_providers_that_accept_the_asker(teams_of):
     teams = teams_of(1)
     router = teams.router.start()
