@@ -116,3 +116,16 @@ def test_an_instant_restart_of_the_providers_router_causes_no_duplicate(scene, s
     scene.clock.after(1.5, setattr, remote.up, "cut", False)
     scene.settle()
     assert remote.received and {(call.outcome, len(call.begun)) for call in calls} == {("ok", 1)}
+
+
+@pytest.mark.parametrize("size", [100, 5_000])
+@pytest.mark.parametrize("to_id", [False, True])
+def test_an_agent_does_not_take_requests_for_the_previous_user_of_its_port(core, to_id, size):
+    with contextlib.closing(Scene({"c": core}, ("c", "c")).begin()) as scene:
+        previous, successor = scene.providers[0], scene.start("c", ["other"])
+        scene.clock.run(1)
+        previous.stall(60)
+        previous.carry_down = successor.carry_down
+        call = scene.ask(previous.id if to_id else "job", size=size, timeout=1)
+        scene.settle()
+        assert not call.begun and call.outcome != "ok"

@@ -167,6 +167,9 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
 }
 
 static void take_message(ph_core* core, const struct frame* frame, uint64_t came_at) {
+    if (frame->addressing == TO_AGENT && !same_id(&frame->to, &core->id)) {
+        return; /* for an agent that had this address and port, and is still registered */
+    }
     core->registration.pace.had_work = true;
     core->registration.slow_link.message_at = came_at;
     if (is_of_feed(frame) && (frame->flags & REPORT) != 0) {

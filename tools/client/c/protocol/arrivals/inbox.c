@@ -52,6 +52,15 @@ bool is_for_withdrawn_offer(ph_core* core, const struct frame* frame) {
     return name != NULL && offers_withdrawn(&core->offers, name);
 }
 
+/* A frame for a capability that the agent does not offer was meant for an earlier user of its port,
+ * unless the agent is static: then the router's configuration has its offers. A basic sender cannot
+ * act on a refusal, and a binding has no handler for the frame. */
+static bool accepts_unoffered(const ph_core* core, const struct frame* frame) {
+    const struct registration* const own = &core->registration;
+    const bool is_static = own->state != PH_NEW && own->pace.lease == NEVER;
+    return !core->for_binding && (is_static || (frame->flags & EXTENDED) == 0);
+}
+
 ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
     struct frame* const frame = &arrival->frame;
     if (is_answer(frame->performative) && (frame->flags & PACKED) == 0) {
@@ -72,8 +81,9 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
         arrival->name = "";
         return PH_UNKNOWN_CAPABILITY;
     }
-    if (core->for_binding && arrival->name[0] == 0 && !same_id(&frame->to, &core->id)) {
-        return PH_UNKNOWN_CAPABILITY; /* it has no handler for that */
+    if (arrival->name[0] == 0 && !same_id(&frame->to, &core->id) &&
+        !accepts_unoffered(core, frame)) {
+        return PH_UNKNOWN_CAPABILITY;
     }
     const bool owes_much = frame->performative == REQUEST &&
                            !may_answer(core, arrival->sender, (frame->flags & PART) != 0);
