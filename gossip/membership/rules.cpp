@@ -265,7 +265,8 @@ void MembershipState::suspect(const Suspect& message, std::uint64_t now_ms) {
     ++counters_.suspicions;
     member.incarnation = message.incarnation;
     table_.set_state(slot, NodeState::suspect, now_ms);
-    set_suspicion(slot, Suspicion(options_.timing, known_count(), message.from, now_ms));
+    // Members that have failed or left stay in the ring for a while, but cannot confirm.
+    set_suspicion(slot, Suspicion(options_.timing, alive_count(), message.from, now_ms));
     emit_member(MemberEventKind::suspected, message.node);
 }
 

@@ -199,6 +199,18 @@ def test_an_agent_leaves_a_cut_off_router_for_one_that_it_has_not_just_lost(buil
             assert agent.id in site.routers[3].agents()
 
 
+@pytest.mark.parametrize("departure", ["stop", "cut_power"])
+def test_failure_detection_awaits_no_confirmation_from_a_departed_member(build, departure):
+    with opened(build, 1, Scenario(routers=4)) as (site, agents):
+        site.start()
+        getattr(site.faults, departure)(4)
+        agents.clock.let_pass(8)
+        site.faults.cut_power(2)
+        agents.clock.let_pass(8)
+        peers = site.routers[1].command("show", "peers")["peers"]
+        assert {peer["name"]: peer["status"] for peer in peers}["r2"] == "failed"
+
+
 def drops_on_a_detour_after_a_pause(build, seed):
     with opened(build, seed, Scenario()) as (site, agents):
         site.start()
