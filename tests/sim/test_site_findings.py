@@ -4,6 +4,7 @@ import signal
 
 import pytest
 
+from history.agents import NAT
 from lab.site import R1, R2, R3, SHARED
 from sim.sites.agents import Traffic
 from sim.sites.rounds import rows_of
@@ -254,6 +255,20 @@ def test_the_first_agent_back_from_an_outage_waits_for_the_others(build, restart
             agents.clock.let_pass(seconds)
             calls = [each.call("request", to) for n, each in enumerate(ring)
                      for to in (ring[n - 1].name, "a/work")]
+        agents.clock.wait_until(lambda: all(call.outcome for call in calls), pause=0.1)
+        assert {call.outcome for call in calls} == {"ok"}
+
+
+def test_an_agent_whose_nat_mapping_is_lost_in_an_outage_has_time_to_return(build):
+    with opened(build, 1, Scenario(routers=1)) as (site, agents):
+        site.start()
+        pairs = [(agents.guest("caller").opened(), agents.guest("provider", host=NAT).opened())
+                 for _ in range(8)]
+        agents.clock.let_pass(4)
+        with site.faults.cut(1, "edge"):
+            site.faults.nat_rebinding()
+            agents.clock.let_pass(7)
+            calls = [caller.call("request", provider.name) for caller, provider in pairs]
         agents.clock.wait_until(lambda: all(call.outcome for call in calls), pause=0.1)
         assert {call.outcome for call in calls} == {"ok"}
 
