@@ -9,7 +9,7 @@ from sim.clients.processes import World
 from sim.clients.routers import SETTLE_SECONDS
 from sim.clients.wire import DEREGISTER, HEARTBEAT, HELLO, REGISTER
 
-TLV_LOAD, TLV_SESSION = 35, 41
+TLV_STATE, TLV_LOAD, TLV_SESSION = 34, 35, 41
 
 
 class Site(World):
@@ -316,3 +316,31 @@ def test_the_return_to_the_first_router_spreads_by_the_crowd(sites, told, lease,
     agents = at_the_second_router(site, 100)
     assert most_in_a_second(site.requests(seconds, REGISTER)) <= most
     assert {site.router_of(agent) for agent in agents} == {0}
+
+
+def draining_agent_that_moved(site):
+    agent = idle_agent(site, "job")
+    agent.later(0, lambda: agent.core.drain(site.clock.now))
+    site.clock.run(1)
+    site.cluster.crash(0)
+    assert site.clock.run(3, lambda: site.router_of(agent) == 1)
+    return agent
+
+
+def test_a_draining_agent_that_is_refused_after_a_move_registers_as_running_for_a_while(sites):
+    site = sites(2)
+    draining_agent_that_moved(site)
+    site.clock.run(0.01)
+    site.cluster.restart(1)
+    running, draining = site.requests(10, REGISTER)
+    assert TLV_STATE not in running.tlvs and TLV_STATE in draining.tlvs
+    assert 2.5 <= draining.at - running.at < 3.6
+
+
+@pytest.mark.parametrize("delay, kinds", [(0.1, [REGISTER, DEREGISTER]), (3, [DEREGISTER])])
+def test_a_draining_provider_ends_its_old_session_before_it_deregisters(sites, delay, kinds):
+    site = sites(2)
+    agent = draining_agent_that_moved(site)
+    agent.later(delay, lambda: agent.core.end(site.clock.now))
+    asked = [each for each in site.requests(10) if each.kind in (REGISTER, DEREGISTER)]
+    assert [each.kind for each in asked] == kinds and TLV_STATE not in asked[0].tlvs

@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from lab.site import R1, R2, R3
+from lab.site import R1, R2, R3, SHARED
 from sim.sites.agents import Traffic
 from sim.sites.run import opened
 from sim.sites.scenario import Scenario
@@ -152,3 +152,18 @@ def test_other_routers_remember_a_provider_that_a_restart_has_lost(build):
             agents.clock.let_pass(2)
         agents.clock.wait_until(lambda: call.outcome, pause=0.1)
         assert (call.outcome, len(call.arrivals)) == ("ok", 1)
+
+
+@pytest.mark.parametrize("routers", [(R1, R2), (SHARED,)], ids=["list", "virtual IP"])
+def test_the_session_that_a_closing_provider_left_does_not_outrank_it(build, routers):
+    """A message to a stalled agent delays the close, so the provider drains as it moves."""
+    with opened(build, 1, Scenario()) as (site, agents):
+        provider, caller = start(site, agents, *routers)
+        caller.process.send_signal(signal.SIGSTOP)
+        site.faults.cannot_send(1, "edge")
+        last = provider.call("send", caller.name)
+        provider.process.send_signal(signal.SIGTERM)
+        agents.clock.let_pass(2.5)
+        caller.process.send_signal(signal.SIGCONT)
+        agents.clock.let_pass(1)
+        assert (last.outcome, provider.process.poll()) == ("ok", 0)

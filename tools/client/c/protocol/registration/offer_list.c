@@ -192,7 +192,7 @@ uint8_t* write_settings(const ph_core* core, uint8_t* at) {
     if (r->lease_ms != 0) {
         at = write32(begin_tlv(at, TLV_LEASE, 4), r->lease_ms);
     }
-    if (core->offers.draining && r->leave_by == 0) { /* else a session left behind outranks it */
+    if (r->drain == DRAIN_ANNOUNCED) {
         at = begin_tlv(at, TLV_STATE, 1);
         *at++ = STATE_DRAINING;
     }

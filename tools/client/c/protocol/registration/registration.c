@@ -18,6 +18,7 @@ static const uint64_t kOthersBack = 2000 * MS; /* after the first agent: a retry
 
 static const uint64_t kLeaving = 4000 * MS;   /* for a provider to find a router to deregister at */
 static const uint64_t kLastSession = 50 * MS; /* until other routers know of a new session */
+static const uint64_t kOldSession = 2500 * MS; /* until the previous router has closed its own */
 
 /* Callers wait for a provider that no router has seen leave. So it fails over even now, registers
  * without offers, and deregisters there. */
@@ -183,11 +184,30 @@ static void end_trial(struct registration* r) {
     }
 }
 
+static bool may_have_old_session(const struct registration* r, uint64_t now) {
+    return r->joined_at != 0 && now < r->joined_at + kOldSession;
+}
+
+/* A running session at the previous router would outrank a draining one until its lease expires.
+ * A closing agent refuses new work by itself, so it avoids that risk. Any other agent defers its
+ * drain only once it has had to register again. */
+static enum drain_notice choose_drain_notice(const ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    if (!core->offers.draining || r->leave_by != 0) {
+        return DRAIN_NONE;
+    }
+    const bool defers = core->closing || r->drain == DRAIN_DEFERRED
+                            ? r->returning || may_have_old_session(r, now)
+                            : r->returning && may_have_old_session(r, now);
+    return defers ? DRAIN_DEFERRED : DRAIN_ANNOUNCED;
+}
+
 static void send_register(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     end_trial(r);
     if (!retry_after_holds_back(&r->retry_after, r->router, now)) {
         r->offered = r->leave_by != 0 ? core->offers.wanted.count : 0;
+        r->drain = choose_drain_notice(core, now);
         const bool tells_age = r->state != PH_NEW && has_key(&core->identity);
         uint8_t* const at = write_settings(core, tells_age ? write_age(r, now) : r->tlvs);
         ask_offers(core, at, r->state != PH_NEW, now);
@@ -223,7 +243,13 @@ void registration_check_routes(ph_core* core, uint64_t now) {
 }
 
 static void deregister(ph_core* core, uint64_t now) {
-    core->registration.tlv_bytes = core->registration.delays = 0;
+    struct registration* const r = &core->registration;
+    if (must_reach_router(r) && r->drain == DRAIN_ANNOUNCED && may_have_old_session(r, now)) {
+        r->drain = DRAIN_NONE;
+        registration_start(core, now); /* only a running session ends the old one */
+        return;
+    }
+    r->tlv_bytes = r->delays = 0;
     ask(core, TYPE_DEREGISTER, now);
 }
 
@@ -585,6 +611,8 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
     changed(core, PH_REGISTERED, PH_OK);
     if (r->leave_by != 0) {
         r->next_at = r->pace.busy_at = now + kLastSession;
+    } else if (r->drain == DRAIN_DEFERRED && !may_have_old_session(r, now)) {
+        registration_start(core, now);
     } else if (may_try) {
         r->next_at = earlier(r->next_at, trials_next_sample(&r->trials, now));
         begin_trial(core, condition, leaves, now);

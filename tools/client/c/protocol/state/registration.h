@@ -75,6 +75,8 @@ struct trials {
     unsigned hellos;      /* that the router on trial has answered */
 };
 
+enum drain_notice { DRAIN_NONE, DRAIN_DEFERRED, DRAIN_ANNOUNCED };
+
 struct registration {
     ph_state state;
     unsigned routers, router;
@@ -100,6 +102,7 @@ struct registration {
     ph_error end_error; /* why it has ended */
     bool narrow;        /* a long register has not arrived, so all are short now */
     struct trials trials;
+    enum drain_notice drain;
     bool may_try;  /* the program sends each datagram to its own router */
     bool on_trial; /* `router` is asked although `joined` still has the agent */
     uint64_t next_at;
