@@ -61,6 +61,7 @@ class ChangingHistory(History):
         if process is self.leaver:
             self._send_with_headers(process)
             self._gather(process)
+            process.call(Call(self.steady.id, work=1.5, timeout=LONG))  # outlasts the close
         timeout = self.random.choice((0, 0.01, 2, LONG))
         process.core.finish(timeout, self.clock.now)
         process.gone_at = min(process.gone_at, self.clock.now)
