@@ -33,6 +33,7 @@
 #include "dataplane/trace/burst_tracer.h"
 #include "dataplane/trains/queue_room.h"
 #include "routing/base/check.h"
+#include "routing/frame/client_flags.h"
 
 namespace posthaste::dataplane {
 
@@ -41,6 +42,24 @@ namespace {
 constexpr unsigned kIdleLoopsMax = 64;    // before a configured sleep
 constexpr unsigned kDrainTriesMax = 256;  // turns without a frame sent before the rest is discarded
 constexpr unsigned kShedBurstsMax = 16;   // for each burst that is forwarded
+
+constexpr std::uint64_t kWorkerStallMs = 500;  // agents and routers fail over later than that
+constexpr std::uint64_t kStaleQueueMs = 100;   // to read the old frames of a queue that stays busy
+
+// During a stall, the sender may have given such a message to a provider through another router.
+// A provider that has registered since would start it again.
+LaneMask acknowledged_anycast(const Burst& burst) noexcept {
+    constexpr auto kToAny = static_cast<std::uint8_t>(routing::Addressing::capability_any);
+    LaneMask lanes;
+    for (const unsigned lane : burst.live) {
+        const routing::WireHeader* const header = apparent_message(*burst.frame[lane]);
+        if (header != nullptr && header->addressing() == kToAny &&
+            routing::sender_can_resend(header->flags)) {
+            lanes.set(lane);
+        }
+    }
+    return lanes;
+}
 
 template <typename T, typename Ring>
 void free_all(Ring& ring) noexcept {
@@ -183,13 +202,27 @@ unsigned Worker::run_once(std::uint64_t tsc) noexcept {
     // the port's first frames.
     const ForwardingState& forwarding = forwarding_.read();
     DCHECK(forwarding.ports.size() >= tx_.size());
-    moved += serve_rx(forwarding);
+    const bool may_be_stale = options_.detects_stalls && follows_stall(tsc);
+    const unsigned received = serve_rx(forwarding);
+    if (may_be_stale && received == 0) [[unlikely]] {
+        stale_until_tsc_ = 0;
+    }
+    moved += received;
     if (forwarding.policies != nullptr || !policy_inbox_.empty()) [[unlikely]] {
         moved += serve_policies(forwarding);
     }
     moved += serve_tx(forwarding);
     account_time(tsc, moved > 0);
     return moved;
+}
+
+bool Worker::follows_stall(std::uint64_t tsc) noexcept {
+    const std::uint64_t ms = options_.clock.cycles_per_ms;
+    if (running_tsc_ != 0 && tsc > running_tsc_ + kWorkerStallMs * ms) [[unlikely]] {
+        stale_until_tsc_ = tsc + kStaleQueueMs * ms;
+    }
+    running_tsc_ = tsc;
+    return tsc < stale_until_tsc_;
 }
 
 // Divides once in a millisecond only: a division takes older CPUs as long as a frame.
@@ -355,7 +388,12 @@ void Worker::run_recorded(const ForwardingState& forwarding,
 void Worker::forward(const ForwardingState& forwarding, StageTimer& timer) noexcept {
     const CapabilityTables tables{
         forwarding, fib_, provider_sets_, flow_cache_, names_, counters_.capability};
+    stale_ = LaneMask();
     if (burst_.origin == Origin::received) [[likely]] {
+        if (options_.detects_stalls && follows_stall(read_tsc())) [[unlikely]] {
+            stale_ = acknowledged_anycast(burst_);
+            burst_.traced |= stale_;  // the fast path skips them, and counts them as traced
+        }
         fast_path_.run(burst_, tables);
         sampler_.sample(burst_, burst_.messages, fib_, sample_ring_);
         cache_sampler_.sample(burst_, burst_.messages, forwarding);
@@ -407,6 +445,10 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     check_tags(burst_, forwarding, fib_.session_keys(), tag_hash_);
     if (caps_priorities(forwarding, burst_.ingress)) [[unlikely]] {
         cap_priorities(burst_, {forwarding.priority_caps, fib_});
+    }
+    const LaneMask stale = stale_ & burst_.live;
+    for (const unsigned lane : stale) {
+        burst_.drop(lane, routing::Drop::lifetime);
     }
     limit_rates(burst_, forwarding, fib_);
     check_access(burst_, tables, negatives_);

@@ -103,6 +103,9 @@ struct WorkerOptions {
     bool fast_path = true;      // false: the stages handle all frames; for tests
     unsigned vector_lanes = 0;  // of the fast path, 8 or 16; 0: widest_vector_lanes()
 
+    // For a router from which agents can fail over. run_once() must then get the real TSC.
+    bool detects_stalls = false;
+
     std::int64_t shed_saved_ms = ShedBudget::kSavedMs;  // 0: the budget allows nothing; for tests
 };
 
@@ -229,6 +232,7 @@ class alignas(64) Worker {
     void end_burst(StageTimer& timer) noexcept;
     void set_time(std::uint64_t tsc) noexcept;
     [[gnu::noinline]] void watch_tx(const ForwardingState& forwarding) noexcept;
+    bool follows_stall(std::uint64_t tsc) noexcept;
     void sleep() noexcept;
     void account_time(std::uint64_t tsc, bool busy) noexcept;
 
@@ -272,8 +276,11 @@ class alignas(64) Worker {
     std::uint64_t now_begins_tsc_ = 0;  // the first cycle of now_ms_
     std::uint32_t now_ms_ = 0;
     std::uint32_t lookup_timed_ms_ = 0;
-    std::uint32_t bursts_ = 0;  // for sampling
-    bool busy_ = false;         // the last turn moved frames
+    std::uint32_t bursts_ = 0;           // for sampling
+    bool busy_ = false;                  // the last turn moved frames
+    std::uint64_t running_tsc_ = 0;      // of the last check for a stall
+    std::uint64_t stale_until_tsc_ = 0;  // received frames may have been queued during a stall
+    LaneMask stale_;                     // of the current burst
     BasicMessages basic_messages_;
     std::vector<TxWatchdog> tx_watchdogs_{tx_.size()};  // by port
 };

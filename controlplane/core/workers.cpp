@@ -131,6 +131,7 @@ tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> de
     const bool has_several_nodes = !parts_.plan.nodes.shares.empty();
     for (unsigned id = 0; id < config.dataplane.workers; ++id) {
         dataplane::WorkerOptions options = worker_options(config);
+        options.detects_stalls = config.cluster.address.has_value() || !config.routers.empty();
         options.policy_inboxes = policy_inboxes;
         options.ingress = ingress;
         assign_queues(options, id, config, devices);

@@ -287,3 +287,18 @@ def test_a_distant_provider_that_closes_strands_no_request(build):
             agents.clock.let_pass(0.23)
         agents.clock.let_pass(9)
         assert {(call.outcome, len(call.arrivals)) for call in caller.calls} == {("ok", 1)}
+
+
+def test_a_request_queued_at_a_paused_router_reaches_no_later_provider(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        agents.guest("provider", R3, capability="a/work").opened()
+        caller = agents.guest("caller", R1, R2).opened()
+        agents.clock.let_pass(4)
+        with site.faults.pause(1):
+            calls = [caller.call("request", "a/work") for _ in range(10)]
+            agents.clock.let_pass(4)
+            agents.guest("provider", R3, capability="a/work").opened()
+            agents.clock.let_pass(0.5)
+        agents.clock.let_pass(1)
+        assert [len(call.arrivals) for call in calls] == [1] * 10
