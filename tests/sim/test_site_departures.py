@@ -167,3 +167,19 @@ def test_the_session_that_a_closing_provider_left_does_not_outrank_it(build, rou
         caller.process.send_signal(signal.SIGCONT)
         agents.clock.let_pass(1)
         assert (last.outcome, provider.process.poll()) == ("ok", 0)
+
+
+@pytest.mark.parametrize("delay", [0.1, 1.5, 4.0])
+def test_a_provider_whose_first_ack_is_lost_deregisters_elsewhere(build, delay):
+    with opened(build, 1, Scenario()) as (site, agents):
+        _, caller = start(site, agents, R2)
+        provider = agents.guest("provider", R1, R2, capability=WORK)
+        agents.clock.let_pass(0.002)  # the router delays its ACK until the offer is in use
+        with site.faults.cut(1, "edge"):
+            agents.clock.let_pass(0.1)
+            assert provider.id in site.routers[1].agents()
+            agents.clock.let_pass(delay - 0.1)
+            calls = [caller.call("request", WORK) for _ in range(10)]
+            provider.process.send_signal(signal.SIGTERM)
+            agents.clock.let_pass(5)
+            assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1)}

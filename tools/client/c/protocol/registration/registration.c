@@ -253,6 +253,12 @@ static void deregister(ph_core* core, uint64_t now) {
     ask(core, TYPE_DEREGISTER, now);
 }
 
+/* Whether a router may have accepted the first register, and another one could end that session. */
+static bool may_have_unconfirmed_session(const ph_core* core) {
+    const struct registration* const r = &core->registration;
+    return r->routers > 1 && r->refusal == PH_OK && has_key(&core->identity) && may_be_held(core);
+}
+
 void registration_end(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->state >= PH_REFUSED) {
@@ -263,7 +269,9 @@ void registration_end(ph_core* core, uint64_t now) {
         return;
     }
     const bool is_provider = core->offers.wanted.count + core->offers.withdrawn.count != 0;
-    r->leave_by = is_provider && r->tells_departures && r->state != PH_NEW ? now + kLeaving : NEVER;
+    const bool is_awaited =
+        r->state == PH_NEW ? may_have_unconfirmed_session(core) : r->tells_departures;
+    r->leave_by = is_provider && is_awaited ? now + kLeaving : NEVER;
     if (must_reach_router(r) && r->returning && r->asked == TYPE_REGISTER &&
         r->pace.silent < r->routers) {
         return; /* its move ends first */
@@ -292,7 +300,7 @@ static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
         changed(core, PH_ENDED, PH_OK);
         return;
     }
-    if (r->state == PH_REGISTERED || r->state == PH_LOST) {
+    if (r->state == PH_REGISTERED || r->state == PH_LOST || must_reach_router(r)) {
         r->epoch += r->routers > 1; /* a session at another router outranks the one left behind */
         r->moving = r->returning = true;
     }
