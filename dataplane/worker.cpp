@@ -47,14 +47,16 @@ constexpr std::uint64_t kWorkerStallMs = 500;  // agents and routers fail over l
 constexpr std::uint64_t kStaleQueueMs = 100;   // to read the old frames of a queue that stays busy
 
 // During a stall, the sender may have given such a message to a provider through another router.
-// A provider that has registered since would start it again.
+// A provider that has registered since would start it again. A relayed message goes to a provider
+// of this router, which the sender's search includes.
 LaneMask acknowledged_anycast(const Burst& burst) noexcept {
     constexpr auto kToAny = static_cast<std::uint8_t>(routing::Addressing::capability_any);
     LaneMask lanes;
     for (const unsigned lane : burst.live) {
         const routing::WireHeader* const header = apparent_message(*burst.frame[lane]);
         if (header != nullptr && header->addressing() == kToAny &&
-            routing::sender_can_resend(header->flags)) {
+            routing::sender_can_resend(header->flags) &&
+            (header->flags & routing::flag::relayed) == 0) {
             lanes.set(lane);
         }
     }

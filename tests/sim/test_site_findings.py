@@ -302,3 +302,16 @@ def test_a_request_queued_at_a_paused_router_reaches_no_later_provider(build):
             agents.clock.let_pass(0.5)
         agents.clock.let_pass(1)
         assert [len(call.arrivals) for call in calls] == [1] * 10
+
+
+def test_a_paused_router_delivers_the_requests_that_were_relayed_to_it(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        agents.guest("provider", R3, capability="a/work").opened()
+        caller = agents.guest("caller", R1).opened()
+        agents.clock.let_pass(4)
+        with site.faults.pause(3):
+            call = caller.call("request", "a/work")
+            agents.clock.let_pass(0.9)
+        agents.clock.let_pass(0.01)
+        assert len(call.arrivals) == 1
