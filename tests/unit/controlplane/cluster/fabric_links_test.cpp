@@ -35,7 +35,9 @@ class FabricPair {
             for (std::size_t end = 0; end < 2; ++end) {
                 Cluster& other = *ends_[1 - end];
                 ends_[end]->set_reached(other.self(), true, now_ms_);
-                ends_[end]->turn(now_ms_);
+                // A turn has a budget of real time, which must not delay input in virtual time.
+                while (ends_[end]->turn(now_ms_)) {
+                }
                 for (const auto& datagram : ends_[end]->take_fabric_output()) {
                     other.receive_from_fabric(datagram.second);
                     if (end == 0) {
