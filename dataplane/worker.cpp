@@ -394,9 +394,13 @@ void Worker::forward(const ForwardingState& forwarding, StageTimer& timer) noexc
     if (burst_.origin == Origin::received) [[likely]] {
         if (options_.detects_stalls && follows_stall(read_tsc())) [[unlikely]] {
             stale_ = acknowledged_anycast(burst_);
-            burst_.traced |= stale_;  // the fast path skips them, and counts them as traced
+            burst_.live = burst_.live - stale_;  // they bypass the fast path
         }
         fast_path_.run(burst_, tables);
+        for (const unsigned lane : stale_) {
+            burst_.live.set(lane);
+            burst_.slow_reason[lane] = SlowReason::shed;
+        }
         sampler_.sample(burst_, burst_.messages, fib_, sample_ring_);
         cache_sampler_.sample(burst_, burst_.messages, forwarding);
         report_polled_subscribers(burst_, burst_.messages, tables, sample_ring_);
