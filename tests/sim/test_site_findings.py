@@ -302,6 +302,8 @@ def test_a_request_queued_at_a_paused_router_reaches_no_later_provider(build):
             agents.clock.let_pass(0.5)
         agents.clock.let_pass(1)
         assert [len(call.arrivals) for call in calls] == [1] * 10
+        reasons = {row["reason"] for row in site.routers[1].command("show", "fast-path")["left"]}
+        assert reasons & {"shed", "traced"} == {"shed"}
 
 
 def test_a_paused_router_delivers_the_requests_that_were_relayed_to_it(build):
