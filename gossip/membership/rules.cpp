@@ -300,11 +300,25 @@ void MembershipState::dead(const Dead& message, std::uint64_t now_ms) {
     }
 }
 
+// Below ten members, each relays a message only a few times, so gossip occasionally misses one.
+// If that member has also missed a confirmation, its own suspicion would last much longer.
 void MembershipState::end_suspicions(std::uint64_t now_ms) {
+    constexpr std::size_t kSmallCluster = 10;
     while (!suspicions_.empty() && suspicions_.begin()->first <= heard_ms_) {
         const Member& member = table_.at(suspicions_.begin()->second);
-        dead({.incarnation = member.incarnation, .node = member.name, .from = options_.name},
-             now_ms);
+        const Dead failure{
+            .incarnation = member.incarnation, .node = member.name, .from = options_.name};
+        dead(failure, now_ms);
+        if (known_count() >= kSmallCluster) {
+            continue;
+        }
+        for (const MemberSlot slot : table_.ring()) {
+            if (slot != self_slot_ && table_.at(slot).here()) {
+                PacketRoom room = packet_room();
+                put(room, encode(failure));
+                send_packet(table_.at(slot).at, std::move(room));
+            }
+        }
     }
 }
 

@@ -295,6 +295,22 @@ TEST(rules, suspicions_of_strangers_and_old_ones_are_ignored) {
     EXPECT_EQ(world.at(0).members().size(), 3U);
 }
 
+TEST(rules, a_small_cluster_learns_of_a_failure_without_waiting_for_gossip) {
+    MemberWorld world;
+    world.add_joined(7);
+    world.crash(6);
+    const auto informed = [&world] {
+        unsigned count = 0;
+        for (MemberWorld::Number member = 0; member < 6; ++member) {
+            count += world.status(member, 6) == "failed" ? 1 : 0;
+        }
+        return count;
+    };
+    ASSERT_TRUE(world.run_until([&] { return informed() > 0; }, 30'000));
+    world.run(10);
+    EXPECT_EQ(informed(), 6U);
+}
+
 TEST(rules, each_confirmation_is_told_on_once) {
     MemberWorld world;
     world.add_joined(5);
