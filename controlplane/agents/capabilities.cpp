@@ -71,6 +71,7 @@ Capabilities::Capabilities(routing::Rib& rib,
       fib_(fib),
       router_table_(router_table),
       access_(access),
+      local_first_(config.local_first),
       sets_(qsbr, set_count(config)),
       index_(rib.names(), sets_, fib, index_options(config)) {
     index_.merge_by(merges_on(spare_threads));
@@ -154,6 +155,7 @@ void Capabilities::publish_all(std::uint64_t now_ms) {
 }
 
 void Capabilities::set_options(const CapabilitiesConfig& config) {
+    local_first_ = config.local_first;
     index_.set_options(index_options(config));
 }
 

@@ -97,6 +97,8 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] Formers formers(const Query& query, std::uint64_t now_ms) const override;
     [[nodiscard]] std::string_view router_name(std::uint16_t router) const override;
 
+    [[nodiscard]] bool prefers_local_providers() const override { return local_first_; }
+
     [[nodiscard]] std::vector<routing::AgentId> providers_here(const routing::AgentId& key,
                                                                std::size_t count) const override;
 
@@ -123,6 +125,7 @@ class Capabilities final : public Directory, public ProvidersHere {
     const routing::Fib& fib_;
     const RouterTable& router_table_;
     const routing::AccessLog& access_;
+    bool local_first_;
     Patterns* patterns_ = nullptr;
     routing::Discovery* discovery_ = nullptr;
     const Settling* settling_ = nullptr;

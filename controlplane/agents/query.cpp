@@ -73,11 +73,48 @@ bool is_long_silent(const Provider& provider,
            directory.settled_for_ms(provider, now_ms) > *query.since_ms;
 }
 
+std::vector<SearchCandidate> parse_candidates(std::span<const std::uint8_t> value) {
+    constexpr std::size_t kCandidateBytes = 12;
+    std::vector<SearchCandidate> candidates;
+    for (; value.size() >= kCandidateBytes; value = value.subspan(kCandidateBytes)) {
+        const std::uint64_t upper = routing::read_u32(value);
+        candidates.push_back(
+            {upper << 32U | routing::read_u32(value, 4), routing::read_u32(value, 8)});
+    }
+    return candidates;
+}
+
+std::uint32_t candidate_digest(const routing::AgentId& id) {
+    std::uint32_t digest = 0;
+    for (std::size_t at = 0; at < id.bytes.size(); at += sizeof digest) {
+        digest ^= routing::read_u32(id.bytes, at);
+    }
+    return digest;
+}
+
+// Another router may have lost the provider that got the first copy, and selected a substitute,
+// before this one has heard of the loss.
+bool has_substitute_candidate(const Query& query,
+                              const routing::ProviderSet& set,
+                              const Directory& directory) {
+    if (query.candidates.empty() || set.totals().local == set.totals().count) {
+        return false;
+    }
+    const routing::AgentId capability = routing::capability_id(query.name);
+    const bool local_only = directory.prefers_local_providers() && set.local().size() != 0;
+    return std::ranges::any_of(query.candidates, [&](const SearchCandidate& candidate) {
+        const std::uint32_t first = set.prefetch_choice(
+            routing::conversation_key(candidate.conversation, capability), local_only);
+        return first == routing::RingPoint::kEnd ||
+               candidate_digest(set.numbered(first)->agent) != candidate.id_digest;
+    });
+}
+
 // The providers of a router that leaves or fails are passed over, and then register elsewhere. So
 // any provider may have been unavailable in the time that the query asks about. Routers also choose
 // differently while a provider moves; a large set is not searched for one.
 std::uint8_t flags_in_effect(const Query& query,
-                             const routing::ProviderList& providers,
+                             const routing::ProviderSet& set,
                              const Directory& directory,
                              std::uint64_t now_ms) {
     if ((query.flags & query_flag::unavailable_only) == 0 || !query.since_ms) {
@@ -88,7 +125,9 @@ std::uint8_t flags_in_effect(const Query& query,
         return !directory.routers().out(provider.router) &&
                directory.settled_for_ms(provider, now_ms) < since_ms;
     };
+    const routing::ProviderList providers = set.providers();
     const bool widens =
+        has_substitute_candidate(query, set, directory) ||
         directory.has_lost_router_since(now_ms - std::min(now_ms, since_ms)) ||
         (providers.size() <= kSearchedMax && std::ranges::any_of(providers, has_moved));
     return widens ? (query.flags & query_flag::local_only) | query_flag::all_states : query.flags;
@@ -126,7 +165,10 @@ tl::expected<Query, std::string> parse_query(std::span<const std::uint8_t> paylo
         if (tlvs.type() == kTlvSubscribersAfter && value.size() == sizeof(routing::AgentId)) {
             std::ranges::copy(value, query.subscribers_after.emplace().bytes.begin());
         }
-        query.wants_formers = query.wants_formers || tlvs.type() == kTlvFormerProviders;
+        if (tlvs.type() == kTlvFormerProviders) {
+            query.wants_formers = true;
+            query.candidates = parse_candidates(value);
+        }
         switch (static_cast<Tlv>(tlvs.type())) {
             case Tlv::capability_name:
                 if (named) {
@@ -226,7 +268,7 @@ std::optional<std::size_t> write_reply(const Query& query,
     const std::size_t end = middle + (second == nullptr ? 0 : second->providers().size());
     std::array<std::uint8_t, kProviderFixedBytes + kRouterNameMax> value{};
     routing::TlvWriter tlvs(room);
-    const std::uint8_t flags = flags_in_effect(query, set.providers(), directory, now_ms);
+    const std::uint8_t flags = flags_in_effect(query, set, directory, now_ms);
     const auto next = [&](std::size_t from) {
         const std::size_t found = next_wanted(set, from, directory.routers(), flags);
         return found < middle || second == nullptr

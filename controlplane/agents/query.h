@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
+#include <vector>
 
 #include "routing/capability/provider_set.h"
 #include "routing/lookup/load_table.h"
@@ -31,6 +32,12 @@ inline constexpr std::uint8_t listeners = 8;  // all that get a message to all
 // In the header of an unsettled reply: see Directory::is_complete().
 inline constexpr std::uint16_t kCompleteListFlag = 32'768;
 
+// The provider that has responded with "not seen" to a retransmission in this conversation.
+struct SearchCandidate {
+    std::uint64_t conversation = 0;
+    std::uint32_t id_digest = 0;  // the XOR of the four words of its id
+};
+
 // The payload of a query frame.
 struct Query {
     std::string name;
@@ -42,6 +49,7 @@ struct Query {
     std::uint64_t asker_here_ms = UINT64_MAX;  // time since the asker registered at this router
     std::optional<routing::AgentId> subscribers_after{};  // asks for a subscriber list
     bool wants_formers = false;
+    std::vector<SearchCandidate> candidates{};
 
     // The start of the period that the query asks about.
     [[nodiscard]] std::uint64_t sent_ms(std::uint64_t now_ms) const noexcept {
@@ -92,6 +100,8 @@ class Directory {
                                                          std::uint64_t /*now_ms*/) const {
         return UINT64_MAX;
     }
+
+    [[nodiscard]] virtual bool prefers_local_providers() const { return false; }
 
     // Whether the cluster considers the router alive, even if this one cannot reach it.
     [[nodiscard]] virtual bool is_live_member(std::uint16_t /*router*/) const { return false; }

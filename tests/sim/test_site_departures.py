@@ -183,3 +183,40 @@ def test_a_provider_whose_first_ack_is_lost_deregisters_elsewhere(build, delay):
             provider.process.send_signal(signal.SIGTERM)
             agents.clock.let_pass(5)
             assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1)}
+
+
+@pytest.mark.parametrize("neighbour", [R1, R2, R3])
+@pytest.mark.parametrize("kind", ["request", "send"])
+def test_a_search_that_overtakes_the_news_of_a_removal_asks_that_provider(build, neighbour, kind):
+    """Its router selects a substitute, while the caller's router still lists it as available."""
+    with opened(build, 1, Scenario()) as (site, agents):
+        provider, caller = start(site, agents, R1)
+        agents.guest("provider", neighbour, capability=WORK).opened()
+        for _ in range(30):
+            caller.call("request", WORK)
+            agents.clock.let_pass(0.1)
+        with mute(site), site.faults.cut(1, "mgmt"):
+            calls = [caller.call(kind, WORK, timeout=3.0) for _ in range(60)]
+            agents.clock.let_pass(0.003)
+            site.routers[1].command("agent", "remove", provider.id)
+            agents.clock.let_pass(4)
+        assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1), ("failed", 1)}
+
+
+@pytest.mark.parametrize("local_first", ["no", "yes"])
+def test_a_search_after_a_plain_loss_asks_no_other_provider(build, local_first):
+    with opened(build, 1, Scenario()) as (site, agents):
+        for number in site.numbers:
+            site.configure(number, {"capabilities": {"local_first": local_first}})
+        _, caller = start(site, agents, R1)
+        for router in (R1, R2, R3, R3):
+            agents.guest("provider", router, capability=WORK).opened()
+        for _ in range(30):
+            caller.call("request", WORK)
+            agents.clock.let_pass(0.1)
+        with mute(site):
+            with site.faults.cut(3, "edge"):
+                calls = [caller.call("request", WORK) for _ in range(8)]
+                agents.clock.let_pass(0.003)
+            agents.clock.let_pass(0.09)
+            assert any(call.outcome == "ok" for call in calls)  # the muted one would block them

@@ -8,7 +8,25 @@
 enum {
     PAGE_BYTES = 1024,                        /* a reply is never longer than its query */
     SMALL_PAGE_BYTES = DATAGRAM_MIN - HEADER, /* once a page was lost, or too large */
+    CANDIDATES_MAX = 16,                      /* they fit a small page with the longest name */
 };
+
+/* Names the providers that have responded with "not seen". The router lists all providers if it
+ * would have selected others. */
+static uint8_t* write_formers_tlv(const struct query* query, uint8_t* tlv) {
+    uint8_t value[CANDIDATES_MAX * 12];
+    uint8_t* end = value;
+    for (const struct link* at = query->searches.next;
+         query->candidates != 0 && at != &query->searches;
+         at = at->next) {
+        const struct search* const search = OWNER(at, struct search, link);
+        const uint8_t* const id = search->candidate.bytes;
+        end = write32(write64(end, search->delivery->conversation),
+                      read32(id) ^ read32(id + 4) ^ read32(id + 8) ^ read32(id + 12));
+    }
+    const uint8_t bytes = (uint8_t)(end - value);
+    return write_bytes(begin_tlv(tlv, TLV_FORMERS, bytes), value, bytes);
+}
 
 void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now) {
     query->small |= wait > QUERY_WAIT_FIRST || query->purpose == FOR_DEPARTURE;
@@ -24,7 +42,7 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
     }
     if (query->flags != 0 && query->purpose == FOR_SEARCHES &&
         core->registration.tells_departures) {
-        at = begin_tlv(at, TLV_FORMERS, 0);
+        at = write_formers_tlv(query, at);
     }
     if (query->purpose == FOR_FEED) {
         write_bytes(
@@ -67,8 +85,9 @@ struct query* query_new(ph_core* core,
 struct link* query_for_searches(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline) {
     struct query* query = core->queries;
-    while (query != NULL && (query->purpose != FOR_SEARCHES || query->flags != flags ||
-                             !same_id(&query->to.id, &to->id))) {
+    while (query != NULL &&
+           (query->purpose != FOR_SEARCHES || query->flags != flags ||
+            !same_id(&query->to.id, &to->id) || query->candidates == CANDIDATES_MAX)) {
         query = query->next;
     }
     if (query == NULL && (query = query_new(core, FOR_SEARCHES, to, deadline)) != NULL) {
@@ -79,5 +98,6 @@ struct link* query_for_searches(
         return NULL;
     }
     query->since = earlier(query->since, since);
+    query->candidates += (flags & ONLY_UNAVAILABLE) != 0 ? 1 : 0;
     return &query->searches;
 }

@@ -173,6 +173,7 @@ struct query {
     uint8_t flags;
     uint64_t since;       /* providers whose router was out of use before are left out */
     struct link searches; /* that wait for it */
+    unsigned candidates;  /* at most this many of them name their candidate in it */
     bool unsettled;       /* the list may be incomplete */
     bool incomplete;      /* an unsettled page lacked the flag COMPLETE */
     bool lacks_formers;   /* as in struct listing */
