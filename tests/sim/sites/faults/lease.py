@@ -40,7 +40,7 @@ def pause_with_router(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     with site.faults.pause(2):
         agents.clock.let_pass(LEASE_SECONDS + SLACK_SECONDS)
     agents.clock.let_pass(GAP_SECONDS)
-    agents.record.require(guest.id in site.routers[2].agents(), "lease",
+    agents.record.require(site.routers[2].command("lookup", guest.id)["forwarded"], "lease",
                           f"the pause of r2 has ended the lease of {guest.name}")
     return ending(guest)
 
