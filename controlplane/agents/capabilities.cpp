@@ -72,6 +72,7 @@ Capabilities::Capabilities(routing::Rib& rib,
       router_table_(router_table),
       access_(access),
       local_first_(config.local_first),
+      publish_ms_(config.publish_ms),
       sets_(qsbr, set_count(config)),
       index_(rib.names(), sets_, fib, index_options(config)) {
     index_.merge_by(merges_on(spare_threads));
@@ -156,6 +157,7 @@ void Capabilities::publish_all(std::uint64_t now_ms) {
 
 void Capabilities::set_options(const CapabilitiesConfig& config) {
     local_first_ = config.local_first;
+    publish_ms_ = config.publish_ms;
     index_.set_options(index_options(config));
 }
 
@@ -263,6 +265,15 @@ bool Capabilities::has_lost_router_since(std::uint64_t at_ms) const {
         return router.used &&
                (router.out_since_ms ? *router.out_since_ms >= at_ms : router.leaving);
     });
+}
+
+bool Capabilities::has_changed_providers(const Query& query, std::uint64_t now_ms) const {
+    const std::uint64_t sent_ms = query.sent_ms(now_ms);
+    const auto is_recent = [&](const OfferHistory::Changes& changes) {
+        return std::max(changes.removed_ms, changes.updated_ms) + publish_ms_ >= sent_ms;
+    };
+    return is_recent(history_.of_name(routing::capability_id(query.name))) ||
+           (may_use_patterns(query.name, sent_ms) && is_recent(history_.of_patterns()));
 }
 
 // A message went to a router that had a provider in the set, which may have given it to a provider

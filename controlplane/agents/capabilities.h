@@ -91,6 +91,8 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] std::uint64_t unchanged_for_ms(const routing::Provider& provider,
                                                  std::uint64_t now_ms) const override;
     [[nodiscard]] bool has_lost_router_since(std::uint64_t at_ms) const override;
+    [[nodiscard]] bool has_changed_providers(const Query& query,
+                                             std::uint64_t now_ms) const override;
     [[nodiscard]] bool is_complete(const Query& query,
                                    const routing::ProviderSet& set,
                                    std::uint64_t now_ms) const override;
@@ -126,6 +128,7 @@ class Capabilities final : public Directory, public ProvidersHere {
     const RouterTable& router_table_;
     const routing::AccessLog& access_;
     bool local_first_;
+    std::uint64_t publish_ms_;
     Patterns* patterns_ = nullptr;
     routing::Discovery* discovery_ = nullptr;
     const Settling* settling_ = nullptr;

@@ -112,7 +112,8 @@ bool has_substitute_candidate(const Query& query,
 
 // The providers of a router that leaves or fails are passed over, and then register elsewhere. So
 // any provider may have been unavailable in the time that the query asks about. Routers also choose
-// differently while a provider moves; a large set is not searched for one.
+// differently while a provider moves; a large set is not searched for one. A message for a provider
+// that has just left goes to a substitute, which need not be the one that is selected afterwards.
 std::uint8_t flags_in_effect(const Query& query,
                              const routing::ProviderSet& set,
                              const Directory& directory,
@@ -127,6 +128,7 @@ std::uint8_t flags_in_effect(const Query& query,
     };
     const routing::ProviderList providers = set.providers();
     const bool widens =
+        directory.has_changed_providers(query, now_ms) ||
         has_substitute_candidate(query, set, directory) ||
         directory.has_lost_router_since(now_ms - std::min(now_ms, since_ms)) ||
         (providers.size() <= kSearchedMax && std::ranges::any_of(providers, has_moved));

@@ -111,6 +111,12 @@ class Directory {
         return false;
     }
 
+    // Whether the providers that workers select from may have changed in the query's period.
+    [[nodiscard]] virtual bool has_changed_providers(const Query& /*query*/,
+                                                     std::uint64_t /*now_ms*/) const {
+        return false;
+    }
+
     // Whether the reasons for which this router is unsettled cannot hide the receiver of a message
     // that it has forwarded to the capability within the query's `since_ms`.
     [[nodiscard]] virtual bool is_complete(const Query& /*query*/,

@@ -185,6 +185,19 @@ def test_a_provider_whose_first_ack_is_lost_deregisters_elsewhere(build, delay):
             assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1)}
 
 
+def warm_up(agents, caller):
+    """Registrations grow old enough for a narrow search, and the RTO falls to its minimum."""
+    caller.add(Traffic("request", (WORK,), 0.02, turns=200))
+    agents.clock.let_pass(6)
+
+
+def burst(agents, caller, kind="request", count=20):
+    before = len(caller.calls)
+    caller.add(Traffic(kind, (WORK,), 0.00002, sizes=(100,), turns=count, timeout=3.0))
+    agents.clock.let_pass(0.003)
+    return caller.calls[before:]
+
+
 @pytest.mark.parametrize("neighbour", [R1, R2, R3])
 @pytest.mark.parametrize("kind", ["request", "send"])
 def test_a_search_that_overtakes_the_news_of_a_removal_asks_that_provider(build, neighbour, kind):
@@ -192,15 +205,29 @@ def test_a_search_that_overtakes_the_news_of_a_removal_asks_that_provider(build,
     with opened(build, 1, Scenario()) as (site, agents):
         provider, caller = start(site, agents, R1)
         agents.guest("provider", neighbour, capability=WORK).opened()
-        for _ in range(30):
-            caller.call("request", WORK)
-            agents.clock.let_pass(0.1)
+        warm_up(agents, caller)
         with mute(site), site.faults.cut(1, "mgmt"):
-            calls = [caller.call(kind, WORK, timeout=3.0) for _ in range(60)]
-            agents.clock.let_pass(0.003)
+            calls = burst(agents, caller, kind, count=60)
             site.routers[1].command("agent", "remove", provider.id)
             agents.clock.let_pass(4)
         assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1), ("failed", 1)}
+
+
+@pytest.mark.parametrize("delay_ms", [1, 9])
+def test_a_search_asks_the_substitute_for_a_provider_that_has_just_closed(build, delay_ms):
+    """The caller's router hears of that between the first copy and the retransmission."""
+    with opened(build, 1, Scenario()) as (site, agents):
+        _, caller = start(site, agents, R1)
+        closing = agents.guest("provider", R1, capability=WORK).opened()
+        add_provider(agents)
+        warm_up(agents, caller)
+        with mute(site):
+            closing.process.send_signal(signal.SIGTERM)
+            agents.clock.let_pass(delay_ms / 1_000)
+            calls = burst(agents, caller)
+            agents.clock.let_pass(0.09)
+        agents.clock.let_pass(3)
+        assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1)}
 
 
 @pytest.mark.parametrize("local_first", ["no", "yes"])
@@ -211,12 +238,9 @@ def test_a_search_after_a_plain_loss_asks_no_other_provider(build, local_first):
         _, caller = start(site, agents, R1)
         for router in (R1, R2, R3, R3):
             agents.guest("provider", router, capability=WORK).opened()
-        for _ in range(30):
-            caller.call("request", WORK)
-            agents.clock.let_pass(0.1)
-        with mute(site):
+        warm_up(agents, caller)
+        with mute(site):  # a question to that provider would block the search
             with site.faults.cut(3, "edge"):
-                calls = [caller.call("request", WORK) for _ in range(8)]
-                agents.clock.let_pass(0.003)
+                calls = burst(agents, caller, count=6)
             agents.clock.let_pass(0.09)
-            assert any(call.outcome == "ok" for call in calls)  # the muted one would block them
+            assert any(call.outcome == "ok" for call in calls)
