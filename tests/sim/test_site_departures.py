@@ -244,3 +244,23 @@ def test_a_search_after_a_plain_loss_asks_no_other_provider(build, local_first):
                 calls = burst(agents, caller, count=6)
             agents.clock.let_pass(0.09)
             assert any(call.outcome == "ok" for call in calls)
+
+
+def test_a_search_asks_a_provider_that_was_too_new_for_its_first_list(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        slow = agents.guest("provider", R1, capability=WORK).opened()
+        caller = agents.guest("caller", R3).opened()
+        warm_up(agents, caller)
+        with site.faults.cut(1, "mgmt"):
+            agents.guest("provider", R1, capability=WORK, host=HOST).opened()
+            muted = mute(site)
+            slow.process.send_signal(signal.SIGSTOP)
+            calls = burst(agents, caller)
+            agents.guest("provider", R3, capability=WORK).opened()  # it gets some retransmissions
+        with muted:
+            agents.clock.let_pass(0.6)
+            slow.process.send_signal(signal.SIGCONT)
+            agents.clock.let_pass(0.2)
+        agents.clock.let_pass(3)
+        assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1)}

@@ -13,6 +13,7 @@ static const uint64_t kNews = 2000 * MS; /* until all routers have heard of a re
 
 static const uint64_t kSettling = 150 * MS; /* between two searches while the router settles */
 static const uint64_t kFreshCandidate = 100 * MS; /* or four RTOs */
+static const uint64_t kRecheck = 30 * MS;         /* for a router to announce a new provider */
 
 static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate, uint8_t flags) {
     assert(delivery->search.running == NULL && delivery->path != NULL);
@@ -104,6 +105,28 @@ static void conclude(ph_core* core, struct search* search) {
     }
 }
 
+/* Another router may have given the first copy to a provider that was too new for the list. That
+ * copy has passed the router now that its providers have responded, so they are listed again. */
+static void recheck(ph_core* core, struct search* search) {
+    const ph_address* const to = &search->delivery->to;
+    struct query* query = core->queries;
+    while (query != NULL && (query->purpose != FOR_RECHECKS || !same_id(&query->to.id, &to->id))) {
+        query = query->next;
+    }
+    if (query == NULL || query->wait != 0 || query->again_at < core->now + kRecheck * 2 / 3) {
+        const uint64_t at = core->now + kRecheck;
+        query = query_new(
+            core, FOR_RECHECKS, to, at + QUERY_WAIT_FIRST + core->registration.pace.round_trip);
+        if (query == NULL) {
+            search_end(core, search);
+            return;
+        }
+        query->again_at = at;
+    }
+    search->recheck = RECHECK_STARTED;
+    list_append(&query->searches, &search->link);
+}
+
 /* The lease of a provider that has the message may end just as it is asked. So the search for a
  * silent message begins again then, unless the router has said that the provider is gone. */
 void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
@@ -121,7 +144,7 @@ void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
                                   departure_of(core, probe->origin) != PEER_GONE)) {
         search_end(core, search);
     } else if (list_is_empty(&search->probes)) {
-        conclude(core, search);
+        (search->recheck == RECHECK_DUE ? recheck : conclude)(core, search);
     }
 }
 
@@ -153,10 +176,13 @@ static void ask(ph_core* core, struct search* search, const struct listing* list
     bool has_asked = true;
     for (size_t i = 0; has_asked && i < listing->count; ++i) {
         has_asked = ask_one(core, search, &listing->providers[i].id);
+        if (search->recheck == NO_RECHECK && listing->providers[i].router[0] != 0) {
+            search->recheck = RECHECK_DUE;
+        }
     }
     size_t at = 0;
-    for (const ph_id* id;
-         has_asked && (id = next_vanished(core, search->delivery, listing, &at)) != NULL;) {
+    for (const ph_id* id; has_asked && search->recheck != RECHECK_STARTED &&
+                          (id = next_vanished(core, search->delivery, listing, &at)) != NULL;) {
         has_asked = ask_one(core, search, id);
     }
     if (!has_asked) {
@@ -211,9 +237,11 @@ void searches_listed(ph_core* core, struct link* searches, const struct listing*
     core->searches_changed = true;
     for (struct link* at; (at = list_take(searches)) != NULL;) {
         struct search* const search = OWNER(at, struct search, link);
-        if (listing->failed ||
-            (search->flags != 0 && (!is_complete(core, search->delivery, listing) ||
-                                    has_lost_track(core, search->delivery, listing)))) {
+        if (search->recheck == RECHECK_STARTED) {
+            ask(core, search, listing); /* if the query has failed, the first list stands */
+        } else if (listing->failed ||
+                   (search->flags != 0 && (!is_complete(core, search->delivery, listing) ||
+                                           has_lost_track(core, search->delivery, listing)))) {
             if (listing->unsettled) {
                 search->delivery->search.scope = ASK_ALL;
                 search->delivery->retry.wait = kSettling / 4; /* in case that copy is lost too */

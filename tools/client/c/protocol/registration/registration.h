@@ -154,6 +154,7 @@ enum purpose {
     FOR_PROVIDERS,
     FOR_TENANT /* of the agent `to` */,
     FOR_SEARCHES,
+    FOR_RECHECKS,
     FOR_NOTE,
     FOR_DEPARTURE /* of the agent `to` */,
     FOR_UNREACHABLE,

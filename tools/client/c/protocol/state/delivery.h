@@ -373,6 +373,8 @@ struct search {
     ph_id candidate;
     uint64_t started_at;
     uint8_t flags; /* of the query; 0: any other provider may begin the message */
+
+    enum { NO_RECHECK, RECHECK_DUE, RECHECK_STARTED } recheck; /* of the provider list */
     struct link probes;
 };
 
