@@ -8,6 +8,23 @@ namespace posthaste::controlplane {
 
 using State = VirtualRouterState;
 
+// Each handover interrupts the agents, so a router with a flapping link stays behind stable ones.
+std::uint8_t VirtualRouter::priority() const noexcept {
+    constexpr std::uint8_t kFlappingPriority = kLastResortPriority + 1;
+    if (is_last_resort()) {
+        return kLastResortPriority;
+    }
+    return is_flapping_ && options_.priority != kOwnerPriority
+               ? std::min(options_.priority, kFlappingPriority)
+               : options_.priority;
+}
+
+void VirtualRouter::note_link_failure() {
+    constexpr std::uint64_t kStableMs = 4'000;
+    is_flapping_ = advanced_ms_ < stable_at_ms_;
+    stable_at_ms_ = advanced_ms_ + kStableMs;
+}
+
 std::uint64_t VirtualRouter::skew_ms() const noexcept {
     return (256U - options_.priority) * std::uint64_t{master_interval_ms_} / 256 +
            (is_last_resort() ? master_interval_ms_ : 0);
@@ -32,6 +49,9 @@ void VirtualRouter::start(std::uint64_t now_ms) {
 void VirtualRouter::stop() {
     if (state_ == State::master) {
         orders_ = {.advertise = kLeavingPriority, .announce = false};
+    }
+    if (state_ != State::initialize) {
+        note_link_failure();
     }
     state_ = State::initialize;
     has_kept_ = false;
@@ -63,6 +83,9 @@ void VirtualRouter::receive(const HeardRouter& other, std::uint64_t now_ms) {
         return;
     }
     if (yields_to(other)) {
+        if (is_flapping_) {
+            note_link_failure();  // it became master because it could not hear this one
+        }
         become_backup(&other, now_ms);
         return;
     }
@@ -97,6 +120,7 @@ void VirtualRouter::set_fitness(Fitness fitness, std::uint64_t now_ms) {
 void VirtualRouter::advance(std::uint64_t now_ms) {
     const std::uint64_t passed_ms = now_ms - advanced_ms_;
     advanced_ms_ = now_ms;
+    is_flapping_ = is_flapping_ && now_ms < stable_at_ms_;
     if (state_ == State::initialize) {
         return;
     }

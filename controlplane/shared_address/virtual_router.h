@@ -79,9 +79,7 @@ class VirtualRouter {
     [[nodiscard]] VirtualRouterOrders take_orders();
 
     // The one that it advertises now.
-    [[nodiscard]] std::uint8_t priority() const noexcept {
-        return is_last_resort() ? kLastResortPriority : options_.priority;
-    }
+    [[nodiscard]] std::uint8_t priority() const noexcept;
 
     [[nodiscard]] VirtualRouterState state() const noexcept { return state_; }
 
@@ -106,6 +104,7 @@ class VirtualRouter {
     void become_master(std::uint64_t now_ms);
     void become_backup(const HeardRouter* master, std::uint64_t now_ms);
     void advertise(std::uint64_t now_ms);
+    void note_link_failure();
     [[nodiscard]] bool yields_to(const HeardRouter& other) const noexcept;
 
     VirtualRouterOptions options_;
@@ -115,6 +114,8 @@ class VirtualRouter {
     std::uint32_t master_interval_ms_ = 0;  // Master_Adver_Interval
     std::uint64_t due_ms_ = 0;              // Adver_Timer of a master, else Master_Down_Timer
     std::uint64_t advanced_ms_ = 0;
+    std::uint64_t stable_at_ms_ = 0;  // a link failure before then is a flap
+    bool is_flapping_ = false;
     std::optional<HeardRouter> other_master_;
     VirtualRouterOrders orders_;
 };

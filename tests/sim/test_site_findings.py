@@ -317,3 +317,19 @@ def test_a_paused_router_delivers_the_requests_that_were_relayed_to_it(build):
             agents.clock.let_pass(0.9)
         agents.clock.let_pass(0.01)
         assert len(call.arrivals) == 1
+
+
+def test_the_virtual_ip_stays_away_from_a_flapping_link(build):
+    with opened(build, 1, Scenario(routers=2)) as (site, agents):
+        site.start()
+        provider = agents.guest("provider", SHARED).opened()
+        agents.guest("caller", SHARED).opened().add(Traffic("request", (provider.name,), 0.05))
+        agents.clock.let_pass(4)
+        masters = []
+        for _ in range(6):
+            with site.faults.cut(1, "edge"):
+                agents.clock.let_pass(1.5)
+            agents.clock.let_pass(1.5)
+            masters += site.masters()
+        agents.clock.let_pass(5)
+        assert masters + site.masters() == [1, 2, 2, 2, 2, 2, 1]
