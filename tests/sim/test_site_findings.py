@@ -333,3 +333,20 @@ def test_the_virtual_ip_stays_away_from_a_flapping_link(build):
             masters += site.masters()
         agents.clock.let_pass(5)
         assert masters + site.masters() == [1, 2, 2, 2, 2, 2, 1]
+
+
+def test_an_agent_retransmits_soon_after_its_failover(build):
+    with opened(build, 1, Scenario(routers=2)) as (site, agents):
+        site.start()
+        provider = agents.guest("provider", R2).opened()
+        callers = [agents.guest("caller", R1, R2).opened() for _ in range(16)]
+        for caller in callers:
+            caller.call("send", provider.name)
+        agents.clock.let_pass(4)
+        site.faults.kill(1)
+        calls = {caller.id: caller.call("send", provider.name) for caller in callers}
+        for _ in range(12):
+            moved = calls.keys() & site.routers[2].agents()
+            agents.clock.let_pass(0.25)
+            assert all(calls[each].outcome == "ok" for each in moved)
+        assert len(moved) == len(callers)

@@ -215,11 +215,14 @@ static bool take_from_router(ph_core* core, const struct frame* frame) {
         registration_conflict(core, frame, now);
     } else if (frame->conversation == core->registration.conversation) {
         const ph_state before = core->registration.state;
-        const uint64_t joins = core->registration.joins;
+        const uint64_t joins = core->registration.joins, joined_at = core->registration.joined_at;
         registration_answer(core, frame, now);
         if (core->registration.joins != joins) {
             report_chosen_again(core);
             kept_answers_hurry(core, now);
+        }
+        if (core->registration.joined_at != joined_at) {
+            paths_shorten_backoff(core);
         }
         follow_registration(core, before);
     } else if (frame->type == TYPE_ERROR && !reachability_take_notice(core, frame, now)) {

@@ -477,6 +477,17 @@ void path_check_timeout(ph_core* core, struct path* path) {
     }
 }
 
+void paths_shorten_backoff(ph_core* core) {
+    const struct link* const paths = &core->deliveries.paths_by_age;
+    for (struct link* at = paths->next; at != paths; at = at->next) {
+        struct path* const path = OWNER(at, struct path, by_age);
+        if (path->timeouts > PERSISTENT && path->in_flight != 0) {
+            path->timeouts = PERSISTENT;
+            path_schedule(core, path);
+        }
+    }
+}
+
 /* --- the timers of deliveries --- */
 
 static void wait_again(ph_core* core, struct delivery* delivery, uint64_t first, uint64_t longest) {

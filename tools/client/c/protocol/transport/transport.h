@@ -192,6 +192,8 @@ bool path_prepare(ph_core* core, struct path* path);
  * successor in its sequence may begin, and must then be called again. */
 struct delivery* path_send_ready(ph_core* core, struct path* path);
 void path_check_timeout(ph_core* core, struct path* path);
+/* After a failover: the timeouts at the previous router say little about the new one. */
+void paths_shorten_backoff(ph_core* core);
 
 /* --- kept_answers.c --- */
 /* Sends an answer outside the window, and does not repeat it unasked. False: it is no answer, or
