@@ -89,7 +89,7 @@ class Scenario:
         add_rules(site)
         changes: dict[str, Any] = {
             "dataplane": {"workers": self.workers}, "lookup": {"table": self.route_table},
-            "cluster": {"routers_max": 8},
+            "cluster": {"routers_max": 8, "claims_max": 4_096},
             "port fabric": {"queues": self.fabric_queues},
             "port edge": {"queues": self.edge_queues, "source_check": "tag" if self.tags else None}}
         changes |= {} if self.store else {"store": None}
