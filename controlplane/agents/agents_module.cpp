@@ -448,7 +448,9 @@ void AgentsModule::set_unreachable(const ClosedPort& closed, std::uint64_t now_m
     if (draining_) {
         return;  // agents leave for other routers, and some close their sockets here
     }
-    const routing::Endpoint& endpoint = closed.at;
+    routing::Endpoint endpoint = closed.at;
+    endpoint.source =
+        parts_.publisher.state().ports[endpoint.port].rules.sources.number_of(closed.sent_from);
     const std::size_t agents =
         rib_.set_unreachable(endpoint, now_ms, parts_.tables.last_heard(), closed.ip_hop_limit);
     if (agents > 0) {

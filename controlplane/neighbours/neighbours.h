@@ -92,6 +92,7 @@ struct TooBig {
 struct ClosedPort {
     routing::Endpoint at;
     std::uint8_t ip_hop_limit = 0;  // of the report
+    routing::IpAddress sent_from;   // the router's address in the rejected datagram
 };
 
 struct NeighbourOutput {

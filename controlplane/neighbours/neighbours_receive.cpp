@@ -19,7 +19,7 @@ void add_report(NeighbourOutput& output, std::uint16_t port, const NeighbourMess
                                .mac = error.frame_source,
                                .port = port};
     if (error.kind == NeighbourMessageKind::port_unreachable) {
-        output.unreachable.push_back({to, error.hop_limit});
+        output.unreachable.push_back({to, error.hop_limit, error.refused_source});
         return;
     }
     if (error.kind == NeighbourMessageKind::host_unreachable) {

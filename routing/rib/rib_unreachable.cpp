@@ -2,6 +2,7 @@
 // The Rib's agents whose host reports their UDP port as closed, and those that are silent.
 #include <algorithm>
 
+#include "routing/frame/port_sources.h"
 #include "routing/rib/rib.h"
 
 namespace posthaste::routing {
@@ -20,6 +21,13 @@ bool may_become_unreachable(const AgentRecord& record, std::uint64_t now_ms) {
     const bool may_return = held.credentials.session.rules_version == SessionKey::kLost &&
                             now_ms < record.heard_ms + kReturnMs;
     return held.origin == Origin::registered && !record.unreachable && !may_return;
+}
+
+// A socket that is connected to one address of the router rejects datagrams from its others, such
+// as those for a previous user of its port.
+bool uses_other_source(const AgentRecord& record, const Endpoint& rejected) {
+    const std::uint8_t source = record.registration.endpoint.source;
+    return source != rejected.source && source != kAnySource && rejected.source != kAnySource;
 }
 
 // The error comes from a NAT, and no heartbeat is missing yet. A gate's client gets time to
@@ -46,7 +54,7 @@ std::size_t Rib::set_unreachable(const Endpoint& at,
                                  std::uint8_t ip_hop_limit) {
     std::size_t count = 0;
     for (AgentRecord* const record : agents_at(at)) {
-        if (!may_become_unreachable(*record, now_ms)) {
+        if (!may_become_unreachable(*record, now_ms) || uses_other_source(*record, at)) {
             continue;
         }
         // Heartbeats from before the refused message must not revive the agent.

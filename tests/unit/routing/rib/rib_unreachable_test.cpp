@@ -55,6 +55,15 @@ TEST_F(rib_unreachable, an_agent_gets_nothing_until_its_next_heartbeat) {
     EXPECT_EQ(rib_.revive(2'002, heard(), 10), 0U);
 }
 
+TEST_F(rib_unreachable, an_error_about_another_router_address_does_not_stop_an_agent) {
+    enrol(1, 5001);
+    Endpoint rejected = endpoint(0, 7, 5001);
+    rejected.source = 1;
+    EXPECT_EQ(rib_.set_unreachable(rejected, 1'000, heard()), 0U);
+    rejected.source = kAnySource;
+    EXPECT_EQ(rib_.set_unreachable(rejected, 1'000, heard()), 1U);
+}
+
 TEST_F(rib_unreachable, the_word_of_a_nat_counts_once_a_heartbeat_is_missed) {
     for (const std::uint8_t number : {1, 2}) {
         Registration wanted = registered_agent(number);
