@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Goal: agents whose host says that nobody listens are out of use until they are heard. Method: the
 // changes the Fib and the capability index are given.
+#include "routing/frame/port_sources.h"
 #include "tests/support/rib_fixture.h"
 
 using namespace posthaste::routing;
