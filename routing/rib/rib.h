@@ -130,7 +130,8 @@ class Rib {
     // from it are disabled until revive() finds a heartbeat or they register again. Returns their
     // number. An error with a higher IP hop limit than the agent's frames comes from a NAT, which
     // may only have forgotten the port. It counts once an agent with a key has missed a heartbeat.
-    // For an agent behind a gate it counts 4 s later.
+    // For an agent behind a gate it counts 4 s later. Agents that use a different router address
+    // than `at.source` are not affected.
     std::size_t set_unreachable(const Endpoint& at,
                                 std::uint64_t now_ms,
                                 const LastHeard& last_heard,
