@@ -22,6 +22,11 @@ void callers_open(struct callers* all) {
 
 /* --- callers that have died --- */
 
+bool caller_outlives_errors(const ph_core* core, const struct path* caller) {
+    const uint64_t frame_at = caller->sender.frame_at;
+    return frame_at > caller->denied_at && core->now < frame_at + STOPPED_BUT_HEARD_MS * MS;
+}
+
 void caller_restarted(ph_core* core, struct sender* caller) {
     fail_jobs(core, caller, caller->confirmed_at, PH_GONE);
 }
@@ -51,6 +56,7 @@ static void watch(ph_core* core, struct sender* caller) {
         }
         const uint64_t silence = core->now - earlier(core->now, caller->frame_at);
         if (silence >= kSilent && path->code != PH_OK && !path->unreachable &&
+            !caller_outlives_errors(core, path) &&
             ((path->code == PH_NO_PROVIDER && path->gone) ||
              (silence >= kLapsed && path->denied_at != NEVER))) {
             fail_jobs(core, caller, NEVER, PH_GONE);

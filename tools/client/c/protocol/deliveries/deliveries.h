@@ -157,7 +157,13 @@ void deliveries_end(ph_core* core);
 
 /* --- callers.c --- */
 
+/* The longest silence of a live peer that gets no ACKs, and therefore backs off. */
+enum { STOPPED_BUT_HEARD_MS = 2500 };
+
 void callers_open(struct callers* all);
+/* Routers report the caller as gone, but its frames still arrive: they may not have learned of its
+ * new process yet. */
+bool caller_outlives_errors(const ph_core* core, const struct path* caller);
 void caller_restarted(ph_core* core, struct sender* caller);
 /* Ends unread answers until this weight fits. False: it does not. */
 bool answers_make_room(ph_core* core, size_t weight);

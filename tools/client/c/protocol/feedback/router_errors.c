@@ -10,8 +10,8 @@ static const uint64_t kGrace = 150 * MS; /* for the news of a registration to re
 static const uint64_t kAnswerGrace = 1000 * MS;
 static const uint64_t kStale = 200 * MS; /* errors may come so late after their frames */
 /* Of silence, until a stopped provider with requests counts as gone. A living one has pinged by
- * then. After such a ping its next frame may take longer, since it backs off. */
-static const uint64_t kStopped = 800 * MS, kStoppedButHeard = 2500 * MS;
+ * then. */
+static const uint64_t kStopped = 800 * MS;
 
 /* Longer than a new router is unsettled, and shorter than the default lease of a successor. */
 static const uint64_t kClosed = 12000 * MS;
@@ -55,7 +55,8 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
     list_clear(&failed);
     list_clear(&moved);
     path->gone = sure;
-    const bool keeps_answers = !core->closing && core->now < path->denied_at + kAnswerGrace;
+    const bool keeps_answers = !core->closing && (core->now < path->denied_at + kAnswerGrace ||
+                                                  caller_outlives_errors(core, path));
     for (struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
         struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
         if (keeps_answers && (delivery->role == AN_ANSWER || delivery->role == A_PART)) {
@@ -116,7 +117,7 @@ static uint64_t believed_stopped_at(const struct path* peer) {
         return 0;
     }
     const uint64_t frame_at = peer->sender.frame_at;
-    return frame_at + (frame_at > peer->denied_at ? kStoppedButHeard : kStopped);
+    return frame_at + (frame_at > peer->denied_at ? STOPPED_BUT_HEARD_MS * MS : kStopped);
 }
 
 /* A message could reach a new process of that agent before those that the old one has in hand. */
