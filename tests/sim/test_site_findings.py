@@ -350,3 +350,21 @@ def test_an_agent_retransmits_soon_after_its_failover(build):
             agents.clock.let_pass(0.25)
             assert all(calls[each].outcome == "ok" for each in moved)
         assert len(moved) == len(callers)
+
+
+@pytest.mark.parametrize("seed", [1, 2, 3, 4])
+def test_a_reply_waits_until_the_router_knows_the_callers_new_process(build, seed):
+    """The management network fails before routers 1 and 3 have connected again."""
+    with opened(build, seed, Scenario()) as (site, agents):
+        site.start()
+        providers = [agents.guest("provider", R1).opened() for _ in range(8)]
+        caller = agents.guest("caller", R1).opened()
+        agents.clock.let_pass(4)
+        site.faults.stop(3).undo()
+        caller.kill()
+        with site.faults.cut(1, "mgmt"):
+            caller = agents.launch(caller.name, routers=R3)
+            calls = [caller.call(kind, provider.name, 2_000)
+                     for provider in providers for kind in ("request", "paced")]
+            agents.clock.let_pass(5)
+        assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1)}
