@@ -210,8 +210,7 @@ void ClaimStore::renew(const Generation& generation) {
         readers_[reader].whole = false;
     }
     keyspace.readers.clear();
-    // No router has read this generation, so withdrawn records are not needed.
-    raise_floor(own_, keyspace.at.version);
+    // Withdrawn records stay: they tell other routers which agents have deregistered.
 }
 
 std::uint32_t ClaimStore::own_set_users(std::uint64_t hash) const {

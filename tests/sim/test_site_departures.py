@@ -120,6 +120,19 @@ def test_a_provider_deregisters_at_a_router_that_has_forgotten_it(build):
         assert (provider.process.poll(), len(call.arrivals)) == (0, 2)
 
 
+@pytest.mark.parametrize("seed, store", [(1, False), (2, False), (3, False), (1, True)])
+def test_a_provider_deregisters_at_a_router_that_has_not_joined_yet(build, seed, store):
+    """Without a store, the router may have to renew its generation when it meets its peers."""
+    with opened(build, seed, Scenario(store=store)) as (site, agents):
+        provider, caller = start(site, agents, R1, R2)
+        add_provider(agents)
+        with site.faults.start_without(1, "mgmt"):
+            caller.add(Traffic("request", [WORK], burst=20, turns=1))
+            provider.process.send_signal(signal.SIGTERM)
+            agents.clock.let_pass(7)
+            assert [call.outcome for call in caller.calls] == ["ok"] * 20
+
+
 def test_former_providers_fill_several_pages(build):
     """The one that has the request is removed last. The others come back and deny having it."""
     with opened(build, 1, Scenario(routers=1)) as (site, agents):
