@@ -143,10 +143,16 @@ class Faults:
         return Fault()
 
     def new_gateway_mac(self) -> Fault:
-        """The gateway gets another MAC address. This has no undo."""
+        """The gateway gets another MAC address, and keeps it.
+
+        A router on kernel sockets depends on its host's ARP cache, which stays stale if the host
+        missed the gateway's ARP requests. In such a site, the undo makes the gateway ask again."""
         address = (b"\x02" + self._site.lab.dice.randbytes(5)).hex(":")
-        self._site.gateway.ip("link", "set", "dev", "eth0", "address", address)
-        return Fault()
+
+        def set_address() -> None:  # also flushes the gateway's own ARP cache
+            self._site.gateway.ip("link", "set", "dev", "eth0", "address", address)
+        set_address()
+        return Fault(set_address) if self._site.sockets else Fault()
 
     # Routers. After an undo the router answers commands, but may not be in its cluster yet.
 
