@@ -304,6 +304,15 @@ def test_an_outage_excuses_a_timeout_only_if_it_took_a_quarter_of_the_call(at, e
     assert story.found() == expected
 
 
+@pytest.mark.parametrize("to, begins, expected", [
+    ("a/work", [22.5, 25.5], []), ("c-list", [22.5, 25.5], ["timeout"]),
+    ("a/work", [22.5], ["timeout"]), ("a/work", [20.0, 27.0], ["timeout"])])
+def test_only_a_router_that_keeps_rejoining_may_block_a_capability(story, to, begins, expected):
+    story.record.absences += [Span(begin, begin + 1.0) for begin in begins]
+    story.call(21.0, "failed", kind="request", to=to, seconds=8.0)
+    assert story.found() == expected
+
+
 def test_a_missing_secret_excuses_no_failure_between_other_tenants():
     story = Story("r3 lacks a secret")
     story.call(21.0, "undelivered", sender="py-nat", to="c-nat", seconds=0.2)

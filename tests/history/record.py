@@ -177,6 +177,7 @@ class Record:
         self.health: list[Health] = []
         self.echoes: list[Echo] = []
         self.stalls: list[Span] = []
+        self.absences: list[Span] = []  # of a router that stalls until it is out of service
         self.pauses: list[tuple[Span, Call]] = []  # of streams
         self.found: list[tuple[float, str, str]] = []  # violations that the run has seen itself
         self._by_name: dict[str, list[Process]] = collections.defaultdict(list)

@@ -6,7 +6,7 @@ import collections
 import itertools
 from collections.abc import Iterable, Iterator
 
-from .faults import NO_FAULT
+from .faults import GAP_SECONDS, NO_FAULT
 from .record import Arrival, Call, Process, Record, Span
 from .violation import Outages, Violation, damages, revocations
 from .ways import REVOKED_TENANT
@@ -17,6 +17,7 @@ LATE_SECONDS = 2.0  # a call may return so long after its timeout
 SILENT_SECONDS = 3.5  # routers may select a provider for so long after its host has gone silent
 CONVERSATION_SECONDS = 35.0  # a named conversation may stay with it for so long
 UNHEARD_SECONDS = 0.8  # a close takes at least so long if no router confirms the deregistration
+UNSETTLED_SECONDS = 2.5  # routers are unsettled for so long after one has returned to service
 MEANT_TO_FAIL = ("endless", "poison")  # kinds of request: an unread stream, a crash of the provider
 
 
@@ -193,6 +194,14 @@ def went_silent(record: Record, process: Process) -> bool:
                 for one in each) for span, each in damages(record))
 
 
+def never_settled(record: Record, call: Call) -> bool:
+    """The contract lets a message to a capability wait while a router keeps rejoining."""
+    periods = [Span(span.begin, span.end + UNSETTLED_SECONDS) for span in record.absences]
+    return (call.to not in record.roster.agents and not call.arrivals
+            and call.span.seconds_without(periods) < GAP_SECONDS
+            and sum(map(call.span.overlaps, periods)) > 1)
+
+
 def failed(record: Record) -> Iterator[Violation]:
     """A call to a living agent is tried until its timeout, and succeeds over a working way."""
     wayless, revoked = Outages(record), revocations(record)
@@ -209,7 +218,8 @@ def failed(record: Record) -> Iterator[Violation]:
                 continue  # a removed agent does not exist
             yield about(call, "gave up", f"failed after {call.span.seconds:.2f} s, although its "
                         f"destination was alive: {call.error}")
-        elif call.kind != "stuck" and not explains_timeout(outages, call):
+        elif not (call.kind == "stuck" or explains_timeout(outages, call)
+                  or never_settled(record, call)):
             yield about(call, "timeout", f"failed, although a working way existed: {call.error}",
                         explains_timeout(record.stalls + outages, call))
 
