@@ -146,13 +146,14 @@ class Faults:
         """The gateway gets another MAC address, and keeps it.
 
         A router on kernel sockets depends on its host's ARP cache, which stays stale if the host
-        missed the gateway's ARP requests. In such a site, the undo makes the gateway ask again."""
+        missed the gateway's ARP requests. The undo flushes that cache."""
         address = (b"\x02" + self._site.lab.dice.randbytes(5)).hex(":")
+        self._site.gateway.ip("link", "set", "dev", "eth0", "address", address)
 
-        def set_address() -> None:  # also flushes the gateway's own ARP cache
-            self._site.gateway.ip("link", "set", "dev", "eth0", "address", address)
-        set_address()
-        return Fault(set_address) if self._site.sockets else Fault()
+        def flush() -> None:
+            for number in self._site.sockets:
+                self._site.routers[number].namespace.ip("neighbour", "flush", "dev", "edge")
+        return Fault(flush)
 
     # Routers. After an undo the router answers commands, but may not be in its cluster yet.
 

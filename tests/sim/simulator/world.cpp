@@ -93,6 +93,8 @@ Json World::set_interface(const Json& command) {
     take(command, "driver_hangs", interface.card_faults.driver_hangs);
     if (command.contains("mac")) {
         interface.mac = command["mac"];
+    }
+    if (command.contains("mac") || command.contains("flush_neighbours")) {
         interface.forget_neighbours();
     }
     return {};

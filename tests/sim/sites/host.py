@@ -90,6 +90,8 @@ class VirtualHost:
             self._set_link(*(word for word in words[2:] if word != "dev"))
         elif words[:4] == ("route", "add", "default", "via"):
             self.set(gateway=int(ipaddress.IPv4Address(words[4])))
+        elif words[:3] == ("neighbour", "flush", "dev"):
+            self.set_interface(words[3], flush_neighbours=True)
         elif words[:2] == ("route", "replace"):
             self.set_interface(words[4], route_mtu=words[-1] if "mtu" in words else 1500)
         else:
