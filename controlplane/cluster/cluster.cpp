@@ -166,7 +166,7 @@ bool Cluster::turn(std::uint64_t now_ms) {
     }
     for (const auto& [name, text] : take_direct(Introductions::kTopic)) {
         const std::span bytes(reinterpret_cast<const std::uint8_t*>(text.data()), text.size());
-        transport_->introductions.take(bytes.subspan(1), now_ms);
+        transport_->introductions.take(bytes.subspan(1), std::nullopt, now_ms);
     }
     return transport_->turn(now_ms);
 }

@@ -185,7 +185,7 @@ void FabricLinks::take_open(RouterId from,
     const auto link = links_.find(from);
     const bool is_keepalive = link != links_.end() && link->second.nonces.own == nonces.own;
     if (is_keepalive || !parts_.membership.keyring().empty()) {
-        parts_.introductions.take(body, now_ms);
+        parts_.introductions.take(body, is_keepalive ? std::optional(from) : std::nullopt, now_ms);
     }
     if (is_keepalive) {
         link->second.heard_ms = now_ms;

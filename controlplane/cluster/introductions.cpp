@@ -64,7 +64,9 @@ std::vector<std::uint8_t> Introductions::of_next_connected(RouterId& last,
     return router == nullptr ? std::vector<std::uint8_t>() : of(router->name, now_ms);
 }
 
-void Introductions::take(std::span<const std::uint8_t> introduction, std::uint64_t now_ms) {
+void Introductions::take(std::span<const std::uint8_t> introduction,
+                         std::optional<RouterId> linked,
+                         std::uint64_t now_ms) {
     gossip::claims::OctetReader in(introduction);
     const std::uint64_t uptime_ms = in.u64();
     gossip::membership::MemberView member;
@@ -79,13 +81,19 @@ void Introductions::take(std::span<const std::uint8_t> introduction, std::uint64
     }
     member.tags = std::move(*tags);
     const auto router = router_of(member, parts_.cluster);
-    if (!router || !*router || parts_.claims.forgotten((*router)->id)) {
+    // Tags that rule out a fabric link could not be corrected over one.
+    if (!router || !*router || !(*router)->takes_fabric_links ||
+        parts_.claims.forgotten((*router)->id)) {
         return;
     }
-    // A known member changes only if it has restarted since it left or failed.
+    // A known member changes if it has restarted since it left or failed, or if it describes itself
+    // over an open link: it may have restarted before its failure was detected.
     const auto known = parts_.membership.member(member.name);
-    if (!known || (uptime_ms < now_ms - known->since_ms &&
-                   (known->status == MemberStatus::left || known->tags != member.tags))) {
+    const bool has_restarted = known && uptime_ms < now_ms - known->since_ms;
+    if (!known ||
+        (known->status == MemberStatus::left
+             ? has_restarted
+             : known->tags != member.tags && (has_restarted || linked == (*router)->id))) {
         parts_.membership.add_failed(member, now_ms);
     }
 }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -34,8 +35,11 @@ class Introductions {
     // Of the connected router after `last`, which is advanced. Empty if there is none.
     [[nodiscard]] std::vector<std::uint8_t> of_next_connected(gossip::claims::RouterId& last,
                                                               std::uint64_t now_ms) const;
-    // The caller must have authenticated the sender.
-    void take(std::span<const std::uint8_t> introduction, std::uint64_t now_ms);
+    // The caller must have authenticated the sender. `linked` is the sender if the introduction
+    // came over an open link, which proves that it is from that router's current process.
+    void take(std::span<const std::uint8_t> introduction,
+              std::optional<gossip::claims::RouterId> linked,
+              std::uint64_t now_ms);
     // Introduces routers that respond only on the fabric to the connected ones, round robin.
     void spread(std::uint64_t now_ms);
 

@@ -9,6 +9,8 @@
 namespace posthaste::controlplane {
 namespace {
 
+constexpr std::uint8_t kFabricKindOpen = 1;
+
 // Two routers that have never met. Only the first knows of the other. The test is their fabric.
 class FabricPair {
   public:
@@ -18,11 +20,21 @@ class FabricPair {
         ends_[0]->membership().add_failed(*ends_[1]->membership().member("b"), now_ms_);
     }
 
-    void introduce_first() {
-        second().membership().add_failed(*ends_[0]->membership().member("a"), now_ms_);
+    // `outdated` replaces some of its tags.
+    void introduce_first(gossip::membership::Tags outdated = {}) {
+        auto member = *first().membership().member("a");
+        outdated.merge(member.tags);
+        member.tags = std::move(outdated);
+        second().membership().add_failed(member, now_ms_);
     }
 
+    [[nodiscard]] Cluster& first() { return *ends_[0]; }
+
     [[nodiscard]] Cluster& second() { return *ends_[1]; }
+
+    [[nodiscard]] bool agree_on_tags() {
+        return first().membership().member("a")->tags == second().membership().member("a")->tags;
+    }
 
     [[nodiscard]] const gossip::claims::Session* session() {
         return second().routes().session_of(ends_[0]->self());
@@ -105,6 +117,34 @@ TEST(fabric_links, replayed_and_truncated_datagrams_change_no_session) {
     EXPECT_EQ(pair.session()->connection(), connection);
 }
 
+TEST(fabric_links, a_router_that_restarted_before_it_failed_updates_its_tags) {
+    FabricPair pair({}, {});
+    pair.run(50, 100);
+    pair.introduce_first({{kVersionTag, "earlier"}});
+    ASSERT_FALSE(pair.agree_on_tags());
+    pair.run(200, 10);
+    EXPECT_NE(pair.session(), nullptr);
+    EXPECT_TRUE(pair.agree_on_tags());
+}
+
+TEST(fabric_links, the_link_outlasts_a_corrupt_byte_anywhere_in_a_keepalive) {
+    FabricPair pair({}, {});
+    pair.introduce_first();
+    pair.run(200, 10);
+    for (std::size_t at = 0, size = 1; at < size; ++at) {
+        FabricDatagrams sent = pair.run(12, 50);  // a corrupt nonce replaces the link
+        std::erase_if(sent, [](const auto& each) { return each.second[0] != kFabricKindOpen; });
+        ASSERT_FALSE(sent.empty()) << at;
+        auto& corrupt = sent.back().second;
+        size = corrupt.size();
+        corrupt[at] ^= 0x10;
+        pair.second().receive_from_fabric(corrupt);
+        pair.run(12, 50);
+        ASSERT_NE(pair.session(), nullptr) << at;
+        ASSERT_TRUE(pair.agree_on_tags()) << at;
+    }
+}
+
 // Without a keyring, corrupt copies reach the parsers of segments and introductions.
 TEST(fabric_links, corrupt_datagrams_add_no_router_and_the_link_recovers) {
     for (unsigned seed = 0; seed < 4; ++seed) {
@@ -124,10 +164,9 @@ TEST(fabric_links, corrupt_datagrams_add_no_router_and_the_link_recovers) {
                 }
             }
         }
-        for (unsigned turn = 0; turn < 2'000 && (turn < 100 || pair.session() == nullptr); ++turn) {
-            pair.run(1, 50);
-        }
+        pair.run(2'000, 50);
         EXPECT_NE(pair.session(), nullptr) << seed;
+        EXPECT_TRUE(pair.agree_on_tags()) << seed;
         EXPECT_EQ(pair.second().routers().size(), 1U) << seed;
     }
 }
