@@ -13,7 +13,7 @@ namespace posthaste::controlplane {
 class JoinWatch {
   public:
     static constexpr std::uint64_t kWaitMs = 5'000;
-    // For so long a refusal counts. Seeds are asked every 5 s.
+    // For so long a refusal counts. Seeds are asked every 2 s.
     static constexpr std::uint64_t kRefusalMs = 12'000;
 
     explicit JoinWatch(std::uint64_t now_ms) : started_ms_(now_ms) {}

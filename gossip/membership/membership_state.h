@@ -47,6 +47,8 @@ inline constexpr std::size_t kUnreadableMax = 16;
 inline constexpr std::size_t kSeedsAtOnce = 8;
 // Routers of one rack start together, so a seed that does not answer yet is tried again soon.
 inline constexpr std::uint64_t kSeedWaitMs = 250;
+// A lone member then starts a new connection to its seed, because TCP doubles its pauses.
+inline constexpr std::uint64_t kSeedConnectMs = 2'000;
 // Timeout for connecting to a recently failed member. It is short, so that attempts do not outlast
 // a network partition.
 inline constexpr std::uint64_t kReconnectMs = 3'000;
@@ -181,7 +183,8 @@ class MembershipState final : public SerfHost {
         StreamReader reader;
         std::uint32_t sequence = 0;  // for a ping, like `name`
         std::string name{};
-        std::size_t held = 0;  // accepted streams: bytes counted in accepted_bytes_
+        std::size_t held = 0;       // accepted streams: bytes counted in accepted_bytes_
+        bool is_connected = false;  // streams that we opened
     };
 
     using Streams = std::unordered_map<StreamId, Stream>;
@@ -313,6 +316,7 @@ class MembershipState final : public SerfHost {
     // presence.cpp
     [[nodiscard]] bool is_calling(Purpose purpose, const SocketAddress& peer) const;
     void try_seeds(std::span<const SocketAddress> seeds, std::uint64_t now_ms);
+    void close_stalled_joins(std::uint64_t now_ms);
     void on_seed_timer(std::uint64_t now_ms);
     void reconnect(std::uint64_t now_ms);
     [[nodiscard]] std::vector<SocketAddress> missing_seeds() const;

@@ -124,7 +124,7 @@ struct MembershipOptions {
     std::uint64_t reconnect_ms = 30'000;  // interval of attempts to reach a random failed member
     std::uint64_t reconnect_soon_ms = 1'000;  // the same for recently failed members
     std::uint64_t lately_ms = 600'000;        // time for which a failure is recent
-    std::uint64_t seed_retry_ms = 5'000;      // while no other member is known; shorter at first
+    std::uint64_t seed_retry_ms = 2'000;      // while no other member is known; shorter at first
     // failed and left members are removed after this time
     std::uint64_t reap_ms = 24ULL * 3'600 * 1'000;
     std::uint64_t leave_ms = 5'000;  // maximum time to announce that we leave

@@ -39,6 +39,17 @@ void MembershipState::set_options(const MembershipOptions& next) {
     }
 }
 
+void MembershipState::close_stalled_joins(std::uint64_t now_ms) {
+    for (auto next = streams_.begin(); next != streams_.end();) {
+        const auto& [id, stream] = *next++;
+        if (stream.purpose == Purpose::join && !stream.is_connected &&
+            now_ms + options_.timing.stream_timeout_ms >= stream.due_ms + kSeedConnectMs) {
+            refuse(Refusal::stream_timeout);
+            close_stream(id);
+        }
+    }
+}
+
 void MembershipState::on_seed_timer(std::uint64_t now_ms) {
     if (knows_anybody()) {
         seed_wait_ms_ = kSeedWaitMs;
@@ -50,6 +61,7 @@ void MembershipState::on_seed_timer(std::uint64_t now_ms) {
     seed_wait_ms_ = std::min(seed_wait_ms_, options_.seed_retry_ms);
     seed_due_ms_ = now_ms + seed_wait_ms_;
     seed_wait_ms_ *= 2;
+    close_stalled_joins(now_ms);
     std::vector<SocketAddress> seeds = options_.seeds;
     const std::size_t count = std::min(seeds.size(), kSeedsAtOnce);
     for (std::size_t i = 0; i < count; ++i) {

@@ -100,6 +100,7 @@ void MembershipState::on_connected(StreamId stream) {
     if (found == streams_.end() || found->second.purpose == Purpose::accepted) {
         return;
     }
+    found->second.is_connected = true;
     if (found->second.purpose == Purpose::ping) {
         write_stream(
             stream, ping_of(found->second.sequence, found->second.name), StreamPart::request);

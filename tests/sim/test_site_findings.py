@@ -368,3 +368,17 @@ def test_a_reply_waits_until_the_router_knows_the_callers_new_process(build, see
                      for provider in providers for kind in ("request", "paced")]
             agents.clock.let_pass(5)
         assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1)}
+
+
+@pytest.mark.parametrize("outage", [1.2, 3.2, 4.0, 7.9, 16.0, 31.0])
+@pytest.mark.parametrize("fault", ["cut", "cannot_hear"])
+def test_routers_that_start_before_their_network_join_soon_after_it(build, fault, outage):
+    """Searches for lost requests wait until the routers have joined and settled."""
+    with opened(build, 1, Scenario(routers=2)) as (site, agents):
+        site.start()
+        power_cut = site.faults.cut_power(1, 2)
+        with getattr(site.faults, fault)(1, "mgmt"):
+            power_cut.undo()
+            agents.clock.let_pass(outage)
+        agents.clock.let_pass(2.2)
+        assert site.routers[1].command("show", "gossip")["sessions"] == 1
