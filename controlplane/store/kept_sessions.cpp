@@ -34,6 +34,13 @@ void remove_file(const std::string& path) {
     }
 }
 
+// is_recent() compares the file's time with this process's clock. The file system may have another
+// clock, such as that of an NFS server. If this fails, the time that the file system set remains.
+void stamp_with_own_clock(const std::string& path) {
+    std::error_code ignored;
+    fs::last_write_time(path, fs::file_time_type::clock::now(), ignored);
+}
+
 bool is_recent(const std::string& path) {
     std::error_code missing;
     const auto written = fs::last_write_time(path, missing);
@@ -144,8 +151,10 @@ tl::expected<void, std::string> keep_sessions(const std::string& path,
                                               const routing::Rib& rib,
                                               std::span<const SavedPort> ports) {
     remove_file(path);
-    return rib.agents().size() <= kKeptAsStoreMax ? keep_as_store(path, rib, ports)
-                                                  : keep_as_stream(path, rib, ports);
+    auto kept = rib.agents().size() <= kKeptAsStoreMax ? keep_as_store(path, rib, ports)
+                                                       : keep_as_stream(path, rib, ports);
+    stamp_with_own_clock(path);
+    return kept;
 }
 
 tl::expected<std::size_t, std::string> take_sessions(const std::string& path,

@@ -72,7 +72,9 @@ TEST_F(kept_sessions, are_a_stream_when_they_are_many_and_outlive_its_damaged_en
 
     forget_sessions(after_);
     ASSERT_TRUE(keep_sessions(path_, before_, ports_));
+    const auto written = std::filesystem::last_write_time(path_);
     std::filesystem::resize_file(path_, std::filesystem::file_size(path_) / 2);
+    std::filesystem::last_write_time(path_, written);
     const auto taken = take_sessions(path_, after_, ports_, 5, [] {});
     ASSERT_FALSE(taken);
     EXPECT_EQ(taken.error(), path_ + ": the file is not complete");
