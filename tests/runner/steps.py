@@ -14,8 +14,9 @@ FIRST_STEPS = {"bootstrap": ("tools/bootstrap", "--quickstart"),
 SUBSETS = {
     "processes": ("tests/e2e",),
     # Certificates, tokens, stored leases and timestamps.
-    "dated": ("test_access", "test_backup", "test_gate", "test_gate_clients", "test_identity",
-              "test_javascript", "test_link_trust", "test_packaging", "test_store"),
+    "dated": ("test_access", "test_backup", "test_dialling", "test_gate", "test_gate_clients",
+              "test_identity", "test_javascript", "test_link_trust", "test_packaging",
+              "test_replace", "test_store"),
     "installation": ("test_configs", "test_packaging", "test_python_client_install",
                      "test_quickstart", "test_version")}
 COUNTS = "build-test/counts.json"

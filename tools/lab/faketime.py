@@ -41,6 +41,14 @@ time_t time(time_t* copy) {
 """
 
 
+def build_shifted_date(folder: str | os.PathLike[str], offset_seconds: int) -> str:
+    """Returns a library for LD_PRELOAD. It does not shift the times of files."""
+    library = os.path.join(folder, "shifted_date.so")
+    run("cc", "-shared", "-fPIC", f"-DOFFSET={offset_seconds}L", "-xc", "-", "-o", library,
+        input=SHIFTED_DATE)
+    return library
+
+
 @contextlib.contextmanager
 def faking_only_the_date() -> Iterator[None]:
     """Does nothing without faketime."""
@@ -51,8 +59,5 @@ def faking_only_the_date() -> Iterator[None]:
     offset = int(clock.unix_time()) - int(run("date", "+%s").stdout)
     with tempfile.TemporaryDirectory(prefix="posthaste-faketime-") as folder:
         os.chmod(folder, 0o755)  # some tests start programs as another user
-        library = f"{folder}/shifted_date.so"
-        run("cc", "-shared", "-fPIC", f"-DOFFSET={offset}L", "-xc", "-", "-o", library,
-            input=SHIFTED_DATE)
-        os.environ["LD_PRELOAD"] = library
+        os.environ["LD_PRELOAD"] = build_shifted_date(folder, offset)
         yield

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """One table of cases for the two implementations of dialling: C (through Python) and Node.js."""
 import base64
+import contextlib
 import json
 import subprocess
 import sys
@@ -10,6 +11,7 @@ import pytest
 from client.javascript import build as builder
 from e2e.gate.test_gate_clients import Relay
 from e2e.javascript.javascript_lab import TESTS, get_or_skip
+from lab.faketime import build_shifted_date
 from lab.gate import Authority
 from lab.link import Link
 from lab.timing import HANG_SECONDS
@@ -51,15 +53,10 @@ SECRET_PROXIES = ["http://u:SECRET@127.0.0.1:1", "u:SECRET/%#@127.0.0.1:1", "htt
                   "socks5://u:SECRET@127.0.0.1:1", "http://u:SECRET@127.0.0.1:99999"]
 
 
-@pytest.fixture(name="dial", params=["c", "node"])
-def dialling_client(request, host):
-    """Opens an agent. Returns whether it registered, and all the text that the program got."""
-    command, environment = [sys.executable, "-c", PYTHON], host.environment()
-    if request.param == "node":
-        command = [get_or_skip(npm.node, 20), TESTS.parent / "gate/dial.mjs"]
-        environment = {name: environment[name] for name in ("PATH", "SSL_CERT_FILE")}
-        environment["PACKAGE"] = str(get_or_skip(builder.package))
-
+@contextlib.contextmanager
+def dialling(host, command, environment):
+    """Yields a function that opens an agent in that program. The function returns whether the
+    agent registered, and all the text that the program got."""
     def dial(address, proxy="", exempt="", timeout=HANG_SECONDS, stays=False):
         case = address, {"HTTPS_PROXY": proxy, "NO_PROXY": exempt}, timeout, stays
         print(json.dumps(case), file=client.stdin, flush=True)
@@ -68,6 +65,17 @@ def dialling_client(request, host):
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) as client:
         yield dial
         client.kill()
+
+
+@pytest.fixture(name="dial", params=["c", "node"])
+def dialling_client(request, host):
+    command, environment = [sys.executable, "-c", PYTHON], host.environment()
+    if request.param == "node":
+        command = [get_or_skip(npm.node, 20), TESTS.parent / "gate/dial.mjs"]
+        environment = {name: environment[name] for name in ("PATH", "SSL_CERT_FILE")}
+        environment["PACKAGE"] = str(get_or_skip(builder.package))
+    with dialling(host, command, environment) as dial:
+        yield dial
 
 
 def test_the_name_in_the_url_is_verified_with_and_without_a_proxy(host, dial):
@@ -102,6 +110,24 @@ def test_renewed_files_are_used_for_the_next_connection(host, lab, dial):
     assert dial(url, stays=True)[0]
     gate.kill()
     assert renew(gate.port)[0].await_line("^agent ")
+
+
+def test_c_notices_a_rewritten_ca_file_if_the_file_system_clock_is_behind(host, lab):
+    ca_file = lab.folder / "rewritten.pem"
+    url = f"{host.gate().url}#ca={ca_file}"
+    wrong, right = (authority.file.read_text().ljust(4096, "\n")
+                    for authority in (Authority(lab.folder, "other"), host.authority))
+    if host.authority.file.stat().st_ctime_ns % 10**9 == 0:
+        pytest.skip("this file system stores times in whole seconds")
+    environment = {**host.environment(), "LD_PRELOAD": build_shifted_date(lab.folder, 3600)}
+    with dialling(host, [sys.executable, "-c", PYTHON], environment) as dial:
+        ca_file.write_text(right)
+        assert dial(url, stays=True)[0]  # the library caches the CAs while an agent is open
+        for _ in range(3):  # so that two writes of equal size fall into one second
+            ca_file.write_text(wrong)
+            assert not dial(url, timeout=0.1)[0]
+            ca_file.write_text(right)
+            assert dial(url)[0]
 
 
 def test_query_strings_and_logins_reach_the_server(host, dial):

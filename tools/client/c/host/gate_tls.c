@@ -15,7 +15,7 @@ enum { VERIFY_PEER = 1, FILE_PEM = 1, NO_PARTIAL_WILDCARDS = 4, PARTIAL_CHAIN = 
 
 /* Tells a file from another one, and from its earlier contents. */
 struct file_mark {
-    uint64_t device, inode, bytes, changed_at, is_systems;
+    uint64_t device, inode, bytes, changed_at, changed_at_ns, is_systems;
 };
 
 /* Reading the system's authorities takes 50 ms, so the agents of a process share the last result.
@@ -26,10 +26,16 @@ static struct file_mark last_mark;
 static struct file_mark mark_of(const char* file) {
     struct stat status = {0};
     stat(file != NULL ? file : openssl.X509_get_default_cert_file(), &status);
+#ifdef __APPLE__
+    const struct timespec changed = status.st_ctimespec;
+#else
+    const struct timespec changed = status.st_ctim;
+#endif
     return (struct file_mark){(uint64_t)status.st_dev,
                               (uint64_t)status.st_ino,
                               (uint64_t)status.st_size,
-                              (uint64_t)status.st_ctime,
+                              (uint64_t)changed.tv_sec,
+                              (uint64_t)changed.tv_nsec,
                               file == NULL};
 }
 
@@ -51,7 +57,8 @@ void gate_tls_release(void) {
 /* `file` NULL: the system's authorities. Returns an SSL_CTX to free, or NULL. */
 static void* context_for(const char* file) {
     const struct file_mark mark = mark_of(file);
-    /* Another change within the same second could leave the mark as it is. */
+    /* Where file times are coarse, another change could leave the mark as it is. This check needs
+     * the file system's clock to agree with ours; the nanoseconds in the mark do not. */
     const bool is_settled = (uint64_t)time(NULL) - mark.changed_at > 1;
     lock_lists();
     void* context = memcmp(&mark, &last_mark, sizeof mark) == 0 ? last_context : NULL;
