@@ -41,7 +41,7 @@ ORDERED_FOLDER = "controlplane"
 FOLDER_ROW = re.compile(r"^\| \[`(\w+)/`\]", re.M)
 
 # Other projects compile the C client without our include path, so it names its headers from here.
-# tests/sim/test_client_layers.py checks the order of its folders.
+# tests/sim/protocol/test_client_layers.py checks the order of its folders.
 C_CLIENT = "tools/client/c/"
 WASM_HOST = "tools/client/javascript/wasm/"  # it names its own headers and the client's so, too
 
@@ -131,7 +131,7 @@ READS_REAL_CLOCK = (
     "tests/history/python_agent.py",  # a separate process without a laboratory
     "tests/history/stall_meter.py",  # the same
     "tests/runner/report.py",  # it times the steps of tools/test
-    "tests/sim/test_clock.py",  # it mixes the clocks on purpose
+    "tests/sim/simulator/test_clock.py",  # it mixes the clocks on purpose
     "tools/lab/clock.py",
     "tools/lab/quickstart_lab.py",  # it measures real latencies for the user
     "tools/lab/quickstart_listen.py",  # the same

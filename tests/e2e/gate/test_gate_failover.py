@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The gate with failing routers. sim/test_gate_router_choice.py covers the rule and its timers."""
+"""The gate with failing routers. sim/protocol/test_gate_router_choice.py covers the timers."""
 import signal
 import socket
 import threading

@@ -5,7 +5,7 @@ import collections
 import pytest
 
 from sim.clients.wire import PROBE, REPORT, flags_of
-from sim.test_client_simulation import Scene
+from sim.protocol.test_client_simulation import Scene
 
 INFORM, REQUEST = 0x08, 0x13
 

@@ -6,7 +6,7 @@ import pytest
 
 from sim.clients.calls import Call
 from sim.clients.wire import PROBE, REGISTER, REPORT, flags_of, payload_of
-from sim.test_client_simulation import Scene
+from sim.protocol.test_client_simulation import Scene
 
 STRATEGIES = pytest.mark.parametrize("strategy", ["sticky", "weighted"])
 

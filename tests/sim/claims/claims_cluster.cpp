@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tests/sim/claims_cluster.h"
+#include "tests/sim/claims/claims_cluster.h"
 
 #include <time.h>
 

@@ -11,7 +11,7 @@ from sim.sites.in_tests import virtual_laboratory
 from sim.sites.run import opened
 from sim.sites.scenario import WORKERS, Scenario
 from sim.sites.virtual_site import VirtualSite
-from sim.test_metrics import OPEN
+from sim.router.test_metrics import OPEN
 
 SECRET = "5a" * 32
 

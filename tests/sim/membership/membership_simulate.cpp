@@ -13,7 +13,7 @@
 #include <optional>
 #include <string>
 
-#include "tests/sim/membership_scenarios.h"
+#include "tests/sim/membership/membership_scenarios.h"
 
 namespace {
 

@@ -9,7 +9,7 @@ from sim.clients.c_core import micro
 from sim.clients.calls import number_of
 from sim.clients.history import History
 from sim.clients.wire import FRAGMENT, PACKED, PROBE, REPORT, flags_of
-from sim.test_client_simulation import Scene
+from sim.protocol.test_client_simulation import Scene
 
 PRIORITIES = 1, 5, 8, 10
 

@@ -7,7 +7,7 @@ import pytest
 from fields import TLV_ORDER
 from frames import HEADER
 from sim.clients.calls import INBOX_BYTES, Call
-from sim.test_client_simulation import MIB, Scene
+from sim.protocol.test_client_simulation import MIB, Scene
 
 
 @pytest.fixture(name="scene")

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tests/sim/claims_judge.h"
+#include "tests/sim/claims/claims_judge.h"
 
 #include <vector>
 

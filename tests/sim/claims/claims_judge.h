@@ -8,7 +8,7 @@
 #include <string>
 #include <tuple>
 
-#include "tests/sim/claims_world.h"
+#include "tests/sim/claims/claims_world.h"
 
 namespace posthaste::sim {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tests/sim/claims_world.h"
+#include "tests/sim/claims/claims_world.h"
 
 #include <algorithm>
 

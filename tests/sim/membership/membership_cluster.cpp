@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tests/sim/membership_cluster.h"
+#include "tests/sim/membership/membership_cluster.h"
 
 #include <algorithm>
 #include <charconv>

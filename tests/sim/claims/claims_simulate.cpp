@@ -10,7 +10,7 @@
 #include <cstring>
 #include <string>
 
-#include "tests/sim/claims_judge.h"
+#include "tests/sim/claims/claims_judge.h"
 
 namespace {
 

@@ -2,8 +2,8 @@
 // How long things take.
 #include <algorithm>
 
-#include "tests/sim/membership_cluster.h"
-#include "tests/sim/membership_scenarios.h"
+#include "tests/sim/membership/membership_cluster.h"
+#include "tests/sim/membership/membership_scenarios.h"
 
 namespace posthaste::sim {
 

@@ -10,8 +10,8 @@ from sim.clients.feeds import NAME, Audience, Malformed
 from sim.clients.mixes import HISTORIES, KINDS, PAIRS, cores_for, seeds_in_parts
 from sim.clients.policies import DIVERTED, DROPPED, SCAN, PolicedHistory, Policies
 from sim.clients.wire import FRAGMENT, OVERLOADED, PROBE, UNAUTHORISED, flags_of, read_tlvs
-from sim.test_client_packs import frames_to
-from sim.test_client_simulation import MIB, maker_of_scenes  # noqa: F401  (a fixture)
+from sim.protocol.test_client_packs import frames_to
+from sim.protocol.test_client_simulation import MIB, maker_of_scenes  # noqa: F401  (a fixture)
 
 
 @pytest.fixture(name="scene")

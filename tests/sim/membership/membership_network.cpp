@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tests/sim/membership_network.h"
+#include "tests/sim/membership/membership_network.h"
 
 namespace posthaste::sim {
 

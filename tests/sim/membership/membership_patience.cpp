@@ -2,8 +2,8 @@
 // Members that run but are taken for dead, where datagrams are lost and members are slow.
 #include <algorithm>
 
-#include "tests/sim/membership_cluster.h"
-#include "tests/sim/membership_scenarios.h"
+#include "tests/sim/membership/membership_cluster.h"
+#include "tests/sim/membership/membership_scenarios.h"
 
 namespace posthaste::sim {
 

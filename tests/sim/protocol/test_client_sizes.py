@@ -4,7 +4,7 @@ import pytest
 
 from sim.clients.history import History
 from sim.clients.mixes import HISTORIES, seeds_in_parts
-from sim.test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
+from sim.protocol.test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
 
 
 def narrow(process, size, ways=("up", "down")):

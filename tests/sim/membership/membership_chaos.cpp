@@ -3,8 +3,8 @@
 // is calm, and all must agree again.
 #include <algorithm>
 
-#include "tests/sim/membership_cluster.h"
-#include "tests/sim/membership_scenarios.h"
+#include "tests/sim/membership/membership_cluster.h"
+#include "tests/sim/membership/membership_scenarios.h"
 
 namespace posthaste::sim {
 

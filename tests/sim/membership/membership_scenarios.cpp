@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Partitions that heal, members that leave, crash and come back, and one who sends poison.
-#include "tests/sim/membership_scenarios.h"
+#include "tests/sim/membership/membership_scenarios.h"
 
 #include "gossip/membership/packet.h"
-#include "tests/sim/membership_cluster.h"
+#include "tests/sim/membership/membership_cluster.h"
 
 namespace posthaste::sim {
 

@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/claims_cluster.h"
+#include "tests/sim/claims/claims_cluster.h"
 #include "tests/sim/dice.h"
 #include "tests/support/numbered_id.h"
 #include "tests/support/store_damage.h"

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-SOURCES = pathlib.Path(__file__).resolve().parents[2] / "tools/client/c"
+SOURCES = pathlib.Path(__file__).resolve().parents[3] / "tools/client/c"
 FOLDERS = re.findall(r"^\| `([\w/]+)/` \|", (SOURCES / "README.md").read_text(), re.M)
 
 

@@ -7,7 +7,7 @@ import pytest
 from sim.clients.history import History
 from sim.clients.mixes import HISTORIES, PAIRS, seeds_in_parts
 from sim.clients.wire import PACKED, flags_of
-from sim.test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
+from sim.protocol.test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
 
 
 def stream(scene, count, pause=0.000_02, **options):

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/membership_network.h"
+#include "tests/sim/membership/membership_network.h"
 
 namespace posthaste::sim {
 

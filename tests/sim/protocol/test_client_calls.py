@@ -7,7 +7,7 @@ import pytest
 from sim.clients.calls import data_of
 from sim.clients.network import Link
 from sim.clients.wire import DRAINING
-from sim.test_client_simulation import Scene
+from sim.protocol.test_client_simulation import Scene
 
 
 @pytest.fixture(name="scene")
