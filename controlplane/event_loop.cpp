@@ -189,8 +189,8 @@ void EventLoop::serve_operators(std::uint64_t now_ms) {
 void EventLoop::watch_pauses(std::uint64_t passed_ms, std::uint64_t now_ms) {
     if (passed_ms > kPauseMs) {
         rib_.restart_leases(now_ms);
-        log_warning("the router stood still for " + std::to_string(passed_ms) +
-                    " ms; all leases begin anew");
+        log_warning("the router was paused for " + std::to_string(passed_ms) +
+                    " ms; all leases are renewed");
     }
 }
 
@@ -238,7 +238,7 @@ void EventLoop::serve_signals() {
         if (*signal == SIGHUP) {
             serve_hangup();
         } else if (drain_.has_value()) {
-            log_notice("second signal: stopping at once");
+            log_notice("second signal: stopping immediately");
             stop_now_ = true;
         } else {
             begin_drain(*signal == SIGTERM ? "SIGTERM" : "SIGINT");
@@ -251,7 +251,7 @@ void EventLoop::serve_hangup() {
     if (has_file(router_.config())) {
         router_.modules().find<ReloadModule>()->reload();
     } else if (!has_terminal_ || isatty(STDERR_FILENO) == 1) {
-        log_notice("SIGHUP: this router has no file to read again; nothing was changed");
+        log_notice("SIGHUP: this router has no file to reload; nothing was changed");
     } else if (!drain_) {
         begin_drain("the terminal is closed");
     }
@@ -308,7 +308,7 @@ int EventLoop::close() {
     http_.reset();
     router_.save();
     if (const Outcome live = workers_.liveness(); !live) {
-        log_error(live.error().message + ": ending without it");
+        log_error(live.error().message + ": exiting without it");
         log_flush_all();
         std::_Exit(1);
     }

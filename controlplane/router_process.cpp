@@ -232,17 +232,18 @@ bool RouterProcess::serve(int& code) {
         module<StoreModule>().take_back();
         return false;
     }
-    log_warning("the replacement has failed: the new process has ended; this process serves again");
+    log_warning(
+        "the replacement has failed: the new process has exited; this process is serving again");
     return true;
 }
 
 // A process cannot open a card twice, so then the service manager must start it again.
 bool RouterProcess::follow_address(int& code) const {
     const bool goes_on = check_replaceable(config_).has_value();
-    log_warning(
-        "[cluster] address has changed from " + config_.cluster.address->to_text() + " to " +
-        new_address_->to_text() +
-        (goes_on ? "; the router starts anew there" : "; the router ends, and needs a new start"));
+    log_warning("[cluster] address has changed from " + config_.cluster.address->to_text() +
+                " to " + new_address_->to_text() +
+                (goes_on ? "; the router is restarting with the new address"
+                         : "; the router is exiting and must be restarted"));
     code = goes_on ? code : kExitStart;
     return goes_on;
 }

@@ -62,8 +62,8 @@ Checked check_folder(fs::path folder, bool is_created) {
     }
     if (!fs::is_directory(folder, error)) {
         return tl::unexpected(folder.string() + (fs::exists(folder, error)
-                                                     ? " is not a folder"
-                                                     : " does not exist; create the folder"));
+                                                     ? " is not a directory"
+                                                     : " does not exist; create the directory"));
     }
     if (access(folder.c_str(), W_OK | X_OK) != 0) {
         return tl::unexpected("cannot create files in " + folder.string() + ": " +

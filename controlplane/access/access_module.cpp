@@ -82,8 +82,8 @@ tl::expected<void, std::string> AccessModule::configure(const Config& config,
     routing::TenantSlots& slots = parts_.rib.tenant_slots();
     for (const routing::AccessRule& rule : next->rules()) {
         if (slots.slot_of(routing::tenant_number(rule.tenant)) == routing::TenantSlots::kNone) {
-            return tl::unexpected("no room for tenant " + rule.tenant +
-                                  ": this router has seen too many names of tenants; restart it");
+            return tl::unexpected("cannot add tenant " + rule.tenant +
+                                  ": this router has seen too many tenant names; restart it");
         }
     }
     if (next->any() && ways_ == nullptr) {
@@ -93,7 +93,7 @@ tl::expected<void, std::string> AccessModule::configure(const Config& config,
         ways_ = routing::WaysBack::create(routing::WaysBack::entries_for(config.agents.agents_max),
                                           secret);
         if (ways_ == nullptr) {
-            return tl::unexpected(std::string("no memory for the ways back through access rules"));
+            return tl::unexpected(std::string("no memory for the reply permission table"));
         }
     }
     for (std::size_t at = 0; at < routing::kTenantIndexes; ++at) {

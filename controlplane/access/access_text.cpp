@@ -22,7 +22,7 @@ std::string text_of(const dataplane::AccessNote& note, const routing::AccessRule
     }
     switch (note.outcome) {
         case AccessOutcome::way_back:
-            return way + ": on the way back through " + rule->place;
+            return way + ": allowed as a reply despite " + rule->place;
         case AccessOutcome::counted:
             return way + ": would be refused by " + rule->place;
         case AccessOutcome::refused:

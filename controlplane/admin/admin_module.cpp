@@ -141,7 +141,7 @@ Outcome AdminModule::show_version() {
 }
 
 Outcome AdminModule::hand_over() {
-    log_notice("a new process takes over: stopping at once");
+    log_notice("a new process is taking over: stopping immediately");
     hands_over_ = true;
     return Json{{"pid", getpid()}};
 }

@@ -233,12 +233,12 @@ void AdminSession::put(const Json& id, Outcome outcome, bool more) {
     const bool is_text = outcome && outcome->contains("text");
     std::string text = to_answer(id, std::move(outcome), more);
     if (text.size() > (is_text && takes_long_text_ ? kLongTextBytesMax : kAnswerBytesMax)) {
-        text = to_answer(
-            id,
-            refuse(code::too_large,
-                   "the answer has " + std::to_string(text.size()) + " bytes, more than allowed; " +
-                       (is_text ? "the posthastectl of this release takes 256 MiB"
-                                : "request fewer rows with --limit")));
+        text = to_answer(id,
+                         refuse(code::too_large,
+                                "the response has " + std::to_string(text.size()) +
+                                    " bytes, more than allowed; " +
+                                    (is_text ? "the posthastectl of this release takes 256 MiB"
+                                             : "request fewer rows with --limit")));
     }
     output_.append(text);
 }

@@ -44,7 +44,7 @@ std::optional<std::string> unreachable(const PortConfig& port, const AgentAdditi
     const routing::IpAddress& address = addition.address;
     if (port.is_socket()) {
         if (addition.mac.has_value()) {
-            return "port " + port.name + " is a socket and knows no MAC addresses; leave out --mac";
+            return "port " + port.name + " is a socket and has no MAC addresses; leave out --mac";
         }
         return has_route_to(port, address)
                    ? std::nullopt

@@ -76,7 +76,7 @@ std::string advice_for(Shared what, const std::string& port) {
         case Shared::registrations:
             return "find the sender, or raise [agents] registrations_per_second";
         default:
-            return "its agents repeat their requests";
+            return "its agents retry their requests";
     }
 }
 
@@ -287,7 +287,7 @@ std::string_view AgentsModule::refusal_of_newcomers() const {
         return "it is short of memory";
     }
     if (!parts_.store.refusal_of_requests().empty()) {
-        return "its store takes no changes";
+        return "its store cannot be written";
     }
     return rib_.is_full() ? "its table of agents is full" : "";
 }
@@ -483,7 +483,7 @@ void AgentsModule::hold_leases_of_herds(std::uint64_t now_ms) {
 // True: more leases are due.
 bool AgentsModule::expire_leases(std::uint64_t now_ms) {
     if (rib_.revive(now_ms, parts_.tables.last_heard(), kRevivalChecksPerCycle) > 0) {
-        log_at(LogLevel::info, "unreachable", "unreachable agents send again");
+        log_at(LogLevel::info, "unreachable", "unreachable agents are sending again");
     }
     hold_leases_of_herds(now_ms);
     if (rib_.next_deadline_ms().value_or(now_ms + 1) > now_ms) {
@@ -527,8 +527,7 @@ void AgentsModule::watch_shares(std::uint64_t now_ms) {
     for (const PortShareUsed& used : shares_.observe(refused, now_ms)) {
         const std::string& port = parts_.config.ports[used.port].name;
         log_warning(used.share.to_text(registrar_.user_text(used)) +
-                    "; what exceeds it is refused, so that others have room; " +
-                    advice_for(used.share.what, port));
+                    "; requests over the quota are refused; " + advice_for(used.share.what, port));
     }
 }
 

@@ -99,12 +99,12 @@ void judge_listeners(const Json& snapshot, HealthFindings& found) {
     for (const Json& drop : snapshot.at("rates").at("drops")) {
         if (drop.at("reason") == "fan_out") {
             found.add(kCapabilityFindings[0],
-                      "messages to all from port " + drop.at("port").get<std::string>() +
-                          " reach only some listeners: a name has more than [capabilities] "
+                      "pub/sub messages from port " + drop.at("port").get<std::string>() +
+                          " reach only some subscribers: a name has more than [capabilities] "
                           "fan_out_max here, or matches more than " +
                           std::to_string(routing::kPatternMatchesMax) +
                           " patterns; see show capabilities, and raise the key, or spread the "
-                          "listeners over more routers");
+                          "subscribers over more routers");
         }
     }
 }

@@ -129,7 +129,7 @@ std::string_view read_tlv(Tlv type, Bytes value, Once& once, RegisterRequest& re
             return {};
         case Tlv::adds:
             request.adds = true;
-            return value.empty() ? "" : "that a register adds needs no value";
+            return value.empty() ? "" : "the add TLV must have no value";
         case Tlv::load: {
             const auto load = routing::load_from_tlv(value);
             if (!load) {

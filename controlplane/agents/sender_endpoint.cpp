@@ -27,11 +27,11 @@ tl::expected<Endpoint, std::string> sender_endpoint(std::uint16_t ingress,
     const routing::OuterSource from = routing::outer_source(frame.data(), view);
     if (from.mac.is_group() || from.mac.is_zero() || from.mac == port.rules.mac ||
         from.mac == port.rules.shared_mac || from.mac == port.rules.shared_mac6) {
-        return tl::unexpected(std::string("the source MAC is no host's"));
+        return tl::unexpected(std::string("invalid source MAC address"));
     }
     if (port.rules.on_socket ? !from.ip.is_host_or_loopback()
                              : !from.ip.is_unicast_host() || is_own(port, from.ip)) {
-        return tl::unexpected(std::string("the source address is no host's"));
+        return tl::unexpected(std::string("invalid source IP address"));
     }
     if (from.udp_port == 0) {
         return tl::unexpected(std::string("the UDP source port is 0"));

@@ -220,7 +220,7 @@ bool SilenceModule::follow(const routing::AgentId& id, Watch& watch) {
     if (diverts) {
         rib_.set_silent(id, true);
         const char* const missed = watch.is_restored ? "it has sent none since this router started"
-                                                     : "it has missed three";
+                                                     : "it has missed three heartbeats";
         log_at(LogLevel::info,
                "silent",
                "provider " + id.to_text() + " gets no new work until its next heartbeat: " +

@@ -29,7 +29,7 @@ std::pair<ErrorCode, std::string_view> error_for(StrayVerdict verdict) {
         case StrayVerdict::not_known_yet:
             return {ErrorCode::rate_limited, "the holder of this id is being probed: try again"};
         default:
-            return {ErrorCode::unauthorised, "not registered by this way: register again"};
+            return {ErrorCode::unauthorised, "unregistered on this path: register again"};
     }
 }
 

@@ -30,7 +30,7 @@ std::optional<StreamingReply::Answer> BackupStream::next() {
     waits_since_ms_ = waits_since_ms_.value_or(now_ms_());
     if (now_ms_() - *waits_since_ms_ >= kSilenceMs) {
         return Answer{
-            refuse(code::failed, "store " + sources_.store_path + ": the disk does not answer")};
+            refuse(code::failed, "store " + sources_.store_path + ": the disk is not responding")};
     }
     return std::nullopt;
 }

@@ -39,7 +39,7 @@ void judge_bonds(const Json& snapshot, HealthFindings& found) {
                       "port " + port + ": members " + first.at("member").get<std::string>() +
                           " and " + member.at("member").get<std::string>() +
                           " lead to different switches or LACP groups, so frames may be lost or "
-                          "doubled; put them into one group, or set bond = active-backup");
+                          "duplicated; put them into one group, or set bond = active-backup");
         }
     }
 }

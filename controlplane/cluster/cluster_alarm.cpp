@@ -120,11 +120,10 @@ std::optional<ClusterAlarm::Line> ClusterAlarm::on_turn(
     for (const std::string& seed : unresolved) {
         text += (text.empty() ? "" : ", ") + seed;
     }
-    return Line{
-        LogLevel::warning,
-        "no seed of the cluster answers (" + text +
-            "), so this router works alone. It goes on trying. Check [cluster] seeds, and that "
-            "TCP and UDP reach them"};
+    return Line{LogLevel::warning,
+                "no cluster seed is responding (" + text +
+                    "), so this router runs alone and keeps retrying. Check [cluster] seeds, and "
+                    "that TCP and UDP reach them"};
 }
 
 ClusterAlarm::Line line_of_loss(const RouterMember& router, bool has_failed) {

@@ -124,7 +124,7 @@ void judge_cluster(const Json& snapshot, HealthFindings& found) {
         found.add(kNotJoined, "this router has not joined its cluster: " + why);
     }
     if (const std::string why = cluster.value("keys_unsaved", ""); !why.empty()) {
-        found.add(kKeysUnsaved, why + "; make its folder writable, or edit the file and reload");
+        found.add(kKeysUnsaved, why + "; make its directory writable, or edit the file and reload");
     }
     if (cluster.value("refuses_claims", false)) {
         found.add(kClaimsRefused, std::string(kClaimsRefusedText));
@@ -133,7 +133,7 @@ void judge_cluster(const Json& snapshot, HealthFindings& found) {
         found.add(kCapabilitiesLeftOut,
                   left_out->at("agents").dump() +
                       " agents of other routers are not reachable by their capabilities, because "
-                      "they have used their share of " +
+                      "they have used their quota of " +
                       left_out->at("key").get<std::string>() + "; raise that key");
     }
     for (const Json& router : cluster.at("without_session")) {

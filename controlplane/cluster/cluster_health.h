@@ -10,7 +10,7 @@
 namespace posthaste::controlplane {
 
 inline constexpr std::string_view kClaimsRefusedText =
-    "claims of other routers are refused for lack of room, so some of their agents are unknown "
+    "claims of other routers are refused for lack of capacity, so some of their agents are unknown "
     "here; raise [cluster] claims_max, and give it the same value at all routers";
 
 extern const std::span<const FindingKind> kClusterFindings;

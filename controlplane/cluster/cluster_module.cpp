@@ -73,9 +73,8 @@ void advise_on_members(const std::vector<RouterMember>& routers, Json& advice) {
             {{"code", "router_without_proof"},
              {"text",
               "router " + old->name + (more > 0 ? " (and " + std::to_string(more) + " more)" : "") +
-                  " is of an earlier release: its fabric port takes frames from anybody, and "
-                  "whoever "
-                  "gets its address can get its messages; upgrade it"}});
+                  " runs an earlier release: its fabric port accepts frames from any sender, and "
+                  "any host that takes over its address can receive its messages; upgrade it"}});
     }
 }
 

@@ -244,7 +244,7 @@ const std::vector<routing::Offer>& ClusterRoutes::texts_of(std::uint32_t set) {
 
 void ClusterRoutes::must_wait(const AgentId& agent) {
     if (!std::exchange(table_was_full_, true)) {
-        log_warning("routes of other routers wait: the route table is full");
+        log_warning("routes of other routers are pending: the route table is full");
     }
     ++counts_.refused_full;
     parts_.plane.set_mark(Mark::no_route, agent, true);

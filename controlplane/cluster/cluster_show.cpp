@@ -426,7 +426,7 @@ Outcome ClusterCommands::show_topology() const {
     }
     const std::size_t members = source_.member_counts().total();
     const std::size_t others = members - std::min(members, rows.size());
-    text += std::to_string(others) + " members that are no routers\n";
+    text += std::to_string(others) + " members that are not routers\n";
     return Json{{"routers", std::move(rows)},
                 {"links", std::move(links)},
                 {"members", others},

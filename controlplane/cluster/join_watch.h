@@ -30,8 +30,8 @@ class JoinWatch {
             return refusal_;
         }
         if (!may_be_first) {
-            return "no seed has given it the routes; to let it serve alone, add it to [cluster] "
-                   "seeds";
+            return "it has received no routes from a seed; to let it serve alone, add it to "
+                   "[cluster] seeds";
         }
         return now_ms < started_ms_ + kWaitMs ? "it waits 5 s for its seeds, and then serves alone"
                                               : "";

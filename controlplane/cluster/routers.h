@@ -34,7 +34,7 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(MemberRef
 inline constexpr std::array<std::string_view, static_cast<std::size_t>(MemberRefusal::count)>
     kMemberRefusalReasons = {"one of its tags is missing or cannot be read",
                              "it has another [cluster] name than this router",
-                             "there are as many as [cluster] routers_max allows"};
+                             "the limit [cluster] routers_max is reached"};
 
 using MemberRefusalCounts =
     std::array<std::uint64_t, static_cast<std::size_t>(MemberRefusal::count)>;

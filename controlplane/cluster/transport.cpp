@@ -426,7 +426,7 @@ std::string Cluster::Transport::obstacle_to_join(std::uint64_t now_ms) const {
     if (has_met_member && std::ranges::any_of(routers.all(), [](const auto& each) {
             return each.second.membership == gossip::claims::Membership::alive;
         })) {
-        return "it knows other routers, but has not got their routes; see their logs";
+        return "it knows other routers, but has not received their routes; see their logs";
     }
     return join_.obstacle(is_seed() || membership.knows_anybody(),
                           now_ms);  // Serf agents have no routes

@@ -125,7 +125,7 @@ std::string_view allowed(ValueKind kind) noexcept {
         case ValueKind::capability:
             return "NAME[@PRIORITY][*WEIGHT], as in vision/ocr@800*20";
         case ValueKind::cursor:
-            return "the value of next in the previous answer";
+            return "the value of next in the previous response";
         case ValueKind::key:
             return "a key of 16, 24 or 32 bytes in base64";
         case ValueKind::topic:

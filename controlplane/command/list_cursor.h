@@ -18,7 +18,7 @@ namespace posthaste::controlplane {
     if (!after.empty()) {
         const auto read = std::from_chars(after.data(), end, position);
         if (read.ec != std::errc{} || read.ptr != end) {
-            return refuse(code::stale_cursor, "the cursor is none of this list");
+            return refuse(code::stale_cursor, "the cursor does not belong to this list");
         }
     }
     return position;

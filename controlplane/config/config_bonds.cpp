@@ -64,7 +64,7 @@ class DeviceChecker {
                  "none, or members instead of device or parent");
         }
         if (port.lacp_rate != PortConfig{}.lacp_rate && port.bond != BondMode::lacp) {
-            fail(port, "lacp_rate", "the port is no LACP bond", "only with bond = lacp");
+            fail(port, "lacp_rate", "the port is not an LACP bond", "only with bond = lacp");
         }
         std::vector<std::string> interfaces;
         for (const std::string& member : port.members) {
@@ -73,7 +73,7 @@ class DeviceChecker {
                 fail(port,
                      "members",
                      device.name() + " cannot be a member of a bond",
-                     "PCI cards, and net_af_packet devices");
+                     "PCI NICs, and net_af_packet devices");
             }
             const auto interface = dataplane::interface_of(device);
             if (interface && std::ranges::count(interfaces, *interface) > 0) {

@@ -93,7 +93,7 @@ class Checker {
             !findings_.is_broken(SectionKind::dataplane)) {
             findings_.add(SectionKind::dataplane,
                           "burst",
-                          "PCI cards receive frames in groups of 8",
+                          "PCI NICs receive frames in groups of 8",
                           "a multiple of 8, up to 64");
         }
     }

@@ -46,11 +46,11 @@ void check_tenant(const Config& config, const TenantConfig& tenant, Findings& fi
         const auto port = std::ranges::find(config.ports, name, &PortConfig::name);
         return port != config.ports.end() && port->role == dataplane::Role::edge;
     };
-    check("ids", tenant.ids, is_id_rule, "UUIDs, or their beginnings with a star, as in 7e57*");
+    check("ids", tenant.ids, is_id_rule, "UUIDs, or prefixes ending in '*', as in 7e57*");
     check("capabilities",
           tenant.capabilities,
           is_capability_rule,
-          "names, or their beginnings with a star, as in vision/*");
+          "names, or prefixes ending in '*', as in vision/*");
     check("ports", tenant.ports, is_edge_port, "names of edge ports");
 }
 

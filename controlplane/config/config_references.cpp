@@ -162,7 +162,7 @@ class References {
         } else if (is_no_host(port, gateway)) {
             refuse("the network or broadcast address", "a host");
         } else if (key == "routes" && shared_address_of(port, gateway.family) == gateway) {
-            refuse("the port's shared address", "another host");
+            refuse("the port's virtual IP", "another host");
         }
     }
 

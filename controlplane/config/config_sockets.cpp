@@ -54,7 +54,7 @@ class SocketChecker {
             }
         }
         if (port.udp_port != 0) {
-            fail(port, "udp_port", "the port is no socket", "only with device = socket");
+            fail(port, "udp_port", "the port is not a socket", "only with device = socket");
         }
         const std::uint16_t parent = port_index(config_, port.parent);
         if (parent != kNoPort && config_.ports[parent].is_socket()) {

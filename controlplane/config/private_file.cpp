@@ -31,7 +31,7 @@ bool is_container_secret(int fd, const std::string& path) {
 tl::unexpected<std::string> unreadable_file() {
     const int error = errno;
     const std::string cure = "; the router runs as uid " + std::to_string(::geteuid()) +
-                             ", which must own the file and be able to enter its folder";
+                             ", which must own the file and be able to enter its directory";
     return tl::unexpected(std::string("cannot read the file: ") + std::strerror(error) +
                           (error == EACCES ? cure : ""));
 }

@@ -64,7 +64,7 @@ class SiteKeyChecks {
                 routing::kPortAddressesMax - (shared_address_of(port_, service.family) ? 1 : 0);
             if (static_cast<std::size_t>(before) >= room) {
                 fail("addresses",
-                     "the port has no room for the service address " + service.to_text(),
+                     "the port has no room for the anycast address " + service.to_text(),
                      std::to_string(room) + " addresses of each family");
             }
         }
@@ -78,7 +78,7 @@ class SiteKeyChecks {
         const auto user = std::ranges::find(earlier, name, &PortConfig::kernel_interface);
         if (name.size() >= IFNAMSIZ || name == "all" || name == "default") {
             fail("kernel_interface",
-                 "the kernel does not take this name",
+                 "the kernel does not accept this name",
                  "up to 15 characters; not 'all' or 'default'");
         } else if (user != earlier.end()) {
             fail("kernel_interface",
@@ -86,7 +86,7 @@ class SiteKeyChecks {
                  "a separate interface for each port");
         } else if (link_addresses(port_).empty()) {
             fail("kernel_interface",
-                 "the port has only service addresses, so BGP has no link to a neighbour",
+                 "the port has only anycast addresses, so BGP has no link to a neighbour",
                  "a port with an address such as 192.0.2.1/31 in `addresses`");
         }
     }

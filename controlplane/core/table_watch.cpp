@@ -25,7 +25,7 @@ void watch_table(TableAlarm& alarm, const WatchedTable& table) {
             log_warning(name + " is full: " + figures + cause_and_cure);
             break;
         case TableAlarm::Change::has_room:
-            log_notice(name + " has room again: " + std::to_string(table.used) + " of " +
+            log_notice(name + " is no longer full: " + std::to_string(table.used) + " of " +
                        std::to_string(table.capacity));
             break;
     }

@@ -42,9 +42,7 @@ inline constexpr TableKind kNeighboursKind{
     .name = "neighbours",
     .key = "[neighbours] neighbours_max",
     .entries = "Next hops. Other known hosts do not count.",
-    .when_full =
-        "further routers, their further paths, and agents without a "
-        "MAC address are left out"};
+    .when_full = "additional routers, paths and agents without a MAC address cannot be added"};
 inline constexpr TableKind kClaimsKind{
     .name = "claims",
     .key = "[cluster] claims_max",

@@ -81,7 +81,7 @@ void judge_workers(const Json& snapshot, HealthFindings& found) {
     for (const Json& worker : snapshot.at("workers")) {
         if (worker.at("stalled") == true) {
             found.add(kWorkerHangs,
-                      "worker " + worker.at("worker").dump() + " hangs; restart the router");
+                      "worker " + worker.at("worker").dump() + " is stalled; restart the router");
         }
     }
 }
@@ -241,11 +241,11 @@ void Workers::watch_stalls(std::uint64_t now_ms) {
         stalls_[i].observe(workers_[i]->counters().loops.read(), passed_ms);
         if (stalls_[i].is_stalled() && !was_stalled) {
             log_error("worker " + std::to_string(i) +
-                      " hangs, and its queues are not served; restart the router, or stop what "
-                      "else runs on CPU " +
+                      " is stalled, and its queues are not served; restart the router, or stop "
+                      "what else runs on CPU " +
                       std::to_string(parts_.cpus[i + 1]));
         } else if (was_stalled && !stalls_[i].is_stalled()) {
-            log_notice("worker " + std::to_string(i) + " runs again");
+            log_notice("worker " + std::to_string(i) + " has resumed");
         }
     }
 }
@@ -254,7 +254,7 @@ Outcome Workers::liveness() const {
     const auto stalled = std::ranges::find_if(stalls_, &StallWatch::is_stalled);
     if (stalled != stalls_.end()) {
         return refuse(code::failed,
-                      "worker " + std::to_string(stalled - stalls_.begin()) + " hangs");
+                      "worker " + std::to_string(stalled - stalls_.begin()) + " is stalled");
     }
     return Json();
 }

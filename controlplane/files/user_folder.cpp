@@ -95,9 +95,9 @@ tl::expected<std::string, std::string> choose_user_folder() {
         }
         tried += (tried.empty() ? "" : ", ") + path;
     }
-    return tl::unexpected("no run folder: none of " + tried +
+    return tl::unexpected("no run directory: none of " + tried +
                           " can be created, or is writable and private to this user; set "
-                          "XDG_RUNTIME_DIR to a folder of your own");
+                          "XDG_RUNTIME_DIR to a directory of your own");
 }
 
 tl::expected<void, std::string> make_private_folder(const std::string& path) {
@@ -108,7 +108,7 @@ tl::expected<void, std::string> make_private_folder(const std::string& path) {
     if (!is_private_folder(path)) {
         return tl::unexpected("the run directory '" + path +
                               "' is not private to this user; remove it, or set XDG_RUNTIME_DIR to "
-                              "a folder of your own");
+                              "a directory of your own");
     }
     return {};
 }

@@ -59,7 +59,7 @@ void HandoverModule::listen() {
     if (!listener_.is_open() || !watch_edges(epoll_, listener_, EPOLLIN)) {
         const std::string why = std::strerror(errno);
         log_warning("cannot listen on " + handover_path(parts_.config) + ": " + why +
-                    "; with --replace, this router ends before the new one has its agents");
+                    "; with --replace, this router exits before the new one has its agents");
         stop_listening();
     }
 }
@@ -92,9 +92,9 @@ bool HandoverModule::poll(Phase /*phase*/, std::uint64_t /*now_ms*/) {
     if (feed_) {
         parts_.store.take_changes();
         if (!receive() || !send()) {
-            give_up("the new process has ended");
+            give_up("the new process has exited");
         } else if (feed_->backlog() > parts_.config.agents.agents_max + kHandoverBacklogExtra) {
-            give_up("the new process does not follow the changes of agents");
+            give_up("the new process is not keeping up with agent changes");
         }
     }
     if (any) {
@@ -115,7 +115,7 @@ void HandoverModule::accept() {
             refusal.put(SessionItem::busy);
             static_cast<void>(send_at_once(caller, refusal.take()));
         } else if (watch_edges(epoll_, caller, EPOLLIN | EPOLLOUT)) {
-            log_notice("a new process (" + process_behind(caller) + ") prepares to take over");
+            log_notice("a new process (" + process_behind(caller) + ") is preparing to take over");
             successor_ = std::move(caller);
             feed_.emplace(parts_.rib, parts_.store.mark());
         }
@@ -151,7 +151,7 @@ bool HandoverModule::send() {
 }
 
 void HandoverModule::give_up(const std::string& why) {
-    log_warning("the replacement has failed: " + why + "; this process goes on");
+    log_warning("the replacement has failed: " + why + "; this process keeps running");
     feed_.reset();
     successor_.reset();
     unsent_.clear();
@@ -170,7 +170,7 @@ bool HandoverModule::try_to_hand_over() {
     if (send_at_once(successor_, feed_->end()) < 0) {
         return false;
     }
-    log_notice("a new process takes over: stopping at once");
+    log_notice("a new process is taking over: stopping immediately");
     parts_.store.hand_over();
     handed_over_ = true;
     return true;

@@ -56,7 +56,7 @@ void settle_tables(const Predecessor::Parts& parts, std::uint64_t limit_ms) {
 tl::expected<Predecessor::Outcome, std::string> Predecessor::take_over(const Parts& parts) {
     socket_ = connect_for_handover(parts.config);
     if (socket_.is_open() && !await_input(socket_.get(), kGreetingMax)) {
-        return tl::unexpected(std::string("--replace: the running router does not answer"));
+        return tl::unexpected(std::string("--replace: the running router is not responding"));
     }
     const SessionItem first = next_item().value_or(SessionItem::end);
     if (first == SessionItem::busy) {
@@ -129,7 +129,7 @@ tl::expected<SessionItem, std::string> Predecessor::next_item() {
                                   ? ::recv(socket_.get(), bytes.data(), bytes.size(), 0)
                                   : 0;
         if (count <= 0) {
-            return tl::unexpected(std::string("the running router has broken off the handover"));
+            return tl::unexpected(std::string("the running router aborted the handover"));
         }
         reader_.add({bytes.data(), static_cast<std::size_t>(count)});
     }

@@ -372,7 +372,7 @@ Outcome IdentityModule::show_owner(const routing::AgentId& agent) {
 Outcome IdentityModule::release_id(const routing::AgentId& agent) {
     const IdHolders holders = ownership_.holders_of(agent);
     if (routing::is_key_id(agent)) {
-        return refuse(code::conflict, "the id follows from a key, and can have no other owner");
+        return refuse(code::conflict, "the id is derived from a key, and can have no other owner");
     }
     if (holders.here == nullptr && holders.elsewhere.empty()) {
         return no_holder(agent);

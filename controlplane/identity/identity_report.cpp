@@ -70,8 +70,8 @@ Json advise_on_tenants(const Config& config, const routing::Rib& rib) {
             {{"code", "unknown_secrets"},
              {"text",
               std::to_string(count) +
-                  " agents have a secret of no tenant, and run as @anonymous without a tenant's "
-                  "limits; see show agents --wide, or set identity = token"}});
+                  " agents have a secret that matches no tenant, and run as @anonymous without a "
+                  "tenant's limits; see show agents --wide, or set identity = token"}});
     }
     return advice;
 }

@@ -45,8 +45,8 @@ tl::expected<std::vector<std::string>, std::string> parse_secrets(std::string_vi
         if (line.size() < kSecretBytesMin || line.size() > kSecretBytesMax ||
             std::ranges::any_of(line, [](char c) { return c <= ' ' || c > '~'; })) {
             return tl::unexpected("line " + std::to_string(number) +
-                                  " is no secret; allowed: 32 to 256 ASCII characters without "
-                                  "spaces, as from openssl rand -hex 32");
+                                  " is not a valid secret; allowed: 32 to 256 ASCII characters "
+                                  "without spaces, as from openssl rand -hex 32");
         }
         secrets.emplace_back(line);
     }

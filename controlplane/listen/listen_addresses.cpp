@@ -63,10 +63,10 @@ tl::expected<std::vector<IpAddress>, std::string> listen_hosts(std::string_view 
     }
     if (!address->is_host_or_loopback() && !address->is_any()) {
         return tl::unexpected(
-            std::string("not the address of a host; take 127.0.0.1, or one of `ip address`"));
+            std::string("not the address of a host; use 127.0.0.1, or one of `ip address`"));
     }
     if (is_link_local(*address)) {
-        return tl::unexpected(std::string("a link-local address; take [::] for all addresses"));
+        return tl::unexpected(std::string("a link-local address; use [::] for all addresses"));
     }
     return std::vector{*address};
 }

@@ -69,15 +69,15 @@ std::string listen_ini(const ListenPorts& ports, const std::string& run_dir) {
 std::string bind_advice(int error) {
     switch (error) {
         case EADDRINUSE:
-            return "another process uses this UDP port; stop it, take another port, or take port 0 "
-                   "for a free one";
+            return "another process uses this UDP port; stop it, choose another port, or use port "
+                   "0 for a free one";
         case EADDRNOTAVAIL:
-            return "no interface of this machine has the address; take 127.0.0.1, or one of "
-                   "`ip address`";
+            return "no interface of this machine has the address; use 127.0.0.1, or one of `ip "
+                   "address`";
         case EACCES:
-            return "only root may use a port this low; take one from 1024 on, such as 4747";
+            return "only root may use a port this low; use 1024 or above, such as 4747";
         case EAFNOSUPPORT:
-            return "this machine has no IPv6; take 127.0.0.1";
+            return "this machine has no IPv6; use 127.0.0.1";
         default:
             return std::strerror(error);
     }
@@ -114,7 +114,7 @@ tl::expected<ListenPorts, std::string> usable_ports(ListenPorts ports,
         return tl::unexpected("--listen " + text_of(ports[0].addresses[0], ports[0].port) +
                               ": a router of yours uses this UDP port, pid " +
                               Instance::holder(run_dir, name) +
-                              "; use that one, stop it, or take another port");
+                              "; use that one, stop it, or choose another port");
     }
     for (ListenPort& listen : ports) {
         if (purpose == ListenPurpose::elsewhere) {

@@ -161,7 +161,7 @@ tl::expected<void, std::string> check_machine(const Config& config,
     const std::uint64_t locked_mb = locked_megabytes(config, plan, machine);
     if (machine.lockable && *machine.lockable < locked_mb * kMegabyte && locks_memory(config)) {
         return tl::unexpected(
-            "not enough memory: network cards need " + std::to_string(locked_mb) +
+            "not enough memory: NICs need " + std::to_string(locked_mb) +
             " MB locked, but this process may lock only " + megabytes_text(*machine.lockable) +
             "; raise the limit (ulimit -l, LimitMEMLOCK= in systemd), or give the "
             "process CAP_IPC_LOCK");

@@ -99,8 +99,8 @@ void MemoryGuard::measure() {
     if (!enough && !low()) {
         const std::scoped_lock lock(mutex_);
         cause_ = least == caps.end()
-                     ? "memory runs out"
-                     : "memory runs out: " + std::to_string(least->available / kMegabyte) +
+                     ? "memory is low"
+                     : "memory is low: " + std::to_string(least->available / kMegabyte) +
                            " MB are left of " + least->name;
     }
     low_.store(!enough, std::memory_order_relaxed);

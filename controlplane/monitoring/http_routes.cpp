@@ -10,7 +10,7 @@ namespace posthaste::controlplane {
 namespace {
 
 HttpResponse no_answer() {
-    return {503, "the control thread does not answer\n"};
+    return {503, "the control thread is not responding\n"};
 }
 
 // A web site can let its own name resolve to 127.0.0.1, and then read this server through the

@@ -84,7 +84,7 @@ void HttpService::listen(const SocketAddress& address) {
         log_at(is_default_ ? LogLevel::notice : LogLevel::warning,
                {},
                "no status page and no metrics: " + opened.error() +
-                   "; the router goes on trying, or set another [http] listen");
+                   "; the router keeps retrying; free the address or change [http] listen");
     }
 }
 

@@ -50,12 +50,12 @@ constexpr LimitKind kPuntRingLimit{
     .note =
         "Minimum size per worker and frame type; 511 by default. Drops are counted as punt_full. "
         "Registering agents are told when to retry.",
-    .effect = "requests for the control thread are dropped, and their senders repeat them"};
+    .effect = "requests for the control thread are dropped, and their senders retry them"};
 constexpr LimitKind kConversationsLimit{
     .name = "conversations",
     .key = "[capabilities] conversations",
     .note = "Per worker.",
-    .effect = "an older conversation is forgotten, and its provider is chosen anew",
+    .effect = "an older conversation is evicted, and its provider is selected again",
     .logged = false};
 constexpr LimitKind kErrorAnswersLimit{
     .name = "error answers per second",
@@ -70,7 +70,7 @@ constexpr LimitKind kNotHereReportsLimit{
 constexpr LimitKind kKnownHostsLimit{
     .name = "known hosts",
     .key = kNeighboursKind.key,
-    .effect = "show neighbours lacks further hosts, but their agents work",
+    .effect = "show neighbours omits additional hosts, but their agents work",
     .logged = false};
 constexpr LimitKind kNextHopsLimit{
     .name = "next hops", .key = kNeighboursKind.key, .effect = kNeighboursKind.when_full};
@@ -82,7 +82,7 @@ constexpr LimitKind kArpAndNdRepliesLimit{
 constexpr LimitKind kPingRepliesLimit{.name = "ping replies per second",
                                       .fixed = Neighbours::kReplyRate,
                                       .note = "Per port.",
-                                      .effect = "pings get no answer"};
+                                      .effect = "pings get no reply"};
 constexpr LimitKind kRouterSlotsLimit{.name = "router slots",
                                       .fixed = routing::RouterMask::kRoutersMax,
                                       .note = "Shared by [router] sections and cluster members.",
@@ -135,7 +135,7 @@ constexpr LimitKind kWithdrawnClaimsLimit{
     .name = "withdrawn claims",
     .key = kClaimsKind.key,
     .note = "This router keeps claims_max / (2 * routers_max) of its own, at most 65536.",
-    .effect = "the oldest is forgotten; a router that has missed it reads all claims again",
+    .effect = "the oldest is evicted; a router that has missed it reads all claims again",
     .logged = false};
 constexpr LimitKind kProvisionalClaimsLimit{
     .name = "provisional claims",

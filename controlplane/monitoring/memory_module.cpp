@@ -287,7 +287,7 @@ constexpr std::array kMemoryFindings{kMemoryShort, kTableFull, kTableFills};
 
 void judge_memory(const Json& snapshot, HealthFindings& found) {
     if (snapshot.at("router").at("memory_low") == true) {
-        found.add(kMemoryShort, "memory is short, so new agents are refused; see show memory");
+        found.add(kMemoryShort, "memory is low, so new agents are refused; see show memory");
     }
     for (const Json& table : snapshot.at("tables")) {
         const auto used = table.at("used").get<std::uint64_t>();

@@ -26,7 +26,7 @@ constexpr std::array kDrainFindings{kShuttingDown};
 
 void judge_drain(const Json& snapshot, HealthFindings& found) {
     if (snapshot.at("router").at("draining") == true) {
-        found.add(kShuttingDown, "the router shuts down");
+        found.add(kShuttingDown, "the router is shutting down");
     }
 }
 

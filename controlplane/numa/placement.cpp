@@ -88,20 +88,20 @@ class PlacementJudge {
         const int of_port = node_of_port(port, topology_);
         for (const std::string& card : cards_of(port)) {
             const int node = topology_.node_of_card(card);
-            const std::string where = "card " + card + " is on " + node_text(node);
+            const std::string where = "NIC " + card + " is on " + node_text(node);
             if (node != kNoNode && !topology_.is_usable(node)) {
                 placement_.problems.push_back(
                     {"port " + port.name,
                      device_key(port),
                      where + ", which has no memory for this process or no core, so its driver " +
-                         "cannot make rings; use another slot, or give the card another node: " +
+                         "cannot create rings; use another slot, or give the NIC another node: " +
                          "echo " + std::to_string(plan_.best_for_tables) +
                          " > /sys/bus/pci/devices/" + card + "/numa_node"});
             } else if (node != kNoNode && node != of_port) {
                 warn("port " + port.name,
                      device_key(port),
                      where + ", but the buffers of the bond are on " + node_text(of_port) +
-                         ", so its frames cross nodes; bond cards of one node");
+                         ", so its frames cross nodes; bond NICs of one node");
             }
         }
     }
@@ -118,7 +118,7 @@ class PlacementJudge {
         if (topology_.is_usable(node) && far != owners.end()) {
             warn("port " + port.name,
                  lists_workers ? "workers" : device_key(port),
-                 "card " + cards_of(port).front() + " is on " + node_text(node) + ", but its " +
+                 "NIC " + cards_of(port).front() + " is on " + node_text(node) + ", but its " +
                      worker_text(*far) + ", so its frames cross nodes; " +
                      (lists_workers ? "list workers with cores of " : "give a worker a core of ") +
                      cores_text(node));
@@ -142,14 +142,14 @@ class PlacementJudge {
             if (!busy.contains(worker) && !with_cards.contains(node) && node != home) {
                 warn("eal",
                      "cores",
-                     worker_text(worker) + ", which has no card; give it a core of " +
+                     worker_text(worker) + ", which has no NIC; give it a core of " +
                          cores_text(home));
             } else if (busy.contains(worker) && named.insert(node).second && node != plan_.tables) {
                 warn("eal",
                      "cores",
                      worker_text(worker) + ", but the route table is on " +
                          node_text(plan_.tables) +
-                         ", so its lookups cross nodes; cards and workers of one node are faster");
+                         ", so its lookups cross nodes; NICs and workers of one node are faster");
             }
         }
     }

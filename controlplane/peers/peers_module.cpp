@@ -65,13 +65,13 @@ void judge_peers(const Json& snapshot, HealthFindings& found) {
     for (const Json& router : peers.at("other_tenants")) {
         found.add(kTenantsDiffer,
                   "router " + router.get<std::string>() +
-                      " has other tenants than this router, so agents that move may be refused; "
-                      "give both the same [tenant] sections, and reload");
+                      " has different tenants than this router, so agents that move may be "
+                      "refused; give both the same [tenant] sections, and reload");
     }
     for (const Json& router : peers.at("other_secrets")) {
         found.add(kSecretsDiffer,
                   "router " + router.get<std::string>() +
-                      " has other secrets of tenants than this router, so agents that move may be "
+                      " has different tenant secrets than this router, so agents that move may be "
                       "refused; compare posthastectl tenant at both, and reload");
     }
     for (const Json& old : peers.value("too_old", Json::array())) {
@@ -83,7 +83,7 @@ void judge_peers(const Json& snapshot, HealthFindings& found) {
         const auto router = rival.at("router").get<std::string>();
         found.add(kTwoMasters,
                   (router.empty() ? "another router" : "router " + router) +
-                      " and this router both serve the shared address " +
+                      " and this router both serve the virtual IP " +
                       rival.at("address").get<std::string>() +
                       "; let VRRP pass between their edge ports in both directions");
     }

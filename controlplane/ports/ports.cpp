@@ -23,11 +23,12 @@ const char* reason_to_pause(DeviceState state) {
         case DeviceState::works:
             return "link down";
         case DeviceState::recovering:
-            return "the driver recovers the device from an error; no frames pass until it is done";
+            return "the driver is recovering the device from an error; no frames pass until it is "
+                   "done";
         case DeviceState::needs_reset:
             return "the driver asks for a reset of the device; no frames pass until it is done";
         case DeviceState::replaced:
-            return "its interface was deleted and made again; it is opened again";
+            return "its interface was deleted and recreated; reopening it";
         case DeviceState::gone:
             break;
     }
@@ -111,7 +112,7 @@ tl::expected<void, std::string> Ports::open_device(std::size_t index) {
     }
     const unsigned filled = slot.device->filled_queues();
     if (filled != 0 && filled < slot.device->rx_queues()) {
-        log_warning(named + "the card spreads over " + std::to_string(filled) +
+        log_warning(named + "the NIC distributes frames over " + std::to_string(filled) +
                     " queues, and the others stay empty; set queues = " + std::to_string(filled));
     }
     const std::string unread =
@@ -326,7 +327,7 @@ void Ports::reset_device(std::uint16_t index) {
                 log_error(done.error() +
                           "; the port is out of service until the router is started again");
             } else {
-                log_at(LogLevel::warning, next->name(), done.error() + "; it is tried again");
+                log_at(LogLevel::warning, next->name(), done.error() + "; retrying");
             }
         };
     }));

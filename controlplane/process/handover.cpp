@@ -64,8 +64,8 @@ tl::expected<void, std::string> check_replaceable(const Config& config) {
     for (const PortConfig& port : config.ports) {
         if (!cards_of(port).empty()) {
             return tl::unexpected("--replace: port " + port.name +
-                                  " is a network card, which one process can have at a time; stop "
-                                  "the running router, then start this one");
+                                  " is a NIC, which only one process can use at a time; stop the "
+                                  "running router, then start this one");
         }
     }
     return {};

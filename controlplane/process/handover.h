@@ -13,7 +13,7 @@
 
 namespace posthaste::controlplane {
 
-inline constexpr std::string_view kToldToEnd = "--replace: told to end before the start";
+inline constexpr std::string_view kToldToEnd = "--replace: terminated during startup";
 
 // Whether SIGTERM or SIGINT waits. The signal stays pending.
 [[nodiscard]] bool is_told_to_end();

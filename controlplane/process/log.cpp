@@ -211,7 +211,7 @@ void change_and_write(Change change) {
     if (const std::uint64_t dropped = log.writer.take_dropped(); dropped > 0) {
         log.lines.add(LogLevel::warning,
                       "dropped",
-                      std::to_string(dropped) + " log lines dropped: stderr did not take them",
+                      std::to_string(dropped) + " log lines dropped: stderr was not writable",
                       now,
                       out);
     }

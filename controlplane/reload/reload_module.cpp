@@ -83,8 +83,8 @@ void judge_reload(const Json& snapshot, HealthFindings& found) {
                   "would fail; see show log, correct them and reload");
     } else if (router.at("reload_failed") == true) {
         found.add(kReloadRefused,
-                  "the last reload was refused, so the file is not what runs; see show log, then "
-                  "restart, or undo the change and reload");
+                  "the last reload was refused, so the file differs from the running "
+                  "configuration; see show log, then restart, or undo the change and reload");
     }
 }
 
@@ -219,7 +219,7 @@ Outcome ReloadModule::replace_config(NextConfig& next, const BuiltPolicies& poli
         routes.expect(static_changes(parts_.config, next.config));
         exchange_configs(parts_.config, next.config);
         if (const auto undone = configure_all(running); !undone.has_value()) {
-            log_error("reload: cannot return to the running configuration: " + undone.error());
+            log_error("reload: cannot roll back to the running configuration: " + undone.error());
         }
         parts_.publisher.publish(parts_.clock.now_ms());
         return refuse(code::full, applied.error() + "; nothing was changed");

@@ -111,7 +111,7 @@ void explain_route(const LookupBasis& basis, const routing::FibEntry& entry, Exp
             found.steps.push_back(
                 step("detour",
                      routers[detour->via].config.name,
-                     "the direct path does not answer; this router passes frames on"));
+                     "the direct path does not answer; this router relays the frames"));
         } else if (std::ranges::count_if(paths, &RouterPath::in_use) > 1) {
             found.steps.push_back(step_of_paths(basis.config, paths));
         }

@@ -86,16 +86,17 @@ void judge_router(const Json& router, HealthFindings& found) {
     } else if (const std::string paths = router.value("partial_paths", ""); !paths.empty()) {
         found.add(kPathPartial,
                   "frames from some UDP source ports do not reach router " + name + " at " + paths +
-                      "; check each member of the LAGs and ECMP groups on the way");
+                      "; check each member of the LAGs and ECMP groups on the path");
     } else if (router.at("answer_due") == true) {
         found.add(kPathUntested,
                   "router " + name + " has not answered at " +
                       router.at("address").get<std::string>() +
                       " yet; if this lasts, check that address and the fabric");
     } else if (const Json& mtu = router.at("path_mtu"); mtu.is_number() && mtu < kNarrowBelow) {
-        found.add(kPathNarrow,
-                  "the path to router " + name + " takes packets of only " + mtu.dump() +
-                      " bytes, so long messages of clients of 0.1.0 fail; raise the fabric's MTU");
+        found.add(
+            kPathNarrow,
+            "the path to router " + name + " carries packets of only " + mtu.dump() +
+                " bytes, so fragmented messages from 0.1.0 clients fail; raise the fabric's MTU");
     }
 }
 

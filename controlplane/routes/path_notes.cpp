@@ -81,7 +81,7 @@ void PathNotes::note_partial(const std::string& router, const std::string& path,
         log_warning("frames from some UDP source ports do not reach router " + router + " at " +
                     path +
                     ": messages take another path, or a source port that works; check each member "
-                    "of the LAGs and ECMP groups on the way");
+                    "of the LAGs and ECMP groups on the path");
     } else {
         log_notice("frames from all UDP source ports reach router " + router + " at " + path +
                    " again");
@@ -103,7 +103,7 @@ void PathNotes::note(const MtuProbes::Change& change) {
         log_notice("the path to " + where + " has an MTU of " + mtu);  // as overlay networks have
     } else {
         log_warning("packets of " + std::to_string(change.port_mtu) +
-                    " bytes are lost on the way to " + where + ": the path has an MTU of " + mtu +
+                    " bytes are lost on the path to " + where + ": the path has an MTU of " + mtu +
                     ", and senders of longer frames get too-large; set the same mtu on both "
                     "ports, and at least that on the network between");
     }

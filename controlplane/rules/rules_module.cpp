@@ -181,7 +181,7 @@ RulesModule::Found RulesModule::find_end(const std::string& word, bool may_be_ca
         }
     }
     return find_tenant(word).map_error([&word](OperationError error) {
-        error.message = "nobody offers " + word + ", and there is " + error.message;
+        error.message = "no agent offers " + word + ", and there is " + error.message;
         error.details = {"for a future provider, name its tenant, and add --capability " + word};
         return error;
     });

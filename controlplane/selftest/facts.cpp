@@ -187,8 +187,8 @@ std::optional<CheckResult> check_slot(const Json& card) {
         return CheckResult{Verdict::ok, now};
     }
     return CheckResult{Verdict::warning,
-                       "the card runs with " + now + ", and is made for " + most,
-                       "move it to a wider or faster slot if its rate is too low"};
+                       "the NIC uses " + now + ", but supports " + most,
+                       "move it to a wider or faster slot if its throughput is too low"};
 }
 
 std::optional<std::string> other_user(const fs::path& root, const std::string& device) {

@@ -36,10 +36,10 @@ CheckResult check_broadcast(const Plan& plan, const Direction& way) {
 CheckResult check_vrrp_group(const Plan& plan, const Direction& way) {
     if (way.passing(to_vrrp_group(way)).empty()) {
         return fault(plan.uses_shared_address,
-                     "no frame to 224.0.0.18 arrives, so each router would serve a shared address",
+                     "no frame to 224.0.0.18 arrives, so each router would serve a virtual IP",
                      "let the switch flood this group; trust a virtual function on its host");
     }
-    return {Verdict::ok, "frames to the group of VRRP arrive"};
+    return {Verdict::ok, "frames to the VRRP multicast group arrive"};
 }
 
 CheckResult check_discovery_group(const Plan& plan, const Direction& way) {
@@ -54,7 +54,7 @@ CheckResult check_discovery_group(const Plan& plan, const Direction& way) {
                      "for IPv6 addresses",
                      "turn off MLD snooping on the switch; trust a virtual function on its host");
     }
-    return {Verdict::ok, "frames to a group of IPv6 neighbour discovery arrive"};
+    return {Verdict::ok, "frames to an IPv6 neighbour discovery group arrive"};
 }
 
 // The switch must first learn that the address has moved to the receiver. Some take a moment.
@@ -77,7 +77,7 @@ bool reaches_second_mac(const Direction& way, const routing::Mac& second) {
 // Both cards have the second address in their filters, as those of a master and a backup do.
 CheckResult check_second_mac(const Plan& plan, const Direction& way) {
     if (!way.receiver().second_mac) {
-        return {Verdict::skipped, "a card has refused a second MAC address"};
+        return {Verdict::skipped, "a NIC has refused a second MAC address"};
     }
     const routing::Mac& second = *way.receiver().second_mac;
     Probe advertisement = to_vrrp_group(way);
@@ -89,17 +89,17 @@ CheckResult check_second_mac(const Plan& plan, const Direction& way) {
         return fault(plan.uses_shared_address,
                      "no frame from a second MAC address arrives: the sender may not use it, or "
                      "the receiver drops sources that are in its filter, so each router would "
-                     "serve a shared address",
+                     "serve a virtual IP",
                      "turn off the switch's port security, and the spoof check of a virtual "
                      "function; if a direct cable fails too, send us this report");
     }
     if (!reaches_second_mac(way, second)) {
-        return fault(plan.uses_shared_address,
-                     "no frame to a second MAC address arrives, so agents would not reach a "
-                     "shared address",
-                     "set promiscuous = yes on " + way.receiver().name +
-                         "; trust a virtual function on its host; let the switch move addresses "
-                         "between ports");
+        return fault(
+            plan.uses_shared_address,
+            "no frame to a second MAC address arrives, so agents would not reach a virtual IP",
+            "set promiscuous = yes on " + way.receiver().name +
+                "; trust a virtual function on its host; let the switch move addresses "
+                "between ports");
     }
     return {Verdict::ok, "frames from and to a second MAC address arrive"};
 }
@@ -121,23 +121,23 @@ CheckResult check_checksums(const Plan& plan, const Direction& way) {
         Probe probe = way.unicast(family);
         if (gets_hint(way, probe, routing::ChecksumHint::bad)) {
             return fault(is_used,
-                         "the card calls right UDP checksums wrong, so the router would drop "
+                         "the NIC reports valid UDP checksums as invalid, so the router would drop "
                          "messages" +
                              over,
-                         "update the card's firmware; until then, set verify_checksum = no");
+                         "update the NIC's firmware; until then, set verify_checksum = no");
         }
         probe.wrong_checksum = true;
         if (gets_hint(way, probe, routing::ChecksumHint::good)) {
             return {Verdict::warning,
-                    "the card calls wrong UDP checksums right, so the router would accept "
+                    "the NIC reports invalid UDP checksums as valid, so the router would accept "
                     "damaged messages" +
                         over,
-                    "update the card's firmware, or the hypervisor of a virtual card"};
+                    "update the NIC's firmware, or the hypervisor of a virtual NIC"};
         }
     }
     return {Verdict::ok,
             way.receiver().checks_checksums
-                ? "the card gives no false verdict on right and wrong UDP checksums"
+                ? "the NIC misreports neither valid nor invalid UDP checksums"
                 : "the router verifies UDP checksums itself"};
 }
 

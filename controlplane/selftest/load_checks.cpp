@@ -59,10 +59,10 @@ CheckResult check_loss_counter(const Direction& way) {
                        {{"sent", flood.sent}, {"lost", flood.lost()}, {"missed", flood.missed}}};
     if (flood.lost() == 0) {
         result.verdict = Verdict::skipped;
-        result.text = "a full queue loses no frame: flow control holds the sender back";
+        result.text = "a full queue loses no frame: flow control pauses the sender";
     } else if (flood.missed < flood.lost() - flood.lost() / 10) {
         result.verdict = Verdict::warning;
-        result.text += ", so an overload may stay unseen";
+        result.text += ", so an overload may go unnoticed";
         result.cure =
             "turn off flow control on the switch, or watch the drop counters of the switch or "
             "the hypervisor; if a direct cable gives the same, send us this report";
@@ -88,19 +88,19 @@ CheckResult check_rate(const Direction& way, std::uint16_t ip_bytes, std::uint32
         result.verdict = Verdict::warning;
         result.text = size + (found.lossy == 0 ? "none was sent"
                                                : "some are lost even at " +
-                                                     std::to_string(found.lossy) + " a second");
+                                                     std::to_string(found.lossy) + " frames/s");
         result.cure = "give the workers cores of their own, and look for a policer on the switch";
         return result;
     }
     const std::uint64_t megabits = std::min(way.cable.link(0).megabits, way.cable.link(1).megabits);
-    result.text = size + std::to_string(found.rate) + " a second without loss, " +
+    result.text = size + std::to_string(found.rate) + " frames/s without loss, " +
                   std::to_string(bits / 1'000'000) + " Mbit/s";
     if (megabits != 0) {
-        result.text += ", " + std::to_string(bits / 10'000 / megabits) + " % of the link";
+        result.text += ", " + std::to_string(bits / 10'000 / megabits) + "% of the link";
     }
-    result.text += found.lossy == 0    ? "; the sender can send no more"
+    result.text += found.lossy == 0    ? "; limited by the sender"
                    : found.is_receiver ? "; above that the receiver misses frames"
-                                       : "; above that frames are lost on the way";
+                                       : "; above that frames are lost in transit";
     return result;
 }
 

@@ -32,18 +32,18 @@ CheckResult judge_link(const Plan& plan, const Link& link) {
         return {Verdict::failed,
                 (link.up ? "the bond is up, but " : "the bond is down: ") +
                     joined(link.idle_members, ". "),
-                "mend that, or try single members by their numbers, such as PORT/1"};
+                "fix that, or test individual members by number, such as PORT/1"};
     }
     if (!link.up) {
         return {Verdict::failed,
                 "no link after " + seconds_text(plan),
                 "check the cable and the transceivers, and that the other end is enabled and has "
-                "the same speed and FEC; an interface of the kernel must be up"};
+                "the same speed and FEC; a kernel interface must be up"};
     }
     std::string text =
         link.megabits == 0 ? "up" : "up, " + std::to_string(link.megabits) + " Mbit/s";
     if (!link.standby_members.empty()) {
-        text += "; on standby, and so not tried: " + joined(link.standby_members, ", ");
+        text += "; on standby, and so not tested: " + joined(link.standby_members, ", ");
     }
     return {Verdict::ok, text};
 }
@@ -140,13 +140,13 @@ CheckResult judge_contact(const Plan& plan, const Contact& there, const Contact&
     }
     if (!there.is_sent) {
         return {Verdict::failed,
-                "the sender's transmit queues take no frame",
-                "look for faults of the IOMMU in dmesg, and run posthastectl doctor"};
+                "the sender's transmit queues accept no frames",
+                "look for IOMMU faults in dmesg, and run posthastectl doctor"};
     }
     if (back.any()) {
         return {Verdict::failed,
                 "no frame arrives, although frames pass in the other direction",
-                "check both fibres, filters of the switch, and dmesg for faults of the IOMMU"};
+                "check both fibres, filters of the switch, and dmesg for IOMMU faults"};
     }
     if (plan.has_member) {
         return {Verdict::failed,
@@ -157,9 +157,8 @@ CheckResult judge_contact(const Plan& plan, const Contact& there, const Contact&
     return {Verdict::failed,
             "both ports have link, but no frame arrives within " + seconds_text(plan) +
                 ": they are on different networks, or the switch carries none of their VLANs",
-            "connect the ports by a cable, or give both switch ports the same VLANs; with "
-            "spanning tree, raise --wait; if that is so already, look for faults of the IOMMU "
-            "in dmesg"};
+            "connect the ports by a cable, or give both switch ports the same VLANs; with spanning "
+            "tree, raise --wait; if that is so already, look for IOMMU faults in dmesg"};
 }
 
 CheckResult judge_vlan(std::uint16_t vlan, const VlanSigns& signs) {
@@ -171,13 +170,14 @@ CheckResult judge_vlan(std::uint16_t vlan, const VlanSigns& signs) {
         return {Verdict::failed,
                 name + "frames arrive " + (*signs.other_tag == 0 ? "" : "in ") +
                     vlan_text(*signs.other_tag) + ", so the router would drop them",
-                "tag the VLAN alike on both switch ports, and check their native VLAN; for a "
+                "tag the VLAN identically on both switch ports, and check their native VLAN; for a "
                 "virtual function, remove the VLAN that its host has set"};
     }
     if (signs.damaged) {
-        return {Verdict::failed,
-                name + "all frames arrive with changed bytes",
-                "try a direct cable; if they still change, the card or its driver is at fault"};
+        return {
+            Verdict::failed,
+            name + "all frames arrive corrupted",
+            "try a direct cable; if they are still corrupted, the NIC or its driver is at fault"};
     }
     if (signs.broadcast) {
         return {Verdict::failed,
@@ -188,7 +188,7 @@ CheckResult judge_vlan(std::uint16_t vlan, const VlanSigns& signs) {
     return {Verdict::failed,
             name + "no frame arrives, although other frames do: " +
                 (vlan == 0 ? "the switch carries no untagged frames between the ports"
-                           : "the switch does not carry this VLAN, or a card filters it"),
+                           : "the switch does not carry this VLAN, or a NIC filters it"),
             (vlan == 0 ? "give both switch ports the same native VLAN"
                        : "allow VLAN " + std::to_string(vlan) + " on both switch ports") +
                 std::string(", or choose the VLANs that both have with --vlan")};
@@ -263,9 +263,9 @@ MtuResult check_mtu(const Direction& way, std::uint16_t mtu) {
     const bool lacks_tag = way.vlan != 0 && passes + 4 == mtu;
     return {{Verdict::failed,
              name + "packets of " + std::to_string(mtu) + " bytes are lost, and " +
-                 std::to_string(passes) + " is the most that passes: " +
-                 (lacks_tag ? "a switch or a card leaves no room for the tag"
-                            : "a switch or a card has a smaller MTU"),
+                 std::to_string(passes) + " is the largest size that passes: " +
+                 (lacks_tag ? "a switch or a NIC leaves no room for the tag"
+                            : "a switch or a NIC has a smaller MTU"),
              "allow frames of " + std::to_string(mtu + (way.vlan == 0 ? 18 : 22)) +
                  " bytes on both switch ports, or set mtu = " + std::to_string(passes),
              {{"mtu", mtu}, {"passes", passes}}},

@@ -77,7 +77,7 @@ tl::expected<std::vector<Choice>, std::string> choose(const Config& file,
     for (const Choice& choice : chosen) {
         if (const PortConfig& port = file.ports[choice.owner]; port.is_socket()) {
             return tl::unexpected("port " + port.name +
-                                  " is a socket; the selftest tries cards and kernel interfaces");
+                                  " is a socket; the selftest tests NICs and kernel interfaces");
         }
     }
     const auto [one, other] = std::pair(chosen[0], chosen[1]);

@@ -13,7 +13,7 @@ constexpr unsigned kFlowsLeast = 256;
 constexpr unsigned kFlowsPerQueue = 32;
 
 constexpr const char* kFewerQueues =
-    "look for faults of the IOMMU in dmesg, and update the card's firmware; until then, use ";
+    "look for IOMMU faults in dmesg, and update the NIC's firmware; until then, use ";
 
 // "queue 1" or "queues 1, 3".
 std::string queues_text(const std::vector<std::uint16_t>& queues) {
@@ -118,26 +118,26 @@ CheckResult judge_rx_queues(const Direction& way, routing::Family family, const 
         }
         if (send_flows(way, family, true).empty_queues.empty()) {
             return {Verdict::warning,
-                    "the card spreads by IP addresses and not by UDP ports, so all frames of "
-                    "another router reach one worker",
-                    "on a fabric port, use another card if one worker is too slow"};
+                    "the NIC distributes frames by IP addresses and not by UDP ports, so all "
+                    "frames of another router reach one worker",
+                    "on a fabric port, use another NIC if one worker is too slow"};
         }
         return {
             Verdict::warning,
-            "the card spreads no flow to " + empty + ", so workers stay idle",
+            "the NIC distributes no flow to " + empty + ", so workers stay idle",
             "set queues = " + std::to_string(receiver.filled_queues - tally.empty_queues.size()) +
-                ", or turn on RSS for the card"};
+                ", or turn on RSS for the NIC"};
     }
     if (tally.split_flows > 0) {
         return {Verdict::failed,
                 "frames of one flow arrive in several queues of " + receiver.name +
-                    ", so messages would overtake each other",
+                    ", so messages would be reordered",
                 "set queues = 1"};
     }
     const std::string filled = std::to_string(receiver.filled_queues);
     if (receiver.filled_queues < receiver.rx_queues) {
         return {Verdict::warning,
-                "the card spreads over " + filled + " queues, and the others stay empty",
+                "the NIC distributes frames over " + filled + " queues, and the others stay empty",
                 "set queues = " + filled};
     }
     return {Verdict::ok,
@@ -152,8 +152,8 @@ CheckResult judge_delivery(const Tally& tally) {
     }
     if (tally.damaged > 0) {
         return {Verdict::failed,
-                share_text(tally.damaged, tally) + " arrive with changed bytes",
-                "try a direct cable, then another card or slot"};
+                share_text(tally.damaged, tally) + " arrive corrupted",
+                "try a direct cable, then another NIC or slot"};
     }
     if (tally.doubled > 0) {
         return {Verdict::failed,
@@ -167,8 +167,8 @@ CheckResult judge_delivery(const Tally& tally) {
     if (tally.lost_flows > 1 && tally.lost == 2 * tally.lost_flows) {
         return {Verdict::failed,
                 lost + ", always those of the same flows",
-                tally.empty_queues.empty() ? "check each member of the bonds and LAGs on the way"
-                                           : "mend the receive queue that gets no frame"};
+                tally.empty_queues.empty() ? "check each member of the bonds and LAGs on the path"
+                                           : "fix the receive queue that gets no frames"};
     }
     return {Verdict::failed,
             lost,

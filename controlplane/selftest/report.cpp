@@ -85,7 +85,7 @@ std::string results_text(const Json& results) {
                                  padded(row["subject"], subject_columns);
         text += wrapped(head, row["text"]);
         if (row.contains("cure")) {
-            text += wrapped(std::string(head.size(), ' '), "Cure: " + fact_text(row["cure"]));
+            text += wrapped(std::string(head.size(), ' '), "Fix: " + fact_text(row["cure"]));
         }
     }
     return text + '\n';

@@ -97,7 +97,7 @@ tl::expected<std::unique_ptr<Instance>, CheckResult> claim_ports(const Config& c
     const SystemConfig& system = config.system;
     if (Instance::is_claimed(system.run_dir, system.name)) {
         return refusal("the router " + system.name + " or another selftest is running",
-                       "stop it first, which cuts its agents off: systemctl stop posthaste");
+                       "stop it first, which disconnects its agents: systemctl stop posthaste");
     }
     for (const PortConfig& port : config.ports) {
         for (const std::string& device : devices_of(port)) {
@@ -117,7 +117,8 @@ tl::expected<std::unique_ptr<Instance>, CheckResult> claim_ports(const Config& c
     if (struct stat folder{}; is_new && geteuid() == 0 &&
                               stat(system.run_dir.c_str(), &folder) == 0 &&
                               lchown(lock.c_str(), folder.st_uid, folder.st_gid) != 0) {
-        return refusal("cannot give " + lock + " to the owner of its folder", "remove that file");
+        return refusal("cannot give " + lock + " to the owner of its directory",
+                       "remove that file");
     }
     return std::move(*claimed);
 }
@@ -201,8 +202,8 @@ Json make_report(const Plan& plan, const RouterSteps& steps) {
             "second-mac",
             (*refused)["subject"],
             {Verdict::warning,
-             (*refused)["text"].get<std::string>() + "; the file has no shared address",
-             "for a shared address on a virtual function, trust that function on its host"}));
+             (*refused)["text"].get<std::string>() + "; the file has no virtual IP",
+             "for a virtual IP on a virtual function, trust that function on its host"}));
     }
     return plain;
 }

@@ -21,7 +21,7 @@
 namespace posthaste::controlplane::selftest {
 namespace {
 
-constexpr const char* kAskDoctor = "posthastectl doctor says what the machine lacks";
+constexpr const char* kAskDoctor = "posthastectl doctor lists missing prerequisites";
 
 // Locally administered, so that no card and no virtual router has it.
 routing::Mac random_mac() {
@@ -128,11 +128,11 @@ class Session {
         for (const NodeRemark& remark : placement->warnings) {
             progress_.result({Verdict::warning,
                               remark.to_text(),
-                              "see /usr/share/doc/posthaste/tools/docs/appliance.md; the rates "
-                              "below may be lower for it"});
+                              "see /usr/share/doc/posthaste/tools/docs/appliance.md; this may "
+                              "reduce the throughput below"});
         }
         if (placement->warnings.empty()) {
-            progress_.result({Verdict::ok, "no card or worker is on the wrong node"});
+            progress_.result({Verdict::ok, "no NIC or worker is on the wrong node"});
         }
     }
 

@@ -40,7 +40,7 @@ constexpr FindingKind kRefusesAgents{
 constexpr FindingKind kServiceFindings[] = {kCutOff, kRefusesAgents};
 
 std::string cut_off_text(bool in_cluster) {
-    return std::string(in_cluster ? "this router reaches no other one on the fabric"
+    return std::string(in_cluster ? "this router reaches no other router on the fabric"
                                   : "this router is not in its cluster") +
            ", and sends its agents to a router that can deliver; check " +
            (in_cluster ? "its fabric ports" : "its management network and its keyring");
@@ -173,7 +173,7 @@ void ServiceModule::judge(std::uint64_t now_ms) {
     if (state_.gives_agents_away && !before.gives_agents_away) {
         log_warning(cut_off_text(seen.in_cluster));
     } else if (before.gives_agents_away && !state_.gives_agents_away) {
-        log_notice("this router keeps its agents again");
+        log_notice("this router no longer sends its agents to other routers");
     }
 }
 

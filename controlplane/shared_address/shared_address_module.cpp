@@ -43,8 +43,8 @@ void judge_shared_addresses(const Json& snapshot, HealthFindings& found) {
         if (row.at("deaf") == true) {
             found.add(kPortDeaf,
                       port +
-                          " receives nothing, and has given up the shared address; check its "
-                          "cable and the switch");
+                          " receives nothing, and has released the virtual IP; check its cable and "
+                          "the switch");
         }
         if (row.at("foreign_group") == true) {
             found.add(kForeignVrrpGroup,
@@ -253,7 +253,7 @@ void SharedAddressModule::note_shared_address(const SharedAddresses& addresses,
     } else if (server) {
         detail = server->to_text() + " serves";
     }
-    detail += " the shared address " + shared_address_of(config, addresses.family())->to_text();
+    detail += " the virtual IP " + shared_address_of(config, addresses.family())->to_text();
     log_notice("port " + config.name + ": " + detail);
     parts_.events.note({.kind = NotedKind::shared_address_moved,
                         .at_ms = parts_.clock.wall_ms(),

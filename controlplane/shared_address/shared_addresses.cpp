@@ -257,7 +257,7 @@ void SharedAddresses::watch_hearing(Port& port, std::uint64_t now_ms) {
     if (!was_deaf) {
         warnings_.push_back("port " + port.name + " receives nothing, not even from the other " +
                             "routers: it leaves " + port.address.to_text() +
-                            " to them until a frame comes; check its cable and the switch");
+                            " to them until a frame arrives; check its cable and the switch");
     }
 }
 

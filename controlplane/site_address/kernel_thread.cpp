@@ -23,7 +23,7 @@ std::string keep_interface(Netlink& kernel,
                            const KernelState& wanted) {
     if (if_nametoindex(interface.name.c_str()) == 0) {
         if (const auto made = attach_tun(interface.fd, interface.name, false); !made) {
-            return "it was deleted or renamed, and cannot be made again: " + made.error();
+            return "it was deleted or renamed, and cannot be recreated: " + made.error();
         }
     }
     if (const unsigned now = if_nametoindex(interface.name.c_str());

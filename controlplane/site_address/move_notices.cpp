@@ -64,7 +64,7 @@ bool MoveNotices::notify(const routing::Registration& agent, std::uint64_t now_m
                                    routing::write_notice(*hop,
                                                          agent.agent,
                                                          routing::ErrorCode::unauthorised,
-                                                         "the way changes: send a heartbeat"));
+                                                         "path changed: send a heartbeat"));
 }
 
 std::optional<routing::Endpoint> MoveNotices::other_way(routing::Endpoint agent,

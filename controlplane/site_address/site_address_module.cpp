@@ -47,8 +47,8 @@ void judge_kernel_interfaces(const Json& snapshot, HealthFindings& found) {
         } else if (row.at("silent") == true) {
             found.add(kBgpSilent,
                       port +
-                          " has no BGP session, so the switch does not learn its service "
-                          "address; see birdc show protocols");
+                          " has no BGP session, so the switch does not learn its anycast address; "
+                          "see birdc show protocols");
         }
     }
 }
@@ -157,7 +157,7 @@ void SiteAddressModule::follow_router() {
     const RouteOffer next = next_offer(offer_, parts_.service.state(), serves);
     if (std::exchange(offer_, next) != next) {
         is_told_ = false;
-        log_notice("routes to service addresses: " +
+        log_notice("routes to anycast addresses: " +
                    std::string(kOfferNames[static_cast<std::size_t>(next)]));
     }
     if (!std::exchange(is_told_, true)) {

@@ -71,10 +71,8 @@ std::optional<OpenError> disk_error(const std::string& path) {
                                  "remount,rw)",
                              true};
         case DiskState::in_use:
-            return OpenError{store +
-                                 "the previous process still waits for the disk; the disk must "
-                                 "answer first",
-                             true};
+            return OpenError{
+                store + "the previous process is still waiting for the disk to respond", true};
         case DiskState::usable:
             break;
     }

@@ -154,7 +154,7 @@ void StoreModule::start_without_store(std::uint64_t now_ms) {
             parts_.publisher.publish_routes(now_ms);
         });
     if (!taken.has_value()) {
-        log_warning("agents of the last run must register again: " + taken.error());
+        log_warning("agents of the previous run must register again: " + taken.error());
     } else if (*taken > 0) {
         log_notice(std::to_string(*taken) + " agents are still registered from the last run");
     }
@@ -261,8 +261,8 @@ void StoreModule::release() {
     hangs_ = store_ != nullptr && !store_->close();
     if (hangs_) {
         log_warning("store " + parts_.config.store.path +
-                    ": the disk does not answer, and the kernel keeps this process until it does; "
-                    "everything else is released, so the router can be started again now");
+                    ": the disk is not responding, and the kernel keeps this process until it "
+                    "does; everything else is released, so the router can be started again now");
     }
     saved_.reset();
     store_.reset();

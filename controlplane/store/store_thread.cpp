@@ -183,7 +183,7 @@ std::string StoreThread::failure() const {
 }
 
 std::string StoreThread::silence() const {
-    return "store " + options_.path + ": the disk does not answer";
+    return "store " + options_.path + ": the disk is not responding";
 }
 
 bool StoreThread::hangs() const noexcept {

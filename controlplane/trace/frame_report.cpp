@@ -197,7 +197,7 @@ Json describe_stages(const FrameRecord& record, const TraceHost& host) {
         stages["policy_rule"] = host.policy_text(record);
     }
     if (record.report_sent) {
-        stages["answer"] = "report sent in the receiver's name";
+        stages["answer"] = "ACK sent on behalf of the receiver";
     } else if (record.error_sent) {
         const auto error = static_cast<std::size_t>(record.error == routing::ErrorCode::none
                                                         ? routing::error_of(record.reason)

@@ -50,7 +50,7 @@ Reply begin_frame_stream(Tracing& tracing,
     if (!tracing.has_place()) {
         return {refuse(code::full,
                        std::to_string(Tracing::kOwnMax) +
-                           " traces and captures run already; end one of them")};
+                           " traces and captures are already running; stop one of them")};
     }
     options.filter = frame_filter_of(arguments, tracing.host());
     // Path tests are so frequent that a trace would show little else.

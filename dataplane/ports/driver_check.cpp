@@ -81,7 +81,7 @@ tl::expected<void, std::string> check_card(const std::string& address, const fs:
         return tl::unexpected(
             bound + (driver.empty() ? "no driver" : "the kernel's driver " + driver) + cure);
     }
-    return tl::unexpected(bound + driver + ", with which DPDK cannot use this card" + cure +
+    return tl::unexpected(bound + driver + ", with which DPDK cannot use this NIC" + cure +
                           (modules.size() > 1 ? ", or without an IOMMU to " + modules[1] : ""));
 }
 

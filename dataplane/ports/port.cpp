@@ -209,7 +209,7 @@ tl::expected<void, std::string> Port::probe() {
     if (const auto socket = listening_socket(device_)) {
         if (probe_socket(*socket) == SocketState::stale && !remove_stale_socket(*socket)) {
             return tl::unexpected(named("cannot remove the socket '" + *socket +
-                                        "', left by a process that ended: " + why(errno)));
+                                        "', left by a process that exited: " + why(errno)));
         }
     }
     const char* name = device_.name().c_str();

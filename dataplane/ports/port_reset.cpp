@@ -91,7 +91,7 @@ tl::expected<void, std::string> Port::reset_device() {
     }
     started_ = false;
     if (rc != 0) {
-        return tl::unexpected(named("the reset fails: " + why(rc)));
+        return tl::unexpected(named("the reset failed: " + why(rc)));
     }
     // The driver keeps only the port number, so configure everything again.
     const std::uint16_t promised = tx_queues_;

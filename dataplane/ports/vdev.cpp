@@ -295,8 +295,8 @@ tl::expected<void, std::string> check_prerequisites(const DeviceString& device) 
     }
     if (is_virtio_user(device) && device.flag("server")) {
         return tl::unexpected(
-            std::string{"server=1 would hold up the start until a peer connects; let the other "
-                        "side listen, or use net_vhost"});
+            std::string{"server=1 would block startup until a peer connects; let the other side "
+                        "listen, or use net_vhost"});
     }
     const auto socket = listening_socket(device);
     if (!socket) {

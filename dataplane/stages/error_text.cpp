@@ -77,7 +77,7 @@ ErrorText::ErrorText(const Burst& burst, unsigned lane) noexcept {
     } else if (why == Drop::access) {
         text = "the receiver's tenant does not accept this sender";
     } else if (why == Drop::no_way_back) {
-        text = "the receiver has not asked, and its tenant does not accept this sender";
+        text = "no reply permission: the receiver's tenant does not accept this sender";
     } else if (why == Drop::revoked) {
         text = "the caller is forbidden";
     } else if (why == Drop::too_large) {

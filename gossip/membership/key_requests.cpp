@@ -38,7 +38,7 @@ std::optional<KeyAction> key_action_of(std::string_view query_name) noexcept {
 KeyOutcome carry_out(KeyAction action, std::string_view key, seal::Keyring& keyring) {
     KeyOutcome outcome;
     if (keyring.empty()) {
-        outcome.response.message = "Nothing is sealed here: the keyring is empty.";
+        outcome.response.message = "Encryption is disabled: the keyring is empty.";
         return outcome;
     }
     if (action == KeyAction::list) {

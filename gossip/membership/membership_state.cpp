@@ -252,7 +252,7 @@ tl::expected<void, std::string> MembershipState::set_tags(const Tags& tags) {
     }
     Member& me = self();
     if (me.meta != *meta && me.incarnation == kIncarnationMax) {
-        return tl::unexpected(std::string("there is no later incarnation that could say so"));
+        return tl::unexpected(std::string("the incarnation number is exhausted"));
     }
     options_.tags = tags;
     if (me.meta != *meta) {

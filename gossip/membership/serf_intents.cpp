@@ -183,7 +183,7 @@ tl::expected<void, std::string> SerfLayer::force_leave(std::string_view name,
         return tl::unexpected("There is no member " + std::string(name) + ".");
     }
     if (is_self(name)) {
-        return tl::unexpected(std::string("This router leaves by itself."));
+        return tl::unexpected(std::string("This router cannot force itself to leave."));
     }
     if (record->status == MemberStatus::alive || record->status == MemberStatus::leaving) {
         return tl::unexpected("The member " + std::string(name) + " has not failed.");

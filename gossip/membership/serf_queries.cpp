@@ -28,7 +28,7 @@ std::string fitting(KeyResponse response, const QueryResponse& envelope) {
             return std::move(whole.payload);
         }
         response.keys.pop_back();
-        response.message = "The list is cut off: it does not fit.";
+        response.message = "The list is truncated: it does not fit.";
     }
 }
 
@@ -240,7 +240,7 @@ tl::expected<std::uint32_t, std::string> SerfLayer::ask_keys(KeyAction action,
         raw = std::move(*read);
     }
     if (own_queries_.full()) {
-        return tl::unexpected(std::string("Too many queries are under way."));
+        return tl::unexpected(std::string("Too many queries are in progress."));
     }
     KeyOutcome outcome = carry_out(action, raw, host_.keyring());
     if (!outcome.response.result) {

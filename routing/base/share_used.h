@@ -48,7 +48,7 @@ struct ShareUsed {
     std::optional<std::uint64_t> tenant{};  // as in Credentials; nullopt: it is the port's share
 
     [[nodiscard]] std::string to_text(const std::string& user) const {
-        std::string text = user + " has used its share of the " + std::string(name_of(what));
+        std::string text = user + " has used its quota of the " + std::string(name_of(what));
         if (taken > 0) {
             text += " (" + std::to_string(taken) + " of " + std::to_string(places) + ")";
         }

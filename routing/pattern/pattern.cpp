@@ -47,7 +47,7 @@ void append(std::vector<GlobStep>& steps, const GlobStep& step) {
 tl::expected<NameBytes, std::string> read_glob_class(std::string_view rest, std::size_t& taken) {
     const std::size_t end = rest.find(']');
     if (end == std::string_view::npos || end == 0) {
-        return tl::unexpected(std::string(end == 0 ? "[] holds nothing" : "[ without ]"));
+        return tl::unexpected(std::string(end == 0 ? "[] is empty" : "[ without ]"));
     }
     const std::string_view inside = rest.substr(0, end);
     taken = end + 1;
@@ -64,7 +64,7 @@ tl::expected<NameBytes, std::string> read_glob_class(std::string_view rest, std:
             if (!is_range_byte(byte) || !is_range_byte(last) || byte > last ||
                 (!letters && last > '9')) {
                 return tl::unexpected(
-                    std::string("a range in [ ] goes from a letter or digit up to a like one"));
+                    std::string("a range in [ ] must ascend, within letters or within digits"));
             }
             bytes = bytes.with(NameBytes::between(byte, last));
             at += 2;

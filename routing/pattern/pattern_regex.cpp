@@ -42,10 +42,10 @@ class RegexReader {
             rest_.remove_prefix(1);
         }
         if (!rest_.empty()) {
-            fail(next_is(')') ? ") without (" : "^ and $ may only stand first and last");
+            fail(next_is(')') ? ") without (" : "^ and $ must be first and last");
         }
         if (whole.empty) {
-            fail("it matches the empty text");
+            fail("it matches the empty string");
         }
         if (!whole.demands) {
             fail(kTooBroad);
@@ -144,7 +144,7 @@ class RegexReader {
                 return {};
             case '^':
             case '$':
-                fail("^ and $ may only stand first and last");
+                fail("^ and $ must be first and last");
                 return {};
             default:
                 if (NameBytes::of(byte).empty()) {
@@ -233,7 +233,7 @@ class RegexReader {
     NameBytes read_class_member() {
         const char byte = take();
         if (byte == ']' || byte == '[') {
-            fail(byte == ']' ? "[] holds nothing" : "[ inside [ ] is not supported");
+            fail(byte == ']' ? "[] is empty" : "[ inside [ ] is not supported");
             return {};
         }
         if (byte == '\\') {

@@ -12,7 +12,7 @@
 namespace posthaste::routing {
 
 inline constexpr std::string_view kTooBroad =
-    "it demands no particular byte, so it would attract names of any kind";
+    "it requires no particular byte, so it would match names of any kind";
 
 [[nodiscard]] std::string not_in_names(char byte);
 // A regular expression for one character of the set, which must not be empty.

@@ -368,7 +368,7 @@ std::optional<std::string> refuse_expression(const Expression& expression) {
         return error == nullptr ? "Hyperscan has no memory for it" : without_dot(error->message);
     }
     if (info->min_width == 0) {
-        return "it matches the empty text, and so everything";
+        return "it matches the empty string, and so everything";
     }
     constexpr unsigned kUnbounded = std::numeric_limits<unsigned>::max();
     const std::size_t width =

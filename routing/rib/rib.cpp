@@ -255,8 +255,7 @@ tl::expected<void, RibError> Rib::set_state(const AgentId& agent, AgentState sta
         return tl::unexpected(unknown_agent_error(agent));
     }
     if (!is_valid(state)) {
-        return tl::unexpected(
-            rib_error(ErrorCode::malformed, "the agent's state is none that there is"));
+        return tl::unexpected(rib_error(ErrorCode::malformed, "the agent's state is invalid"));
     }
     if (held->second.registration.state != state) {
         const Origin origin = held->second.registration.origin;

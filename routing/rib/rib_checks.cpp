@@ -138,7 +138,7 @@ std::optional<RibError> check_registration(const Registration& registration,
         return rib_error(ErrorCode::malformed, "UDP port 0 cannot be sent to");
     }
     if (!is_valid(registration.state)) {
-        return rib_error(ErrorCode::malformed, "the agent's state is none that there is");
+        return rib_error(ErrorCode::malformed, "the agent's state is invalid");
     }
     if (registration.name.size() > kAgentNameMax || !is_printable_utf8(registration.name)) {
         return rib_error(ErrorCode::malformed,

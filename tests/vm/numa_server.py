@@ -175,5 +175,5 @@ def assert_started(server: Server, case: Case, seen: Seen) -> None:
         workers = [row for row in seen["lcores"] if row["role"] == "worker"]
         near = {row["cpu"] for row in workers if row["cpu"] // 2 == node}
         polling = {row["cpu"] for row in workers if f"p{number}/0" in row["queues"]}
-        is_named = f"[port p{number}] device: card {card_on(node)}" in seen["check"]["text"]
+        is_named = f"[port p{number}] device: NIC {card_on(node)}" in seen["check"]["text"]
         assert polling and (polling <= near and not is_named if near else is_named), told

@@ -156,7 +156,7 @@ def test_a_smaller_mtu_between_two_routers_is_told(lab):
     cluster = Cluster(lab, 2).start()
     cluster.await_path(1, 2, UP)
     drop(cluster, 'iifname "f1" ip length > 1400')
-    cluster.routers[1].await_logged("packets of 1500 bytes are lost on the way to router r2",
+    cluster.routers[1].await_logged("packets of 1500 bytes are lost on the path to router r2",
                                     seconds=15.0)
     assert cluster.path_to(1, 2) == UP
 

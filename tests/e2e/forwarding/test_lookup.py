@@ -44,7 +44,7 @@ def test_a_full_table_says_so_and_loses_nothing(lab, space):
 
     inside.pop().deregister()
     assert not router.command("show", "memory")["routes"]["full"]
-    router.await_logged("has room again: 2 of 3")
+    router.await_logged("is no longer full: 2 of 3")
     new_agent().register()
     assert router.command("show", "memory")["routes"]["times_full"] == 2
 

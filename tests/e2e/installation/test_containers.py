@@ -150,7 +150,7 @@ def test_routers_meet_when_their_names_resolve_and_again_at_a_new_address(lab):
     one.launch()
     two.start()
     one.await_ready()
-    one.await_logged("no seed of the cluster answers (router1: ")
+    one.await_logged("no cluster seed is responding (router1: ")
     assert "router_alone" in [found["code"] for found in one.command("check")["findings"]]
 
     site.publish(router1="10.89.0.11", router2="10.89.0.12")

@@ -283,7 +283,7 @@ def test_two_masters_are_found(lab, clustered):
     let_multicast_pass("off")
     rival = "router r2" if clustered else "another router"
     assert await_findings(first, "two_masters")["two_masters"].startswith(
-        f"{rival} and this router both serve the shared address 10.7.0.100")
+        f"{rival} and this router both serve the virtual IP 10.7.0.100")
     let_multicast_pass("on")
     await_findings(first)
     await_findings(second)

@@ -220,7 +220,7 @@ def test_a_reload_changes_nothing_and_a_file_takes_over(laptop):
     refused = laptop.ctl("reload", check=False)
     assert refused.returncode == 1 and "no file to read" in refused.stderr
     router.signal(signal.SIGHUP)
-    router.await_logged("this router has no file to read again")
+    router.await_logged("this router has no file to reload")
     assert not router.findings()
 
     file = laptop.lab.folder / "saved.ini"

@@ -30,7 +30,7 @@ def test_when_memory_runs_out_new_agents_are_refused_and_nothing_else(lab):
     pid = west.launched().pid
     # From now on the kernel refuses any more.
     resource.prlimit(pid, resource.RLIMIT_AS, (address_space(pid), resource.RLIM_INFINITY))
-    west.await_logged("memory runs out")
+    west.await_logged("memory is low")
     with pytest.raises(client.Refused, match="overloaded: this router has no memory"):
         stranger.register()
     here.register(name="a1", lease_ms=60_000)  # as it was

@@ -233,7 +233,7 @@ def test_a_pause_of_the_router_is_not_the_silence_of_its_agents(lab, space):
     began = clock.now()
     wait_until(lambda: clock.now() > began + 1.3 * lease, 10.0, "the lease is over")
     router.signal(signal.SIGCONT)
-    router.await_logged("stood still")
+    router.await_logged("the router was paused")
     assert str(agent.id) in router.agents()
     agent.heartbeat()
     wait_until(lambda: not router.agents(), 3 * lease, "the lease ends as ever")

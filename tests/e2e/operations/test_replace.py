@@ -216,7 +216,7 @@ def test_the_old_process_serves_with_its_own_settings_when_the_new_one_cannot_st
                      ("cluster", {"address": "10.9.0.1", "port": number})]
         box.router.configure([*box.sections, *wrong])
         box.await_return(box.launch_next())
-    box.router.await_logged("this process serves again", seconds=PATIENCE)
+    box.router.await_logged("this process is serving again", seconds=PATIENCE)
     assert box.router.command("show", "config") == running
     assert_serves(box, sender, provider)
     box.router.configure(box.sections)

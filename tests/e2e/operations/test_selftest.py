@@ -148,7 +148,7 @@ def test_a_port_without_link_is_named_in_the_text(lab):
     done = run(*bench.command("--wait", 1), check=False)
     text = " ".join(done.stdout.split())
     assert done.returncode == 1 and not done.stderr
-    assert "ok link left up failed link right no link after 1 s Cure: check the cable" in text
+    assert "ok link left up failed link right no link after 1 s Fix: check the cable" in text
     assert text.endswith("Selftest failed: 1 failed, 0 warnings, 1 skipped, 3 ok.")
 
 

@@ -160,7 +160,7 @@ def test_a_reader_that_pauses_stops_nothing_and_is_told_what_it_lost(hosts, agen
 @pytest.mark.slow
 def test_a_signal_or_a_closed_pipe_ends_a_capture_and_frees_its_place(hosts, record):
     running = [record(hosts.router, "capture", "--flagged") for _ in range(4)]
-    assert "run already" in record(hosts.router, "trace").notes
+    assert "already running" in record(hosts.router, "trace").notes
     running[0].process.send_signal(signal.SIGINT)
     assert tshark(running[0].output(), "frame.len") == []
     running[1].process.stdout.close()

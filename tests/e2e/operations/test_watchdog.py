@@ -70,26 +70,26 @@ def test_ready_means_that_the_router_serves(router, systemd):
 def test_a_worker_that_hangs_triggers_the_watchdog(router, systemd):
     with halted(router, "worker"):
         await_state(systemd, b"WATCHDOG=trigger")
-        assert router.http("/livez") == (503, "worker 0 hangs\n")
+        assert router.http("/livez") == (503, "worker 0 is stalled\n")
         assert router.command("check")["status"] == "critical"
         systemd.settimeout(0.2)
         with pytest.raises(TimeoutError):
             systemd.recv(1000)
-    router.await_logged("worker 0 runs again")
+    router.await_logged("worker 0 has resumed")
     assert router.http("/livez")[0] == 200
 
 
 @pytest.mark.slow
 def test_sigterm_ends_a_router_whose_worker_hangs_though_systemd_reads_nothing(router):
     with halted(router, "worker") as thread:
-        router.await_logged("error worker 0 hangs,")
+        router.await_logged("error worker 0 is stalled,")
         router.signal(signal.SIGTERM)
-        router.await_logged("ending without it")
+        router.await_logged("exiting without it")
         os.waitpid(thread, ANY_THREAD)
     assert router.wait() == 1
 
 
 def test_livez_tells_that_the_control_thread_hangs(router):
     with halted(router, "posthaste"):
-        assert router.http("/livez") == (503, "the control thread does not answer\n")
+        assert router.http("/livez") == (503, "the control thread is not responding\n")
     wait_until(lambda: router.http("/livez")[0] == 200)

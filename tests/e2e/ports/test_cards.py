@@ -110,7 +110,7 @@ def test_a_card_that_recovers_is_down_meanwhile_and_is_not_reset(lab):
     router, agents = router_with_agents(lab, "bnxt")
     router.order_card("recovering")
     await_port(router, "up", False)
-    router.await_logged("the driver recovers the device from an error")
+    router.await_logged("the driver is recovering the device from an error")
     assert router.command("check")["status"] == "critical"
     router.order_card("recovered")
     await_port(router, "up", True)

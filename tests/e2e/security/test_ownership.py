@@ -119,7 +119,7 @@ def test_a_released_id_goes_to_the_next_other_agent_once(network):
     holder.register()
     network.agent("a2", agent=holder.id).register()
     assert refusal(holder).startswith("id in use")
-    with pytest.raises(AdminError, match="follows from a key"):
+    with pytest.raises(AdminError, match="derived from a key"):
         network.west.command("agent", "release", holder.prover.key_id)
 
 

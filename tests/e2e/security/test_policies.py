@@ -421,7 +421,7 @@ def test_a_memory_limit_holds(network, policies, tmp_path):
 @pytest.mark.parametrize("expression, why", [
     ("(a", "Missing close parenthesis for group started at index 0"),
     ("x{9999}", "too expensive: 9999 positions with its repeats written out; allowed: 512"),
-    ("a*", "it matches the empty text, and so everything"),
+    ("a*", "it matches the empty string, and so everything"),
 ])
 def test_check_and_start_refuse_a_bad_rule(network, build, tmp_path, expression, why):
     rules = tmp_path / "bad.rules"

@@ -63,13 +63,13 @@ def test_a_port_cannot_take_the_places_of_another(lab):
     router = scene.router
     count, refused = fill(lambda _: scene.agent(1))
     assert (count, refused.name) == (95, "overloaded")
-    assert refused.detail.startswith("port edge1 has used its share of the route table")
+    assert refused.detail.startswith("port edge1 has used its quota of the route table")
     for _ in range(3):
         with pytest.raises(client.Refused, match="edge1"):
             scene.agent(1)
     others = [scene.agent(2) for _ in range(5)]
     exchange(others[0], others[1], 3)
-    router.await_logged("port edge1 has used its share of the route table (95 of 100)")
+    router.await_logged("port edge1 has used its quota of the route table (95 of 100)")
     router.await_logged("the route table is 80 % full: 80 of 100 ([agents] agents_max)")
     router.await_logged("the route table is full: 100 of 100 ([agents] agents_max)")
     shares = {(row["port"], row["table"]): (row["used"], row["room"])
@@ -97,7 +97,7 @@ def test_a_port_cannot_take_the_capability_names_of_another(lab):
     assert (count, refused.name) == (95, "overloaded")
     scene.agent(1, capabilities=["name/0"])
     scene.agent(2, capabilities=["scan/a4"])
-    scene.router.await_logged("port edge1 has used its share of the table of capabilities")
+    scene.router.await_logged("port edge1 has used its quota of the table of capabilities")
 
 
 @pytest.mark.timed
@@ -166,7 +166,7 @@ def test_a_tenant_that_fills_the_names_at_all_routers_leaves_room_for_another(la
     agent_of(cluster, "shop", capabilities=["shop/order"])
     wait_until(lambda: "shop/order" in str(
         cluster.routers[2].command("show", "capabilities", limit=2 * PLACES)))
-    cluster.routers[1].await_logged("tenant guest has used its share of the table of capabilities")
+    cluster.routers[1].await_logged("tenant guest has used its quota of the table of capabilities")
 
 
 def test_a_tenant_that_fills_the_routes_at_all_routers_leaves_room_for_another(lab):

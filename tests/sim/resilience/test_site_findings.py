@@ -237,7 +237,7 @@ def test_the_virtual_ip_fails_over_although_a_router_is_starved(build, starved, 
         site.start()
         site.routers[starved].namespace.set(cpu_period=0.3, cpu_quota=0.006)
         agents.clock.let_pass(5)
-        assert "this router serves the shared address" not in site.routers[2].log_text()
+        assert "this router serves the virtual IP" not in site.routers[2].log_text()
         with getattr(site.faults, fault)(1, "edge"):
             agents.clock.let_pass(3)
             assert site.masters() == [2]

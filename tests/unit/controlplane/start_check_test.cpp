@@ -91,7 +91,7 @@ TEST_F(start_check, a_folder_that_cannot_be_made_is_a_problem) {
     write("[admin]\nsocket = " + (root / "file/box.sock") + "\n");
     const Answer answer = check();
     EXPECT_EQ(answer.exit_code, 2);
-    EXPECT_NE(answer.err.find(":13: [admin] socket: " + (root / "file") + " is not a folder"),
+    EXPECT_NE(answer.err.find(":13: [admin] socket: " + (root / "file") + " is not a directory"),
               std::string::npos)
         << answer.err;
 }

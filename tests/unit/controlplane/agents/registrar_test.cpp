@@ -291,12 +291,12 @@ TEST_F(registrar, refuses_endpoints_nobody_could_answer) {
     spec = test::control_spec(Type::register_agent, kPadding);
     spec.source_ip = test::ipv4(test::kBoxNumber);
     static_cast<void>(receive(spec));
-    expect_refused(ErrorCode::malformed, "the source address is no host's", 0);
+    expect_refused(ErrorCode::malformed, "invalid source IP address", 0);
 
     spec = test::control_spec(Type::deregister, kPadding);
     spec.source_mac = test::mac(test::kBoxNumber);
     static_cast<void>(receive(spec));
-    expect_refused(ErrorCode::malformed, "the source MAC is no host's", 0);
+    expect_refused(ErrorCode::malformed, "invalid source MAC address", 0);
 }
 
 TEST_F(registrar, leaves_static_agents_alone) {
@@ -343,7 +343,7 @@ TEST_F(registrar, names_the_port_that_has_used_its_share_and_notes_it_once) {
     for (std::uint32_t number = 20; number <= 22; ++number) {
         static_cast<void>(enrol(kPadding + kPadding, number));
         expect_refused(ErrorCode::overloaded,
-                       "port b has used its share of the route table (19 of 20)",
+                       "port b has used its quota of the route table (19 of 20)",
                        version);
     }
     const auto used = registrar_.take_shares_used();

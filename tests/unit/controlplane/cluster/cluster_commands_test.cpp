@@ -242,7 +242,7 @@ TEST_F(cluster_commands, the_topology_is_drawn_from_this_router) {
               "west-1 (this router): 1 agents\n"
               "|-- up    west-2: suspect, 3 agents, frames to 172.16.0.2:4747\n"
               "`-- down  west-3: failed, 0 agents\n"
-              "1 members that are no routers\n");
+              "1 members that are not routers\n");
     EXPECT_EQ(shown["links"].size(), 2U);
 }
 

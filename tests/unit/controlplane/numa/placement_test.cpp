@@ -99,10 +99,10 @@ TEST_F(placement, pages_of_another_node_do_not_help_a_card) {
 TEST_F(placement, a_card_far_from_its_worker_is_named) {
     EXPECT_HAS(
         said(on({0, 1, 2}).warnings),
-        "[port b] device: card 0000:83:00.0 is on NUMA node 1, but its worker 0 is on core 1 "
+        "[port b] device: NIC 0000:83:00.0 is on NUMA node 1, but its worker 0 is on core 1 "
         "of NUMA node 0, so its frames cross nodes; give a worker a core of NUMA node 1 (4-7)");
     config.ports[1].workers = {0};
-    EXPECT_HAS(said(on({0, 1, 5}).warnings), "[port b] workers: card 0000:83:00.0");
+    EXPECT_HAS(said(on({0, 1, 5}).warnings), "[port b] workers: NIC 0000:83:00.0");
 }
 
 TEST_F(placement, a_worker_on_a_node_without_a_card_is_named) {
@@ -110,7 +110,7 @@ TEST_F(placement, a_worker_on_a_node_without_a_card_is_named) {
     EXPECT_EQ(on({0, 1, 5}).nodes.megabytes_on(1), 0U);
     EXPECT_HAS(
         said(on({0, 1, 5}).warnings),
-        "worker 1 is on core 5 of NUMA node 1, which has no card; give it a core of NUMA node 0");
+        "worker 1 is on core 5 of NUMA node 1, which has no NIC; give it a core of NUMA node 0");
 }
 
 TEST_F(placement, a_table_that_only_fits_another_node_is_named) {
@@ -137,7 +137,7 @@ TEST_F(placement, each_member_of_a_bond_has_rings_on_its_own_node) {
     const Placement placed = on({0, 1, 2});
     EXPECT_GT(placed.nodes.megabytes_on(1), 0U);
     EXPECT_EQ(placed.nodes.shares.at(1).frame_mbufs, 0U);
-    EXPECT_HAS(said(placed.warnings), "card 0000:83:00.0 is on NUMA node 1, but the buffers");
+    EXPECT_HAS(said(placed.warnings), "NIC 0000:83:00.0 is on NUMA node 1, but the buffers");
 }
 
 TEST_F(placement, an_lacp_member_has_its_pool_on_its_node_and_a_further_vlan_has_none) {
@@ -153,7 +153,7 @@ TEST_F(placement, an_lacp_member_has_its_pool_on_its_node_and_a_further_vlan_has
     EXPECT_GE(placed.nodes.megabytes_on(0), without_mb + 16);
     EXPECT_EQ(placed.nodes.shares.at(0).frame_mbufs, 0U);
     EXPECT_EQ(placed.nodes.shares.at(1).frame_mbufs, plan_memory(config).frame_mbufs);
-    EXPECT_HAS(said(placed.warnings), "[port a] members: card 0000:03:00.0 is on NUMA node 0");
+    EXPECT_HAS(said(placed.warnings), "[port a] members: NIC 0000:03:00.0 is on NUMA node 0");
 }
 
 TEST_F(placement, threads_that_move_between_nodes_keep_all_queues) {

@@ -129,8 +129,8 @@ TEST_F(selftest_checks, good_cards_pass_also_after_a_slow_link_and_spanning_tree
     cable.forwards_from_ms = 39'000;
     EXPECT_TRUE(run().empty());
     EXPECT_EQ(results["rate b > a"].text,
-              "frames of 114 bytes: 8000000 a second without loss, 8576 Mbit/s, 85 % of the "
-              "link; the sender can send no more");
+              "frames of 114 bytes: 8000000 frames/s without loss, 8576 Mbit/s, 85% of the "
+              "link; limited by the sender");
 }
 
 TEST_F(selftest_checks, a_link_that_is_lost_under_load_fails) {
@@ -142,7 +142,7 @@ TEST_F(selftest_checks, a_network_that_fails_in_one_direction_is_told_from_a_dea
     drop([](const Probe&) { return true; });
     expect_only("failed", "network a > b", "in the other direction");
     cable.fault = [](const Probe&, Fate& fate) { fate = {.refused = true}; };
-    expect_only("failed", "network a > b", "take no frame");
+    expect_only("failed", "network a > b", "accept no frames");
     EXPECT_EQ(cable.load_ms, 0U);
 }
 
@@ -152,7 +152,7 @@ TEST_F(selftest_checks, a_stripped_tag_and_a_wrong_mac_filter_are_told_from_a_mi
     drop([](const Probe& probe) { return !probe.destination.is_group(); });
     expect_only("failed", "vlan a > b", "broadcasts arrive, but");
     cable.fault = [](const Probe&, Fate& fate) { fate.intact = false; };
-    expect_only("failed", "vlan a > b", "changed bytes");
+    expect_only("failed", "vlan a > b", "corrupted");
 }
 
 TEST_F(selftest_checks, the_search_finds_each_mtu) {
@@ -178,7 +178,7 @@ TEST_F(selftest_checks, poor_spreading_is_named) {
     cable.fault = [](const Probe&, Fate& fate) { fate.rx_queue %= 2; };
     expect_only("warning", "rx-queues a > b", "queues 2, 3 of b");
     cable.fault = [turn = 0U](const Probe&, Fate& fate) mutable { fate.rx_queue = ++turn % 4; };
-    expect_only("failed", "rx-queues a > b", "overtake");
+    expect_only("failed", "rx-queues a > b", "reordered");
 }
 
 TEST_F(selftest_checks, faults_of_delivery_are_told_apart) {
@@ -187,7 +187,7 @@ TEST_F(selftest_checks, faults_of_delivery_are_told_apart) {
     cable.fault = [](const Probe&, Fate& fate) { fate.copies = 2; };
     expect_only("failed", "delivery a > b", "more than once");
     cable.fault = [](const Probe& probe, Fate& fate) { fate.intact = probe.flow != 99; };
-    expect_only("failed", "delivery a > b", "2 of 512 frames arrive with changed bytes");
+    expect_only("failed", "delivery a > b", "2 of 512 frames arrive corrupted");
 }
 
 TEST_F(selftest_checks, a_filter_fails_only_if_the_file_relies_on_it) {

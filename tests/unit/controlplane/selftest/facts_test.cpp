@@ -48,7 +48,7 @@ TEST_F(selftest_facts, a_card_in_a_narrow_slot_is_a_warning) {
     EXPECT_EQ(check_slot(card_facts(root, "03:00.0"))->verdict, Verdict::ok);
     put(card + "current_link_width", "4\n");
     EXPECT_EQ(check_slot(card_facts(root, "03:00.0"))->text,
-              "the card runs with x4 at 8.0 GT/s PCIe, and is made for x8 at 8.0 GT/s PCIe");
+              "the NIC uses x4 at 8.0 GT/s PCIe, but supports x8 at 8.0 GT/s PCIe");
 }
 
 TEST_F(selftest_facts, a_process_that_has_the_card_open_is_found) {

@@ -54,7 +54,7 @@ TEST(driver_check, a_card_needs_a_module_that_its_driver_can_use) {
     EXPECT_EQ(problem_of_card("0x8086", "0x1889", "igb_uio"), "");
     EXPECT_EQ(problem_of_card("0x8086", "0x1889", "uio_pci_generic"),
               "PCI device 0000:03:00.0 is bound to uio_pci_generic, with which DPDK cannot use "
-              "this card; bind it with: dpdk-devbind.py --bind=vfio-pci 0000:03:00.0, or without "
+              "this NIC; bind it with: dpdk-devbind.py --bind=vfio-pci 0000:03:00.0, or without "
               "an IOMMU to igb_uio");
     EXPECT_EQ(problem_of_card("0x1d0f", "0xec20", "uio_pci_generic").empty(),
               dpdk_release() >= 2403)
@@ -66,7 +66,7 @@ TEST(driver_check, a_connectx_card_stays_with_its_kernel_driver) {
     EXPECT_EQ(problem_of_card("0x15b3", "0x1007", "mlx4_core"), "");
     EXPECT_EQ(problem_of_card("0x15b3", "0x1017", "vfio-pci"),
               "PCI device 0000:03:00.0 is bound to vfio-pci, with which DPDK cannot use this "
-              "card; bind it with: dpdk-devbind.py --bind=mlx5_core 0000:03:00.0");
+              "NIC; bind it with: dpdk-devbind.py --bind=mlx5_core 0000:03:00.0");
 }
 
 }  // namespace

@@ -204,7 +204,7 @@ TEST(prerequisites, what_is_missing_is_named) {
     EXPECT_EQ(error("net_vhost0,iface=/no/v.sock"),
               "cannot create '/no/v.sock': No such file or directory");
     EXPECT_EQ(error("net_virtio_user0,path=/tmp/v,server=1"),
-              "server=1 would hold up the start until a peer connects; let the other side listen, "
+              "server=1 would block startup until a peer connects; let the other side listen, "
               "or use net_vhost");
 }
 

@@ -75,19 +75,18 @@ TEST(pattern, bad_globs_are_refused_with_the_reason) {
     EXPECT_EQ(wrong(kind, "a\xff"), "byte 0xff is in no capability name");
     EXPECT_EQ(wrong(kind, "{a,b}"), "'{' is in no capability name");
     EXPECT_EQ(wrong(kind, "a[b"), "[ without ]");
-    EXPECT_EQ(wrong(kind, "a[]"), "[] holds nothing");
+    EXPECT_EQ(wrong(kind, "a[]"), "[] is empty");
     EXPECT_EQ(wrong(kind, "a]"), "']' is in no capability name");
     EXPECT_EQ(wrong(kind, "a[x/y]"), "/ inside [ ]");
     EXPECT_EQ(wrong(kind, "a[!b]"), "'!' is in no capability name inside [ ]");
     for (const std::string_view range : {"a[z-a]", "a[0-z]", "a[a-:]", "a[.-9]"}) {
         EXPECT_EQ(wrong(kind, range),
-                  "a range in [ ] goes from a letter or digit up to a like one");
+                  "a range in [ ] must ascend, within letters or within digits");
     }
 }
 
 TEST(pattern, what_would_attract_names_of_any_kind_is_refused) {
-    const std::string broad =
-        "it demands no particular byte, so it would attract names of any kind";
+    const std::string broad = "it requires no particular byte, so it would match names of any kind";
     for (const std::string_view glob : {"*", "**", "?", "?*", "[a-z]**", "**?"}) {
         EXPECT_EQ(wrong(PatternKind::glob, glob), broad) << glob;
     }
@@ -119,8 +118,8 @@ TEST(pattern, bad_regexes_are_refused_with_the_reason) {
     EXPECT_EQ(wrong(kind, "a**"), "a repeat of a repeat needs a group");
     EXPECT_EQ(wrong(kind, "a++"), "a repeat of a repeat needs a group");
     EXPECT_EQ(wrong(kind, "a(){5}"), "a repeat of nothing");
-    EXPECT_EQ(wrong(kind, "a^b"), "^ and $ may only stand first and last");
-    EXPECT_EQ(wrong(kind, "a$b"), "^ and $ may only stand first and last");
+    EXPECT_EQ(wrong(kind, "a^b"), "^ and $ must be first and last");
+    EXPECT_EQ(wrong(kind, "a$b"), "^ and $ must be first and last");
     EXPECT_EQ(wrong(kind, "(?=a)b"), "of what starts with (? only (?:...) is supported");
     EXPECT_EQ(wrong(kind, "(a)\\1"), "back references are not supported");
     EXPECT_EQ(wrong(kind, "a\\b"), "\\b is not supported");
@@ -129,7 +128,7 @@ TEST(pattern, bad_regexes_are_refused_with_the_reason) {
     EXPECT_EQ(wrong(kind, "a[z-a]"), "a range in [ ] goes upwards, from one byte to another");
     EXPECT_EQ(wrong(kind, "a[A-Z]"), "a class holds no byte of a capability name");
     EXPECT_EQ(wrong(kind, "aA"), "'A' is in no capability name");
-    EXPECT_EQ(wrong(kind, "(a|b)?"), "it matches the empty text");
+    EXPECT_EQ(wrong(kind, "(a|b)?"), "it matches the empty string");
     EXPECT_EQ(wrong(kind, "a{2,1}"), "a repeat is {n}, {n,} or {n,m} with m at least n and 1");
     EXPECT_EQ(wrong(kind, "a{,3}"), "a repeat is {n}, {n,} or {n,m} with m at least n and 1");
     EXPECT_EQ(wrong(kind, "a{0}"), "a repeat is {n}, {n,} or {n,m} with m at least n and 1");

@@ -56,7 +56,7 @@ TEST(expression, control_verbs_are_refused) {
 }
 
 TEST(expression, what_matches_the_empty_text_is_refused) {
-    const std::string why = "it matches the empty text, and so everything";
+    const std::string why = "it matches the empty string, and so everything";
     for (const char* text : {"a*", "a?b*", "^", "$", R"(\b)", "(a|)", "a{0,3}"}) {
         EXPECT_EQ(check_text(text), why) << text;
     }

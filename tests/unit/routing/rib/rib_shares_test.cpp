@@ -66,10 +66,10 @@ class rib_shares : public testing::Test {
 TEST_F(rib_shares, a_port_leaves_places_for_agents_of_the_other) {
     EXPECT_EQ(flood(0), 90U);
     EXPECT_EQ(refusal.code, ErrorCode::overloaded);
-    EXPECT_EQ(refusal.detail, "the port has used its share of the route table (90 of 100)");
+    EXPECT_EQ(refusal.detail, "the port has used its quota of the route table (90 of 100)");
     ASSERT_TRUE(refusal.share_used);
     EXPECT_EQ(refusal.share_used->to_text("port a"),
-              "port a has used its share of the route table (90 of 100)");
+              "port a has used its quota of the route table (90 of 100)");
     EXPECT_EQ(rib.room_for_port(Shared::agents, 0), 0U);
     EXPECT_EQ(rib.room_for_port(Shared::agents, 1), 10U);
     EXPECT_EQ(flood(1), 10U);
@@ -108,7 +108,7 @@ TEST_F(rib_shares, an_agent_that_is_registered_is_refreshed_and_can_move) {
 TEST_F(rib_shares, a_port_leaves_names_for_the_other) {
     EXPECT_EQ(flood(0, OfferKind::name, 2), 45U);
     EXPECT_EQ(refusal.detail,
-              "the port has used its share of the table of capabilities (90 of 100)");
+              "the port has used its quota of the table of capabilities (90 of 100)");
     EXPECT_TRUE(enrol(0, {{.text = "n1"}})) << "a name that is known takes no place";
     EXPECT_TRUE(enrol(1, {{.text = "new"}}));
     EXPECT_EQ(rib.taken_by_port(Shared::names, 0), 90U);
@@ -117,7 +117,7 @@ TEST_F(rib_shares, a_port_leaves_names_for_the_other) {
 
 TEST_F(rib_shares, a_port_leaves_patterns_for_the_other) {
     EXPECT_EQ(flood(0, OfferKind::glob, 3), 30U);
-    EXPECT_EQ(refusal.detail, "the port has used its share of the table of patterns (90 of 100)");
+    EXPECT_EQ(refusal.detail, "the port has used its quota of the table of patterns (90 of 100)");
     EXPECT_TRUE(enrol(1, {{.kind = OfferKind::glob, .text = "new/*"}}));
 }
 
