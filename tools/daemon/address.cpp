@@ -14,7 +14,7 @@ namespace posthaste::link {
 tl::expected<SocketAddress, std::string> SocketAddress::from_path(std::string_view path) {
     SocketAddress address;
     if (path.empty() || path.size() >= sizeof address.local.sun_path) {
-        return tl::unexpected<std::string>("the path of a Unix socket has 1 to 107 bytes");
+        return tl::unexpected<std::string>("the path of a Unix socket must have 1 to 107 bytes");
     }
     address.local.sun_family = AF_UNIX;
     std::ranges::copy(path, address.local.sun_path);
@@ -47,7 +47,7 @@ tl::expected<HostAndPort, std::string> HostAndPort::from_text(std::string_view t
     if (error != std::errc() || end != port.end() ||
         host.find_first_of(bracketed ? "/ " : ":/ []") != host.npos) {
         return tl::unexpected("'" + std::string(text) +
-                              "' is no address; write PORT, HOST:PORT or [IPv6]:PORT" +
+                              "' is not a valid address; use PORT, HOST:PORT or [IPv6]:PORT" +
                               (text.find("://") != text.npos ? ", not a URL" : ""));
     }
     return result;

@@ -40,7 +40,7 @@ tl::expected<void, std::string> Listener::listen(const HostAndPort& name) {
     const std::string failure = "cannot listen on " + name.to_text() + ": ";
     const auto addresses = name.resolve();
     if (!addresses) {
-        return tl::unexpected(failure + addresses.error() + "; name an address of this host");
+        return tl::unexpected(failure + addresses.error() + "; specify an address of this host");
     }
     for (const SocketAddress& address : *addresses) {
         const int error = listen_at(address);
@@ -50,7 +50,8 @@ tl::expected<void, std::string> Listener::listen(const HostAndPort& name) {
         }
     }
     if (sockets_.empty()) {
-        return tl::unexpected(failure + "this host lacks that address; name one that it has");
+        return tl::unexpected(failure +
+                              "this host does not have that address; specify a local one");
     }
     return {};
 }

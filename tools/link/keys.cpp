@@ -21,10 +21,10 @@ tl::expected<ph_key, std::string> read_key(const std::string& file) {
     ph_key key{};
     if (!ph_key_open(&identity, &key)) {
         return tl::unexpected(
-            with_cure(cause, "name a key file, or a new one in a folder that you may write to"));
+            with_cure(cause, "specify an existing key file, or a new one in a writable directory"));
     }
     if (is_new) {
-        say("made a new private key in " + std::filesystem::absolute(file, error).string() +
+        say("created a new private key in " + std::filesystem::absolute(file, error).string() +
             "; if you meant an existing key, delete this one and give the full path");
     }
     return key;

@@ -25,7 +25,7 @@ int print_id(const std::string& key_file) {
         return fail(key.error());
     }
     std::cout << id_of(ph_key_id(key->public_key)).to_text() << std::endl;
-    return std::cout ? 0 : fail("cannot write the id; check where standard output leads");
+    return std::cout ? 0 : fail("cannot write the id; check where standard output is redirected");
 }
 
 int run(Options options, Keys::Claim claim) {

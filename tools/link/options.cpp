@@ -213,7 +213,7 @@ std::string fault_of(const Line& line) {
     }
     if (exposes ? !is_offer(options.name) : ph_to_all(options.name.c_str()).capability[0] == 0) {
         return "'" + options.name +
-               "' is no name of a capability; write lower-case words and digits, joined by / . - "
+               "' is not a valid capability name; use lower-case words and digits, joined by / . - "
                "or _, as in mcp/files";
     }
     if (!options.agent.tls_files().empty() &&
@@ -224,7 +224,7 @@ std::string fault_of(const Line& line) {
         return "--silence-timeout is too short; give 1 to 1000000 seconds";
     }
     if (exposes && options.list_file.empty() && !line.anyone) {
-        return "expose opens the server to other agents; list their ids with --allow FILE, or say "
+        return "expose opens the server to other agents; list their ids with --allow FILE, or pass "
                "--allow-anyone";
     }
     if (exposes && line.address.empty() == options.command.empty()) {
@@ -234,7 +234,7 @@ std::string fault_of(const Line& line) {
         return "--env is for a command, and --probe-interval for an ADDRESS; leave it out";
     }
     if (exposes && options.address && options.address->port == 0) {
-        return "no server listens on port 0; give its port";
+        return "port 0 is invalid for a server; specify its port";
     }
     return "";
 }
@@ -343,7 +343,7 @@ tl::expected<Options, int> parse_options(std::vector<std::string> words) {
         return tl::unexpected(kWrongUsage);
     }
     if (app.get_subcommands().empty()) {
-        say("say expose, connect or id; see posthaste-link --help");
+        say("specify expose, connect or id; see posthaste-link --help");
         return tl::unexpected(kWrongUsage);
     }
     line.options.verb = app.got_subcommand("expose")    ? Options::Verb::expose

@@ -120,7 +120,7 @@ void Program::follow_state(ph_state state, ph_error error) {
         say(error == PH_NO_ANSWER
                 ? "the router at " + routers + " does not answer; streams wait " +
                       seconds_text(options_.silence_timeout) + " for it, or for another --router"
-                : "the router refuses this agent: " + reason + "; it tries again");
+                : "the router refuses this agent: " + reason + "; retrying");
     } else if (state == PH_TAKEN) {
         lose_id();
     } else if (state == PH_REFUSED) {
@@ -131,7 +131,7 @@ void Program::follow_state(ph_state state, ph_error error) {
 void Program::lose_id() {
     const bool goes_on = listens_at_ && phase_ == Phase::running && !keys_.owner;
     say("another process has registered the id " + agent_.id().to_text() +
-        (goes_on ? ", so open streams are reset, and this one goes on with a new key" : "") +
+        (goes_on ? ", so open streams are reset, and this process continues with a new key" : "") +
         (options_.verb == Options::Verb::expose
              ? "; the router allows it no other id, so give each expose"
              : "; give each host") +

@@ -43,9 +43,9 @@ def test_one_id_may_have_all_connections_until_another_comes(lab, laptop):
                 server.link.id, key.file, count)
     server.link.await_line(f"^refused {key.id}: the limit of {CALLERS_MAX} conn", seconds=120)
     both_ways(*laptop.caller().ends(server), 10_000_000)
-    assert len(server.link.lines("has gone")) == 1
+    assert len(server.link.lines("has disconnected")) == 1
     server.link.signal(signal.SIGUSR1)
-    server.link.await_line(f"^{CALLERS_MAX} callers in all")
+    server.link.await_line(f"^{CALLERS_MAX} callers in total")
     print(f"\nmeasured: {CALLERS_MAX} callers take {server.link.memory_kib('VmHWM') >> 10} MiB")
 
 

@@ -122,7 +122,7 @@ def test_a_replica_that_keeps_failing_pauses_for_growing_times(laptop, script):
         broken.offering(times)
         await_offers(laptop.router)
         assert [laptop.call(data=b"x\n")[0] for _ in range(failures)] == [1] * failures
-        broken.await_line(f"^not offering .* gets no stream for {2 * times} s")
+        broken.await_line(f"^not offering .* is paused for {2 * times} s")
         assert laptop.call(data=b"x\n")[:2] == (0, b"x\n")
 
 

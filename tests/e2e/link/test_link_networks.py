@@ -39,7 +39,7 @@ def test_streams_end_after_the_silence_timeout(laptop):
     near, _ = caller.ends(server)
     server.link.signal(signal.SIGSTOP)
     await_reset(near)
-    assert caller.link.await_line("^lost the provider .* it is silent")
+    assert caller.link.await_line("^lost the provider .* it is unresponsive")
 
 
 @pytest.mark.slow
@@ -64,8 +64,8 @@ def test_at_the_limit_a_new_stream_displaces_one_of_a_silent_caller(laptop):
     near, far = sleeper.ends(server)
     sleeper.link.signal(signal.SIGSTOP)
     far.sendall(b"?")
-    wait_until(lambda: server.link.signal(signal.SIGUSR1) or server.link.lines("is silent with"),
-               pause=0.25)
+    wait_until(lambda: server.link.signal(signal.SIGUSR1) or
+               server.link.lines("is unresponsive with"), pause=0.25)
     both_ways(*laptop.caller().ends(server))
     sleeper.link.signal(signal.SIGCONT)
     await_reset(far)

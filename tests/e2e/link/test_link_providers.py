@@ -43,7 +43,7 @@ def test_spread_chooses_for_each_connection(laptop):
 def test_a_stream_waits_for_its_provider_until_the_timeout(laptop):
     patient = laptop.caller("--timeout", 60).dial(b"early")
     status, _, line = laptop.call("--timeout", 4.5)
-    assert status == 1 and "nobody offers that name" in line
+    assert status == 1 and "no provider offers that name" in line
     assert receive(laptop.provider().accept(), 5) == b"early"
     patient.close()
 
@@ -101,7 +101,7 @@ def test_streams_of_a_killed_provider_are_reset_and_new_ones_go_to_another(two):
     caller, chosen, other, (near, _) = two
     chosen.link.kill()
     await_reset(near)
-    assert caller.link.await_line(f"^lost the provider {chosen.link.id} .*process has ended.*; ")
+    assert caller.link.await_line(f"^lost the provider {chosen.link.id} .*process has exited.*; ")
     both_ways(*caller.ends(other))
 
 

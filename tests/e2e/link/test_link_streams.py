@@ -145,7 +145,7 @@ def test_at_the_limit_the_id_with_most_streams_loses_its_idlest(lab, laptop):
     for near in [other.dial(), other.dial()]:
         transfer(near, near)
     await_reset(*held[2:])
-    assert greedy[0].link.await_line("given our place to another caller")
+    assert greedy[0].link.await_line("disconnected us to admit another caller")
     assert other.is_refused("limit of streams") and greedy[0].is_refused("limit of streams")
     for near in held[:2]:
         transfer(near, near)
@@ -161,14 +161,14 @@ def test_only_a_listener_that_names_another_address_is_open_to_others(laptop):
 
 
 @pytest.mark.parametrize("words, status, cure", [
-    ("expose a/b 3003", 2, "--allow FILE, or say --allow-anyone"),
+    ("expose a/b 3003", 2, "--allow FILE, or pass --allow-anyone"),
     ("expose a/b --allow-anyone", 2, "give its ADDRESS"),
     ("expose a/b --allow-anyone http://localhost:3003", 2, "not a URL"),
     ("expose a/b --allow-anyone cat", 2, "a command comes after --"),
     ("expose a/b --allow-anyone -- no-such-program", 1, "give its full path"),
     ("expose a/b --allow missing.txt 3003", 1, "missing.txt: No such file"),
     ("connect a/b --secret-file missing.txt", 1, "missing.txt"),
-    ("connect a//B!", 2, "is no name of a capability"),
+    ("connect a//B!", 2, "is not a valid capability name"),
     ("connect a/b --trust=", 2, "--trust"),
     ("expose a/b --allow-anyone /bin/cat", 2, "a command comes after --"),
     ("expose a/b --allow-anyone unix:/" + 107 * "x", 2, "1 to 107 bytes"),

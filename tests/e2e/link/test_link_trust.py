@@ -29,15 +29,15 @@ def test_a_key_reaches_the_server_only_while_it_is_listed(lab, laptop):
 
     friend.list.unlink()
     server.link.signal(signal.SIGHUP)
-    server.link.await_line("No such file.*previous list stays")
+    server.link.await_line("No such file.*previous list remains in use")
     both_ways(*of_guest)
 
-    rewrite(server.link, friend.list, f"guest\n{friend.id}\n", "line 1: this is no id")
+    rewrite(server.link, friend.list, f"guest\n{friend.id}\n", "line 1: invalid id")
     assert laptop.link("--check", "expose", NAME, "--allow", friend.list, 1).wait() == 1
     await_reset(*of_guest)
     both_ways(*of_friend)
 
-    rewrite(server.link, friend.list, "", "lists nobody")
+    rewrite(server.link, friend.list, "", "lists no ids")
     await_reset(*of_friend)
 
 
@@ -68,7 +68,7 @@ def test_a_new_key_file_is_named(laptop, tmp_path):
     for times in (1, 0):
         link = laptop.link("id", "--key-file", "key.pem", cwd=tmp_path)
         assert link.wait() == 0
-        assert len(link.lines(f"^made a new private key in {tmp_path}/key.pem")) == times
+        assert len(link.lines(f"^created a new private key in {tmp_path}/key.pem")) == times
 
 
 def test_the_owner_sees_who_calls(lab, laptop):
@@ -78,16 +78,16 @@ def test_the_owner_sees_who_calls(lab, laptop):
     for _ in range(2):
         caller.ends(server)
     who = rf"^caller {key.id} \(build[^\x1b]+ host\)"
-    figures = r"2 streams in \d+ s, 10 bytes from it, 200 bytes to it"
-    assert server.link.lines(f"{who} has come")
+    figures = r"2 streams in \d+ s, 10 bytes received, 200 bytes sent"
+    assert server.link.lines(f"{who} has connected")
     assert laptop.router.agents()[key.id]["name"] == f"connect {NAME}"
     server.link.signal(signal.SIGUSR1)
-    server.link.await_line(f"{who} is here with 2 open streams: {figures}")
+    server.link.await_line(f"{who} is active with 2 open streams: {figures}")
     caller.link.signal(signal.SIGUSR1)
     caller.link.await_line(f"^provider {server.link.id} has 2 open streams")
     caller.link.signal(signal.SIGINT)
     caller.link.stop()
-    server.link.await_line(f"{who} has gone: {figures}")
+    server.link.await_line(f"{who} has disconnected: {figures}")
 
 
 @pytest.fixture(name="between", scope="module")
@@ -112,5 +112,5 @@ def test_each_end_checks_that_the_tls_key_yields_the_id_of_the_frames(lab, lapto
         both_ways(*caller.ends(server))
     else:
         whose = "its" if wrong == "provider" else "our"
-        assert caller.is_refused(f"{whose} TLS key does not yield {whose} id")
+        assert caller.is_refused(f"{whose} TLS key does not match {whose} id")
         assert not server.is_called()

@@ -62,8 +62,8 @@ TEST(LinkIdList, a_wrong_file_still_tells_who_is_listed) {
 
 TEST(LinkIdList, an_error_names_line_and_cause) {
     const auto error = [](const std::string& text) { return parse_ids(text).error; };
-    EXPECT_TRUE(error("\r\n\r\n" + kFirst.substr(1)).starts_with("line 3: this is no id"));
-    EXPECT_TRUE(error(kFirst + " " + kSecond).starts_with("line 1: this is no id"));
+    EXPECT_TRUE(error("\r\n\r\n" + kFirst.substr(1)).starts_with("line 3: invalid id"));
+    EXPECT_TRUE(error(kFirst + " " + kSecond).starts_with("line 1: several ids"));
     EXPECT_TRUE(error("-----BEGIN PUBLIC KEY-----").starts_with("line 1: this is a key"));
     EXPECT_NE(error("6ba7b810-9dad-41d1-80b4-00c04fd430c8").find("not the id of a key"),
               std::string::npos);

@@ -112,8 +112,9 @@ tl::expected<void, std::string> Agent::open(const AgentOptions& options, const p
         ph_sockets_open(addresses_to_dial(options).c_str(), &given, &identity, &key);
     if (opened == nullptr) {
         return tl::unexpected(
-            reason_.empty() ? "cannot open a UDP socket: " + error_text(errno)
-                            : with_cure(take_reason(), "name the file with the tenant's secret"));
+            reason_.empty()
+                ? "cannot open a UDP socket: " + error_text(errno)
+                : with_cure(take_reason(), "specify the file with the tenant's secret"));
     }
     readable_.stop();
     sockets_.reset(opened);

@@ -53,12 +53,12 @@ tl::expected<Id, std::string> parse_id(std::string_view text) {
     }
     if (!id) {  // The line is not shown: the wrong file may hold a secret.
         return tl::unexpected<std::string>(
-            "this is no id; write one id a line, as 'posthaste-link id' prints it, and begin a "
+            "invalid id; write one id per line, as 'posthaste-link id' prints it, and begin a "
             "comment with #");
     }
     if (!routing::is_key_id(*id)) {
         return tl::unexpected(id->to_text() +
-                              " is not the id of a key, so nobody can prove it; "
+                              " is not the id of a key, so it cannot be authenticated; "
                               "'posthaste-link id --key-file FILE' prints such an id");
     }
     return *id;
@@ -85,7 +85,7 @@ tl::expected<void, std::string> parse_line(std::string_view line, std::map<Id, s
         rest.empty() && mark != line.npos ? without_wrapping(line.substr(mark + 1)) : rest;
     while (id && !rest.empty()) {
         if (Id::from_text(take_word(rest))) {
-            return tl::unexpected<std::string>("this is no id, but several; write one id a line");
+            return tl::unexpected<std::string>("several ids on one line; write one id per line");
         }
     }
     return id.map([&](const Id& found) { ids.try_emplace(found, comment.substr(0, kCommentMax)); });
@@ -98,12 +98,12 @@ tl::expected<std::string, std::string> read_file(const std::string& path) {
     struct stat status {};
 
     if (!file.is_open() || ::fstat(file.get(), &status) != 0) {
-        return tl::unexpected(error_text(errno) + "; name a file with one id a line");
+        return tl::unexpected(error_text(errno) + "; specify a file with one id per line");
     }
     const auto size = static_cast<std::size_t>(status.st_size);
     if (!S_ISREG(status.st_mode) || size > IdList::kFileBytesMax) {
         return tl::unexpected<std::string>(
-            "not a regular file of at most 16 MiB; name a file with one id a line");
+            "not a regular file of at most 16 MiB; specify a file with one id per line");
     }
     std::string bytes(size, '\0');
     const ssize_t count = ::read(file.get(), bytes.data(), bytes.size());
@@ -161,7 +161,7 @@ void IdList::reload() {
     }
     auto parsed = read_file(path_).map(parse_ids);
     if (!parsed) {
-        say(path_ + ": " + parsed.error() + "; the previous list stays");
+        say(path_ + ": " + parsed.error() + "; the previous list remains in use");
         return;
     }
     if (!parsed->error.empty()) {
@@ -174,7 +174,7 @@ void IdList::reload() {
 
 void IdList::warn_if_empty() const {
     if (ids_.empty()) {
-        say("warning: " + path_ + " lists nobody; add an id a line, and send SIGHUP");
+        say("warning: " + path_ + " lists no ids; add one id per line, and send SIGHUP");
     }
 }
 

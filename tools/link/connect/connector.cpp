@@ -40,7 +40,7 @@ void Connector::start() {
     const std::string address = listener_->name().to_text();
     if (!listener_->is_loopback()) {
         say("warning: anyone who reaches " + address +
-            " calls with this key, and that way is not encrypted; prefer 127.0.0.1");
+            " calls with this key, and that connection is not encrypted; prefer 127.0.0.1");
     }
     listener_->start();
     say("listening on " + address + " for " + settings_.name + " as " +
@@ -58,7 +58,7 @@ bool Connector::displace_silent() {
     }
     end(silent,
         false,
-        "reset a stream of a silent provider for a new one, at the limit of " +
+        "reset a stream of an unresponsive provider to admit a new one, at the limit of " +
             counted(settings_.streams_max, "stream") + "; raise --max-streams");
     return true;
 }
@@ -110,7 +110,7 @@ std::string Connector::failure_of(const Call& call, const Relay::Result& result)
                "; keep them open until the stream ends";
     }
     if (const unsigned status = command_status(result.code); status != 0) {
-        return "the command of " + settings_.name + " has ended with " + status_text(status) +
+        return "the command of " + settings_.name + " exited with " + status_text(status) +
                "; see the standard error of its provider " + provider;
     }
     if (const std::optional<Ending>& ending = call.connection->ending();

@@ -56,7 +56,7 @@ void Opening::update() {
     if (!result_ && !stream_ && now - begun_at_ >= patience_.for_provider + patience_.for_router) {
         result_ = tl::unexpected(
             !agent_.is_registered()
-                ? "our router does not answer; start it, or name a second --router"
+                ? "our router does not answer; start it, or add a second --router"
             : obstacle_ ? obstacle_->text
                         : "its provider does not accept the stream; see its standard error");
     }
@@ -128,7 +128,7 @@ void Opening::searched(const std::optional<Provider>& only,
     if (all_final_ || now - std::max(begun_at_, agent_.registered_at()) >= patience) {
         result_ = tl::unexpected(
             obstacle_ ? obstacle_->text
-                      : "nobody offers that name; start 'posthaste-link expose " +
+                      : "no provider offers that name; start 'posthaste-link expose " +
                             providers_.name() + "' and its server, or correct the name");
     }
     tried_.clear();
@@ -181,7 +181,7 @@ void Opening::follow_stream(Time now) {
     if (!stream_->received().empty()) {
         if (stream_->received().front() != kAccepted) {
             result_ = tl::unexpected(provider_.service.to_text() +
-                                     " breaks the protocol; check that it is a posthaste-link");
+                                     " violates the protocol; check that it is a posthaste-link");
             return;
         }
         stream_->consume(1);

@@ -99,7 +99,7 @@ void Providers::report() const {
         say("provider " + trusted_.describe(known_.at(connection->peer()).service) + " has " +
             counted(connection->streams(), "open stream"));
     }
-    say(counted(all.size(), "provider") + " in all");
+    say(counted(all.size(), "provider") + " in total");
 }
 
 // We may have slept through the end of a provider, or its host may have lost power. Its successor
@@ -109,20 +109,20 @@ void Providers::look_for_restarts() {
         if (!known.connection->is_ready() || known.connection->liveness().gone_for() == 0s) {
             continue;
         }
-        agent_.ask(
-            ph_to_any(name_.c_str(), PH_WEIGHTED),
-            QuestionAboutEnd{process, known.host}.to_text(),
-            kRestartCheck,
-            [this, connection = known.connection](
-                ph_error error, const Id& from, std::string_view data) {
-                const auto told =
-                    error == PH_OK ? Introduction::from_answer(data, from) : std::nullopt;
-                if (told && told->refusal == Code::stopped && trusted_.has(told->service)) {
-                    connection->close(
-                        {Code::reset, "its process has ended, or it has restarted; connect again"});
-                    changed_();
-                }
-            });
+        agent_.ask(ph_to_any(name_.c_str(), PH_WEIGHTED),
+                   QuestionAboutEnd{process, known.host}.to_text(),
+                   kRestartCheck,
+                   [this, connection = known.connection](
+                       ph_error error, const Id& from, std::string_view data) {
+                       const auto told =
+                           error == PH_OK ? Introduction::from_answer(data, from) : std::nullopt;
+                       if (told && told->refusal == Code::stopped && trusted_.has(told->service)) {
+                           connection->close(
+                               {Code::reset,
+                                "its process has exited, or it has restarted; connect again"});
+                           changed_();
+                       }
+                   });
     }
 }
 

@@ -21,7 +21,7 @@ Obstacle obstacle_of(ph_error error, const std::string& provider, std::string_vi
     constexpr std::size_t kQuotedMax = 100;
     if (error == PH_OK) {
         return {provider +
-                    " is no posthaste-link of this version; name one that 'posthaste-link expose' "
+                    " is not a compatible posthaste-link; use a name that 'posthaste-link expose' "
                     "offers",
                 true};
     }

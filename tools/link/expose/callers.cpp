@@ -10,11 +10,11 @@ namespace posthaste::link {
 
 Visit::Visit(std::shared_ptr<Caller> of, Connection& over)
     : caller(std::move(of)), connection(&over), peer(over.peer()) {
-    say(who() + " has come");
+    say(who() + " has connected");
 }
 
 Visit::~Visit() {
-    say(who() + " has gone: " + figures({}));
+    say(who() + " has disconnected: " + figures({}));
 }
 
 std::string Visit::who() const {
@@ -24,8 +24,8 @@ std::string Visit::who() const {
 std::string Visit::figures(Traffic of_open) const {
     of_open += traffic;
     return counted(streams, "stream") + " in " + seconds_text(Clock::now() - begun_at) + ", " +
-           counted(of_open.written, "byte") + " from it, " + counted(of_open.read, "byte") +
-           " to it";
+           counted(of_open.written, "byte") + " received, " + counted(of_open.read, "byte") +
+           " sent";
 }
 
 bool Callers::refuse_unlisted(Connection& connection) const {
@@ -78,8 +78,9 @@ bool Callers::make_room(const Caller& newcomer) {
     if (!first.is_silent(now) && first.caller->connections <= newcomer.connections + 1) {
         return false;
     }
-    complain("closed a connection of " + first.caller->name + " for a new one, at the limit of " +
-             counted(kConnectionsMax, "connection") + "; start another provider");
+    complain("closed a connection from " + first.caller->name +
+             " to admit a new one, at the limit of " + counted(kConnectionsMax, "connection") +
+             "; start another provider");
     first.connection->close({Code::displaced});
     return true;
 }
@@ -105,11 +106,11 @@ void Callers::reload() {
 void Callers::list(std::map<const Visit*, Traffic> of_open) const {
     const Time now = Clock::now();
     for (const auto& [peer, visit] : visits_) {
-        say(visit->who() + (visit->is_silent(now) ? " is silent" : " is here") + " with " +
+        say(visit->who() + (visit->is_silent(now) ? " is unresponsive" : " is active") + " with " +
             counted(visit->open_streams, "open stream") + ": " +
             visit->figures(of_open[visit.get()]));
     }
-    say(counted(visits_.size(), "caller") + " in all");
+    say(counted(visits_.size(), "caller") + " in total");
 }
 
 }  // namespace posthaste::link

@@ -36,10 +36,10 @@ bool Calls::make_room(const Caller& newcomer) {
     const Caller& holder = *visit->caller;
     const bool is_silent = visit->is_silent(now);
     const bool yields = is_silent || holder.open_streams > newcomer.open_streams + 1;
-    complain((yields ? "reset a stream for " : "refused a stream of ") + newcomer.name +
+    complain((yields ? "reset a stream for " : "refused a stream from ") + newcomer.name +
              ": the limit of " + counted(streams_max_, "stream") + " is reached, and " +
              holder.name +
-             (is_silent ? " is silent" : " has " + std::to_string(holder.open_streams)) +
+             (is_silent ? " is unresponsive" : " has " + std::to_string(holder.open_streams)) +
              "; raise --max-streams, or start another provider");
     if (yields) {
         end(first, first->relay ? Code::displaced : Code::full);

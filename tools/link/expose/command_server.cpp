@@ -32,7 +32,7 @@ std::string command_fault(const std::string& program) {
         return is_executable(program)
                    ? ""
                    : "cannot run " + program +
-                         ": it is no executable file; correct the path, or use chmod +x";
+                         ": it is not an executable file; correct the path, or use chmod +x";
     }
     const char* const path = std::getenv("PATH");
     std::istringstream folders(path != nullptr ? path : "/bin:/usr/bin");
@@ -98,8 +98,8 @@ void CommandServer::pause() {
         const Duration time = starts_.next_pause();
         check_.in(time);
         set_fault(command_.words.front() + " has failed at " +
-                  counted(starts_.failures(), "start") + " in a row, and gets no stream for " +
-                  seconds_text(time) + "; its own lines above may say why");
+                  counted(starts_.failures(), "start") + " in a row, and is paused for " +
+                  seconds_text(time) + "; see its output above");
     }
 }
 

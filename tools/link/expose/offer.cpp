@@ -112,7 +112,8 @@ void Offer::answer(Agent& agent, const ph_message& request) const {
     } else if (data != kQuestion) {
         agent.reply(request, kUnknownQuestion, true);
     } else if (refusal_ != Code::done) {
-        agent.reply(request, refusal_ == Code::draining ? "it drains" : "its server is down", true);
+        agent.reply(
+            request, refusal_ == Code::draining ? "it is draining" : "its server is down", true);
     } else if (!has_listed_id) {
         agent.reply(request,
                     "another process has its key's id; upgrade posthaste-link to use this one",

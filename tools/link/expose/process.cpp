@@ -211,8 +211,7 @@ void Process::exited() {
     watch_.reset();
     exit_code_ = command_code(number);
     if (number != 0 && !kill_at_) {
-        complain(program_ + " has ended with " + status_text(number) +
-                 "; its own lines above may say why");
+        complain(program_ + " exited with " + status_text(number) + "; see its output above");
     }
     if (pipes_ == nullptr) {
         step_.in(0s);

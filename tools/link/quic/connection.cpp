@@ -261,7 +261,7 @@ void Connection::check_silence() {
 
 Ending Connection::ending_by_silence() const {
     if (!context_.agent.is_registered()) {
-        return {Code::silent, "our router does not answer; start it, or name a second --router"};
+        return {Code::silent, "our router does not answer; start it, or add a second --router"};
     }
     return listed_as_ || liveness_.refusal() ? Ending::by_silence(liveness_.refusal())
                                              : Ending::by_unfinished_handshake();
@@ -271,7 +271,7 @@ void Connection::fail(int error) {
     const std::size_t open = streams();
     ngtcp2_conn* const conn = session_->conn();
     if (session_->was_forgotten()) {
-        end({Code::reset, "it has restarted, or has given up this connection; connect again"},
+        end({Code::reset, "it has restarted, or has dropped this connection; connect again"},
             std::nullopt);
     } else if (error == NGTCP2_ERR_DRAINING) {
         const ng::CloseError said = ng::close_error_of_peer(conn);
@@ -286,7 +286,7 @@ void Connection::fail(int error) {
         const ng::CloseError tell{false, ngtcp2_err_infer_quic_transport_error_code(error)};
         end({Code::reset,
              error == NGTCP2_ERR_NOMEM
-                 ? "it has used up its share of the memory for QUIC here; open fewer streams"
+                 ? "it has used up its QUIC memory quota here; open fewer streams"
                  : std::string("QUIC has failed with ") + ngtcp2_strerror(error) +
                        "; check that it is a posthaste-link"},
             is_mute ? std::nullopt : std::optional(tell));

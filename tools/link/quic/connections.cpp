@@ -47,7 +47,8 @@ std::vector<std::shared_ptr<Connection>> Connections::all() const {
 void Connections::close_all(bool streams_have_ended) {
     closed_ = true;
     for (const std::shared_ptr<Connection>& connection : all()) {
-        connection->close({streams_have_ended ? Code::done : Code::stopped, "posthaste-link ends"});
+        connection->close(
+            {streams_have_ended ? Code::done : Code::stopped, "posthaste-link is exiting"});
     }
 }
 

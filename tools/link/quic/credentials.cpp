@@ -159,7 +159,7 @@ tl::expected<Credentials, std::string> Credentials::make(const ph_key& key,
                          kPurpose.size(),
                          result.reset_secret_.data()) != 0) {
         return tl::unexpected<std::string>(
-            "GnuTLS cannot make a certificate for an Ed25519 key; allow Ed25519 in its "
+            "GnuTLS cannot create a certificate for an Ed25519 key; allow Ed25519 in its "
             "configuration");
     }
     return result;

@@ -6,29 +6,31 @@ namespace posthaste::link {
 Ending Ending::by_peer(Code code, const std::string& own_id) {
     switch (code) {
         case Code::done:
-            return {code, "it has ended; start it again"};
+            return {code, "it has exited; start it again"};
         case Code::stopped:
             return {code, "it was stopped with streams open; give it a longer --drain-timeout"};
         case Code::not_listed:
             return {code,
                     "it does not allow " + own_id +
-                        "; add that id to its file of --allow or --trust, and send it SIGHUP",
+                        "; add that id to its --allow or --trust file, and send it SIGHUP",
                     true};
         case Code::wrong_key:
-            return {
-                code,
-                "it finds that our TLS key does not yield our id; check what lies between the two",
-                true};
+            return {code,
+                    "it reports that our TLS key does not match our id; check the path between the "
+                    "two ends",
+                    true};
         case Code::full:
             return {code, "it has too many connections; start another provider"};
         case Code::displaced:
             return {code,
-                    "at its limit, it has given our place to another caller; raise its "
+                    "it reached its limit and disconnected us to admit another caller; raise its "
                     "--max-streams, or start another provider"};
         case Code::no_memory:
-            return {code, "too many of our bytes wait for its server; see why that does not read"};
+            return {code,
+                    "too much of our data is queued for its server; check why the server is not "
+                    "reading"};
         case Code::silent:
-            return {code, "it has heard nothing from us; check the network and the routers"};
+            return {code, "it has received nothing from us; check the network and the routers"};
         default:
             return {Code::reset, "it has closed the connection; see its standard error"};
     }
@@ -37,13 +39,13 @@ Ending Ending::by_peer(Code code, const std::string& own_id) {
 std::string refusal_text(ph_error error) {
     switch (error) {
         case PH_UNKNOWN_AGENT:
-            return "it is no longer registered; see whether its posthaste-link runs, and has a "
-                   "network";
+            return "it is no longer registered; check that its posthaste-link is running and has "
+                   "network access";
         case PH_NO_PROVIDER:
-            return "its process has ended, since its host says that the port is closed; start it "
+            return "its process has exited (its host reports that the port is closed); start it "
                    "again";
         case PH_TOO_LARGE:
-            return "the path is too narrow for QUIC, and it has not answered the pieces of our "
+            return "the path MTU is too small for QUIC, and it has not answered our fragmented "
                    "packets; upgrade its posthaste-link";
         case PH_FORBIDDEN:
             return "an access rule forbids it; add this tenant to accept_from of the other one";
@@ -65,7 +67,7 @@ std::string refusal_text(Code code) {
             return "it has reached its limit of streams; raise its --max-streams, or start another "
                    "provider";
         case Code::draining:
-            return "it drains; start another provider";
+            return "it is draining; start another provider";
         case Code::server_busy:
             return "its server is too busy to accept the connection; see its log";
         default:
@@ -79,7 +81,7 @@ Ending Ending::by_refusal(const ph_refusal& refusal) {
 
 Ending Ending::by_silence(const std::optional<ph_refusal>& refusal) {
     if (!refusal) {
-        return {Code::silent, "it is silent; check its host, the network and the routers"};
+        return {Code::silent, "it is unresponsive; check its host, the network and the routers"};
     }
     if (refusal->kind == PH_REFUSAL_AWAY) {
         return {Code::silent,
@@ -90,7 +92,7 @@ Ending Ending::by_silence(const std::optional<ph_refusal>& refusal) {
 
 Ending Ending::by_wrong_key() {
     return {Code::wrong_key,
-            "its TLS key does not yield its id; check who has registered that id",
+            "its TLS key does not match its id; check who has registered that id",
             true};
 }
 

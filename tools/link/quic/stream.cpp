@@ -47,7 +47,9 @@ void Stream::take(Bytes bytes, bool last) {
         return;
     }
     if (!window_.cover(received_.size() + bytes.size())) {
-        complain("reset a stream: too many bytes wait for programs that do not read; see why");
+        complain(
+            "reset a stream: too much data is queued for programs that are not reading; check "
+            "those programs");
         abort_ = Code::no_memory;
         ended(Code::reset);
         return;

@@ -118,7 +118,7 @@ void Relay::read_input() {
 void Relay::finish_stream() {
     if (input_ == State::open && endpoint_->is_exhausted()) {
         complain(
-            "a command has ended, and its stream with it, while a child still had its output; let "
+            "a command exited and its stream closed while a child still had its output open; let "
             "the command wait for its children");
         input_ = State::ended;
     }
