@@ -373,7 +373,7 @@ def test_a_reload_of_the_gate_takes_only_a_right_certificate(debian: Container,
     assert debian.shell(reload, check=False).returncode != 0
     assert gate.certificate() == first
     debian.shell(f"install -m 600 gate.key /etc/posthaste-gate/; {reload}")
-    gate.await_line("has read the certificates again")
+    gate.await_line("reloaded the certificates")
     assert (gate.certificate(), gate.shown("MainPID")) == (renewed, pid)
 
 
@@ -396,7 +396,7 @@ def test_the_gate_may_be_plain_and_have_a_low_port(gate: GateService) -> None:
 
 @pytest.mark.parametrize("settings, cause", [
     ("", "CERT in gate.conf .*/etc/posthaste-gate/gate.pem"),
-    ("CERT=/gate.pem\nKEY=/authority.key", "it must have the key of the first certificate")],
+    ("CERT=/gate.pem\nKEY=/authority.key", "it must contain the key of the first certificate")],
     ids=["no certificate", "wrong key"])
 def test_a_gate_with_wrong_settings_is_not_started_again(debian: Container, gate: GateService,
                                                          settings: str, cause: str) -> None:

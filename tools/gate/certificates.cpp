@@ -23,7 +23,7 @@ tl::unexpected<std::string> file_failure(const std::string& file, const std::str
         return tl::unexpected("cannot read " + file + ": " + link::error_text(errno));
     }
     return tl::unexpected("cannot use " + file + (reason != nullptr ? ": " : "") +
-                          (reason != nullptr ? reason : "") + "; it must have " + wanted);
+                          (reason != nullptr ? reason : "") + "; it must contain " + wanted);
 }
 
 // A CA's "chain" file usually includes its root.
@@ -117,7 +117,7 @@ tl::expected<Certificates, std::string> Certificates::read(const Options& option
                                 ", in PEM and without a password");
     }
     if (!options.client_ca_file.empty() && !ask_clients(context, options.client_ca_file)) {
-        return file_failure(options.client_ca_file, "the certificates of authorities, in PEM");
+        return file_failure(options.client_ca_file, "CA certificates, in PEM");
     }
     if (!options.client_crl_file.empty() && !check_revocations(context, options.client_crl_file)) {
         return file_failure(options.client_crl_file, "certificate revocation lists, in PEM");

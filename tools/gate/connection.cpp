@@ -125,7 +125,7 @@ std::optional<HttpRefusal> Connection::find_place() {
     const std::optional<link::SocketAddress> router = common_.router.address();
     if (const int error = router ? udp_.open(*router) : EHOSTUNREACH; error != 0) {
         return HttpRefusal{Refusal::no_socket,
-                           "503 No Way To The Router",
+                           "503 Router Unreachable",
                            "cannot open a socket to the router: " + link::error_text(error)};
     }
     if (common_.open.is_full()) {
@@ -177,8 +177,9 @@ bool Connection::allows(RouterSocket::Frame frame, link::Time now) {
         if (type_of(frame) == routing::Type::register_agent) {
             link::complain(std::string(host_in(client_)) + " may not register " +
                            header.source.to_text() + ": " +
-                           (sources_->is_owned(header.source) ? "another connection has that id"
-                                                              : "a connection has 64 ids at most"));
+                           (sources_->is_owned(header.source)
+                                ? "another connection has that id"
+                                : "a connection is limited to 64 ids"));
         }
         return false;
     }
@@ -321,7 +322,7 @@ void Connection::settle() {
 
 void Connection::check_life() {
     if (!is_open()) {
-        refuse(Refusal::timeout, "its handshake has taken 10 s");
+        refuse(Refusal::timeout, "its handshake timed out after 10 s");
         return;
     }
     const bool has_heard = std::exchange(socket_.tcp()->has_heard, false);
@@ -338,7 +339,7 @@ void Connection::check_life() {
 
 void Connection::refuse(Refusal reason, const std::string& text) {
     common_.counters.count(reason);
-    link::complain((is_open() ? "closed a connection of " : "refused ") +
+    link::complain((is_open() ? "closed a connection from " : "refused ") +
                    std::string(host_in(client_)) + ": " + text);
     close(CLOSE_POLICY, text);
 }

@@ -51,7 +51,7 @@ tl::expected<void, std::string> Gate::listen() {
         return tl::unexpected(monitor.error());
     }
     link::say(monitor ? "metrics are at http://" + monitor->to_text() + "/metrics"
-                      : "there are no metrics: " + monitor.error() + " with --http");
+                      : "metrics are unavailable: " + monitor.error() + " with --http");
     link::say(std::string("listening on ") + (certificates_ ? "wss://" : "ws://") +
               listener_.name().to_text());
     listener_.start();
@@ -80,7 +80,7 @@ void Gate::accept(controlplane::Descriptor accepted) {
     if (!options_.proxies.empty() &&
         std::ranges::none_of(options_.proxies, [&](auto& each) { return each.contains(ip); })) {
         common_.counters.count(Refusal::not_the_proxy);
-        link::complain("refused " + ip.to_text() + ": --behind-proxy does not name it");
+        link::complain("refused " + ip.to_text() + ": --behind-proxy does not list it");
         return;
     }
     if (const Shares<Connection>& handshakes = common_.handshakes; handshakes.is_full()) {
@@ -120,7 +120,7 @@ std::string Gate::respond(std::string_view path) {
     }
     if (path == "/readyz") {
         return http_response("503 Service Unavailable",
-                             drain_ends_at_ ? "the gate drains\n"
+                             drain_ends_at_ ? "the gate is draining\n"
                              : router_.status() == CHOICE_DRAINING
                                  ? "the router is shutting down\n"
                                  : "the router does not answer\n");
@@ -130,13 +130,13 @@ std::string Gate::respond(std::string_view path) {
 
 void Gate::reload() {
     if (!certificates_) {
-        link::say("there are no certificates to read again");
+        link::say("there are no certificates to reload");
     } else if (auto read = Certificates::read(options_)) {
         certificates_ = std::move(*read);
-        link::say("has read the certificates again");
+        link::say("reloaded the certificates");
     } else {
         ++common_.counters.failed_reloads;
-        link::say(read.error() + "; the former certificates stay");
+        link::say(read.error() + "; the previous certificates remain in use");
     }
 }
 
@@ -178,7 +178,7 @@ void Gate::go_on_draining() {
         ev_break(EV_DEFAULT);
     } else if (now >= ends_at) {
         drain_ends_at_ = std::min(*drain_ends_at_, now);
-        close_all("the gate shuts down");
+        close_all("the gate is shutting down");
     }
 }
 

@@ -56,9 +56,9 @@ void Monitor::serve(Request& request) {
     const bool wants_head = line.starts_with("HEAD ");
     const std::string response =
         !line.starts_with("GET ") && !wants_head
-            ? http_response("501 Not Implemented", "this port only reads\n")
+            ? http_response("501 Not Implemented", "this port is read-only\n")
         : listener_.is_loopback() && !host.empty() && !is_loopback_name(host)
-            ? http_response("403 Forbidden", "ask for localhost or 127.0.0.1\n")
+            ? http_response("403 Forbidden", "the Host header must be localhost or 127.0.0.1\n")
             : respond_(path.substr(0, path.find_first_of(" ?")));
     request.socket.write(wants_head ? response.substr(0, response.find("\r\n\r\n") + 4) : response);
     request.socket.close(kRequestMax);

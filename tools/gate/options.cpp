@@ -155,7 +155,8 @@ tl::expected<Options, std::string> complete(Line line) {
         return tl::unexpected((!listen ? listen : !router ? router : http).error());
     }
     if (router->port == 0) {
-        return tl::unexpected<std::string>("no router has the port 0; give --router its port");
+        return tl::unexpected<std::string>(
+            "port 0 is invalid for --router; specify the router's port");
     }
     options.listen = *listen;
     options.router = *router;
@@ -163,7 +164,8 @@ tl::expected<Options, std::string> complete(Line line) {
     for (const std::string& text : line.proxies) {
         const std::optional<routing::Prefix> network = network_in(text);
         if (!network) {
-            return tl::unexpected("'" + text + "' is no network; write 10.0.0.7 or 10.0.0.0/24");
+            return tl::unexpected("'" + text +
+                                  "' is not a valid network; use 10.0.0.7 or 10.0.0.0/24");
         }
         options.proxies.push_back(*network);
     }
@@ -171,13 +173,13 @@ tl::expected<Options, std::string> complete(Line line) {
         const std::optional<std::string> usual = origin == "*" ? origin : usual_origin(origin);
         if (!usual) {
             return tl::unexpected("'" + origin +
-                                  "' is no origin; write https://HOST or https://HOST:PORT");
+                                  "' is not a valid origin; use https://HOST or https://HOST:PORT");
         }
         origin = *usual;
     }
     if (is_plain && options.proxies.empty() && !is_loopback_name(options.listen.host)) {
         return tl::unexpected<std::string>(
-            "without TLS the gate listens only on loopback; give it --cert and --key, or name "
+            "without TLS the gate listens only on loopback; give it --cert and --key, or specify "
             "your proxy with --behind-proxy");
     }
     options.key_file = options.key_file.empty() ? options.cert_file : options.key_file;

@@ -113,8 +113,8 @@ tl::expected<Upgrade, HttpRefusal> judge_upgrade(const char* head,
         header_in(head, "Sec-WebSocket-Version") != "13" || key.size() != WEBSOCKET_KEY_BYTES) {
         return tl::unexpected(HttpRefusal{Refusal::request,
                                           "426 Upgrade Required",
-                                          "the request opens no WebSocket; a proxy must pass the "
-                                          "headers Upgrade and Connection"});
+                                          "the request is not a WebSocket upgrade; a proxy must "
+                                          "pass the headers Upgrade and Connection"});
     }
     const std::string_view origin = header_in(head, "Origin");
     if (origin.data() != nullptr && !is_allowed(origin, header_in(head, "Host"), origins)) {

@@ -104,7 +104,7 @@ def test_a_connection_has_64_ids_at_most(host):
     for _ in range(64):
         WebAgent(sock=web).register()
     web.send(client.Message(client.ROUTER_ID, uuid.uuid4(), bytes(99), client.REGISTER).encode())
-    gate.await_line("a connection has 64 ids at most")
+    gate.await_line("a connection is limited to 64 ids")
     assert gate.metric("agents") == len(host.router.agents()) == 64
 
 
@@ -246,13 +246,13 @@ def test_a_gate_may_demand_certificates_and_reads_all_again_at_sighup(host, lab)
 
     host.certificate.key.write_bytes(ours.key.read_bytes())
     gate.signal(signal.SIGHUP)
-    gate.await_line("cannot use .*gate.key: .*; the former certificates stay")
+    gate.await_line("cannot use .*gate.key: .*; the previous certificates remain in use")
     assert gate.metric("failed_reloads_total") == 1 and host.web(gate, shows=ours).status == 101
 
     other.issue("gate")
     shutil.copy(other.file, trusted)
     gate.signal(signal.SIGHUP)
-    gate.await_line("has read the certificates again")
+    gate.await_line("reloaded the certificates")
     with pytest.raises(ssl.SSLCertVerificationError):
         host.web(gate, shows=theirs)
     host.authority = other
@@ -325,11 +325,11 @@ def test_it_drains_until_the_messages_cease(host):
     assert passes(busy, witness)
     gate.signal(signal.SIGTERM)
     gate.await_line("draining 2 connections")
-    assert gate.get("/readyz") == (503, "the gate drains\n")
+    assert gate.get("/readyz") == (503, "the gate is draining\n")
     with pytest.raises(ConnectionRefusedError):
         host.connect(gate.port)
     assert passes(busy, idle)
-    assert busy.web.end() == idle.web.end() == (1001, "the gate shuts down")
+    assert busy.web.end() == idle.web.end() == (1001, "the gate is shutting down")
     assert gate.wait() == 0
 
 
@@ -342,15 +342,15 @@ def test_wrong_options_and_files_are_named(lab):
     for words, text in [
             (("--listen", ":4748"), "without TLS the gate listens only on loopback"),
             (("--listen", "wss://a:1"), "not a URL"),
-            (("--origin", "app.example"), "is no origin"),
-            (("--behind-proxy", "nginx"), "is no network"),
+            (("--origin", "app.example"), "is not a valid origin"),
+            (("--behind-proxy", "nginx"), "is not a valid network"),
             (("--key", own.key), "--cert"),
             (("--cert", missing), "No such file"),
             (("--cert", own.key), "the gate's certificate in PEM"),
             (("--cert", own.file), "the key of the first certificate"),
             (("--cert", own.file, "--key", other.key), "the key of the first certificate"),
             (("--cert", own.file, "--key", locked), "without a password"),
-            ((*files, "--client-ca", own.key), "the certificates of authorities")]:
+            ((*files, "--client-ca", own.key), "CA certificates")]:
         done = run(program(lab.build, "gate/posthaste-gate"), "--check", *words, check=False)
         assert done.returncode == 2 and text in done.stderr, words
 

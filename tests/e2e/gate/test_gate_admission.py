@@ -92,12 +92,12 @@ def test_a_revoked_certificate_is_locked_out_at_the_age_limit(host, lab):
     web = host.web(gate, shows=withdrawn)
     crl.write_bytes(crl_of(issuer, withdrawn))
     gate.signal(signal.SIGHUP)
-    gate.await_line("has read the certificates again")
+    gate.await_line("reloaded the certificates")
     assert web.end() == (1001, "the connection has reached its maximum age")
     assert not web.socket.session.has_ticket
     crl.write_text("damaged")
     gate.signal(signal.SIGHUP)
-    gate.await_line("it must have certificate revocation lists")
+    gate.await_line("it must contain certificate revocation lists")
     with pytest.raises(ssl.SSLError, match="CERTIFICATE_REVOKED"):
         host.web(gate, shows=withdrawn)
     assert admits(host, gate, kept)
