@@ -118,7 +118,7 @@ Result run_backup(RouterClient& router,
                        "backup writes a tar archive; use backup FILE, or a pipe");
     }
     if (struct stat about{}; path != "-" && ::lstat(path.c_str(), &about) == 0) {
-        return backup_failure(settings, path + " exists; a backup replaces no file").value();
+        return backup_failure(settings, path + " exists; a backup never overwrites a file").value();
     }
     // Standard output may be the archive, so errors go to standard error then.
     Settings for_errors = settings;

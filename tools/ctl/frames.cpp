@@ -57,7 +57,7 @@ class FrameEncoder {
     std::string encode(const Json& data) {
         const auto lost = data.at("lost").get<std::uint64_t>();
         if (lost_ == 0 && lost != 0) {
-            std::cerr << "frames come faster than they are recorded; use a narrower filter\n";
+            std::cerr << "frames arrive faster than they are recorded; use a narrower filter\n";
         }
         lost_ = lost;
         std::string bytes;
@@ -98,11 +98,11 @@ class FrameEncoder {
 
 void announce_frames(const FramesRequest& request, const Json& start) {
     if (!start.at("silent").empty()) {
-        std::cerr << "these routers take no part (earlier release, busy, or not reachable): "
+        std::cerr << "these routers are not included (earlier release, busy, or not reachable): "
                   << cell("silent", start.at("silent")) << '\n';
     }
     std::cerr << request.words.front() + " runs on " + cell("router", start.at("router")) +
-                     "; Ctrl-C ends it\n";
+                     "; Ctrl-C stops it\n";
 }
 
 // The file is opened after the router has accepted the command, so wrong usage does not empty it.

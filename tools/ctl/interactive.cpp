@@ -123,7 +123,7 @@ void set_up(EditLine* edit, History* history, RouterClient& router) {
     ::el_set(edit, EL_HIST, &::history, history);
     ::el_set(edit, EL_ADDFN, "posthaste-complete", "Complete the word", &on_tab);
     ::el_set(edit, EL_BIND, "^I", "posthaste-complete", nullptr);
-    ::el_set(edit, EL_ADDFN, "posthaste-interrupt", "Throw the line away", &on_interrupt);
+    ::el_set(edit, EL_ADDFN, "posthaste-interrupt", "Discard the line", &on_interrupt);
     ::el_set(edit, EL_BIND, "^C", "posthaste-interrupt", nullptr);
     ::el_set(edit, EL_BIND, "^R", "em-inc-search-prev", nullptr);
     // While a line is edited, Ctrl-C is a key and not a signal.

@@ -89,10 +89,10 @@ int print(const Result& result) {
 Result refuse_to_choose(const std::vector<std::string>& sockets, const Line& line) {
     const std::string cause = std::to_string(sockets.size()) + " routers of this user are running";
     if (!line.words.empty() && line.words.front() == "check") {
-        return check_unknown(cause + "; name one with --socket", line.settings);
+        return check_unknown(cause + "; select one with --socket", line.settings);
     }
     std::string text =
-        cause + "; name one, or set " + std::string(controlplane::kSocketVariable) + ":";
+        cause + "; select one, or set " + std::string(controlplane::kSocketVariable) + ":";
     for (const std::string& socket : sockets) {
         text += " --socket " + socket + (socket == sockets.back() ? "" : " or");
     }

@@ -41,7 +41,7 @@ tl::expected<std::string, std::string> read_as_hex(const std::string& path, bool
     if (bytes.size() > controlplane::kPayloadBytesMax) {
         return tl::unexpected(path + " has more than " +
                               std::to_string(controlplane::kPayloadBytesMax) +
-                              " bytes, which is the most that the router can try");
+                              " bytes, the maximum that the router can test");
     }
     std::string digits;
     for (const char c : bytes) {

@@ -20,9 +20,9 @@ Finding check_iommu(const Machine& machine) {
     }
     const std::string permission = "usr/share/posthaste/without-iommu.conf";
     const std::string text =
-        "none, so a card can write to all memory, and " + (is_present(machine.root / permission)
-                                                               ? "the service needs /" + permission
-                                                               : "the router needs root");
+        "none, so a NIC can write to all memory, and " + (is_present(machine.root / permission)
+                                                              ? "the service needs /" + permission
+                                                              : "the router needs root");
     if (has(machine.cpu_flags, "hypervisor")) {
         return {Level::note, "iommu", "", text + "; this is usual in a virtual machine"};
     }
@@ -58,12 +58,12 @@ class CardCheck {
         if (const std::string obstacle = machine_.obstacle(card_); !obstacle.empty() && !is_own) {
             add(unusable,
                 "card",
-                "stays with the kernel: " + obstacle +
-                    (is_port ? "; give the port another card" : ""));
+                "in use by the kernel: " + obstacle +
+                    (is_port ? "; give the port another NIC" : ""));
         } else if (!card_.is_supported()) {
             add(unusable,
                 "driver",
-                "no driver of DPDK knows this card; use its interface by net_af_packet");
+                "no DPDK driver supports this NIC; use its interface through net_af_packet");
         } else if (!card_.poll_mode_driver) {
             // Only the driver can tell whether it knows this model, and which module it needs.
             add(Level::problem,
@@ -192,7 +192,7 @@ class CardCheck {
             !is_usable) {
             add(Level::note,
                 "card",
-                binding() + "; the service binds the cards of its file at its start, or:",
+                binding() + "; the service binds the configured NICs at startup, or:",
                 commands);
             return;
         }
@@ -229,7 +229,7 @@ Words cards_to_check(const Machine& machine, const Needs& needs) {
 void check_cards(const Machine& machine, const Needs& needs, Findings& findings) {
     const Words addresses = cards_to_check(machine, needs);
     if (addresses.empty() && needs.path.empty()) {
-        findings.push_back({Level::note, "card", "", "there is no Ethernet card on a PCI bus"});
+        findings.push_back({Level::note, "card", "", "there is no Ethernet NIC on a PCI bus"});
     }
     if (std::ranges::any_of(machine.cards, [&](const Card& card) {
             return has(addresses, card.address) && !card.is_bifurcated();
@@ -240,11 +240,12 @@ void check_cards(const Machine& machine, const Needs& needs, Findings& findings)
         if (const Card* const card = machine.card(address)) {
             CardCheck(machine, needs, *card, findings).run();
         } else {
-            findings.push_back({Level::problem,
-                                "card",
-                                address,
-                                "there is no such Ethernet card; set device to one of this machine",
-                                {"posthastectl doctor --all"}});
+            findings.push_back(
+                {Level::problem,
+                 "card",
+                 address,
+                 "there is no such Ethernet NIC; set device to a NIC of this machine",
+                 {"posthastectl doctor --all"}});
         }
     }
     for (const PortNeeds& port : needs.ports) {

@@ -40,7 +40,7 @@ Finding check_clock(const Machine& machine) {
         return {Level::warning,
                 "clock",
                 "",
-                "workers measure time by the TSC, but the CPU lacks " + flags +
+                "workers measure time with the TSC, but the CPU lacks " + flags +
                     "; turn power saving off in the BIOS"};
     }
     if (has({"tsc", "kvm-clock", "hyperv_clocksource_tsc_page"}, source)) {
@@ -51,8 +51,8 @@ Finding check_clock(const Machine& machine) {
                 "clock",
                 "",
                 text +
-                    "; the kernel does not offer the TSC, by which workers measure time; its log "
-                    "says why",
+                    "; the kernel does not offer the TSC, which workers use as their clock; its "
+                    "log says why",
                 {"dmesg | grep -i tsc"}};
     }
     Words commands = add_kernel_parameters("clock", "clocksource=tsc");
@@ -189,13 +189,13 @@ Findings examine(const Machine& machine, const Needs& needs) {
         findings.push_back({Level::ok,
                             "config",
                             needs.path,
-                            "valid; for the cards of the whole machine use --all"});
+                            "valid; for the NICs of the whole machine use --all"});
     } else if (!needs.path.empty()) {
         findings.push_back({Level::warning,
                             "config",
                             needs.path,
-                            "posthaste cannot be run, so wrong keys are not found and the memory "
-                            "is not computed; put it in PATH"});
+                            "posthaste cannot be run, so configuration keys and memory "
+                            "requirements are not checked; put it in PATH"});
     }
     findings.push_back(check_cpu(machine));
     findings.push_back(check_clock(machine));

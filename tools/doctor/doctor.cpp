@@ -171,7 +171,7 @@ Result run_doctor(const Words& arguments, const Settings& settings) {
             return failure(settings,
                            kExitFailed,
                            code::not_found,
-                           "no card or interface is spare; posthastectl doctor --all says why");
+                           "no unused NIC or interface found; posthastectl doctor --all says why");
         }
         return {.out = settings.json ? json_text({{"ini", *ini}}) : *ini};
     }

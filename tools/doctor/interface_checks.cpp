@@ -40,7 +40,7 @@ Finding address_finding(const Interface& interface, const PortNeeds& port, bool 
                     (interface.addresses.empty() ? kernel_use(interface)
                                                  : "the kernel has " + join(interface.addresses)) +
                         (is_xdp(port) ? ", but XDP takes all frames from the kernel"
-                                      : ", so it answers frames beside the router")};
+                                      : ", so both the kernel and the router respond to frames")};
     if (is_kept) {
         finding.text +=
             "; the machine may be managed through it, so give the port another interface";
@@ -66,8 +66,8 @@ void check_offloads(const Interface& interface, const PortNeeds& port, Findings&
     if (has(interface.offloads, "rx-gro") && !is_xdp(port)) {
         for (const char* offload : {"rx-gro-list", "rx-udp-gro-forwarding"}) {
             refuse(offload,
-                   "joins UDP datagrams; the router cuts only its own messages apart, and only on "
-                   "af_packet ports");
+                   "coalesces UDP datagrams; the router splits only Posthaste messages, and only "
+                   "on af_packet ports");
         }
     }
     if (port.has_vlan && !port.promiscuous) {
@@ -155,7 +155,7 @@ void check_interfaces(const Machine& machine, const Needs& needs, Findings& find
             {Level::note,
              "interface",
              interface.name,
-             use.empty() ? state + ", without addresses" : "stays with the kernel: " + use});
+             use.empty() ? state + ", without addresses" : "in use by the kernel: " + use});
         if (use.empty()) {
             check_offloads(interface, {}, findings);
         }

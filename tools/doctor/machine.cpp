@@ -103,7 +103,7 @@ void keep_cards_that_await_an_address(Machine& machine) {
     for (Card& card : machine.cards) {
         for (const Interface& interface : machine.interfaces) {
             if (interface.is_up && has(card.interfaces, interface.name)) {
-                card.use = interface.name + " is up, and no card has a management address yet";
+                card.use = interface.name + " is up, and no NIC has a management address yet";
                 card.may_await_address = true;
             }
         }
@@ -145,7 +145,8 @@ std::string Machine::obstacle(const Card& wanted) const {
         const Card* const other = card(address);
         if (other == nullptr || !other->use.empty() || other->is_bifurcated() ||
             !other->is_supported()) {
-            return "it shares its IOMMU group with " + address + ", which the kernel drives";
+            return "it shares its IOMMU group with " + address +
+                   ", which is bound to a kernel driver";
         }
     }
     return {};

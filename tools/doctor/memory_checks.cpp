@@ -64,7 +64,7 @@ Finding check_pages(const Machine& machine, const Needs& needs, const PagePool& 
                                              (needed_mb - free_mb + 1) / 2);
     const Words commands = {"echo " + pages + " > /" + file};
     if (is_for_service(machine, needs)) {
-        return found(Level::note, text + "; the service reserves them at its start, or:", commands);
+        return found(Level::note, text + "; the service reserves them at startup, or:", commands);
     }
     return found(level, text, commands);
 }
@@ -72,10 +72,9 @@ Finding check_pages(const Machine& machine, const Needs& needs, const PagePool& 
 Finding check_without_hugepages(const Needs& needs) {
     if (std::ranges::all_of(needs.ports,
                             [](const PortNeeds& port) { return port.cards().empty(); })) {
-        return {Level::ok, "hugepages", "", "the file needs none"};
+        return {Level::ok, "hugepages", "", "the configuration needs none"};
     }
-    return {
-        Level::problem, "hugepages", "", "network cards need them; set hugepages = yes in [eal]"};
+    return {Level::problem, "hugepages", "", "NICs need them; set hugepages = yes in [eal]"};
 }
 
 void check_nodes(const Machine& machine,

@@ -132,7 +132,7 @@ def test_a_backup_replaces_no_file_and_the_router_writes_none(lab, build, backup
     (tmp_path / "link").symlink_to(tmp_path / "target")
     files = sorted(tmp_path.iterdir())
     for name in ("store.db", "link"):
-        assert "replaces no file" in finished(backup(router, tmp_path / name), 1)
+        assert "never overwrites a file" in finished(backup(router, tmp_path / name), 1)
     assert "No such file" in finished(backup(router, tmp_path / "missing/backup.tar"), 1)
     assert "backup FILE" in finished(backup(router, "--write", tmp_path / "b"), 2)
     with pytest.raises(AdminError, match="the router writes no file"):

@@ -152,7 +152,7 @@ TEST_F(doctor, a_card_that_the_machine_may_need_is_never_taken) {
                                 {.name = "lo", .is_ethernet = false}}) {
         interfaces = {used};
         EXPECT_LACKS(complaints() + complaints(kCardPort), "devbind");
-        EXPECT_HAS(complaints(kCardPort), "problem card: stays with the kernel: eth0");
+        EXPECT_HAS(complaints(kCardPort), "problem card: in use by the kernel: eth0");
         EXPECT_EQ(offer(), "");
     }
     interfaces = {{.name = "eth0"}};
@@ -223,7 +223,7 @@ TEST_F(doctor, a_mellanox_card_needs_its_kernel_driver) {
 TEST_F(doctor, a_mellanox_port_may_be_up_on_a_machine_without_management_network) {
     card(kFirst, kConnectX5, "mlx5_core", "eth1");
     interfaces = {{.name = "eth1", .is_up = true}};
-    EXPECT_LACKS(complaints(kCardPort), "stays with the kernel");
+    EXPECT_LACKS(complaints(kCardPort), "in use by the kernel");
     EXPECT_EQ(offer(), "");
 }
 
