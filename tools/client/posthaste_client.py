@@ -308,7 +308,7 @@ class Agent:
         answer = self.request(REGISTER, encode_tlvs([(TLV_ADDS, b"")]) + tlvs + bytes(REASON_ROOM),
                               timeout, tries)
         if TLV_ADDS not in dict(decode_tlvs(answer.payload)):
-            raise Refused(TOO_LARGE, "this router takes the capabilities of one datagram only")
+            raise Refused(TOO_LARGE, "for this router, capabilities must fit in one datagram")
 
     def heartbeat(self, timeout=2.0, tries=3, load=None, queue_depth=0):
         """Renews the lease. Returns "draining" if the router shuts down: then register at another
@@ -428,7 +428,7 @@ NOT_NOW = ("rate-limited", "draining", "overloaded")  # refusals that end by the
 
 
 def command_listen(agent: Agent, options: argparse.Namespace) -> int:
-    """Registers, prints every message as one line of JSON, deregisters when told to end."""
+    """Registers, prints every message as one line of JSON, and deregisters on exit."""
     stopped, wake = socket.socketpair()
     wake.setblocking(False)
     signal.set_wakeup_fd(wake.fileno())
@@ -511,7 +511,7 @@ def register(agent: Agent, options: argparse.Namespace) -> None:
 
 
 def command_query(agent: Agent, options: argparse.Namespace) -> int:
-    """Registers, asks who has a capability, and prints each as one line of JSON."""
+    """Registers and prints each provider of a capability as one line of JSON."""
     register(agent, options)
     for provider in agent.query(options.of):
         print(json.dumps(dataclasses.asdict(provider), default=str), flush=True)
@@ -520,7 +520,7 @@ def command_query(agent: Agent, options: argparse.Namespace) -> int:
 
 
 def command_register(agent: Agent, options: argparse.Namespace) -> int:
-    """Registers once and ends; the registration lasts for its lease."""
+    """Registers once and exits; the registration lasts for its lease."""
     register(agent, options)
     return 0
 
@@ -532,20 +532,20 @@ def command_heartbeat(agent: Agent, _: argparse.Namespace) -> int:
 
 
 def command_deregister(agent: Agent, _: argparse.Namespace) -> int:
-    """Ends a registration made from the same address."""
+    """Removes a registration made from the same address."""
     agent.deregister()
     return 0
 
 
 # What --count is to the commands that use it.
 COUNTS: dict[Callable[..., int], str] = {
-    command_listen: "messages to wait for (no end)", command_send: "messages to send (1)"}
+    command_listen: "messages to wait for (unlimited)", command_send: "messages to send (1)"}
 
 
 def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         description="A Posthaste agent on an ordinary UDP socket.",
-        epilog="status: 0 done, 1 refused or answered with an error, 2 usage, 3 no answer")
+        epilog="exit status: 0 success, 1 refused or failed, 2 usage error, 3 no reply")
     parser.add_argument("--router", required=True, help="ADDRESS[:PORT] of the router's edge port")
     parser.add_argument("--port", type=int, default=PORT, help="its UDP port (%(default)s)")
     parser.add_argument("--agent", type=uuid.UUID, help="UUID of this agent (a new random one)")
@@ -563,8 +563,8 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
         sub.add_argument("--pattern", action="append", default=[], help="glob of capability names")
         sub.add_argument("--lease-ms", type=int, help="lease to ask for")
         sub.add_argument("--state", choices=STATES, help="state to register with")
-        sub.add_argument("--epoch", type=int, default=0, help="number of this agent's session")
-        sub.add_argument("--multi", action="store_true", help="sessions at other routers stay")
+        sub.add_argument("--epoch", type=int, default=0, help="epoch of this agent's session")
+        sub.add_argument("--multi", action="store_true", help="keep sessions at other routers")
         sub.add_argument("--count", type=int, default=0,
                          help=COUNTS.get(command, argparse.SUPPRESS))
         if command is command_listen:
@@ -572,13 +572,14 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
         if command is command_query:
             sub.add_argument("of", help="name of a capability")
         if command is command_send:
-            sub.add_argument("--all", action="store_true", help="to all that have the capability")
+            sub.add_argument("--all", action="store_true", help="publish to all subscribers")
             sub.add_argument("--strategy", choices=STRATEGIES, default="sticky",
-                             help="how one is chosen (%(default)s)")
+                             help="load balancing strategy (%(default)s)")
             sub.add_argument("to", help="agent UUID, or name of a capability")
             sub.add_argument("text", nargs="?", default="hello")
-            sub.add_argument("--wait", type=float, default=0.5, help="for answers, s (%(default)s)")
-            sub.add_argument("--quiet", action="store_true", help="ask for no errors")
+            sub.add_argument("--wait", type=float, default=0.5,
+                             help="seconds to wait for replies (%(default)s)")
+            sub.add_argument("--quiet", action="store_true", help="suppress error frames")
             sub.add_argument("--no-register", action="store_true", help="send without registering")
     return parser.parse_args(arguments)
 

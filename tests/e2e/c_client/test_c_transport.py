@@ -54,7 +54,7 @@ def test_a_name_without_an_address_is_left_out(program, bench):
     with start(program, bench, "none.test,127.0.0.2") as scenario:
         scenario.expect("none.test")
         scenario.go_on()
-        scenario.expect("the router none.test is left out: Name or service not known")
+        scenario.expect("the router none.test is skipped: Name or service not known")
         register_at(bench, 1)
 
 

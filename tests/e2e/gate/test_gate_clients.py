@@ -162,7 +162,7 @@ def test_a_wrong_certificate_is_refused_with_the_cause(host, lab):
             (expired(host.authority), "localhost", "certificate has expired")]:
         gate = host.gate(certificate=certificate)
         url = f"wss://{name}:{gate.port}"
-        text = f"{url}: its certificate is refused: {cause}"
+        text = f"{url}: its certificate was rejected: {cause}"
         status, output = ask(host, "--router", url)
         assert status == 1 and output.startswith(f"posthaste-agent: {text}")
         link = Link(lab, "--router", url, "connect", "echo", space=host.space,
@@ -175,19 +175,19 @@ def test_a_wrong_certificate_is_refused_with_the_cause(host, lab):
 def test_each_wrong_address_or_file_is_named(host, lab):
     tls, plain = host.gate(), host.gate(certificate=None)
     asking = host.gate("--client-ca", host.authority.file)
-    cases = {f"wss://127.0.0.1:{plain.port}": "it speaks no TLS",
+    cases = {f"wss://127.0.0.1:{plain.port}": "the peer does not use TLS",
              f"{tls.url}#ca={lab.folder}/missing": "missing: No such file",
-             f"{tls.url}#ca={host.certificate.key}": "cannot read the authorities in",
+             f"{tls.url}#ca={host.certificate.key}": "cannot read the CA certificates in",
              f"{tls.url}#cert={host.authority.file}&key={host.certificate.key}": "cannot use",
-             f"{tls.url}#insecure": "after # it may have",
+             f"{tls.url}#insecure": "the options after # are",
              f"{plain.url}#ca=x": "ws:// has no TLS",
              f"ws://127.0.0.1:{plain.http_port}": "404 Not Found",
              f"ws://127.0.0.1:{tls.port}": "400 This Port Needs wss://",
              asking.url: "certificate required",
-             "tls://localhost": "a gate wss://HOST:PORT",
-             "wss://user@localhost": "it is no address",
-             "wss://localhost:65536": "it is no address",
-             "wss://": "it is no address"}
+             "tls://localhost": "wss://HOST:PORT for a gate",
+             "wss://user@localhost": "invalid address",
+             "wss://localhost:65536": "invalid address",
+             "wss://": "invalid address"}
     done = host.python("-c", "import posthaste.blocking, sys\n"
                        "for url in sys.argv[1:]:\n"
                        "    try: posthaste.blocking.Agent(url).open(60)\n"

@@ -89,21 +89,21 @@ test("errors have their types, and say whether the message has arrived", async (
 test("wrong arguments are refused with their cause", async (t) => {
   const agent = await open(t);
   for (const [options, message] of [
-    [{ strategy: "x" }, /strategy is/], [{ repeat: "x" }, /repeat is/],
+    [{ strategy: "x" }, /strategy must be/], [{ repeat: "x" }, /repeat must be/],
     [{ timeout: NaN }, /timeout/],
     [{ repeatsMax: 255 }, /repeatsMax/], [{ conversation: -1n }, /conversation/],
     [{ headers: { a: "\0" } }, /header/], [{ headers: { a: "x".repeat(16_382) } }, /16384/],
     [{ traceparent: "x" }, /traceparent/], [{ traceparent: "0".repeat(55) }, /traceparent/],
   ]) await assert.rejects(agent.request("a/b", "", options), { message });
-  await assert.rejects(agent.request("No Name"), /no name of a capability/);
-  await assert.rejects(agent.request("a/b", {}), /a message is a string/);
+  await assert.rejects(agent.request("No Name"), /not a valid capability name/);
+  await assert.rejects(agent.request("a/b", {}), /a message must be a string/);
   await assert.rejects(agent.send("a/b", "", { toAll: true, acknowledge: true }), TypeError);
   await assert.rejects(agent.serve("a b", echo), /neither NAME/);
   await assert.rejects(agent.withdraw("a/b"), /not offered/);
-  await assert.rejects(agent.tenantOf("a/b"), /no id/);
-  await assert.rejects(open(t, { mtu: 1 }), /mtu is/);
+  await assert.rejects(agent.tenantOf("a/b"), /not a valid agent id/);
+  await assert.rejects(open(t, { mtu: 1 }), /mtu must be/);
   await assert.rejects(open(t, {}, []), /at least one/);
-  await assert.rejects(open(t, {}, "https://localhost"), /no address of a router/);
+  await assert.rejects(open(t, {}, "https://localhost"), /not a valid router address/);
 });
 
 test("a signal cancels a request at both ends", async (t) => {

@@ -34,7 +34,7 @@ test("what cannot be used is refused with its cause", async (t) => {
   await refused({}, /token|secret/, "Refused");
   await refused({ secret: "x".repeat(32) }, /token|secret/, "Refused");
   await refused({ secret: "short" }, /32 to 256/);
-  await refused({ key: randomBytes(31) }, /32 bytes/);
+  await refused({ key: randomBytes(31) }, /32-byte/);
   await refused({ secretFile: "missing" }, /missing: ENOENT/);
   await refused({ keyFile: secretFile }, /not an Ed25519/);
   writeFileSync("public", secret);

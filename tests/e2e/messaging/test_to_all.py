@@ -219,7 +219,7 @@ def test_senders_and_check_are_told_of_too_many_listeners(lab, programs, capfd):
     command = place.start(*programs["python"], "-m", "posthaste", "--router", place.address,
                           "send", "--all", place.name, "00000001")
     assert sender.process.wait(PATIENCE) != 0 and command.process.wait(PATIENCE) == 1
-    assert "more listeners than a router serves" in capfd.readouterr().err
+    assert "more subscribers than a router's fan-out limit" in capfd.readouterr().err
     wait_until(lambda: any(not each.said.empty() for each in listeners), what="one has got it")
     wait_until(lambda: "listeners_left_out" in str(router.command("check")), what="check warns")
     place.stop()

@@ -51,7 +51,7 @@ def test_every_call_has_a_priority_and_replies_inherit_it(hosts, blocking):
             say(error)
         """.replace("async for", "for" if blocking else "async for"), provider.id) == [
         "normal", "critical", "high", "low", "high",
-        "a message priority is one of low, normal, high, critical"]
+        "a message priority must be one of low, normal, high, critical"]
     assert {provider.line() for _ in range(9)} == {
         "send low", "ack high", "all critical", "post low", "default normal", "short critical",
         "long high", "stream low", "gather high"}

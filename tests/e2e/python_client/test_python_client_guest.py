@@ -239,7 +239,7 @@ def test_an_exit_without_close_delivers_pending_messages(hosts, main):
 @EXITS
 def test_an_exit_without_close_logs_what_it_cannot_deliver(hosts, main):
     _, logged = Program(hosts, "a", POST_AND_EXIT, main, 0.1, **WITH_LOG).lines()
-    assert logged.startswith("closed before 50 messages were known to have arrived")
+    assert logged.startswith("closed before 50 messages were acknowledged")
 
 
 def test_an_unclosed_agent_gives_one_resource_warning(hosts):

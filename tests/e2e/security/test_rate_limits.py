@@ -243,4 +243,4 @@ def test_a_wait_for_room_says_that_it_was_limited(hosts):
     receiver = Agent(hosts, "b", "c").registered()
     sender = hosts.script("a", WITHOUT_ROOM, receiver.id)
     assert sender.communicate(timeout=PATIENCE)[0] == \
-        "not sent: no room for 0 s: rate-limited by the router False\n"
+        "not sent: blocked by backpressure for 0 s: rate-limited by the router False\n"

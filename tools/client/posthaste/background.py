@@ -103,7 +103,7 @@ class OpenAgents:
             if (reference := self._agents.get(token)) and (agent := reference()) is not None:
                 agent._attend()
         except BaseException:  # also sys.exit() in a callback: other agents need this thread
-            log.exception("an agent could not be served")
+            log.exception("failed to process an agent's events")
 
     def _alive(self) -> list[Attended]:
         return [agent for each in [*self._agents.values()] if (agent := each()) is not None]

@@ -58,18 +58,18 @@ class Base:
                  ca_file: FilePath | None = None, cert_file: FilePath | None = None,
                  cert_key_file: FilePath | None = None, ordered: bool = False) -> None:
         if not routers:
-            raise ValueError("name at least one router")
+            raise ValueError("specify at least one router")
         if not MTU_MIN <= mtu <= MTU_MAX:
-            raise ValueError(f"mtu is {MTU_MIN} to {MTU_MAX}")
+            raise ValueError(f"mtu must be {MTU_MIN} to {MTU_MAX}")
         if not all(isinstance(router, str) for router in routers):
-            raise TypeError("each router is a str, and an argument of its own")
+            raise TypeError("each router must be a separate str argument")
         port, mtu = int(port or 0), int(mtu)
         if not 0 <= port <= 65_535:
-            raise ValueError("port is 0 to 65535")
+            raise ValueError("port must be 0 to 65535")
         if handlers_max < 1:
-            raise ValueError("handlers_max is at least 1")
+            raise ValueError("handlers_max must be at least 1")
         if operator.index(threads) < 0:
-            raise ValueError("threads is at least 0")
+            raise ValueError("threads must be at least 0")
         self._identity = identify(uuid.UUID(id) if isinstance(id, str) else id, key_file,
                                   secret_file)
         # The process that drew a random identity which the application has not seen yet.
@@ -223,10 +223,10 @@ class Base:
         struct binding_settings. No callback runs under one of the `locks`."""
         name = (self.name or "").encode()
         if len(name) > 255 or b"\0" in name:
-            raise ValueError("a name has at most 255 bytes, and no NUL character")
+            raise ValueError("a name must have at most 255 bytes, and no NUL character")
         lease_ms = 0 if self.lease is None else round(self.lease * 1000)
         if not 0 <= lease_ms < 2**32:
-            raise ValueError("lease is 0 to 4294967 seconds")
+            raise ValueError("lease must be 0 to 4294967 seconds")
         texts = [offer.text.encode() for offer in [*self._offers.offered.values()]]
         self._token, identity = OPEN_AGENTS.new_token(), self._own_identity()
         self._reset_reports()
@@ -371,7 +371,7 @@ class Base:
             name = conversation.encode(errors="surrogatepass")
             return int(native.functions().conversation(self._conversations_key, name, len(name)))
         if not 0 <= (number := operator.index(conversation)) < 2**64:
-            raise ValueError("a conversation is a name, or a number from 0 to 2**64 - 1")
+            raise ValueError("a conversation must be a name, or a number from 0 to 2**64 - 1")
         return number
 
     def _request(self, verb: int, to: bytes, data: bytes, timeout: float | None, done: Done,
@@ -392,8 +392,8 @@ class Base:
         """Returns a negative number if there is no room now; room() is called when there may be.
         After SEND, `done` is None."""
         if to_all and (verb != native.SEND or headers):
-            raise ValueError("a message to all providers cannot be acknowledged" if not headers else
-                             "a message to all providers cannot have headers")
+            raise ValueError("a pub/sub message cannot be acknowledged" if not headers else
+                             "a pub/sub message cannot have headers")
         if waits and verb == native.SEND:
             raise ValueError("only an acknowledged message can wait for a provider")
         connection = self._connection or self._open_connection()
@@ -489,7 +489,7 @@ class Events:
         if agent.on_state is not None:
             self._tell("on_state", state, error)
         elif state == "lost" and isinstance(error, Refused):
-            self._warn("a router refuses the agent %s, which goes on trying: %s",
+            self._warn("a router refuses the agent %s, which keeps retrying: %s",
                        agent._identity.id, error)
 
     def offers_changed(self, change: int, error: PosthasteError | None) -> None:
@@ -556,16 +556,16 @@ class Events:
 def repeat_of(repeat: str, repeats_max: int) -> int:
     """The ph_repeat. Raises ValueError."""
     if repeat not in REPEATS:
-        raise ValueError(f"repeat is one of {', '.join(REPEATS)}")
+        raise ValueError(f"repeat must be one of {', '.join(REPEATS)}")
     if type(repeats_max) is not int or not 0 <= repeats_max <= native.REPEATS_MAX:
-        raise ValueError(f"repeats_max is 0 to {native.REPEATS_MAX}")
+        raise ValueError(f"repeats_max must be 0 to {native.REPEATS_MAX}")
     return REPEATS[repeat] + (repeats_max + 1) * native.REPEAT_KINDS
 
 
 def seconds(timeout: float | None) -> float:
     """Raises TypeError or ValueError."""
     if timeout != timeout:
-        raise ValueError("a timeout is a number of seconds, or None")
+        raise ValueError("a timeout must be a number of seconds, or None")
     return math.inf if timeout is None else timeout + 0.0
 
 
@@ -594,7 +594,7 @@ def gathered(connection: Connection, ticket: int,
 
 def no_room(result: int, timeout: float | None) -> NoAnswer:
     """The error of a message that has found no room in time, after this result of _send()."""
-    text = f"not sent: no room for {timeout} s"
+    text = f"not sent: blocked by backpressure for {timeout} s"
     limited = result == -native.RATE_LIMITED
     return with_delivery(RateLimited(f"{text}: {RateLimited.REASON}") if limited else
                          NoAnswer(text), False)

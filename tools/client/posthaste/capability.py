@@ -19,7 +19,7 @@ TO_ALL, TO_AGENT = -1, -2  # in place of a strategy
 def as_text(name: str) -> bytes:
     """For the core, which would read only up to a NUL."""
     if not isinstance(name, str):
-        raise TypeError(f"a capability is a str, not {type(name).__name__}")
+        raise TypeError(f"a capability must be a str, not {type(name).__name__}")
     return name.encode(errors="replace").replace(b"\0", b" ")
 
 
@@ -27,8 +27,8 @@ def no_name(name: str) -> ValueError:
     hint = "; the wildcard for any suffix is **, not >" if ">" in name else \
         "; capital letters are not allowed" if name != name.lower() else ""
     return ValueError(f"{plain(name)!r} is no name of a capability: words of a-z and 0-9, joined "
-                      "by single - _ . or /, then perhaps : and a version; at most 100 characters"
-                      + hint)
+                      "by single - _ . or /, then optionally : and a version; "
+                      "at most 100 characters" + hint)
 
 
 def address(text: bytes, strategy: int) -> bytes | None:
@@ -46,7 +46,7 @@ def capability(name: str, strategy: int = TO_ALL) -> bytes:
 def with_priority(to: bytes, priority: str) -> bytes:
     """As ph_with_priority(). Raises ValueError."""
     if priority not in native.PRIORITIES:
-        raise ValueError("a message priority is one of low, normal, high, critical")
+        raise ValueError("a message priority must be one of low, normal, high, critical")
     made = bytearray(to)
     made[native.ADDRESSING_AT] |= native.PRIORITIES.index(priority) << native.ADDRESS_PRIORITY_SHIFT
     return bytes(made)
@@ -59,7 +59,7 @@ def destination(to: uuid.UUID | str, strategy: str = "sticky", to_all: bool = Fa
     if priority != "normal":
         return with_priority(destination(to, strategy, to_all), priority)
     if strategy not in STRATEGIES:
-        raise ValueError(f"a strategy is one of {', '.join(STRATEGIES)}")
+        raise ValueError(f"a strategy must be one of {', '.join(STRATEGIES)}")
     if isinstance(to, str):
         try:
             to = uuid.UUID(to)
@@ -74,10 +74,11 @@ def offer_name(text: str) -> str:
         return text[:length]
     numbered = re.fullmatch(r"([^@*]*)(@\d{1,5})?(\*\d{1,5})?", text)
     if numbered is not None and address(as_text(numbered[1]), TO_ALL):
-        raise ValueError(f"{text!r}: priority and weight are at most 65535")
+        raise ValueError(f"{text!r}: priority and weight must be at most 65535")
     if not is_pattern(text):
         raise no_name(text)
-    raise ValueError(f"{text!r} is no pattern: 1 to 200 characters of names, with * ** ? and [ ]")
+    raise ValueError(f"{text!r} is not a valid pattern: 1 to 200 characters of names, "
+                     "with * ** ? and [ ]")
 
 
 def is_pattern(name: str) -> bool:

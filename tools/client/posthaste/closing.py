@@ -47,9 +47,9 @@ class Losses:
     def left_out(self, capability: str, code: int) -> None:
         """A message to all may not have reached all listeners. close() tells of the first."""
         error = unconfirmed() if code == native.NO_ANSWER else \
-            refusal(code, "more listeners than a router serves; see posthastectl check")
+            refusal(code, "more subscribers than a router's fan-out limit; see posthastectl check")
         if not self.closing:
-            self.warn("a message to %s has not reached all: %s", capability, error)
+            self.warn("a message to %s has not reached all subscribers: %s", capability, error)
         if self.closing or not self.lost:
             self.lost.append(Unsent(capability, b"", with_delivery(error, None)))
 
@@ -59,11 +59,11 @@ class Losses:
             self.warn("cancelled the handlers of %d accepted messages; drain() waits for them",
                       self.cancelled)
         if self.lost_answers:
-            self.warn("closed before %d answers were known to have arrived", self.lost_answers)
+            self.warn("closed before %d replies were acknowledged", self.lost_answers)
         if self.lost:
             first = self.lost[0]
-            error = Undelivered(f"closed before {len(self.lost)} messages were known to have "
-                                f"arrived; the first was for {plain(first.to)}: {first.error}",
+            error = Undelivered(f"closed before {len(self.lost)} messages were acknowledged; "
+                                f"the first was for {plain(first.to)}: {first.error}",
                                 self.lost)
             if raising:
                 raise error

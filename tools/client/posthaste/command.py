@@ -163,8 +163,8 @@ async def bench(agent: Agent, options: argparse.Namespace) -> None:
         await agent.request(options.to, data, timeout=options.timeout)
         times.append(time.monotonic() - start)
     times.sort()
-    print(f"one after the other: median {statistics.median(times) * 1e6:.0f} us, "
-          f"99 % within {times[len(times) * 99 // 100] * 1e6:.0f} us")
+    print(f"sequential: median {statistics.median(times) * 1e6:.0f} us, "
+          f"p99 {times[len(times) * 99 // 100] * 1e6:.0f} us")
     count = 0
 
     async def client() -> None:
@@ -175,7 +175,7 @@ async def bench(agent: Agent, options: argparse.Namespace) -> None:
 
     until = time.monotonic() + options.seconds
     await asyncio.gather(*(client() for _ in range(options.parallel)))
-    print(f"{options.parallel} at a time: {count / options.seconds:.0f} requests a second")
+    print(f"{options.parallel} concurrent: {count / options.seconds:.0f} requests/s")
 
 
 Command = Callable[[Agent, argparse.Namespace], Awaitable[None]]

@@ -153,7 +153,7 @@ class Connection:
                                 True)
         if size <= native.MESSAGE_BYTES_MAX and verb in (native.REPLY, native.REPLY_PART):
             return TooLarge(error, "the parts are too long for one answer; use stream()")
-        return TooLarge(error, f"messages have at most {native.MESSAGE_BYTES_MAX} bytes")
+        return TooLarge(error, f"messages are limited to {native.MESSAGE_BYTES_MAX} bytes")
 
     def forget(self, ticket: int) -> None:
         """Waits no longer for a call, and tells its providers so."""

@@ -176,7 +176,7 @@ ROUTER_IS_SILENT = 4
 
 def timeout_reason(cause: int, code: int) -> str:
     """`cause` is an enum timeout_cause of the core, and `code` the last error of a router."""
-    return ("nobody has reported the message", "the provider has the request",
+    return ("no acknowledgement received", "the provider received the request",
             "its router cannot be reached", f"the last error was {error_name(code)}",
             "the router does not answer")[cause]
 

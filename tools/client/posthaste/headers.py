@@ -15,12 +15,12 @@ def encode_headers(headers: Headers | None) -> bytes:
         return b""
     for name, value in headers.items():
         if not isinstance(name, str) or not isinstance(value, str):
-            raise TypeError("names and values of headers are str")
+            raise TypeError("header names and values must be str")
         if not name or "\0" in name or "\0" in value:
-            raise ValueError("a header has a name, and no NUL character")
+            raise ValueError("a header must have a name, and no NUL character")
     block = "".join("\0".join((name, value, "")) for name, value in headers.items()).encode()
     if len(block) > HEADERS_BYTES_MAX:
-        raise ValueError(f"headers have at most {HEADERS_BYTES_MAX} bytes, and these {len(block)}")
+        raise ValueError(f"headers are limited to {HEADERS_BYTES_MAX} bytes, got {len(block)}")
     return block
 
 

@@ -22,7 +22,7 @@ EDITABLE_FOLDER = "posthaste.libs"  # on Python's path; `pip install -e` puts th
 
 def fault_of(name: str) -> str | None:
     """Why this package cannot use a library. None: it can."""
-    other_version = f"{name} is of another version"
+    other_version = f"{name} has a different version"
     # A copy of the package does not know its version, so it takes any library that tells one.
     wanted = "" if VERSION.startswith("0+") else VERSION
     try:

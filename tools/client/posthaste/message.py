@@ -92,7 +92,7 @@ class Message:
     def fail(self, reason: str, code: str = "") -> None:
         """Answers a request with an error: the other side raises Failed, which has this `code`."""
         if len(code) > CODE_MAX:
-            raise ValueError(f"a code has at most {CODE_MAX} characters")
+            raise ValueError(f"a code must have at most {CODE_MAX} characters")
         self.reply_headers = None
         self._answer(native.FAIL, reason.encode(errors="replace"),
                      {CODE_HEADER: code} if code else None)
@@ -105,8 +105,8 @@ class Message:
 
     def _answer(self, verb: int, data: bytes, headers: Headers | None) -> int:
         if self.answered:
-            raise ValueError("the request has its answer already; a handler's return value is its "
-                             "answer, even None, so reply before the handler returns")
+            raise ValueError("the request was already answered; a handler's return value is its "
+                             "reply, even None, so reply before the handler returns")
         if not (headers or self.reply_headers):
             return self._connection.call(verb, self._key, data)
         result = self._connection.call(verb, self._key, data, headers=headers or self.reply_headers)

@@ -93,10 +93,10 @@ class ServedCommand:
                 with contextlib.suppress(asyncio.CancelledError):
                     await asyncio.wait([running])
         if process.wrote_too_much:
-            raise Failed(f"{self._words[0]} wrote more than the {MESSAGE_BYTES_MAX} bytes that an "
-                         "answer may have", code="too-large")
+            raise Failed(f"{self._words[0]} wrote more than the {MESSAGE_BYTES_MAX} bytes allowed "
+                         "in a reply", code="too-large")
         if status:
-            raise RuntimeError(f"{self._words[0]} ended with status {status}")
+            raise RuntimeError(f"{self._words[0]} exited with status {status}")
         return bytes(process.output)
 
     async def _run(self, process: Process, data: bytes) -> int | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-MALFORMED = ("a traceparent is 00-TRACE-PARENT-FLAGS, with 32, 16 and 2 hexadecimal digits in "
+MALFORMED = ("a traceparent must be 00-TRACE-PARENT-FLAGS, with 32, 16 and 2 hexadecimal digits in "
              "lower case; no id is all zero")
 
 

@@ -19,11 +19,10 @@ static int await_registration(ph_agent* agent) {
     const ph_error cause = agent->cause, refusal = agent->core->registration.refusal;
     const ph_error full = agent->core->registration.retry_after.refusal;
     if (state == PH_NEW && waited != PH_INTERRUPTED && full != PH_OK) {
-        identity_notify(
-            &agent->core->identity,
-            full,
-            "not registered in time: %s; the router is full, and has named a later time",
-            ph_error_text(full));
+        identity_notify(&agent->core->identity,
+                        full,
+                        "not registered in time: %s; the router is full and asked to retry later",
+                        ph_error_text(full));
     }
     notifier_flush(agent);
     pthread_mutex_unlock(&agent->lock);

@@ -36,7 +36,7 @@ bool ph_key_open(const ph_identity* identity, ph_key* key) {
         return false;
     }
     if (identity->key_file == NULL) {
-        return libcrypto_new_key(key) || fail(identity, NULL, "libcrypto cannot make a key");
+        return libcrypto_new_key(key) || fail(identity, NULL, "libcrypto cannot generate a key");
     }
     return key_file_load(identity->key_file, key, cause) ||
            fail(identity, identity->key_file, cause);

@@ -88,7 +88,7 @@ static void begin_tls(struct dial* dial, const struct gate_url* url) {
 static void ask_upgrade(struct dial* dial, const struct gate_url* url) {
     char login[LOGIN_HEADER_BYTES], request[4608 + sizeof login];
     if (!websocket_make_key(dial->key)) {
-        tcp_end(&dial->socket.tcp, STREAM_LOST, "there are no random numbers");
+        tcp_end(&dial->socket.tcp, STREAM_LOST, "cannot get random numbers");
         return;
     }
     snprintf(request,
@@ -112,7 +112,7 @@ static const char* read_response(struct dial* dial, const char* who, unsigned lo
         return NULL;
     }
     const bool is_http = strncmp(head, "HTTP/1.", 7) == 0 && strcspn(head, " ") == 8;
-    const char* const text = is_http ? head + 9 : "with something else than HTTP";
+    const char* const text = is_http ? head + 9 : "with a non-HTTP response";
     const unsigned long status = strtoul(text, NULL, 10);
     if (status != wanted) {
         dial->is_busy = status == 429 || status == 503;
@@ -132,7 +132,7 @@ static void take_upgrade(struct dial* dial, const struct gate_url* url, const ch
     const struct http_value given = http_header(head, "Sec-WebSocket-Accept");
     if (given.bytes != WEBSOCKET_ACCEPT_BYTES || memcmp(given.text, accept, given.bytes) != 0 ||
         !http_has_token(head, "Upgrade", "websocket")) {
-        tcp_end(&dial->socket.tcp, STREAM_BROKEN, "it is no WebSocket server");
+        tcp_end(&dial->socket.tcp, STREAM_BROKEN, "not a WebSocket server");
         return;
     }
     websocket_begin(

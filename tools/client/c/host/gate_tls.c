@@ -119,7 +119,7 @@ void gate_tls_begin(struct tcp_stream* stream, const struct gate_url* url) {
         const char* const source = file != NULL ? file : "the system";
         tcp_end(stream,
                 STREAM_NO_TLS,
-                "cannot read the authorities in %.*s: %s",
+                "cannot read the CA certificates in %.*s: %s",
                 shown_bytes(source),
                 source,
                 openssl_cause());

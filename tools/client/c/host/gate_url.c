@@ -140,8 +140,7 @@ static bool is_exempt(const struct host_and_port* gate) {
 static const char* read_proxy(struct gate_url* url, char* text) {
     text += strncasecmp(text, "http://", 7) == 0 ? 7 : 0;
     if (is_gate_url(text)) {
-        return "HTTPS_PROXY must begin with http://; the connection through it has TLS all the "
-               "same";
+        return "HTTPS_PROXY must begin with http://; the connection through it still uses TLS";
     }
     char* const sign = strrchr(text, '@');
     if (sign != NULL) {
@@ -154,7 +153,7 @@ static const char* read_proxy(struct gate_url* url, char* text) {
     return read_authority(text, &url->proxy) &&
                    (sign == NULL || strlen(url->proxy_login) <= LOGIN_MAX)
                ? NULL
-               : "HTTPS_PROXY is no address; write http://HOST:PORT";
+               : "HTTPS_PROXY is invalid; use http://HOST:PORT";
 }
 
 /* --- the whole --- */
@@ -166,7 +165,7 @@ static const char* read_parts(struct gate_url* url, const char* text, const char
     url->shown = keep(&end, label, strlen(router_label(text, label)));
     url->has_tls = strncasecmp(text, "wss://", 6) == 0;
     if (!url->has_tls && strncasecmp(text, "ws://", 5) != 0) {
-        return "a router is HOST:PORT, and a gate wss://HOST:PORT";
+        return "use HOST:PORT for a router, or wss://HOST:PORT for a gate";
     }
     const char* authority = strstr(text, "://") + 3;
     const size_t login = router_login_bytes(authority);
@@ -181,14 +180,14 @@ static const char* read_parts(struct gate_url* url, const char* text, const char
     url->gate.port = url->has_tls ? 443 : 80;
     if (!read_authority(keep(&end, url->authority, strlen(url->authority)), &url->gate) ||
         !is_printable(url->path) || files - text > URL_MAX) {
-        return "it is no address; write wss://HOST:PORT or wss://HOST:PORT/PATH";
+        return "invalid address; use wss://HOST:PORT or wss://HOST:PORT/PATH";
     }
     url->name = keep(&end, url->gate.host, bytes_without_dot(url->gate.host));
     if (*files != 0 && !read_files(url, keep(&end, files + 1, strlen(files + 1)))) {
-        return "after # it may have ca=FILE, cert=FILE and then key=FILE, joined by &";
+        return "the options after # are ca=FILE, cert=FILE and then key=FILE, joined by &";
     }
     if (!url->has_tls && (url->ca_file != NULL || url->cert_file != NULL)) {
-        return "ws:// has no TLS, and so no certificates; write wss://";
+        return "ws:// has no TLS; certificates need wss://";
     }
     return url->has_tls && *proxy != 0 &&
                    !is_exempt(&(struct host_and_port){url->name, url->gate.port})

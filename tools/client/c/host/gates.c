@@ -18,7 +18,7 @@ static bool read_url(struct gates* gates, struct router_name* name, struct gate_
         return false;
     }
     if (url->fault == NULL && gates->set < 0) {
-        url->fault = "this library reaches gates only on Linux";
+        url->fault = "this library supports gates only on Linux";
     }
     const struct host_and_port first = url->fault != NULL ? (struct host_and_port){"0.0.0.0", 1}
                                        : url->proxy.host != NULL ? url->proxy

@@ -160,7 +160,7 @@ static bool create_key(const char* path, char* cause) {
     wipe(&key, sizeof key);
     wipe(text, sizeof text);
     if (bytes == 0 || error != 0) {
-        const char* const reason = bytes == 0 ? "libcrypto cannot make a key" : strerror(error);
+        const char* const reason = bytes == 0 ? "libcrypto cannot generate a key" : strerror(error);
         snprintf(cause, CAUSE_MAX, "cannot create it: %s", reason);
         return false;
     }

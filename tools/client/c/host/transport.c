@@ -84,7 +84,7 @@ static void tell_left_out(const struct transport* transport) {
             char label[ROUTER_LABEL_BYTES];
             identity_notify(&transport->core->identity,
                             PH_INVALID,
-                            "the router %s is left out: %s",
+                            "the router %s is skipped: %s",
                             router_label(list->names[i].host, label),
                             list->names[i].running ? "the name server has not answered yet"
                                                    : gai_strerror(transport->lookups[i].error));

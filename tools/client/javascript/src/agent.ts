@@ -150,7 +150,7 @@ export class AgentBase {
   async send(to: string, data: Data, options: SendOptions = {}): Promise<void> {
     const { core } = this.#connection, bytes = bytesOf(data), call = callOf(core, options);
     if (options.toAll && (options.acknowledge || options.headers)) {
-      throw new TypeError("a message to all providers has neither acknowledge nor headers");
+      throw new TypeError("a pub/sub message cannot use acknowledge or headers");
     }
     const target = options.toAll ? core.address(to, -1, "capability") :
       core.address(to, strategyOf(options));
@@ -191,7 +191,7 @@ export class AgentBase {
       const timeout = Math.max(0, deadline - performance.now());
       if (!await connection.wait((wake) => connection.whenRoom(wake), { timeout, signal })) {
         const kind = -Number(result) === Code.RateLimited ? RateLimited : NoAnswer;
-        throw new kind(`not sent: no room for ${call.timeout} ms`, false);
+        throw new kind(`not sent: blocked by backpressure for ${call.timeout} ms`, false);
       }
     }
     return connection.takeTurns();
@@ -223,7 +223,7 @@ export class AgentBase {
    * After NoAnswer the change is still made when a router answers.
    */
   async serve(capability: string, handler: Handler, options: WaitOptions = {}): Promise<void> {
-    if (typeof handler !== "function") throw new TypeError("a handler is a function");
+    if (typeof handler !== "function") throw new TypeError("a handler must be a function");
     return this.#session.handlers.offer(this.#nameIn(capability), capability, handler, options);
   }
 

@@ -11,7 +11,7 @@ const REPEATS = ["if-gone", "never", "if-silent"];
 // By their bits in the flags of a call or an event; see BINDING_PRIORITY_SHIFT.
 const PRIORITIES: Priority[] = ["normal", "low", "high", "critical"], PRIORITY_SHIFT = 5;
 
-export const TRACEPARENT_FORM = "a traceparent is 00-TRACE-PARENT-FLAGS, with 32, 16 and 2 " +
+export const TRACEPARENT_FORM = "a traceparent must be 00-TRACE-PARENT-FLAGS, with 32, 16 and 2 " +
   "hexadecimal digits in lower case; no id is all zero";
 
 function anyBytes(data: Data): Uint8Array {
@@ -21,29 +21,29 @@ function anyBytes(data: Data): Uint8Array {
   if (ArrayBuffer.isView(data)) {
     return new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
   }
-  throw new TypeError("a message is a string, an ArrayBuffer or a typed array");
+  throw new TypeError("a message must be a string, an ArrayBuffer or a typed array");
 }
 
 export function bytesOf(data: Data): Bytes {
   const bytes = anyBytes(data) as Bytes; // shared memory only if the caller passed it
   if (bytes.length <= MESSAGE_BYTES_MAX) return bytes;
-  throw new TooLarge(Code.TooLarge, `messages have at most ${MESSAGE_BYTES_MAX} bytes`);
+  throw new TooLarge(Code.TooLarge, `messages are limited to ${MESSAGE_BYTES_MAX} bytes`);
 }
 
 export function integer(name: string, value: number, least: number, most: number): number {
   if (Number.isInteger(value) && value >= least && value <= most) return value;
-  throw new RangeError(`${name} is a whole number from ${least} to ${most}`);
+  throw new RangeError(`${name} must be a whole number from ${least} to ${most}`);
 }
 
 export function milliseconds(timeout: number | undefined, usual: number): number {
   if (timeout === undefined) return usual;
   if (typeof timeout === "number" && timeout >= 0) return timeout;
-  throw new RangeError("a timeout is a number of milliseconds, or Infinity");
+  throw new RangeError("a timeout must be a number of milliseconds, or Infinity");
 }
 
 function choice(name: string, value: string | undefined, known: string[]): number {
   const index = value === undefined ? 0 : known.indexOf(value);
-  if (index < 0) throw new TypeError(`${name} is one of ${known.join(", ")}`);
+  if (index < 0) throw new TypeError(`${name} must be one of ${known.join(", ")}`);
   return index;
 }
 
@@ -59,13 +59,13 @@ export function textsOf(headers: Headers | undefined, traceparent = ""): Uint8Ar
   let text = `${traceparent}\0`;
   for (const [name, value] of Object.entries(headers ?? {})) {
     if (!name || typeof value !== "string" || (name + value).includes("\0")) {
-      throw new TypeError("a header has a name, and a string as its value, without NUL characters");
+      throw new TypeError("a header must have a name and a string value, without NUL characters");
     }
     text += `${name}\0${value}\0`;
   }
   const bytes = encoder.encode(`${text}\0`);
   if (bytes.length - traceparent.length - 2 <= HEADERS_BYTES_MAX) return bytes;
-  throw new RangeError(`headers have at most ${HEADERS_BYTES_MAX} bytes`);
+  throw new RangeError(`headers are limited to ${HEADERS_BYTES_MAX} bytes`);
 }
 
 function conversationOf(core: Core, given: string | bigint | undefined): bigint | undefined {
@@ -73,7 +73,7 @@ function conversationOf(core: Core, given: string | bigint | undefined): bigint 
   if (given === undefined || (typeof given === "bigint" && BigInt.asUintN(64, given) === given)) {
     return given;
   }
-  throw new TypeError("a conversation is a name, or a bigint from 0 to 2n ** 64n - 1n");
+  throw new TypeError("a conversation must be a name, or a bigint from 0 to 2n ** 64n - 1n");
 }
 
 /** Throws if the signal is aborted. */

@@ -59,7 +59,7 @@ const platform: Platform = {
     x25519: (scalar, point) => x25519.scalarMult(scalar, point),
   },
   async gate(url) {
-    if (url.hash) throw new TypeError("a browser takes no certificates from an address");
+    if (url.hash) throw new TypeError("a browser cannot use certificate options in an address");
     return connect;
   },
   copy: (data) => data.slice(),

@@ -249,14 +249,14 @@ export class Core {
     const key = strategy === 0 && !kind ? to : `\0${strategy}${kind}${to}`;
     let address = this.#addresses.get(key);
     if (!address) {
-      if (typeof to !== "string") throw new TypeError("a destination is a string");
+      if (typeof to !== "string") throw new TypeError("a destination must be a string");
       const at = this.#call - TARGET_BYTES;
       const found = [undefined, "capability", "id"][
         this.exports.address(this.pass(cText(to)), strategy, at)];
       if (!found || (kind && found !== kind)) {
-        throw new TypeError(kind === "id" ? `"${to}" is no id of an agent` :
-          `"${to}" is no name of a capability: words of a-z and 0-9, joined by single - _ . or ` +
-          "/, then perhaps : and a version; at most 100 characters");
+        throw new TypeError(kind === "id" ? `"${to}" is not a valid agent id` :
+          `"${to}" is not a valid capability name: words of a-z and 0-9, joined by single ` +
+          "- _ . or /, then optionally : and a version; at most 100 characters");
       }
       if (this.#addresses.size >= ADDRESSES_MAX) this.#addresses.clear();
       this.#addresses.set(key, address = this.view(at, ADDRESS_BYTES).slice());
@@ -268,7 +268,7 @@ export class Core {
   offerName(text: string): string {
     const length = text.length < TARGET_BYTES && this.exports.offerName(this.pass(cText(text)));
     if (length) return text.slice(0, length);
-    throw new TypeError(`"${text}" is neither NAME, NAME@PRIORITY*WEIGHT nor a pattern of names`);
+    throw new TypeError(`"${text}" is neither NAME, NAME@PRIORITY*WEIGHT nor a name pattern`);
   }
 
   matches(pattern: string, name: string): boolean {

@@ -87,7 +87,7 @@ export class Undelivered extends PosthasteError {
   readonly messages: Unsent[];
 
   constructor(messages: Unsent[]) {
-    super(`closed before ${messages.length} messages were known to have arrived; the first was ` +
+    super(`closed before ${messages.length} messages were acknowledged; the first was ` +
       `for ${messages[0]?.to}: ${messages[0]?.error.message}`);
     this.messages = messages;
   }
@@ -124,11 +124,11 @@ export function errorOf(error: Code, text: string, detail: Detail = {}): Posthas
     case Code.Unsupported: return new Unsupported("the provider's client is too old", false);
     case Code.Gone: return new Gone(`${last}, after the message may have arrived`, delivered);
     case Code.GateRefused: return new GateRefused(text, false);
-    case Code.NoMemory: return new PosthasteError("no memory", delivered);
+    case Code.NoMemory: return new PosthasteError("out of memory", delivered);
     case Code.NoAnswer:
     case Code.NotDelivered:
       return new NoAnswer(text || ([
-        "nobody has reported the message", "the provider has the request",
+        "no acknowledgement received", "the provider received the request",
         "its router cannot be reached", `the last error was ${last}`,
       ][detail.cause ?? -1] ?? "the router does not answer"), delivered);
     default: return error < Code.NoAnswer ? new Refused(error, text) : new Closed(text, delivered);

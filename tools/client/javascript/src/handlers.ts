@@ -31,7 +31,7 @@ function describe(error: unknown): string {
   try {
     return error instanceof Failed ? error.message : String(error);
   } catch {
-    return "an exception without a text";
+    return "an exception without a message";
   }
 }
 

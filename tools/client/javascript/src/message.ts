@@ -104,7 +104,7 @@ export class Message {
     const forget = this.#connection.whenJobChanges(
       Verb.Watch, this.#event.key, 0, () => this.#watch());
     if (!forget) {
-      this.#controller?.abort(new NoAnswer("the caller waits no longer"));
+      this.#controller?.abort(new NoAnswer("cancelled by the caller"));
       return;
     }
     const cancel = this.#connection.after(this.remaining + 1, () => this.#watch());
@@ -139,9 +139,9 @@ export class Message {
   }
 
   #answer(verb: Verb, data: Data, headers: Headers | undefined): void {
-    if (!this.wantsReply) throw new TypeError("the message is no request");
+    if (!this.wantsReply) throw new TypeError("the message is not a request");
     if (this.#controller?.signal.reason instanceof Closed) return;
-    if (this.#answered) throw new TypeError("the request has its answer already");
+    if (this.#answered) throw new TypeError("the request was already answered");
     this.#connection.call(verb, this.#event.key, bytesOf(data), { texts: textsOf(headers) });
     this.replyHeaders = undefined;
     if (verb !== Verb.ReplyPart) {

@@ -53,7 +53,8 @@ export class Network {
         return { label, url, dial: await this.#platform.gate(url) };
       }
       if (/[/?#@&;=]/.test(router) || !this.#platform.udp) {
-        throw new TypeError(`"${labelOf(router)}" is no address of a router. Use wss://HOST:PORT` +
+        throw new TypeError(
+          `"${labelOf(router)}" is not a valid router address. Use wss://HOST:PORT` +
           (this.#platform.udp ? " or HOST:PORT" : ", since browsers have no UDP"));
       }
       return undefined;

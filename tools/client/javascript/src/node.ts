@@ -79,7 +79,7 @@ export class Agent extends AgentBase {
   static async open(routers: Addresses, options: NodeOptions = {}): Promise<Agent> {
     const { keyFile, secretFile, tls = {} } = options, credentials = credentialsOf(options);
     if ((keyFile && credentials.key) || (secretFile && credentials.secret)) {
-      throw new TypeError("give a key or a secret either itself or as a file");
+      throw new TypeError("pass a key or a secret either as a value or as a file, not both");
     }
     if (keyFile !== undefined) credentials.key = readKeyFile(keyFile);
     if (secretFile !== undefined) credentials.secret = secretFileReader(secretFile);

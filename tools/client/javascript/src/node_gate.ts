@@ -87,7 +87,7 @@ function tlsFor(url: URL, given: TlsOptions): () => object {
   return () => {
     const ca = read("ca"), cert = read("cert"), key = read("key") ?? cert;
     if (ca !== undefined && !ca.includes("CERTIFICATE-----")) {
-      throw new Error("the authorities are no certificates in PEM format");
+      throw new Error("the CA certificates are not in PEM format");
     }
     const contents = [ca, cert, key].join();
     if (last?.contents !== contents) {
@@ -120,7 +120,7 @@ function listenTo(socket: WebSocket, listener: GateListener): Socket {
   socket.on("error", (error: SocketError) => listener.ended(
     error.reason ?? (error.message.trim() || String(error.code)), failureOfError(error)));
   socket.on("unexpected-response", (_, { statusCode = 0, statusMessage }) => listener.ended(
-    `the answer is ${statusCode} ${statusMessage}`, failureOfStatus(statusCode)));
+    `the HTTP response is ${statusCode} ${statusMessage}`, failureOfStatus(statusCode)));
   return {
     // The library keeps the bytes themselves if its random mask is zero.
     send: (data) => socket.readyState === socket.OPEN && socket.send(Buffer.from(data)),

@@ -20,7 +20,7 @@ const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 export function credentialsOf({ key, secret }: OpenOptions): Credentials {
   if (key !== undefined && !(key instanceof Uint8Array && key.length === 32)) {
-    throw new IdentityError("a key has the 32 bytes of an Ed25519 private key");
+    throw new IdentityError("a key must be a 32-byte Ed25519 private key");
   }
   return { key, secret: typeof secret === "function" || secret === undefined ? secret :
     () => secret };
@@ -55,9 +55,9 @@ export class Session implements Listener {
     const { id = "", name = "", serve = {}, query, signal } = options;
     const routers = addressesOf(given);
     const timeout = milliseconds(options.timeout, ROUTER_MS);
-    if (routers.length === 0) throw new TypeError("name at least one router");
-    if (id && !UUID.test(id)) throw new IdentityError(`"${id}" is no UUID`);
-    if (encoder.encode(name).length > 255) throw new RangeError("a name has at most 255 bytes");
+    if (routers.length === 0) throw new TypeError("specify at least one router");
+    if (id && !UUID.test(id)) throw new IdentityError(`"${id}" is not a UUID`);
+    if (encoder.encode(name).length > 255) throw new RangeError("a name is limited to 255 bytes");
     if (query && typeof query !== "function") throw new TypeError("query must be a function");
     const [list] =
       await Promise.all([network.prepare(routers, query), core.load(network.imports())]);
@@ -71,7 +71,7 @@ export class Session implements Listener {
       mtu: integer("mtu", options.mtu ?? 1500, 1280, 9216),
       handlersMax: integer("handlersMax", options.handlersMax ?? 10_000, 1, 2 ** 31),
     });
-    if (!opened) throw new IdentityError(connection.reasons.get(Code.Identity) ?? "no memory");
+    if (!opened) throw new IdentityError(connection.reasons.get(Code.Identity) ?? "out of memory");
     this.id = opened;
     this.#failsAtRefusal = routers.length === 1;
     connection.plan();
@@ -85,7 +85,7 @@ export class Session implements Listener {
     }
     this.#failsAtRefusal = false;
     this.#cancelAtExit = this.platform.atExit?.(() => this.#warnAtExit());
-    network.lookupErrors.forEach((text) => this.warn(`a router is left out: ${text}`));
+    network.lookupErrors.forEach((text) => this.warn(`a router is skipped: ${text}`));
     return this;
   }
 
@@ -156,7 +156,8 @@ export class Session implements Listener {
       const unsent = { to: event.name, data: EMPTY, error: new NoAnswer(UNCONFIRMED) };
       if (this.isClosing || this.#lost.length === 0) this.#lost.push(unsent);
     } else if (event.kind === Kind.Unsent && event.error) {
-      const error = new Refused(event.error, "more listeners than a router serves", true);
+      const error =
+        new Refused(event.error, "more subscribers than a router's fan-out limit", true);
       const unsent = { to: event.name, data: EMPTY, error };
       this.failed(unsent);
       if (this.#lost.length === 0) this.#lost.push(unsent);
@@ -277,7 +278,7 @@ export class Session implements Listener {
     if (this.#unhandled) this.warn(`closed with ${this.#unhandled} unhandled messages`);
     if (cancelled) this.warn(`cancelled the handlers of ${cancelled} accepted messages`);
     if (this.#lostAnswers) {
-      this.warn(`closed before ${this.#lostAnswers} answers were known to have arrived`);
+      this.warn(`closed before ${this.#lostAnswers} replies were acknowledged`);
     }
     if (this.#lost.length !== 0) throw new Undelivered(this.#lost);
   }

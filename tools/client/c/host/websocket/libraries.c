@@ -43,5 +43,5 @@ const char* openssl_cause(void) {
     const char* const text = (error & kSystemError) != 0 ? strerror((int)(error ^ kSystemError))
                                                          : openssl.ERR_reason_error_string(error);
     openssl.ERR_clear_error();
-    return text != NULL ? text : "OpenSSL names no cause";
+    return text != NULL ? text : "unknown OpenSSL error";
 }

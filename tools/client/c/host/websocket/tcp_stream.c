@@ -90,7 +90,7 @@ static void enqueue(struct tcp_stream* stream, const void* data, size_t bytes) {
                                 : stream->last + bytes + READ_BYTES;
         uint8_t* const grown = realloc(stream->queue, size);
         if (grown == NULL) {
-            tcp_end(stream, STREAM_LOST, "no memory");
+            tcp_end(stream, STREAM_LOST, "out of memory");
             return;
         }
         stream->queue = grown;
@@ -163,7 +163,7 @@ void tcp_begin_tls(struct tcp_stream* stream, void* tls) {
     void* const bio = bio_method != NULL && tls != NULL ? openssl.BIO_new(bio_method) : NULL;
     stream->tls = tls;
     if (bio == NULL) {
-        tcp_end(stream, STREAM_LOST, "no memory");
+        tcp_end(stream, STREAM_LOST, "out of memory");
         return;
     }
     openssl.BIO_set_data(bio, stream);
@@ -189,11 +189,14 @@ static void check_tls(struct tcp_stream* stream, int result) {
     if (verdict != 0) {
         tcp_end(stream,
                 STREAM_NO_TLS,
-                "its certificate is refused: %s",
+                "its certificate was rejected: %s",
                 openssl.X509_verify_cert_error_string(verdict));
     } else {
         const bool is_plain = strcmp(cause, "wrong version number") == 0;
-        tcp_end(stream, STREAM_NO_TLS, "TLS has failed: %s", is_plain ? "it speaks no TLS" : cause);
+        tcp_end(stream,
+                STREAM_NO_TLS,
+                "TLS has failed: %s",
+                is_plain ? "the peer does not use TLS" : cause);
     }
 }
 

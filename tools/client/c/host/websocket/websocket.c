@@ -38,7 +38,7 @@ void websocket_free(struct websocket* socket) {
 /* The last byte of the blank line becomes the NUL. */
 const char* websocket_read_head(struct websocket* socket) {
     if (socket->head == NULL && (socket->head = malloc(HTTP_HEAD_MAX)) == NULL) {
-        tcp_end(&socket->tcp, STREAM_LOST, "no memory");
+        tcp_end(&socket->tcp, STREAM_LOST, "out of memory");
         return NULL;
     }
     char* const head = socket->head;
@@ -52,7 +52,9 @@ const char* websocket_read_head(struct websocket* socket) {
                 return head;
             }
             if ((unsigned char)head[at] < '\t') {
-                tcp_end(&socket->tcp, STREAM_BROKEN, "it speaks no HTTP, but perhaps TLS");
+                tcp_end(&socket->tcp,
+                        STREAM_BROKEN,
+                        "the peer does not use plain HTTP; it may use TLS");
                 return NULL;
             }
         }
@@ -135,7 +137,7 @@ void websocket_begin(struct websocket* socket, bool is_client, bool needs_masks)
     socket->needs_masks = needs_masks;
     if (wslay.wslay_frame_context_init(&socket->wslay, &kCallbacks, socket) != 0) {
         socket->wslay = NULL;
-        tcp_end(&socket->tcp, STREAM_LOST, "no memory");
+        tcp_end(&socket->tcp, STREAM_LOST, "out of memory");
     }
 }
 
@@ -155,7 +157,7 @@ static void send_message(struct websocket* socket, uint8_t opcode, const void* d
     socket->record = record;
     socket->record_bytes = 0;
     if (wslay.wslay_frame_send(socket->wslay, &piece) != (ssize_t)bytes) {
-        tcp_end(&socket->tcp, STREAM_LOST, "there are no random numbers");
+        tcp_end(&socket->tcp, STREAM_LOST, "cannot get random numbers");
     }
     tcp_write(&socket->tcp, record, socket->record_bytes);
     socket->record = NULL;
@@ -197,17 +199,18 @@ static bool refuse(struct websocket* socket, enum close_code code, const char* r
 static bool begin_payload(struct websocket* socket, const struct wslay_piece* piece) {
     const bool is_data = piece->opcode < CLOSE;
     if (piece->is_masked ? socket->is_client : !socket->is_client && socket->needs_masks) {
-        return refuse(socket, CLOSE_PROTOCOL, "a client must mask its messages, and a server not");
+        return refuse(
+            socket, CLOSE_PROTOCOL, "a client must mask its messages, and a server must not");
     }
     if (piece->reserved != 0 || piece->opcode > (is_data ? BINARY : PONG) ||
         (is_data && (piece->opcode == CONTINUATION) != socket->in_message)) {
-        return refuse(socket, CLOSE_PROTOCOL, "a WebSocket frame has a wrong header");
+        return refuse(socket, CLOSE_PROTOCOL, "a WebSocket frame has an invalid header");
     }
     if (piece->opcode == TEXT) {
         return refuse(socket, CLOSE_NOT_BINARY, "messages must be binary");
     }
     if (is_data && piece->payload_bytes > WEBSOCKET_MESSAGE_MAX - socket->message_bytes) {
-        return refuse(socket, CLOSE_TOO_LONG, "a message has at most 131072 bytes");
+        return refuse(socket, CLOSE_TOO_LONG, "a message exceeds 131072 bytes");
     }
     socket->in_message |= is_data;
     socket->message_bytes += is_data ? piece->payload_bytes : 0;
@@ -247,10 +250,10 @@ static bool take_data(struct websocket* socket,
         const uint8_t* const frame = in->buffer + in->whole;
         const size_t bytes = datagram_length(frame);
         if (read16(frame) != 0x5048 || (frame[2] & 15) * 16 < HEADER) {
-            return refuse(socket, CLOSE_NO_FRAMES, "a message has something else than frames");
+            return refuse(socket, CLOSE_NO_FRAMES, "a message contains data other than frames");
         }
         if (bytes > WEBSOCKET_FRAME_MAX) {
-            return refuse(socket, CLOSE_TOO_LONG, "a frame has at most 9216 bytes");
+            return refuse(socket, CLOSE_TOO_LONG, "a frame exceeds 9216 bytes");
         }
         if (bytes > in->used - in->whole) {
             break;
@@ -262,7 +265,8 @@ static bool take_data(struct websocket* socket,
     }
     socket->in_message = false;
     socket->message_bytes = 0;
-    return in->whole == in->used || refuse(socket, CLOSE_NO_FRAMES, "a message ends in a frame");
+    return in->whole == in->used ||
+           refuse(socket, CLOSE_NO_FRAMES, "a message ends with a truncated frame");
 }
 
 static void pass_on(struct intake* in, websocket_taker* take, void* context) {
@@ -282,9 +286,10 @@ void websocket_receive(
         struct wslay_piece piece;
         const ssize_t got = wslay.wslay_frame_recv(socket->wslay, &piece);
         if (got < 0) {
-            goes_on = got == WSLAY_WANTS_READ
-                          ? !socket->is_dry
-                          : refuse(socket, CLOSE_PROTOCOL, "a WebSocket frame has a wrong length");
+            goes_on =
+                got == WSLAY_WANTS_READ
+                    ? !socket->is_dry
+                    : refuse(socket, CLOSE_PROTOCOL, "a WebSocket frame has an invalid length");
         } else if ((goes_on = socket->payload_left != 0 || begin_payload(socket, &piece))) {
             socket->payload_left -= piece.bytes;
             goes_on = piece.opcode < CLOSE ? take_data(socket, &piece, &in)
@@ -300,6 +305,6 @@ void websocket_receive(
     socket->begun_bytes = socket->begun != NULL ? in.used : 0;
     write_bytes(socket->begun, buffer, socket->begun_bytes);
     if (socket->begun_bytes != in.used) {
-        tcp_end(&socket->tcp, STREAM_LOST, "no memory");
+        tcp_end(&socket->tcp, STREAM_LOST, "out of memory");
     }
 }

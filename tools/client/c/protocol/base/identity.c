@@ -61,7 +61,7 @@ static bool fail(const struct identity* identity, const char* cause) {
 
 static bool make_random_id(const struct identity* identity, ph_id* id) {
     if (!identity_random(identity, id->bytes, sizeof id->bytes)) {
-        return fail(identity, "there are no random numbers for an id");
+        return fail(identity, "cannot get random numbers for an id");
     }
     *id = id_of_version(4, id->bytes);
     return true;

@@ -133,7 +133,8 @@ static bool make_room_for_part(ph_core* core, struct job* job, size_t bytes) {
     static const ph_header kCode[] = {{PH_CODE_HEADER, "overloaded"}, {0}};
     if (!answers_make_room(core, bytes) && !job->abandoned &&
         !share_admits(core, job->caller, ANSWER_BYTES, bytes, ANSWER_BYTES_MAX)) {
-        job_fail(core, job, "the provider has no room for more parts to this caller", kCode, 0);
+        job_fail(
+            core, job, "the provider's buffer for reply parts to this caller is full", kCode, 0);
     }
     return !job->abandoned;
 }

@@ -79,7 +79,7 @@ static bool is_stalled(const ph_core* core, const struct job* job, uint64_t pati
 
 static void end_unread(ph_core* core, struct job* job) {
     static const ph_header kCode[] = {{PH_CODE_HEADER, "unread"}, {0}};
-    job_fail(core, job, "the answer was not read, and other calls needed its place", kCode, 0);
+    job_fail(core, job, "the reply was not read, and other calls needed its resources", kCode, 0);
 }
 
 /* NULL: the caller that holds most has no stalled answer among its oldest. */

@@ -377,10 +377,11 @@ static void tell_left_out(ph_core* core, struct feed* feed, uint64_t number) {
         ph_message* const name = message_of_text(feed->to.capability, NULL, 0);
         core_event(core, &(ph_event){.kind = EVENT_UNSENT, .error = PH_TOO_LARGE, .message = name});
     } else {
-        identity_notify(&core->identity,
-                        PH_TOO_LARGE,
-                        "%s has more listeners than a router serves; see posthastectl check",
-                        feed->to.capability);
+        identity_notify(
+            &core->identity,
+            PH_TOO_LARGE,
+            "%s has more subscribers than a router's fan-out limit; see posthastectl check",
+            feed->to.capability);
     }
 }
 
