@@ -13,13 +13,14 @@ RELEASES = list(earlier_release.RELEASES)
 LATER = [release for release in RELEASES if release != FIRST]
 
 
-def router_marks(release):
-    """The marks of a case that runs the router of this release. None stands for this build."""
-    return [] if release in (None, earlier_release.LATEST) else [pytest.mark.prerelease]
+def marks_of(release):
+    """.ci/run tests compatibility with the latest release, and prerelease with the older ones."""
+    return [pytest.mark.slow if release == earlier_release.LATEST else pytest.mark.prerelease]
 
 
-def router_cases(names):
-    return [pytest.param(name, marks=router_marks(name)) for name in names]
+def cases(names, *more):
+    """One marked case for each release. `more` has the values of further parameters."""
+    return [pytest.param(name, *more, marks=marks_of(name)) for name in names]
 
 
 @contextlib.contextmanager

@@ -26,8 +26,9 @@ from testing.sources import NO_CHECKOUT, is_checkout  # noqa: E402
 # The releases that the tests of upgrades begin with.
 RELEASES = {"0.1.0": "d627855319b224d4ead1dff276375c1114cd9ad7",
             "0.2.0": "04381509099bca9c9fd695521569dd39550a14ef",
-            "1.1.0": "c30f06983c13005209e9c9751393fe4fd1b54449"}
-LATEST = "1.1.0"  # the only release whose router .ci/run compiles
+            "1.1.0": "c30f06983c13005209e9c9751393fe4fd1b54449",
+            "1.2.0": "9d0baddf3e3acc0859675f8ef74b3351fec76873"}
+LATEST = "1.2.0"  # the only release whose router .ci/run compiles
 # The release that benchmarks and the tests of single features compare with.
 RELEASE = RELEASES["0.1.0"]
 PROGRAMS = ("controlplane/posthaste", "tools/posthastectl")
@@ -38,8 +39,10 @@ QUICK = ("--buildtype=release", "-Doptimization=0", "--unity=on")
 UNITY_SIZE = 40
 # These commits compile with one unit for each library. Their tests send few frames, so what lcores
 # run needs no optimisation either.
-QUICKEST = (RELEASES["0.2.0"], RELEASES["1.1.0"])
+QUICKEST = (RELEASES["0.2.0"], RELEASES["1.1.0"], RELEASES["1.2.0"])
 WHOLE_LIBRARY = 200
+# These C libraries are small, so tests share their optimised builds with the benchmarks.
+ALWAYS_OPTIMIZED = (RELEASES["0.1.0"], RELEASES["0.2.0"])
 # As Meson compiles the client library in a release.
 LIBRARY_FLAGS = ("-std=c11", "-O3", "-DNDEBUG", "-D_GNU_SOURCE", "-pthread", "-fPIC", "-shared",
                  "-Wl,-soname,libposthaste.so.1")
@@ -196,12 +199,11 @@ def clients_of(folder: pathlib.Path, commit: str = RELEASE, *, quick: bool = Fal
     """Makes an empty folder look like a checkout of a commit with a release build, as far as the
     client libraries go, and returns it. The first call compiles the C library, which is kept.
 
-    `quick` compiles the latest release's library without optimisation. The older libraries are
-    small, and tests share them with the benchmarks."""
+    `quick` compiles it without optimisation, unless the commit is in ALWAYS_OPTIMIZED."""
     library = folder / "build-release/tools/client/c"
     library.mkdir(parents=True)
     sources_of(folder, commit, "tools/client", "meson.build")
-    optimized = not (quick and full_name(commit) == RELEASES[LATEST])
+    optimized = not quick or full_name(commit) in ALWAYS_OPTIMIZED
     kept = folder_of(full_name(commit), optimized).with_suffix(".so")
     if not kept.exists():
         kept.parent.mkdir(parents=True, exist_ok=True)

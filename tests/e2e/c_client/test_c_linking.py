@@ -24,8 +24,7 @@ def folder_of_the_library(build):
     return build.resolve() / "tools/client/c"
 
 
-@pytest.fixture(name="earlier", scope="module",
-                params=[pytest.param(name, marks=pytest.mark.slow) for name in releases.RELEASES])
+@pytest.fixture(name="earlier", scope="module", params=releases.cases(releases.RELEASES))
 def earlier_library(request):
     checkout = releases.clients_of(request.param, request)
     return Earlier(request.param, checkout / "tools/client/c",

@@ -295,7 +295,7 @@ def test_a_listener_that_was_presumed_dead_gets_an_outage_notice(place):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", releases.RELEASES)
+@pytest.mark.parametrize("release", releases.cases(releases.RELEASES))
 @pytest.mark.parametrize("kind", KINDS[:2])
 def test_earlier_clients_listen_and_send_beside_new_ones(place, request, release, kind):
     place.programs = place.programs | earlier_programs_of(releases.clients_of(release, request))

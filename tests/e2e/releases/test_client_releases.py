@@ -49,7 +49,7 @@ def with_clients_of(names):
     """Cases for these releases, each with this build's router and with its own."""
     return pytest.mark.parametrize("release, shared", [
         pytest.param(name, router, id=f"{name}-{'earlier_build' if router else 'build'}",
-                     marks=releases.router_marks(router))
+                     marks=releases.marks_of(name))
         for name in names for router in (None, name)], indirect=["shared"], scope="module")
 
 
@@ -93,7 +93,7 @@ def test_a_named_conversation_has_one_provider(peers, calling, providing):
                 [(size, conversation, peers.name) for size in sizes]
 
 
-@pytest.mark.parametrize("release, shared", [(name, None) for name in releases.RELEASES],
+@pytest.mark.parametrize("release, shared", releases.cases(releases.RELEASES, None),
                          indirect=["shared"], scope="module")
 @pytest.mark.parametrize("calling, providing", [
     ("asyncio", "earlier-c"), ("c", "earlier-blocking"), ("earlier-c", "asyncio"),
@@ -140,7 +140,7 @@ def test_parts_headers_and_gathering_pass_between_releases(peers, calling, provi
     assert caller.gather(peers.name, "all")[provider.id].data == b"all"
 
 
-@pytest.mark.parametrize("release, shared", [(name, None) for name in releases.RELEASES],
+@pytest.mark.parametrize("release, shared", releases.cases(releases.RELEASES, None),
                          indirect=["shared"], scope="module")
 @pytest.mark.parametrize("new, earlier", zip(NEW, reversed(EARLIER)))
 def test_an_earlier_provider_takes_a_message_with_headers(peers, release, new, earlier):
@@ -153,7 +153,7 @@ def test_an_earlier_provider_takes_a_message_with_headers(peers, release, new, e
         assert provider.expect("header") == ["x" if release == releases.FIRST else "xb"]
 
 
-@pytest.mark.parametrize("release, shared", [(name, None) for name in releases.RELEASES],
+@pytest.mark.parametrize("release, shared", releases.cases(releases.RELEASES, None),
                          indirect=["shared"], scope="module")
 @pytest.mark.parametrize("new, earlier", zip(NEW, reversed(EARLIER)))
 def test_an_earlier_caller_takes_a_failure_with_a_code(peers, release, new, earlier):

@@ -105,7 +105,7 @@ class Upgrade:
         self.check()
 
 
-@pytest.mark.parametrize("release", releases.router_cases(releases.RELEASES))
+@pytest.mark.parametrize("release", releases.cases(releases.RELEASES))
 def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab, release, request):
     earlier_build = releases.build_of(release, request)
     assert not filecmp.cmp(program(earlier_build, "posthaste"), program(lab.build, "posthaste"),
@@ -122,7 +122,7 @@ def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab
 
 
 # test_replace.py has 0.1.0.
-@pytest.mark.parametrize("release", releases.router_cases(releases.LATER))
+@pytest.mark.parametrize("release", releases.cases(releases.LATER))
 def test_a_running_router_hands_over_to_this_release_and_takes_over_again(lab, release, request):
     upgrade = Upgrade(lab, releases.build_of(release, request))
     upgrade.check()
