@@ -8,10 +8,8 @@ from benchmark.report.results import Run
 VECTORS = {16: "AVX-512 (16 frames per vector)", 8: "AVX2 (8 frames per vector)", 0: "no vectors"}
 HEADLINES = {
     ("rate-1000", "median_us"): "Median latency at 1,000 requests/s",
-    ("rate-10000", "median_us"): "Median latency at 10,000 requests/s",
     ("gate", "median_us"): "Median latency with TLS, back-to-back requests",
     ("many", "p99_us"): "p99 latency with 400 clients",
-    ("mixed-150", "per_second"): "One-way messages of 50–150 bytes",
     ("mixed-1300", "per_second"): "One-way messages of 700–1,300 bytes",
 }
 TIE = 0.05  # smaller differences do not repeat from run to run
