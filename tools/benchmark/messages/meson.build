@@ -6,15 +6,6 @@ message_load = static_library(
   override_options: usual_optimization,
   build_by_default: false,
 )
-# request_trace.py preloads it into message-load.
-request_trace = shared_module(
-  'request-trace',
-  ['request_trace.c', '../../client/c/frames/cutting.c', '../../client/c/frames/frame.c'],
-  c_args: ['-D_GNU_SOURCE'],
-  include_directories: [root, client_folder],
-  override_options: ['c_std=c11', 'unity=off'],
-  build_by_default: false,
-)
 # The other systems' libraries are not looked for: the router builds without them, and a build
 # folder may be older than their packages.
 executable(
@@ -24,7 +15,6 @@ executable(
   dependencies: [client, threads],
   link_with: message_load,
   link_args: ['-lnats'],
-  link_depends: request_trace,  # so that they are built together
   override_options: usual_optimization,
   build_by_default: false,
 )
