@@ -10,13 +10,10 @@ import traceback
 from collections.abc import Callable
 from typing import NoReturn
 
-from lab.faketime import faking_only_the_date
-
 
 def run_command(name: str, main: Callable[[], int]) -> NoReturn:
     try:
-        with faking_only_the_date():
-            sys.exit(main())
+        sys.exit(main())
     except KeyboardInterrupt:
         sys.exit(130)
     except Exception as error:

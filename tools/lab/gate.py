@@ -39,7 +39,7 @@ class Authority:
 
     def _make(self, name: str, *words: object) -> Certificate:
         made = Certificate(self.folder / f"{name}.pem", self.folder / f"{name}.key")
-        # Under faketime, a program with an environment of its own still sees the real date.
+        # Under `enter date`, a program with an environment of its own still sees the real date.
         run("env", "-uLD_PRELOAD",
             "openssl", "req", "-x509", *NEW_KEY, "-days", VALID_DAYS, "-subj", f"/CN={name}",
             "-out", made.file, "-keyout", made.key, *words)

@@ -11,10 +11,11 @@ import pytest
 from client.javascript import build as builder
 from e2e.gate.test_gate_clients import Relay
 from e2e.javascript.javascript_lab import TESTS, get_or_skip
-from lab.faketime import build_shifted_date
 from lab.gate import Authority
 from lab.link import Link
+from lab.namespaces import run
 from lab.timing import HANG_SECONDS
+from runner.environments.runner import ENTER
 from testing import npm
 
 PYTHON = """
@@ -119,7 +120,8 @@ def test_c_notices_a_rewritten_ca_file_if_the_file_system_clock_is_behind(host, 
                     for authority in (Authority(lab.folder, "other"), host.authority))
     if host.authority.file.stat().st_ctime_ns % 10**9 == 0:
         pytest.skip("this file system stores times in whole seconds")
-    environment = {**host.environment(), "LD_PRELOAD": build_shifted_date(lab.folder, 3600)}
+    shim = run("env", f"TMPDIR={lab.folder}", ENTER, "ahead", 3600, "printenv", "LD_PRELOAD").stdout
+    environment = {**host.environment(), "LD_PRELOAD": shim.strip()}
     with dialling(host, [sys.executable, "-c", PYTHON], environment) as dial:
         ca_file.write_text(right)
         assert dial(url, stays=True)[0]  # the library caches the CAs while an agent is open

@@ -89,8 +89,8 @@ def test_it_runs_with_the_capabilities_of_a_container(build):
 
 
 @pytest.mark.slow
-def test_it_runs_under_faketime(build):
-    assert_shows_the_appliance(run("faketime", "+3 years", TOOL.parents[1] / "quickstart",
+def test_it_runs_three_years_ahead(build):
+    assert_shows_the_appliance(run(*prefix_of(["date"]), TOOL.parents[1] / "quickstart",
                                    "--build", build, "--listen", "--count", 20, *BRIEFLY).stdout)
 
 

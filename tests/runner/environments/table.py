@@ -13,8 +13,8 @@ class Environment(NamedTuple):
 
 # The script `enter` sets up the process, and tree.py the sources.
 ENVIRONMENTS = {
-    "uptime": Environment("an uptime of 10 s", ("quick",)),
-    "date": Environment("a date three years ahead, by faketime", ("build", "dated")),
+    "uptime": Environment("an uptime of 10 s", ("sources", "quick")),
+    "date": Environment("a date three years ahead", ("build", "dated")),
     "container": Environment("root with Docker's default capabilities, without user namespaces",
                              ("quick",)),
     "user": Environment("an ordinary user without sudo", ("sources", "build", "processes")),
