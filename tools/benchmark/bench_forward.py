@@ -31,7 +31,7 @@ throughput in eight trials, in the manner of RFC 2544. Latency is then measured 
 the median result (load_sweep.h). The output lists what the model leaves out.
 
 --overload offers 30 % low, 60 % normal and 10 % high priority, and then normal priority alone
-(overload.h). A frame that is shed has still cost the generator's time.
+(overload.h). It uses the modelled NIC at a fixed rate, so it excludes the generator's time.
 
 With --ini, the first port is the ingress, the second the egress, and further ones are idle. The
 benchmark sets their devices, addresses and queues, the roles of the first two, `workers` and

@@ -15,7 +15,6 @@ benchmark_needs = [
 benchmark_lib = static_library(
   'bench_parts',
   [
-    'forward/clocked_ring.cpp',
     'forward/dialogue.cpp',
     'common/eal.cpp',
     'forward/forward.cpp',

@@ -8,7 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "tools/benchmark/forward/clocked_ring.h"
 #include "tools/benchmark/forward/forward_json.h"
 #include "tools/benchmark/forward/slices.h"
 #include "tools/benchmark/forward/variants.h"
@@ -117,21 +116,6 @@ TEST(slices, a_ratio_holds_while_the_core_changes_its_speed) {
     EXPECT_EQ(taken, 20U);
     EXPECT_EQ(median_ratio(rows[0], rows[1]), 2);
     EXPECT_EQ(by_repetition(rows[1], schedule).ns, (std::vector{10.0, 30.0}));
-}
-
-TEST(ring_fill, rises_with_the_clock_and_misses_what_does_not_fit) {
-    RingFill ring(100);
-    ring.offer(0.5, 1'000);
-    EXPECT_EQ(ring.advance(1'001), 0U);
-    EXPECT_EQ(ring.advance(1'120), 60U);
-    ring.take(50);
-    EXPECT_EQ(ring.advance(1'300), 100U);
-    EXPECT_EQ(ring.missed(), 0U);
-    EXPECT_EQ(ring.advance(1'340), 100U);
-    EXPECT_EQ(ring.offered(), 170U);
-    EXPECT_EQ(ring.missed(), 20U);
-    ring.offer(0, 2'000);
-    EXPECT_EQ(ring.advance(9'000), 0U);
 }
 
 }  // namespace

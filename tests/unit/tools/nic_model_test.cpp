@@ -13,7 +13,7 @@ namespace {
 // Serves one frame at a time, in a constant time: an M/D/1 queue.
 NicResult simulate_worker(double service_ns, unsigned rx_ring, const NicTrial& trial) {
     ModelClock clock(trial);
-    PoissonRing ring(rx_ring, trial);
+    ArrivalRing ring(rx_ring, trial);
     LatencyHistogram latencies;
     while (!ring.is_finished()) {
         const bool has_frame = ring.advance(clock.now()) > 0;
@@ -40,7 +40,7 @@ constexpr SweepOptions kShortSweep{.trial_ms = 10, .frame_ns = 1'300};
 
 TEST(nic_model, arrivals_are_poisson) {
     constexpr unsigned kIntervals = 20'000;  // of 1 us, with 2 arrivals on average
-    PoissonRing ring(1U << 16, {.load = 2, .length_ns = kIntervals * 1e3});
+    ArrivalRing ring(1U << 16, {.load = 2, .length_ns = kIntervals * 1e3});
     double empty = 0;
     for (unsigned i = 1; i <= kIntervals; ++i) {
         const std::uint64_t before = ring.offered();
@@ -52,8 +52,8 @@ TEST(nic_model, arrivals_are_poisson) {
 
 TEST(nic_model, a_full_ring_drops_the_newest_frames) {
     const NicTrial trial{.load = 1, .length_ns = 500e3};
-    PoissonRing narrow(32, trial);
-    PoissonRing wide(1'024, trial);
+    ArrivalRing narrow(32, trial);
+    ArrivalRing wide(1'024, trial);
     ASSERT_EQ(narrow.advance(1e9), 32U);
     EXPECT_EQ(narrow.missed(), wide.advance(1e9) - 32);
     for (unsigned i = 0; i < 32; ++i) {
@@ -61,6 +61,31 @@ TEST(nic_model, a_full_ring_drops_the_newest_frames) {
         EXPECT_EQ(narrow.take(), wide.take());
     }
     EXPECT_TRUE(narrow.is_finished());
+}
+
+TEST(nic_model, a_flood_fills_the_ring_at_a_fixed_rate_and_misses_what_does_not_fit) {
+    ArrivalRing ring(128, {.load = 500, .length_ns = 396, .is_flood = true});
+    const auto take = [&ring](unsigned frames) {
+        for (unsigned i = 0; i < frames; ++i) {
+            ring.take();
+        }
+    };
+    EXPECT_EQ(ring.advance(1), 0U);
+    EXPECT_EQ(ring.advance(120), 60U);
+    take(50);
+    EXPECT_EQ(ring.advance(356), 128U);
+    EXPECT_EQ(ring.missed(), 0U);
+    EXPECT_EQ(ring.advance(396), 128U);
+    EXPECT_EQ(ring.offered(), 198U);
+    EXPECT_EQ(ring.missed(), 20U);
+    take(128);
+    EXPECT_EQ(ring.advance(9'000), 0U);
+}
+
+TEST(nic_model, a_long_step_of_a_flood_counts_in_full) {
+    ModelClock clock(NicTrial{.frame_ns = 100, .is_flood = true});
+    clock.advance(1e6);
+    EXPECT_EQ(clock.now(), 1e6);
 }
 
 TEST(nic_model, an_interruption_counts_as_one_full_burst) {

@@ -205,8 +205,9 @@ tl::expected<void, std::string> ForwardRun::measure_scenario(std::size_t scenari
 tl::expected<void, std::string> ForwardRun::add_subjects(std::size_t scenario,
                                                          std::vector<SweepSubject>& subjects) {
     std::vector<SweepSubject> builds;
-    builds.push_back({.rx_ring = rig_.scenarios()[scenario].rx_ring,
-                      .run = std::bind_front(&Rig::trial, &rig_, scenario)});
+    builds.push_back(
+        {.rx_ring = rig_.scenarios()[scenario].rx_ring,
+         .run = [this, scenario](const NicTrial& trial) { return rig_.trial(scenario, trial); }});
     if (reference_has_nic_model_) {
         const std::string load = "load " + rig_.scenarios()[scenario].key;
         const auto ring = ask_for<unsigned>(*reference_, load, kRingAnswer);
@@ -252,7 +253,8 @@ tl::expected<void, std::string> ForwardRun::measure_modelled_nic() {
 
 // Shedding needs time to settle, so these repetitions are not divided into slices.
 tl::expected<void, std::string> ForwardRun::measure_overload(std::size_t first) {
-    OverloadRun overload(rig_, first, cycles_in(*options_.seconds), !options_.one_priority);
+    OverloadRun overload(
+        rig_, first, *options_.seconds, report_.rows[0].cost(), !options_.one_priority);
     constexpr std::array kRepetitions = {&OverloadRun::highest,
                                          &OverloadRun::overloaded,
                                          &OverloadRun::overloaded_with_one_priority};

@@ -107,6 +107,9 @@ std::uint16_t ModelledNic::transmit(void* self, rte_mbuf** frames, std::uint16_t
         nic.latencies_.add(now - arrival_stamp(frame));
         nic.sent_.push_back(frame);
     }
+    if (nic.wiring_.on_sent && count > 0) {
+        nic.wiring_.on_sent({frames, count});
+    }
     ++nic.bursts_;
     nic.start_clock();
     return count;

@@ -4,12 +4,14 @@
 // ring to the worker's transmit call.
 //
 // The model runs on the worker's core, so its clock stops while it generates frames and records
-// results. ClockedRing, in contrast, runs in real time and includes the generator's cost.
+// results.
 #pragma once
 
 #include <rte_ethdev.h>
 
 #include <cstdint>
+#include <functional>
+#include <span>
 #include <vector>
 
 #include "dataplane/worker.h"
@@ -29,6 +31,7 @@ class ModelledNic {
         unsigned rx_ring;
         rte_mempool* pool;
         Generator* generator;
+        std::function<void(std::span<rte_mbuf*>)> on_sent{};  // optional; not timed
     };
 
     ModelledNic(const Wiring& wiring, const NicTrial& trial);
@@ -55,7 +58,7 @@ class ModelledNic {
     double ns_per_cycle_;
     std::uint64_t started_tsc_ = 0;  // at the last start_clock()
     ModelClock clock_;
-    PoissonRing ring_;
+    ArrivalRing ring_;
     LatencyHistogram latencies_;
     std::vector<rte_mbuf*> ready_;  // generated frames, the next one last
     std::vector<rte_mbuf*> sent_;   // buffers for generate()

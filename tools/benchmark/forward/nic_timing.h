@@ -19,14 +19,16 @@ namespace posthaste::tools {
 class ModelClock {
   public:
     explicit ModelClock(const NicTrial& trial) noexcept
-        : full_burst_ns_(trial.frame_ns * dataplane::kBurstMax), pause_ns_(trial.pause_ns) {}
+        : full_burst_ns_(trial.frame_ns * dataplane::kBurstMax),
+          pause_ns_(trial.pause_ns),
+          is_flood_(trial.is_flood) {}
 
     // A longer step is taken for an interruption by the kernel or the hypervisor.
     [[nodiscard]] double step_ns_max() const noexcept { return std::max(4 * full_burst_ns_, 10e3); }
 
     // An interrupted step counts as one full burst.
     void advance(double step_ns) noexcept {
-        const double counted = step_ns > step_ns_max() ? full_burst_ns_ : step_ns;
+        const double counted = !is_flood_ && step_ns > step_ns_max() ? full_burst_ns_ : step_ns;
         interrupted_ns_ += step_ns - counted;
         now_ += counted;
         if (now_ >= next_pause_) {
@@ -42,19 +44,22 @@ class ModelClock {
   private:
     double full_burst_ns_;
     double pause_ns_;
+    bool is_flood_;
     double now_ = 0;
     double next_pause_ = kPausePeriodNs / 2;
     double interrupted_ns_ = 0;
 };
 
-// The arrival times of the frames in a receive ring, with Poisson arrivals and tail drop.
-class PoissonRing {
+// The arrival times of the frames in a receive ring with tail drop. Arrivals are Poisson, except
+// in a flood.
+class ArrivalRing {
   public:
     // `capacity`: a power of two.
-    PoissonRing(unsigned capacity, const NicTrial& trial)
+    ArrivalRing(unsigned capacity, const NicTrial& trial)
         : arrivals_(capacity),
           mean_gap_ns_(1e3 / trial.load),
           end_(trial.length_ns),
+          is_flood_(trial.is_flood),
           random_(routing::mix(trial.seed)) {
         draw_next();
     }
@@ -83,6 +88,10 @@ class PoissonRing {
 
   private:
     void draw_next() noexcept {
+        if (is_flood_) {
+            next_ += mean_gap_ns_;
+            return;
+        }
         random_ += routing::kMixStep;
         const double uniform = static_cast<double>((routing::mix(random_) >> 11) + 1) * 0x1p-53;
         next_ -= mean_gap_ns_ * std::log(uniform);
@@ -91,6 +100,7 @@ class PoissonRing {
     std::vector<double> arrivals_;
     double mean_gap_ns_;
     double end_;
+    bool is_flood_;
     std::uint64_t random_;
     double next_ = 0;
     std::uint64_t head_ = 0;

@@ -17,6 +17,9 @@ struct NicTrial {
     double pause_ns = 0;   // the worker pauses in the middle of every kPausePeriodNs
     double frame_ns = 0;   // a saturated worker's time per frame, which scales the model to the CPU
     std::uint64_t seed = 0;
+    // Frames arrive at a fixed rate, and no step counts as an interruption, since shedding a large
+    // backlog can take as long as one. Not part of the text form.
+    bool is_flood = false;
 };
 
 struct NicResult {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/benchmark/forward/overload.h"
 
-#include <rte_cycles.h>
-#include <rte_ethdev.h>
-#include <rte_malloc.h>
 #include <rte_mbuf.h>
 
+#include <algorithm>
 #include <cstdio>
+#include <functional>
+#include <span>
 #include <string>
 
 namespace posthaste::tools {
@@ -23,26 +23,24 @@ struct PriorityPart {
 constexpr std::array<PriorityPart, 3> kPriorityParts = {
     {{"low", 1, 3}, {"normal", 5, 6}, {"high", 8, 1}}};
 constexpr double kOfferedLoad = 2;
+constexpr double kSaturatingLoad = 16;  // keeps the ring full even if the estimate is far too low
 
-// A tx callback. All frames of a scenario have the same outer headers.
-std::uint16_t count_priorities(std::uint16_t /*port*/,
-                               std::uint16_t /*queue*/,
-                               rte_mbuf** frames,
-                               std::uint16_t count,
-                               void* by_priority) {
-    if (count == 0) {
-        return 0;
-    }
+using ByPriority = std::array<std::uint64_t, 16>;
+
+// All frames of a scenario have the same outer headers.
+void count_priorities(ByPriority& counts, std::span<rte_mbuf*> frames) {
     const auto* const first = rte_pktmbuf_mtod(frames[0], const std::uint8_t*);
     const bool vlan = first[12] == 0x81;
     const bool ipv6 = first[vlan ? 16 : 12] == 0x86;
     const Link link{.family = ipv6 ? routing::Family::ipv6 : routing::Family::ipv4, .vlan = vlan};
     const std::size_t at = link.message_at() + offsetof(routing::WireHeader, priority);
-    for (std::uint16_t i = 0; i < count; ++i) {
-        ++static_cast<std::uint64_t*>(
-            by_priority)[rte_pktmbuf_mtod(frames[i], const std::uint8_t*)[at] >> 4];
+    for (const rte_mbuf* const frame : frames) {
+        ++counts[rte_pktmbuf_mtod(frame, const std::uint8_t*)[at] >> 4];
     }
-    return count;
+}
+
+double ns_per_delivered_frame(const NicResult& result) {
+    return result.elapsed_ns / static_cast<double>(std::max<std::uint64_t>(result.delivered, 1));
 }
 
 }  // namespace
@@ -57,7 +55,6 @@ std::vector<Scenario> overload_scenarios(const Scenario& base, bool mixed) {
             highest.traffic.kinds.push_back(kind);
         }
     }
-    highest.config.ports[kIngressPort].device = clocked_device();
     Scenario overloaded = highest;
     highest.key = "priorities";
     highest.title = "from a ring, highest rate";
@@ -73,63 +70,36 @@ std::vector<Scenario> overload_scenarios(const Scenario& base, bool mixed) {
     return {highest, overloaded, of_one_priority};
 }
 
-Rig::Turned OverloadRun::forward_counting(ByPriority& delivered) {
-    const std::uint16_t egress = rig_.egress_ethdev();
-    const rte_eth_rxtx_callback* const callback =
-        rte_eth_add_tx_callback(egress, 0, count_priorities, delivered.data());
-    const Rig::Turned turned = rig_.forward(cycles_);
-    rte_eth_remove_tx_callback(egress, 0, callback);
-    rte_free(const_cast<rte_eth_rxtx_callback*>(callback));
-    return turned;
+NicResult OverloadRun::flood(std::size_t scenario, double load, const Rig::BurstWork& on_sent) {
+    const NicTrial trial{.load = load * 1e3 / frame_ns_,
+                         .length_ns = seconds_ * 1e9,
+                         .frame_ns = frame_ns_,
+                         .is_flood = true};
+    return rig_.trial(scenario, trial, on_sent);
 }
 
 double OverloadRun::highest() {
-    rig_.select(first_);
-    rig_.ring().offer(1);  // a frame in each cycle
-    rig_.warm_up(cycles_);
-    ByPriority delivered{};  // counted here too, so that both rows have this cost
-    const Rig::Turned turned = forward_counting(delivered);
-    rig_.ring().offer(0);
-    highest_per_cycle_ = static_cast<double>(turned.frames) / static_cast<double>(turned.cycles);
-    return turned.ns_per_frame();
-}
-
-void OverloadRun::begin_flood(std::size_t scenario) {
-    rig_.select(scenario);
-    rig_.ring().offer(kOfferedLoad * highest_per_cycle_);
-    rig_.warm_up(cycles_);
-}
-
-void OverloadRun::end_flood() {
-    rig_.ring().offer(0);
-    rig_.run_until_idle();  // the next scenario clears all buffers
+    frame_ns_ = ns_per_delivered_frame(flood(first_, kSaturatingLoad));
+    return frame_ns_;
 }
 
 double OverloadRun::overloaded_with_one_priority() {
-    begin_flood(first_ + 2);
-    ByPriority delivered{};
-    const Rig::Turned turned = forward_counting(delivered);
-    end_flood();
-    return turned.ns_per_frame();
+    return ns_per_delivered_frame(flood(first_ + 2, kOfferedLoad));
 }
 
 double OverloadRun::overloaded() {
-    begin_flood(first_ + 1);
-    const RingFill& ring = rig_.ring().fill();
-    const RingFill before = ring;
     ByPriority delivered{};
-    const Rig::Turned turned = forward_counting(delivered);
-    const auto offered =
-        static_cast<double>(std::max<std::uint64_t>(ring.offered() - before.offered(), 1));
+    const NicResult result =
+        flood(first_ + 1, kOfferedLoad, std::bind_front(count_priorities, std::ref(delivered)));
+    const auto offered = static_cast<double>(std::max<std::uint64_t>(result.offered, 1));
     offered_.push_back(offered);
-    missed_.push_back(static_cast<double>(ring.missed() - before.missed()) / offered);
+    missed_.push_back(static_cast<double>(result.missed) / offered);
     for (std::size_t i = 0; i < kPriorityParts.size(); ++i) {
         const PriorityPart& part = kPriorityParts[i];
         delivered_[i].push_back(static_cast<double>(delivered[part.priority]) /
                                 (offered * part.tenths / 10));
     }
-    end_flood();
-    return turned.ns_per_frame();
+    return ns_per_delivered_frame(result);
 }
 
 void OverloadRun::add_results(Report& report) const {

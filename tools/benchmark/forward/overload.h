@@ -12,7 +12,7 @@
 
 namespace posthaste::tools {
 
-// The frames of `base` from the clocked ring; if `mixed`, with low, normal and high priority. In
+// The frames of `base` from the modelled NIC; if `mixed`, with low, normal and high priority. In
 // the first scenario the ring is always full, and nothing is shed. The second has twice that load.
 // If `mixed`, a third has that load with one priority.
 [[nodiscard]] std::vector<Scenario> overload_scenarios(const Scenario& base, bool mixed);
@@ -20,8 +20,9 @@ namespace posthaste::tools {
 class OverloadRun {
   public:
     // `first`: the place of overload_scenarios() among those of the rig.
-    OverloadRun(Rig& rig, std::size_t first, std::uint64_t cycles, bool mixed) noexcept
-        : rig_(rig), first_(first), cycles_(cycles), mixed_(mixed) {}
+    // `frame_ns`: an estimate of the worker's time per frame.
+    OverloadRun(Rig& rig, std::size_t first, double seconds, double frame_ns, bool mixed) noexcept
+        : rig_(rig), first_(first), seconds_(seconds), frame_ns_(frame_ns), mixed_(mixed) {}
 
     // One repetition each; nanoseconds per delivered frame. The last two offer twice the rate of
     // the last highest().
@@ -33,17 +34,14 @@ class OverloadRun {
     void add_results(Report& report) const;
 
   private:
-    using ByPriority = std::array<std::uint64_t, 16>;
-
-    void begin_flood(std::size_t scenario);
-    void end_flood();
-    Rig::Turned forward_counting(ByPriority& delivered);
+    // `load`: relative to the highest rate.
+    NicResult flood(std::size_t scenario, double load, const Rig::BurstWork& on_sent = {});
 
     Rig& rig_;
     std::size_t first_;
-    std::uint64_t cycles_;
+    double seconds_;
+    double frame_ns_;  // at the highest rate
     bool mixed_;
-    double highest_per_cycle_ = 0;
     std::vector<double> offered_;  // frames, for each repetition
     // Shares of the offered frames, for each repetition.
     std::array<std::vector<double>, 3> delivered_;  // low, normal, high

@@ -166,11 +166,6 @@ std::uint64_t cycles_in(double seconds) noexcept {
     return static_cast<std::uint64_t>(seconds * static_cast<double>(rte_get_tsc_hz()));
 }
 
-// DPDK has no more devices than a router has ports. Without load, this one serves as an idle port.
-std::string clocked_device() {
-    return null_device(controlplane::kPortsMax - 1);
-}
-
 double fast_path_share(const dataplane::WorkerCounters& counters) noexcept {
     controlplane::FastPathTotals totals;
     totals.add(counters.fast_path[kIngressPort], std::mem_fn(&dataplane::Counter::read));
@@ -242,10 +237,7 @@ tl::expected<void, std::string> Rig::open_devices(const Scenario& scenario) {
             return tl::unexpected(opened.error());
         }
         const dataplane::Port& device = *(devices_[port.device] = std::move(*opened));
-        if (port.device == clocked_device()) {
-            // The overload scenarios are last. An earlier one may open this device as an idle port.
-            ring_ = std::make_unique<ClockedRing>(device, scenarios().back().rx_ring, pool_.get());
-        } else if (port.device != null_device(kIngressPort)) {
+        if (port.device != null_device(kIngressPort)) {
             continue;
         }
         for (std::uint16_t queue = 0; queue < options.rx_queues; ++queue) {
@@ -457,13 +449,13 @@ std::vector<std::size_t> Rig::nic_scenarios() const {
     return found;
 }
 
-NicResult Rig::trial(std::size_t scenario, const NicTrial& wanted) {
+NicResult Rig::trial(std::size_t scenario, const NicTrial& wanted, const BurstWork& on_sent) {
     select(scenario);
-    const ModelledNic::Wiring wiring{.ingress = selected_->ingress,
-                                     .egress = selected_->egress,
-                                     .rx_ring = selected_->scenario->rx_ring,
-                                     .pool = pool_.get(),
-                                     .generator = selected_->generators[0].get()};
+    ModelledNic::Wiring wiring{.ingress = selected_->ingress,
+                               .egress = selected_->egress,
+                               .rx_ring = selected_->scenario->rx_ring,
+                               .pool = pool_.get(),
+                               .generator = selected_->generators[0].get()};
     // Half the saturation load refills the CPU caches without triggering load shedding.
     const NicTrial half_load{.load = 0.5e3 / wanted.frame_ns,
                              .length_ns = wanted.length_ns * kWarmUpShare,
@@ -474,15 +466,9 @@ NicResult Rig::trial(std::size_t scenario, const NicTrial& wanted) {
         result = ModelledNic(wiring, each).run(*selected_->workers[0]);
         qsbr_.offline(0);
         control_cycle();
+        wiring.on_sent = on_sent;
     }
     return result;
-}
-
-void Rig::run_until_idle() noexcept {
-    qsbr_.online(0);
-    while (selected_->workers[0]->run_once(rte_rdtsc()) > 0) {
-    }
-    qsbr_.offline(0);
 }
 
 unsigned Rig::pass_burst(const BurstWork& work) noexcept {
@@ -557,7 +543,6 @@ tl::expected<void, std::string> Rig::close() {
         }
     }
     filling_[0].cold.reset();
-    ring_.reset();
     devices_.clear();
     if (!dataplane::pool_full(pool_.get())) {
         return tl::unexpected(std::to_string(dataplane::pool_in_use(pool_.get())) +

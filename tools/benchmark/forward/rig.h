@@ -21,7 +21,6 @@
 #include "dataplane/worker.h"
 #include "routing/base/published.h"
 #include "routing/base/qsbr_domain.h"
-#include "tools/benchmark/forward/clocked_ring.h"
 #include "tools/benchmark/forward/cold_frames.h"
 #include "tools/benchmark/forward/generator.h"
 #include "tools/benchmark/forward/nic_trial.h"
@@ -39,9 +38,6 @@ struct RigOptions {
     // Memory that EAL needs for the rig, with the tables of the first scenario and of two others.
     [[nodiscard]] std::uint64_t eal_bytes() const;
 };
-
-// The device of an ingress that receives from Rig::ring().
-[[nodiscard]] std::string clocked_device();
 
 // The share of the received frames that the fast path took.
 [[nodiscard]] double fast_path_share(const dataplane::WorkerCounters& counters) noexcept;
@@ -76,19 +72,17 @@ class Rig {
     // Runs its workers for `cycles` of the TSC.
     Turned forward(std::uint64_t cycles) noexcept;
 
-    // Runs them for a part of that time, since other scenarios have used the processor's caches.
-    void warm_up(std::uint64_t cycles) noexcept { forward(cycles / 8); }
-
     // Selects a scenario, and measures one slice of it. Returns nanoseconds per frame.
     [[nodiscard]] double slice(std::size_t scenario, double seconds) noexcept;
 
-    // Selects a scenario on the modelled NIC, warms up, and runs one trial.
-    [[nodiscard]] NicResult trial(std::size_t scenario, const NicTrial& wanted);
-
-    // Runs the first worker until it has no frames left. Its ingress must run empty.
-    void run_until_idle() noexcept;
-    // Receives and sends, with only `work` in between. The generator writes the headers on receive.
     using BurstWork = std::function<void(std::span<rte_mbuf*>)>;
+    // Selects a scenario on the modelled NIC, warms up, and runs one trial. `on_sent` sees each
+    // burst that is sent after the warm-up.
+    [[nodiscard]] NicResult trial(std::size_t scenario,
+                                  const NicTrial& wanted,
+                                  const BurstWork& on_sent = {});
+
+    // Receives and sends, with only `work` in between. The generator writes the headers on receive.
     [[nodiscard]] Turned pass(std::uint64_t cycles, const BurstWork& work = {}) noexcept;
     // Runs only the generator, on the same few mbufs.
     [[nodiscard]] Turned generate(std::uint64_t cycles) noexcept;
@@ -121,12 +115,6 @@ class Rig {
         return routers_.at(scenario).generators[0]->mean_frame_bytes();
     }
 
-    // Of the selected scenario.
-    [[nodiscard]] std::uint16_t egress_ethdev() const noexcept { return selected_->egress; }
-
-    // Only if the ingress of a scenario has clocked_device().
-    [[nodiscard]] ClockedRing& ring() noexcept { return *ring_; }
-
   private:
     struct Router {
         const Scenario* scenario = nullptr;
@@ -154,8 +142,7 @@ class Rig {
     dataplane::Mempool pool_;
     std::vector<FrameSource> filling_;                                 // by receive queue
     std::map<std::string, std::unique_ptr<dataplane::Port>> devices_;  // by device string
-    std::unique_ptr<ClockedRing> ring_;
-    std::map<std::size_t, Router> routers_;  // by loaded scenario
+    std::map<std::size_t, Router> routers_;                            // by loaded scenario
     Router* selected_ = nullptr;
 };
 

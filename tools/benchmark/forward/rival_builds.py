@@ -17,7 +17,7 @@ REFERENCE_RELEASE = "0.2.0"
 WORKER = "tools/benchmark/forward-worker"
 WORKER_SOURCES = [f"common/{name}.cpp" for name in ("eal", "machine", "report")] + [
     f"forward/{name}.cpp" for name in (
-        "clocked_ring", "forward_plan", "forward_worker", "generator", "instructions",
+        "forward_plan", "forward_worker", "generator", "instructions",
         "matched_names", "modelled_nic", "overload", "population", "rig", "scenario", "tables",
         "tenants", "traffic", "variants")]
 REFERENCE_WORKER = "tools/benchmark/reference-worker"
