@@ -66,7 +66,6 @@ subdir('sim')
 subdir('fuzz')
 subdir('e2e/c_client')
 subdir('e2e/link/link_crowd')
-subdir('history')
 
 # The Python tests that judge no real time. tools/test compiles what this test depends on.
 test(

@@ -115,8 +115,9 @@ TIMED_WAITS = (
 )
 WAITS_BY_DESIGN = (
     "configs/web/backend.py",  # it paces its stream, so that a reader sees the parts arrive
-    "tests/history/",  # its agents pace their messages, and its faults last for a time
+    "tests/history/",  # its stall meter measures how late it wakes
     "tests/sim/simulator/calls/time_and_threads.cpp",  # it defines them for virtual time
+    "tests/testkit/agents/recording.",  # a script paces its messages
     "tools/benchmark/shares/callers.py",  # they pace their calls
     "tools/benchmark/clients/client_agents.cpp",  # a provider's work takes time, but no processor
     "tools/benchmark/clients/agents.py",  # the same
@@ -128,8 +129,7 @@ USES_LAB_CLOCK = ("tests/", "tools/lab/")
 REAL_CLOCK = re.compile(r"time\.(clock_gettime|monotonic|perf_counter|time)(_ns)?|"
                         r"date(time)?\.(now|today|utcnow)")
 READS_REAL_CLOCK = (
-    "tests/history/python_agent.py",  # a separate process without a laboratory
-    "tests/history/stall_meter.py",  # the same
+    "tests/history/stall_meter.py",  # a separate process without a laboratory
     "tests/runner/report.py",  # it times the steps of tools/test
     "tests/sim/simulator/test_clock.py",  # it mixes the clocks on purpose
     "tools/lab/clock.py",

@@ -18,7 +18,10 @@ from lab.site import R1, R2, R3, SHARED, Site, edge_address
 from testing import earlier_release
 from testkit.hosts import CLIENT
 
-HERE = pathlib.Path(__file__).resolve().parent
+from .workload import Workload
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SOURCES = ROOT / "tests/testkit/agents"
 NAT = 0  # instead of the number of a host
 MOVING_HOSTS = (3, 4)  # one agent moves between these, and has them to itself
 # The other tenants that each one accepts. So b reaches c only with answers, on a way back.
@@ -122,12 +125,12 @@ def compile_agents(build: pathlib.Path, folder: pathlib.Path) -> dict[tuple[str,
                                      (False, earlier / "tools/client", earlier / "build-release")):
         program, library = folder / f"c-agent-{current:d}", library / "tools/client/c"
         run(*shlex.split(os.environ.get("CC", "cc")), "-D_GNU_SOURCE", "-pthread", "-o", program,
-            *([] if current else ["-DEARLIER_RELEASE"]), f"-I{client / 'c'}", HERE / "c_agent.c",
-            library / "libposthaste.so.1", f"-Wl,-rpath,{library}")
+            *([] if current else ["-DEARLIER_RELEASE"]), f"-I{client / 'c'}", f"-I{ROOT}",
+            SOURCES / "agent.c", library / "libposthaste.so.1", f"-Wl,-rpath,{library}")
         commands["c", current] = [str(program)]
         commands["py", current] = ["env", f"PYTHONPATH={client}",
                                    f"POSTHASTE_LIBRARY={library / 'libposthaste.so.1'}",
-                                   sys.executable, "-B", str(HERE / "python_agent.py")]
+                                   sys.executable, "-B", str(SOURCES / "agent.py"), "asyncio"]
     return commands
 
 
@@ -167,10 +170,7 @@ class Processes(abc.ABC):
 
 
 class RealProcesses(Processes):
-    """Each writes the file NAME.NUMBER.agent.
-
-    Its arguments: its name, its id, its routers, its secret file, its key file, its capability,
-    how many peers it pings, and then the name and the id of each peer, the pinged ones first."""
+    """Scripted agents in the role `record`. Each writes the file NAME.NUMBER.agent."""
 
     def __init__(self, site: Site, folder: pathlib.Path) -> None:
         super().__init__(site, ROSTER)
@@ -182,11 +182,14 @@ class RealProcesses(Processes):
         agent, pinged = AGENTS[name], pinged_by(name)
         peers = [*pinged, *(other for other in NAMES if other not in (name, *pinged))]
         path = self._folder / f"{name}.{next(self._numbers)}.agent"
+        script = pathlib.Path(self._site.lab.folder, f"{path.stem}.script")
+        script.write_text(Workload({peer: ROSTER.id_of(peer) for peer in peers}, pinged,
+                                   agent.current, flushes=agent.language == "c").script())
         command = self.space_of(self.hosts[name]).command(
-            *self._commands[agent.language, agent.current], path.stem, ROSTER.id_of(name),
-            self.routers_of(agent), self._site.secret_files[agent.tenant], self.key_file(name),
-            agent.capability, len(pinged),
-            *(word for peer in peers for word in (peer, ROSTER.id_of(peer))))
+            *self._commands[agent.language, agent.current], "record", self.routers_of(agent),
+            "name", path.stem, "id", ROSTER.id_of(name), "key_file", self.key_file(name),
+            "secret_file", self._site.secret_files[agent.tenant], "script", script,
+            *(["offer", agent.capability] if agent.capability else []))
         with open(path, "ab") as output:
             self._running[name] = path, self._site.lab.spawn(command, output)
 

@@ -5,31 +5,17 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "tests/e2e/c_client/steps.h"
+#include "tests/testkit/agents/library.h"
+#include "tests/testkit/agents/recording.h"
 
 enum { HEADERS_MAX = 64, OFFERS_MAX = 1024, DIGITS = 8, TEXT_BYTES = 64 };
 
-static ph_agent* agent;
 static const char* offers[OFFERS_MAX + 1];
 static const char* mode = "";
+static const char* script = "";
 static char last_notice[1024];
 static atomic_bool closing;
 static bool has_published;
-
-#ifdef EARLIER_RELEASE
-#define OPTIONS(command) (command)->trace
-#define handle(request, verb, rest) ph_reply(agent, request, (request)->data, (request)->bytes)
-#define ph_agent_missed(agent) UINT64_C(0)
-#define ph_capability(message) (offers[0] != NULL ? offers[0] : "")
-#define ph_finish(agent, timeout, ...) ph_flush(agent, PATIENCE_MS)
-#define ph_header_value(message, name) NULL
-#define ph_may_have_arrived(error) true
-#define ph_missed(message) 0
-#define ph_request_in ph_request_traced
-#define ph_send_in ph_send_traced
-#else
-#define OPTIONS(command) &(command)->context
-#endif
 
 static void print_hex(const void* data, size_t bytes) {
     fputs(" x", stdout);
@@ -394,6 +380,10 @@ static void read_options(char** words, ph_identity* identity) {
             identity->secret_file = value;
         } else if (strcmp(name, "mode") == 0) {
             mode = value;
+        } else if (strcmp(name, "name") == 0) {
+            options.name = value;
+        } else if (strcmp(name, "script") == 0) {
+            script = value;
         } else {
             CHECK(strcmp(name, "offer") == 0 && offered < OFFERS_MAX);
             offers[offered++] = value;
@@ -415,6 +405,9 @@ int main(int count, char** words) {
     setvbuf(stdout, NULL, _IOLBF, 0);
     ph_identity identity = {.notify = notify};
     read_options(words + 3, &identity);
+    if (strcmp(words[1], "record") == 0) {
+        record(words[2], &identity, script);
+    }
     agent = ph_open_as(words[2], &options, &identity);
     if (agent == NULL) {
         printf("failed %s %s\n", exception_name(errno), last_notice);

@@ -23,6 +23,7 @@ PAIRS = [*zip(sys.argv[4::2], sys.argv[5::2])]
 OFFERS = [value for name, value in PAIRS if name == "offer"]
 OPTIONS = dict(PAIRS)
 OFFER, MODE = OPTIONS.pop("offer", ""), OPTIONS.pop("mode", "")
+SCRIPT = OPTIONS.pop("script", "")
 BLOCKING = KIND == "blocking"
 ALPHABET = b"abcdefghijklmnopqrstuvw"
 NUMBERS = itertools.count()
@@ -282,12 +283,18 @@ def call() -> None:
     Caller().run()
 
 
+def record() -> None:
+    from recording import Recorder  # the other roles start faster without it
+    asyncio.run(Recorder(agent, OPTIONS["name"], OFFER).run(SCRIPT))
+    sys.exit(1)
+
+
 if __name__ == "__main__":
     try:
         agent = (posthaste.blocking.Agent if BLOCKING else posthaste.Agent)(
             *ROUTERS.split(","), on_conflict=lambda text: say("conflict", text),
             on_state=lambda *_: None, **OPTIONS)  # without on_state, the library logs refusals
-        {"call": call, "echo": call, "provide": provide, "subscribe": subscribe,
+        {"call": call, "echo": call, "provide": provide, "subscribe": subscribe, "record": record,
          "crowd": lambda: asyncio.run(crowd())}[ROLE]()
     except posthaste.PosthasteError as failure:
         say("failed", type(failure).__name__, failure)

@@ -267,8 +267,10 @@ def programs_of(build: pathlib.Path, cache: pathlib.Path | None = None) -> dict[
 
 @functools.cache
 def compiled_with(headers: pathlib.Path, library: pathlib.Path) -> pathlib.Path:
-    is_first_release = "ph_context" not in (headers / "posthaste.h").read_text()
+    header = (headers / "posthaste.h").read_text()
+    is_first_release = "ph_context" not in header
     return compile_c(library.with_name("agent"), *["-DEARLIER_RELEASE"] * is_first_release,
+                     *["-DWITHOUT_OUTAGES"] * ("ph_agent_outages" not in header),
                      HERE / "agent.c", library, headers=headers)
 
 

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The role `record` of agent.c. tests/history/record.py describes the lines that it prints. */
+#pragma once
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "tests/testkit/agents/library.h"
+
+enum { LONG = 20000, PART = 1000, LABEL_BYTES = 160, LOOPS = 4, STEPS = 2048, BATCH = 32 };
+
+struct step {
+    char verb[16], kind[16], name[40], to[40];
+    unsigned conversation;
+    size_t bytes;
+    int ms;
+};
+
+struct call {
+    const struct step* step;
+    char label[LABEL_BYTES];
+    char data[LONG];
+};
+
+struct loop {
+    struct step steps[STEPS];
+    struct call calls[BATCH]; /* the sends since the last flush, and then the current call */
+    size_t length, begun, sent;
+    bool has_failed;
+};
+
+__attribute__((format(printf, 1, 2))) static void say(const char* format, ...) {
+    char text[400];
+    va_list values;
+    va_start(values, format);
+    vsnprintf(text, sizeof text, format, values);
+    va_end(values);
+    flockfile(stdout);
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    printf("%ld.%04ld %s\n", now.tv_sec, now.tv_nsec / 100000, text);
+    fflush(stdout);
+    funlockfile(stdout);
+}
+
+static void write_payload(char data[LONG], const char* label, size_t bytes) {
+    static const char forbidden[] = "password=x";
+    for (size_t i = (size_t)snprintf(data, LONG, "%s ", label); i < bytes; i++) {
+        data[i] = (char)('a' + (i + i / 251) % 26);
+    }
+    if (strstr(label, ":forbidden")) {
+        memcpy(data + bytes - (sizeof forbidden - 1), forbidden, sizeof forbidden - 1);
+    }
+}
+
+static struct call* begin_call(struct loop* loop, const struct step* step) {
+    static atomic_uint number;
+    CHECK(loop->begun < BATCH && step->bytes <= LONG);
+    char label[LABEL_BYTES];
+    snprintf(label,
+             sizeof label,
+             "%s:%s:%s:%u:%u:%zu",
+             options.name,
+             step->kind,
+             step->name,
+             step->conversation,
+             number++,
+             step->bytes);
+    struct call* const made = &loop->calls[loop->begun];
+    made->step = step;
+    memcpy(made->label, label, sizeof label);
+    write_payload(made->data, label, step->bytes);
+    say("call %s %d", label, step->ms / 1000);
+    return made;
+}
+
+/* Frees the reply or part. False: it differs from the call's data at `*offset`. */
+static bool check_echo(const struct call* made, ph_message* part, size_t* offset) {
+    const bool intact = *offset + part->bytes <= made->step->bytes &&
+                        memcmp(part->data, made->data + *offset, part->bytes) == 0;
+    *offset += part->bytes;
+    ph_free(part);
+    return intact;
+}
+
+static void finish_call(const struct call* made) {
+    const struct step* const step = made->step;
+    const ph_address to = ph_to(step->to);
+    const bool to_all = strcmp(step->verb, "all") == 0;
+    ph_message* part = NULL;
+    ph_error error;
+    size_t echoed = 0;
+    bool intact = true;
+    if (to_all) {
+        error = ph_send(agent, ph_to_all(step->to), made->data, step->bytes, PH_ONCE);
+#ifndef EARLIER_RELEASE
+    } else if (strcmp(step->verb, "stream") == 0) {
+        ph_stream* stream = NULL;
+        error = ph_request_stream(agent, to, made->data, step->bytes, NULL, step->ms, &stream);
+        while (error == PH_OK && (error = ph_next_part(stream, &part), part != NULL)) {
+            intact &= check_echo(made, part, &echoed);
+        }
+        ph_close_stream(stream);
+#endif
+    } else {
+        error = ph_request_in(
+            agent, to, made->data, step->bytes, CONVERSATION(step->conversation), step->ms, &part);
+        intact = part != NULL && check_echo(made, part, &echoed);
+    }
+    if (error != PH_OK) {
+        const char* const outcome = ph_may_have_arrived(error) ? "failed" : "undelivered";
+        say("done %s %s %s", made->label, outcome, ph_error_text(error));
+    } else {
+        intact &= echoed == step->bytes;
+        say("done %s %s", made->label, to_all ? "sent" : intact ? "ok" : "damaged");
+    }
+}
+
+static void record_missed(void) {
+    static _Thread_local uint64_t recorded, outages;
+    const uint64_t missed = ph_agent_missed(agent);
+    if (missed != recorded) {
+        recorded = missed;
+        say("missed %" PRIu64, missed);
+    }
+    for (; outages != ph_agent_outages(agent); ++outages) {
+        say("warned");
+    }
+}
+
+/* ph_flush() does not tell which message has failed, so an error leaves the whole batch unsure. */
+static void flush_batch(struct loop* loop, int timeout_ms) {
+    const ph_error error = ph_flush(agent, timeout_ms);
+    say("flushed 0 %s", error != PH_OK ? ph_error_text(error) : "");
+    for (size_t i = 0; i < loop->sent; ++i) {
+        say("done %s %s", loop->calls[i].label, loop->has_failed || error ? "unsure" : "ok");
+    }
+    loop->begun = loop->sent = 0;
+    loop->has_failed = false;
+}
+
+static void run_step(struct loop* loop, const struct step* step) {
+    /* Consecutive sends are logged first and then sent together, so the library batches them. */
+    if (strcmp(step->verb, "send") == 0) {
+        begin_call(loop, step);
+        ++loop->begun;
+        return;
+    }
+    while (loop->sent < loop->begun) {
+        const struct call* const made = &loop->calls[loop->sent++];
+        const ph_address to = ph_to(made->step->to);
+        loop->has_failed |=
+            ph_send(agent, to, made->data, made->step->bytes, PH_ACKNOWLEDGE) != PH_OK;
+    }
+    if (strcmp(step->verb, "pause") == 0) {
+        usleep(1000 * (unsigned)step->ms);
+    } else if (strcmp(step->verb, "flush") == 0) {
+        flush_batch(loop, step->ms);
+    } else if (strcmp(step->verb, "ping") == 0) {
+        char ping[LABEL_BYTES];
+        snprintf(ping, sizeof ping, "ping %s", options.name);
+        record_missed();
+        ph_send(agent, ph_to(step->to), ping, strcspn(ping, "."), PH_ONCE);
+    } else {
+        finish_call(begin_call(loop, step));
+    }
+}
+
+static void* run_loop(void* argument) {
+    struct loop* const loop = argument;
+    for (size_t i = 0; loop->length != 0; ++i) {
+        run_step(loop, &loop->steps[i % loop->length]);
+    }
+    return NULL;
+}
+
+static void start_loops(const char* path) {
+    static struct loop loops[LOOPS];
+    FILE* const file = fopen(path, "r");
+    CHECK(file != NULL);
+    for (unsigned number; fscanf(file, "%u", &number) == 1;) {
+        CHECK(number < LOOPS && loops[number].length < STEPS);
+        struct step* const step = &loops[number].steps[loops[number].length++];
+        CHECK(fscanf(file, "%15s %15s %39s %39s", step->verb, step->kind, step->name, step->to) ==
+              4);
+        CHECK(fscanf(file, "%u %zu %d", &step->conversation, &step->bytes, &step->ms) == 3);
+    }
+    fclose(file);
+    for (size_t i = 0; i < LOOPS; ++i) {
+        pthread_t thread;
+        CHECK(pthread_create(&thread, NULL, run_loop, &loops[i]) == 0);
+    }
+}
+
+/* Records a message, and answers a request with the same data. */
+static void take(const ph_message* message) {
+    static char expected[LONG];
+    char label[LABEL_BYTES];
+    snprintf(label, sizeof label, "%.*s", (int)message->bytes, (const char*)message->data);
+    if (strncmp(label, "ping ", 5) == 0) {
+        say("%s", label);
+        return;
+    }
+    label[strcspn(label, " ")] = '\0';
+    const char* size = strrchr(label, ':');
+    bool intact = size && message->bytes <= LONG && strtoul(size + 1, NULL, 10) == message->bytes;
+    if (intact) {
+        write_payload(expected, label, message->bytes);
+        intact = memcmp(expected, message->data, message->bytes) == 0;
+    }
+    say("got %s %s", label, intact ? "intact" : "damaged");
+    size_t sent = 0;
+#ifndef EARLIER_RELEASE
+    if (ph_missed(message) != 0) {
+        record_missed();
+        say("gap %s %" PRIu64, label, ph_missed(message));
+    }
+    for (; strstr(label, ":stream:") && message->bytes - sent > PART; sent += PART) {
+        ph_reply_part(agent, message, message->data + sent, PART, NULL);
+    }
+#endif
+    if (ph_wants_reply(message)) {
+        ph_reply(agent, message, message->data + sent, message->bytes - sent);
+    }
+}
+
+static void notified(void* unused, ph_error what, const char* text) {
+    (void)unused;
+    say("state %s: %s", ph_error_text(what), text);
+}
+
+#ifndef EARLIER_RELEASE
+static void state_changed(void* unused, ph_state state, ph_error cause) {
+    (void)unused;
+    say("state %s %s",
+        state == PH_REGISTERED ? "registered" : "not registered",
+        cause != PH_OK ? ph_error_text(cause) : "");
+}
+#endif
+
+static _Noreturn void record(const char* addresses, ph_identity* identity, const char* path) {
+    identity->notify = notified;
+    say("opening");
+    agent = ph_open_as(addresses, &options, identity);
+    if (!agent) {
+        say("end ph_open_as() failed with errno %d", errno);
+        _exit(1);
+    }
+    say("open");
+#ifndef EARLIER_RELEASE
+    ph_on_state(agent, state_changed, NULL);
+#endif
+    start_loops(path);
+    for (ph_message* message; (message = ph_receive(agent, -1)); ph_free(message)) {
+        take(message);
+    }
+    say("end ph_receive() failed with errno %d", errno);
+    _exit(1);
+}
