@@ -24,6 +24,7 @@ from lab import quickstart_pcap  # noqa: E402
 from lab.entry_point import run_command  # noqa: E402
 from lab.laboratory import ROOT, Laboratory, TwoRouters, client, program  # noqa: E402
 from lab.namespaces import CommandFailed, run, wait_until  # noqa: E402
+from lab.quickstart_next_steps import print_next_steps  # noqa: E402
 from lab.timing import HANG_SECONDS  # noqa: E402
 import posthaste.blocking  # noqa: E402  (lab.laboratory has put its folder on the path)
 
@@ -33,12 +34,33 @@ ERRORS_MAX = 200  # well below a port's error_rate
 STAMP = struct.Struct("!IQ")  # sequence number, time of sending in ns
 PAYLOAD_BYTES = 256
 CAPABILITY = "demo/reverse"
+TOPOLOGY = """\
+Each router and host has its own network namespace. Agents are programs that register with a
+router and exchange messages through it. Here they are named after their hosts:
+
+               a1 --+                                +-- b1
+                    +-- router west -- router east --+
+  n1 -- NAT -- a2 --+                                +-- b2"""
+TABLE_LEGEND = """\
+The first row calls a service by name, and times the round trip. The middle rows send one-way
+messages to an agent's UUID, one at a time unless noted, and time their delivery. The last row
+sends to a UUID that is not registered, so the router must return an error for each message.
+p50 to max are latencies in microseconds. All figures include the Python agents and the kernel,
+so they do not show the router's capacity."""
 
 Flow = collections.namedtuple("Flow", "title sender receiver window want_error")
 
 
 def say(text: str) -> None:
     print(f"quickstart: {text}", flush=True)
+
+
+def begin_part(number: int, title: str) -> None:
+    print(f"\nDemo {number} of 3: {title}", flush=True)
+
+
+def explain(text: str, end: str = "\n\n") -> None:
+    print(f"\n{textwrap.indent(text, '  ')}", end=end, flush=True)
 
 
 class Measured:
@@ -124,7 +146,7 @@ def answer_requests(provider: posthaste.blocking.Agent) -> None:
 def measure_requests(provider: posthaste.blocking.Agent, asker: posthaste.blocking.Agent,
                      count: int) -> Measured:
     """Requests to a capability, one after the other, each timed until its reply."""
-    say(f"sending {count} requests to {CAPABILITY} with the client library ...")
+    say(f"a2 offers the name {CAPABILITY}; a1 calls it {count:,} times with the client library ...")
     result = Measured("a1 -> a2  library: request and reply")
     threading.Thread(target=answer_requests, args=(provider,), daemon=True).start()
     began = time.perf_counter()
@@ -146,44 +168,45 @@ def measure_requests(provider: posthaste.blocking.Agent, asker: posthaste.blocki
 
 def say_fast_path_share(network: TwoRouters) -> None:
     taken, messages = quickstart_pcap.fast_path_counts(network.west)
-    say(f"the fast path took {taken / max(messages, 1):.1%} of the library's {messages} frames "
-        "(posthastectl show fast-path)")
+    say(f"the fast path took {taken / max(messages, 1):.1%} of the {messages:,} frames of these "
+        "calls")
 
 
 def show_appliance(build: pathlib.Path, seconds: float) -> bool:
     """True where every frame was forwarded. Call it before other routers take processor time."""
-    say("starting posthaste configs/pcap.ini: a capture in, a capture out ...")
+    begin_part(1, "forward a packet capture")
+    say("starting a router that reads one pcap file and writes another (configs/pcap.ini) ...")
     with Laboratory(build) as lab:
         complaints = quickstart_pcap.forward_example(lab)
     if not complaints:
-        say(f"the output has all {quickstart_pcap.EXAMPLE_MESSAGES} messages, each addressed to "
-            "its agent")
-        say(f"measuring one worker for {seconds:g} s on a repeated capture: "
-            f"{quickstart_pcap.AGENTS} agents, payloads of 0 to {quickstart_pcap.PAYLOAD_MAX} "
-            "bytes ...")
+        say(f"the output has all {quickstart_pcap.EXAMPLE_MESSAGES} messages, in order, each "
+            "readdressed to its receiver")
+        begin_part(2, "measure the throughput of one worker (a forwarding thread on one core)")
+        say(f"replaying a capture in a loop for {seconds:g} s: {quickstart_pcap.AGENTS:,} agents, "
+            f"payloads of 0 to {quickstart_pcap.PAYLOAD_MAX:,} bytes ...")
         with Laboratory(build) as lab:
             rates, fast_share, complaints = quickstart_pcap.measure_worker(lab, seconds)
     for complaint in complaints:
-        say(f"WRONG: {complaint}")
+        say(f"FAILED: {complaint}")
     if not complaints:
-        say("left out: the fast path (this CPU lacks AVX2 or AES-NI)" if fast_share is None else
-            f"{fast_share:.1%} of these frames were forwarded on the fast path")
-        print(f"\n  One worker forwards {statistics.median(rates) / 1e6:.2f} million frames a "
-              f"second on this machine ({min(rates) / 1e6:.2f} to {max(rates) / 1e6:.2f}).\n"
-              f"{textwrap.indent(quickstart_pcap.LEFT_OUT, '  ')}\n", flush=True)
+        say("skipped: the fast path (this CPU lacks AVX2 or AES-NI)" if fast_share is None else
+            f"{fast_share:.1%} of these frames were forwarded on the fast path (SIMD)")
+        explain(f"One worker forwards {statistics.median(rates) / 1e6:.2f} million frames/s on "
+                f"this machine (median of {len(rates)} samples: {min(rates) / 1e6:.2f} to "
+                f"{max(rates) / 1e6:.2f}).\n\n{quickstart_pcap.LEFT_OUT}", end="\n")
     return not complaints
 
 
 def print_table(rows: list[list[str]]) -> None:
     head = ["flow", "sent", "delivered", "errors", "p50 us", "p90 us", "p99 us", "max us",
-            "answers/s"]
+            "msgs/s"]
     widths = [max(len(row[column]) for row in [head, *rows]) for column in range(len(head))]
     print()
     for row in [head, ["-" * width for width in widths], *rows]:
         cells = [row[0].ljust(widths[0]),
                  *(cell.rjust(width) for cell, width in zip(row[1:], widths[1:]))]
         print("  " + "  ".join(cells))
-    print(flush=True)
+    explain(TABLE_LEGEND)
 
 
 def flows_of(agents: dict[str, client.Agent]) -> list[Flow]:
@@ -195,7 +218,7 @@ def flows_of(agents: dict[str, client.Agent]) -> list[Flow]:
         Flow("b2 -> a2  two routers, IPv6 to IPv4", b2, a2, 1, False),
         Flow("a2 -> b2  two routers, 32 in flight", a2, b2, 32, False),
         Flow("a1 -> n1  to an agent behind NAT", a1, agents["n1"], 1, False),
-        Flow("a1 -> nobody  an error comes back", a1, None, 1, True),
+        Flow("a1 -> ?   unknown UUID, must fail", a1, None, 1, True),
     ]
 
 
@@ -217,7 +240,8 @@ def send_and_judge(network: TwoRouters, count: int) -> bool:
 def judge_flows(lab: Laboratory, requests: Measured, flows: list[Flow], count: int) -> bool:
     """The last flow is the one to an unknown agent."""
     agents = {agent for flow in flows for agent in (flow.sender, flow.receiver) if agent}
-    say(f"registered {len(agents)} agents; sending {count} messages a flow ...")
+    say(f"registered {len(agents)} agents; sending {count:,} messages of {PAYLOAD_BYTES} bytes per "
+        "flow ...")
     results = [requests, *(measure(flow, min(count, ERRORS_MAX) if flow.want_error else count)
                            for flow in flows)]
     print_table([result.row() for result in results])
@@ -229,10 +253,9 @@ def judge_flows(lab: Laboratory, requests: Measured, flows: list[Flow], count: i
                           f"{sorted(unknown.error_names)}")
     complaints += lab.settle()
     for complaint in complaints:
-        say(f"WRONG: {complaint}")
+        say(f"FAILED: {complaint}")
     if not complaints:
-        say("every message arrived or was answered; received = sent + punted + dropped on every "
-            "port, all buffers back in their pools")
+        say("every flow behaved as expected, every frame is accounted for, and no buffer leaked")
     return not complaints
 
 
@@ -267,17 +290,18 @@ def leave_running(network: TwoRouters, build: pathlib.Path) -> None:
     agent = " ".join(network.spaces["a1"].command(
         "tools/client/posthaste_client.py", "--router", network.gateway("a1"),
         "send", network.agent_ids["a2"], "hello"))
+    sudo = "sudo " if "SUDO_USER" in os.environ else ""
     print(f"""
-Running: two routers (west, east) and four agents that echo (a1, a2 at west; b1, b2 at east).
+Still running: two routers (west, east) and four echo agents (a1, a2 at west; b1, b2 at east).
 
-  Look:   {control} --socket {west} show agents
-          {control} --socket {east} show ports
-          {control} --socket {west} lookup {b1}
-          {control} --socket {west}            (interactive; try: help, show drops)
-  Send:   sudo {agent}
-  Watch:  sudo {' '.join(network.spaces['b1'].command('tcpdump', '-ni', 'eth0', 'udp'))}
-  Logs:   {lab.folder}/*/*.log, {lab.folder}/*.log
-  Stop:   sudo tools/quickstart --stop
+  Inspect:  {sudo}{control} --socket {west} show agents
+            {sudo}{control} --socket {east} show ports
+            {sudo}{control} --socket {west} lookup {b1}
+            {sudo}{control} --socket {west}  # interactive; try: help, show drops
+  Send:     {sudo}{agent}
+  Capture:  {sudo}{' '.join(network.spaces['a2'].command('tcpdump', '-ni', 'eth0', 'udp'))}
+  Logs:     {lab.folder}/*/*.log, {lab.folder}/*.log
+  Stop:     {sudo}tools/quickstart --stop
 """, flush=True)
 
 
@@ -308,7 +332,7 @@ def stop(file: pathlib.Path) -> int:
         run("ip", "netns", "del", name, check=False)
     shutil.rmtree(state["folder"], ignore_errors=True)
     file.unlink()
-    say("stopped, nothing left")
+    say("stopped; nothing left running")
     return 0
 
 
@@ -325,6 +349,16 @@ def probe(build: pathlib.Path) -> int:
     return 0
 
 
+def conclude(build: pathlib.Path, good: bool, began: float, kept: bool,
+             running_port: int | None = None) -> int:
+    """Prints the outcome and, after a success, the next steps. Returns the exit status."""
+    say(f"{'done' if good else 'FAILED'} in {time.monotonic() - began:.1f} s" +
+        ("" if kept else "; everything that the demo started has been stopped"))
+    if good:
+        print_next_steps(build, running_port)
+    return 0 if good else 1
+
+
 def interrupted(number: int, _: object) -> None:
     raise SystemExit(128 + number)
 
@@ -334,7 +368,7 @@ def parse_arguments() -> argparse.Namespace:
         prog="tools/quickstart",
         description="Build the router, forward a packet capture with configs/pcap.ini, and measure "
         "the throughput of one worker. Then connect two routers in network namespaces, send "
-        "messages between four agents on kernel sockets, print the results, and clean up. If "
+        "messages between five agents on kernel sockets, print the results, and clean up. If "
         "namespaces are unavailable, a single router runs with posthaste --listen instead.",
         epilog="Exit status: 0 all messages delivered, 1 failure, 3 root must install packages.")
     parser.add_argument("--build", type=pathlib.Path, metavar="FOLDER",
@@ -364,7 +398,7 @@ def main() -> int:
     if options.stop:
         return stop(STATE)
     if options.keep and STATE.exists():
-        say("one is running already; stop it first: tools/quickstart --stop")
+        say("an earlier --keep run is still active; stop it first: tools/quickstart --stop")
         return 1
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, interrupted)
@@ -375,8 +409,10 @@ def main() -> int:
     lab = Laboratory(options.build, prefix=KEPT if options.keep else None)
     kept = False
     try:
+        begin_part(3, "send messages between agents through two routers")
+        explain(TOPOLOGY)
         network = TwoRouters(lab)
-        say("six namespaces, five links; starting two routers ...")
+        say("starting two routers ...")
         started = time.monotonic()
         network.start()
         say(f"both routers ready after {time.monotonic() - started:.2f} s")
@@ -387,7 +423,7 @@ def main() -> int:
         else:
             statuses = [router.stop() for router in lab.routers]
             if any(statuses):
-                say(f"WRONG: routers ended with {statuses}")
+                say(f"FAILED: the routers exited with statuses {statuses}")
                 good = False
     except Exception:
         for router in lab.routers:
@@ -396,9 +432,7 @@ def main() -> int:
     finally:
         if not kept:
             lab.close()
-    say(f"{'done' if good else 'FAILED'} in {time.monotonic() - began:.1f} s" +
-        ("" if kept else ", nothing left behind"))
-    return 0 if good else 1
+    return conclude(options.build, good, began, kept)
 
 
 if __name__ == "__main__":

@@ -1,12 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The quickstart without root: one router with --listen, agents on loopback, a table of flows."""
-import contextlib
 import json
-import os
 import pathlib
 import signal
-import socket
 import sys
 import time
 
@@ -16,16 +13,13 @@ from lab.entry_point import run_command  # noqa: E402
 from lab.laboratory import Laboratory, PatientAgent, client, program  # noqa: E402
 from lab.listening import ListeningRouter  # noqa: E402
 from lab.quickstart_lab import Flow, say  # noqa: E402
+from lab.quickstart_next_steps import free_port, is_default, quoted  # noqa: E402
 import posthaste.blocking  # noqa: E402  (lab.laboratory has put its folder on the path)
 
 STATE = "quickstart.json"  # in the build folder
-
-
-def is_free(port: int) -> bool:
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe, contextlib.suppress(OSError):
-        probe.bind(("127.0.0.1", port))
-        return True
-    return False
+TOPOLOGY = """\
+The router uses ordinary UDP sockets on loopback. Agents are programs that register with a router
+and exchange messages through it. Here a1 and a2 use IPv4; b1 and b2 use IPv6, if available."""
 
 
 def flows_through(lab: Laboratory, router: ListeningRouter) -> list[Flow]:
@@ -42,7 +36,7 @@ def flows_through(lab: Laboratory, router: ListeningRouter) -> list[Flow]:
         flows += [Flow("b1 -> b2  IPv6", b1, b2, 1, False),
                   Flow("a1 -> b1  IPv4 to IPv6", a1, b1, 1, False)]
     return [*flows, Flow("a2 -> a1  32 in flight", a2, a1, 32, False),
-            Flow("a1 -> nobody  an error comes back", a1, None, 1, True)]
+            Flow("a1 -> ?   unknown UUID, must fail", a1, None, 1, True)]
 
 
 def send_and_judge(lab: Laboratory, router: ListeningRouter, count: int) -> bool:
@@ -62,8 +56,14 @@ def leave_running(lab: Laboratory, router: ListeningRouter, state: pathlib.Path)
     pid = router.launched().pid
     state.write_text(json.dumps({"pids": [[pid, quickstart.start_of(pid)]], "namespaces": [],
                                  "folder": str(lab.folder)}), encoding="utf-8")
-    print(router.greeting.replace("Ctrl-C stops it.", "`tools/quickstart --stop` stops it."),
-          f"Its log is {router.log}\n", sep="", flush=True)
+    build_option = "" if is_default(lab.build) else f" --build {quoted(lab.build)}"
+    print(f"""
+Still running: one router on 127.0.0.1:{router.port} (UDP).
+
+  Inspect:  {router.printed_commands()[-1]}
+  Log:      {router.log}
+  Stop:     tools/quickstart --stop{build_option}
+""", flush=True)
 
 
 def main() -> int:
@@ -72,7 +72,7 @@ def main() -> int:
     if options.stop:
         return quickstart.stop(state)
     if options.keep and state.exists():
-        say("one is running already; stop it first: tools/quickstart --stop")
+        say("an earlier --keep run is still active; stop it first: tools/quickstart --stop")
         return 1
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, quickstart.interrupted)
@@ -84,8 +84,10 @@ def main() -> int:
     lab.routers.append(router)
     kept = False
     try:
-        address = f"localhost:{client.PORT if options.keep and is_free(client.PORT) else 0}"
-        say(f"starting posthaste --listen {address} ...")
+        quickstart.begin_part(3, "send messages between agents through one router")
+        quickstart.explain(TOPOLOGY)
+        address = f"localhost:{free_port() if options.keep else 0}"
+        say(f"starting a router: posthaste --listen {address} ...")
         started = time.monotonic()
         router.start("--listen", address)
         say(f"ready on port {router.port} after {time.monotonic() - started:.2f} s")
@@ -94,7 +96,7 @@ def main() -> int:
             leave_running(lab, router, state)
             kept = True
         elif status := router.stop():
-            say(f"WRONG: the router ended with {status}")
+            say(f"FAILED: the router exited with status {status}")
             good = False
     except Exception:
         say(f"log of the router:\n{router.log_text()}")
@@ -102,10 +104,7 @@ def main() -> int:
     finally:
         if not kept:
             lab.close()
-    say(f"{'done' if good else 'FAILED'} in {time.monotonic() - began:.1f} s")
-    if not kept:
-        say(f"start a router of your own: {os.path.relpath(binary)} --listen 127.0.0.1:4747")
-    return 0 if good else 1
+    return quickstart.conclude(options.build, good, began, kept, router.port if kept else None)
 
 
 if __name__ == "__main__":

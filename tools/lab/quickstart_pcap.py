@@ -27,10 +27,10 @@ PAYLOAD_MAX = 1_400
 SAMPLES = 5
 FAST_SHARE_MIN = 0.9
 LEFT_OUT = """\
-The frames come from memory and are discarded, so this leaves out a network card, its driver and
-PCIe. They are plain messages without a UDP checksum, and no policy applies. These few routes fit
-the processor's cache; a million do not. The rate is lowered by the pcap port's copy of each frame,
-by pages of 4 KiB, and by other programs on the worker's core. See tools/docs/performance.md."""
+This is memory-to-memory forwarding: it excludes the NIC, its driver and PCIe. The messages have
+no UDP checksum, no policy applies, and this small route table fits in the CPU cache. Throughput
+is reduced by the pcap port's copy of each frame, by 4 KiB pages, and by other programs on the
+worker's core. For full benchmarks, see tools/docs/performance.md."""
 
 Delivery = tuple[str, str, int, bytes]  # MAC address, IP address, UDP port, message
 
@@ -86,7 +86,7 @@ class ExampleRouter(Router):
 
 def stop(router: Router) -> list[str]:
     status = router.stop()
-    return [f"the router ended with {status}:\n{router.log_text()}"] if status else []
+    return [f"the router exited with status {status}:\n{router.log_text()}"] if status else []
 
 
 def forward_example(lab: Laboratory) -> list[str]:
@@ -135,7 +135,7 @@ def measure_worker(lab: Laboratory, seconds: float) -> tuple[list[float], float 
         return router.ports()["out"]["transmitted"], clock.now()
 
     wait_until(lambda: router.ports()["edge"]["received"] > 2 * FRAMES,
-               what="the router repeats the capture")
+               what="the router replays the capture")
     counts = [transmitted()]
     for _ in range(SAMPLES):
         let_pass(seconds / SAMPLES)

@@ -10,6 +10,7 @@ import pytest
 from lab import quickstart_lab, quickstart_pcap, replay
 from lab.namespaces import run
 from runner.environments.runner import prefix_of
+from testkit.terminal import Terminal
 from testkit.users import PLAIN_USER
 
 TOOL = pathlib.Path(__file__).resolve().parents[3] / "tools/lab/quickstart_lab.py"
@@ -21,10 +22,14 @@ GATE = "tools/gate/posthaste-gate"
 
 def assert_shows_the_appliance(output):
     assert "the output has all 32 messages" in output, output
-    assert re.search(r"One worker forwards [\d.]+ million frames a second", output), output
-    assert "leaves out a network card" in output, output
+    assert re.search(r"One worker forwards [\d.]+ million frames/s", output), output
+    assert "excludes the NIC" in output, output
     has_fast_path = {"aes", "avx2"} <= set(pathlib.Path("/proc/cpuinfo").read_text().split())
-    assert ("forwarded on the fast path" if has_fast_path else "left out: the fast path") in output
+    assert ("forwarded on the fast path" if has_fast_path else "skipped: the fast path") in output
+
+
+def next_commands(output):
+    return re.findall(r"^ {7}(\S.*)", output.partition("\nNext steps")[2], re.MULTILINE)
 
 
 @pytest.mark.parametrize("has_sudo, words, programs, script", [
@@ -59,6 +64,35 @@ def test_without_namespaces_it_shows_the_appliance_and_the_flows(build):
     assert re.search(r"library: request and reply +20 +20 +0 ", shown), shown
 
 
+@pytest.mark.namespaces
+@pytest.mark.parametrize("keeps, is_port_taken", [
+    (False, False), pytest.param(False, True, marks=pytest.mark.slow),
+    pytest.param(True, True, marks=pytest.mark.slow)])
+def test_the_next_steps_work_with_only_the_router_and_the_library(lab, keeps, is_port_taken):
+    terminal = Terminal(lab, "laptop")
+    for name, built in [(ROUTER, lab.build / ROUTER),
+                        ("tools/client/c/libposthaste.so.1", os.environ["POSTHASTE_LIBRARY"])]:
+        (path := terminal.home / "my build" / name).parent.mkdir(parents=True)
+        path.symlink_to(built)
+    if is_port_taken:
+        terminal.run(f"'my build'/{ROUTER} --listen 127.0.0.1:4747 &")
+    (terminal.home / "browser.py").write_text(
+        "import sys, urllib.request\nprint(urllib.request.urlopen(sys.argv[1]).read())")
+    terminal.run("""unset POSTHASTE_LIBRARY; export BROWSER="python3 '$HOME/browser.py' %s" """)
+    shown = terminal.run("./tools/quickstart --listen --build 'my build' --count 20 --seconds 0.1"
+                         + " --keep" * keeps)
+    *start, serve, request, browse = next_commands(shown)
+    assert len(start) == (0 if keeps else 1) and (":4747 " in serve) != is_port_taken, shown
+    terminal.run("cd /")
+    for command in start:
+        terminal.run(f"{command} &", ready="show agents")
+    terminal.run(f"{serve} &")
+    assert "HELLO\n" in terminal.run(request)
+    assert "<title>" in terminal.run(browse)
+    if keeps:
+        assert "nothing left" in terminal.run("cd; ./" + re.search("Stop: +(.*)", shown)[1])
+
+
 @pytest.mark.parametrize("broken", ["unshare", pytest.param("nft", marks=pytest.mark.namespaces)])
 def test_it_falls_back_to_loopback_and_says_why(build, tmp_path, broken):
     for name in (broken, "sudo"):
@@ -66,7 +100,7 @@ def test_it_falls_back_to_loopback_and_says_why(build, tmp_path, broken):
         (tmp_path / name).chmod(0o755)
     shown = run("env", f"PATH={tmp_path}:{os.environ['PATH']}", TOOL.parents[1] / "quickstart",
                 "--build", build, "--count", 20, *BRIEFLY).stdout
-    assert re.match(r"quickstart: left out: two routers .*not permitted here.* loopback\n", shown)
+    assert re.match(r"quickstart: skipped: two routers .*not permitted here.* loopback\n", shown)
     assert re.search(r"library: request and reply +20 +20 +0 ", shown), shown
 
 
@@ -83,7 +117,7 @@ def test_an_unexpected_error_is_a_message_and_no_traceback(tmp_path):
 @pytest.mark.real_root
 def test_it_runs_with_the_capabilities_of_a_container(build):
     shown = run(*prefix_of(["container"]), TOOL.parents[1] / "quickstart", "--build", build).stdout
-    assert shown.startswith("quickstart: left out: two routers in network namespaces"), shown
+    assert shown.startswith("quickstart: skipped: two routers in network namespaces"), shown
     assert_shows_the_appliance(shown)
     assert re.search(r"library: request and reply +1000 +1000 +0 ", shown), shown
 
@@ -106,7 +140,7 @@ def test_a_wrong_output_capture_fails_it(build, monkeypatch, capsys, spoil):
         [frame for frame in frames_of(capture) if frame[12:14] == b"\x08\x00"]))
     assert not quickstart_lab.show_appliance(build, 0.1)
     shown = capsys.readouterr().out
-    assert f"WRONG: {quickstart_pcap.EXAMPLE_OUTPUT} has" in shown and "forwards" not in shown
+    assert f"FAILED: {quickstart_pcap.EXAMPLE_OUTPUT} has" in shown and "forwards" not in shown
 
 
 @pytest.mark.namespaces
@@ -138,5 +172,6 @@ def test_requests_of_the_client_library_get_their_replies(build: pathlib.Path) -
     # So many that the first frames do not count: they wait for a name or a next hop.
     done = run("/usr/bin/python3", TOOL, "--build", build, "--count", 500, *BRIEFLY)
     assert re.search(r"library: request and reply +500 +500 +0 ", done.stdout), done.stdout
+    assert len(next_commands(done.stdout)) == 4, done.stdout
     share = re.search(r"the fast path took ([\d.]+)%", done.stdout)
     assert share and float(share.group(1)) >= 90, done.stdout
