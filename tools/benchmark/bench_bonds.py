@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Measures the gap when a member of a bond loses its link under traffic, against Open vSwitch."""
+"""Measures failover time when a bond member loses its link under load, using Open vSwitch."""
 import pathlib
 import statistics
 import sys
@@ -44,11 +44,11 @@ def measure(build: pathlib.Path, mode: str, losses: int) -> bool:
 def main() -> int:
     parser = command_parser("bonds", __doc__)
     parser.add_argument("--losses", type=int, default=6, choices=range(1, 101), metavar="1..100",
-                        help="links lost in each mode")
+                        help="link failures per bond mode")
     options = parser.parse_args()
-    print(f"Longest gap of {FLOWS} flows of acknowledged messages, in seconds; "
+    print(f"Longest outage among {FLOWS} flows of acknowledged messages, in seconds; "
           f"goal: {GOAL_SECONDS}")
-    print(f"{'bond':14} {'median':>8} {'longest':>8} {'at return':>10} {'messages':>9} "
+    print(f"{'bond':14} {'median':>8} {'longest':>8} {'failback':>10} {'messages':>9} "
           f"{'all arrived':>12}")
     results = [measure(options.build, mode, options.losses) for mode in ("lacp", "active-backup")]
     return 0 if all(results) else 1

@@ -1,31 +1,31 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Measures the client libraries through a router: on long, lossy and narrow paths, with many
-agents, at a provider's death, and beside the earlier release. Needs root for the namespaces.
+"""Measures the client libraries through a router: on high-latency, lossy and slow paths, with many
+agents, when a provider crashes, and compared with an earlier release. Needs root for namespaces.
 
 The router has af_packet ports (clients/network.py). Caller and provider use the same library, with
 its public interface and default settings. A figure is `-` if its request failed or timed out.
 
 methods:
-  long      The first request of a new agent, with an empty answer, at 200 Mbit/s and with a queue
+  long      The first request of a new agent, with an empty reply, at 200 Mbit/s and with a queue
             of 100 ms. TCP uses BBR if the kernel has it, else cubic. Its time runs from connect()
-            until the answer to the last byte arrives.
+            until the reply to the last byte arrives.
   overhead  The caller's IP bytes for that request, with a queue of 256 MiB.
   loss      200 Mbit/s, a queue of 40 ms, and loss in each direction.
   narrow    No delay, and a queue of 50 ms. TCP begins first. An agent then keeps 16 requests of
             200 kB in flight for 15 s.
   senders   The agents of one process send at the same time, with a timeout of 30 s.
-  killed    The provider has had the request for 2 s. Once it is the only provider, and once
-            another one has joined.
-  idle      The processor time of the process over 10 s.
+  killed    The provider has had the request for 2 s. Measured with a single provider, and
+            with a second one available.
+  idle      The CPU time of the process over 10 s.
   idle-costs
             The same, with resident memory, descriptors and threads, while a process with the
-            earlier package runs beside it.
+            earlier package runs concurrently.
   age, small, megabyte
             Two pairs of a caller and a provider alternate. The figure is the median of the ratios
             of neighbouring rounds. It shows no difference if its quartiles enclose 1.
 
-A line says so if the emulated path missed packets, or was more than 10 ms late.
+The output warns if the emulated path missed packets, or was more than 10 ms late.
 """
 import argparse
 import functools
@@ -63,25 +63,25 @@ def rows(earlier: str) -> dict[str, Row]:
             yield from row(network, plan, libraries)
 
     return {
-        "long": Row("10 MiB at a round trip of 100 ms, time to TCP's", path_rows.long_request),
-        "overhead": Row("bytes sent for a byte of payload, on a path that drops nothing",
+        "long": Row("10 MiB at 100 ms RTT, time relative to TCP", path_rows.long_request),
+        "overhead": Row("bytes sent per payload byte, on a lossless path",
                         path_rows.overhead),
-        "loss": Row("10 MB at 40 ms with 1 % loss, rate to that without loss", path_rows.loss),
-        "narrow": Row("share of 20 Mbit/s that a TCP flow with cubic keeps beside an agent",
+        "loss": Row("10 MB at 40 ms with 1% loss, throughput relative to no loss", path_rows.loss),
+        "narrow": Row("share of 20 Mbit/s that a TCP flow with cubic keeps against an agent",
                       path_rows.narrow_link),
         "senders": Row("100 senders of 1 MiB to one Python agent, answered",
                        local_rows.many_senders),
-        "killed": Row("seconds from the kill of a provider to the end of its request",
+        "killed": Row("seconds from killing a provider until its request completes or fails",
                       local_rows.killed_provider),
-        "age": Row("Python request after 150 000 requests, time to a new agent's",
+        "age": Row("Python request after 150,000 requests, latency relative to a new agent",
                    small_rows.ageing),
-        "idle": Row("1 000 idle Python agents in a process, share of a core",
+        "idle": Row("1,000 idle Python agents in a process, CPU usage in cores",
                     local_rows.idle_agents),
-        "idle-costs": Row(f"1 000 idle Python agents in a process, costs to {earlier}",
+        "idle-costs": Row(f"1,000 idle Python agents in a process, cost relative to {earlier}",
                           functools.partial(beside_earlier, local_rows.idle_costs)),
-        "small": Row(f"requests of 100 bytes on a local network, time to {earlier}",
+        "small": Row(f"requests of 100 bytes on a local network, latency relative to {earlier}",
                      functools.partial(beside_earlier, small_rows.small_requests)),
-        "megabyte": Row(f"Python, 1 MB each way on a local network, time to {earlier}",
+        "megabyte": Row(f"Python, 1 MB each way on a local network, latency relative to {earlier}",
                         functools.partial(beside_earlier, long_rows.megabyte)),
     }
 
@@ -102,9 +102,9 @@ def measure(name: str, options: argparse.Namespace, turn: int) -> Iterator[Figur
 def main() -> int:
     parser = row_command.parser_of("clients", __doc__, titles())
     parser.add_argument("--clients", type=pathlib.Path, metavar="CHECKOUT",
-                        help="measure its Python package, and the C library in its build-release")
+                        help="source tree whose Python package and built C library to measure")
     parser.add_argument("--earlier", default=EARLIER, metavar="RELEASE|CHECKOUT",
-                        help="compare with its clients (%(default)s)")
+                        help="release whose clients are the baseline (%(default)s)")
     options = row_command.parse(parser)
     return row_command.run("clients", titles(options.earlier), options, measure, FAILURES)
 

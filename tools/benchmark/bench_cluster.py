@@ -1,12 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""A router with many agents starts from its store, and a router that forwards gets its claims.
+"""Measures startup from a large store, and route replication to a router under load.
 
-    r1 (store of a million agents) --- membership and claims over loopback --- r2 (forwards)
+    r1 (store of a million agents) --- membership and routes over loopback --- r2 (forwards)
 
-r2 replays frames without end from memory to one of its own agents, on a core that no other thread
-of the two has; what it forwards and drops while the claims arrive is compared with what it did
-before. Both control threads and r1's worker share the first core. Needs root for a namespace.
+r2 replays frames in a loop from memory to one of its own agents, on a core that no other thread
+of either router uses. Its throughput and drops during replication are compared with those before
+it. Both control threads and r1's worker share the first core. Needs root for a namespace.
 """
 import argparse
 import json
@@ -79,7 +79,7 @@ class Pair:
         self.near.start()
         held = self.near.command("show", "agents", limit=1)["total"]
         if held != self.options.agents:
-            raise RuntimeError(f"{held} agents came back, not {self.options.agents}\n"
+            raise RuntimeError(f"{held} agents were restored, not {self.options.agents}\n"
                                f"{self.near.log_text()}")
         return time.monotonic() - started
 
@@ -151,12 +151,12 @@ def measure(options: argparse.Namespace) -> dict[str, Any]:
 
 def main() -> int:
     parser = command_parser("cluster", __doc__, has_json=True)
-    parser.add_argument("--agents", type=int, default=1_000_000, help="of r1 (%(default)s)")
+    parser.add_argument("--agents", type=int, default=1_000_000, help="agents at r1 (%(default)s)")
     parser.add_argument("--repeat", type=int, default=3, help="starts of r1 (%(default)s)")
     parser.add_argument("--seconds", type=float, default=3.0,
-                        help="of forwarding before r2 joins (%(default)s)")
+                        help="duration of forwarding before r2 joins (%(default)s)")
     parser.add_argument("--cores", type=int, nargs=2, default=(0, 1),
-                        help="of the control threads, and of r2's worker (0 1)")
+                        help="cores for the control threads and for r2's worker (0 1)")
     parser.add_argument("--hugepages", action="store_true", help="tables in hugepages")
     options = parser.parse_args()
     found = measure(options)
@@ -165,11 +165,11 @@ def main() -> int:
     else:
         print(f"start from a store of {found['agents']} agents: {found['start_s']:.2f} s, median "
               f"of {options.repeat} ({min(found['starts_s']):.2f} to {max(found['starts_s']):.2f})")
-        print(f"{found['agents']} claims at a new router: {found['claims_s']:.2f} s after it joins;"
+        print(f"{found['agents']} routes at a new router: {found['claims_s']:.2f} s after it joins;"
               f" meanwhile it forwards {found['frames_per_s_during'] / 1e6:.2f} M/s, before "
               f"{found['frames_per_s_before'] / 1e6:.2f}: {found['ratio']:.2f}; "
               f"{found['dropped_during']} frames dropped")
-        print(f"an agent at another router takes {found['bytes_per_claim']:.0f} bytes")
+        print(f"each remote agent uses {found['bytes_per_claim']:.0f} bytes")
     return 0
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Takes a router with a crowd of living agents through fill, reload, crash, upgrade, join and other
+"""Takes a router with many active agents through fill, reload, crash, upgrade, join and other
 events. Needs root for a namespace. tools/benchmark/crowd/README.md has the method."""
 import argparse
 import dataclasses
@@ -121,7 +121,7 @@ class Report:
     def add_ratio(self, title: str, name: str, cases: tuple[Case, Case], goal: float) -> None:
         above, below = (self.value(case, TIME) for case in cases)
         self.add(title, Figure(name, above / below if above and below else None, at_most(goal),
-                               f"{figures.number(above)} s to {figures.number(below)} s"))
+                               f"{figures.number(above)} s vs {figures.number(below)} s"))
 
     def summarise(self, agents: int) -> None:
         cases = [case for case in self.found if isinstance(case, Case)]
@@ -203,15 +203,15 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--stored", action="store_true",
                         help="replace and stop only the router that has a store")
     parser.add_argument("--seconds", type=float, default=4.0,
-                        help="of idle and churn (%(default)s)")
+                        help="duration of the idle and churn rows (%(default)s)")
     parser.add_argument("--patience", type=float, default=300.0,
                         help="seconds after which a wait fails its row (%(default)s)")
     parser.add_argument("--cores", type=int, nargs=2, default=[cpus[0], cpus[1 % len(cpus)]],
-                        help="of the control thread and of the worker (%(default)s)")
+                        help="cores for the control thread and the worker (%(default)s)")
     parser.add_argument("--small-table", action="store_true",
                         help="table = no, with a route cache for a tenth of the routes")
     parser.add_argument("--set", type=setting, action="append", default=[],
-                        metavar="SECTION.KEY=VALUE", help="a further setting of the routers")
+                        metavar="SECTION.KEY=VALUE", help="additional router setting")
     options = parser.parse_args()
     if not 1_000 <= options.agents <= 12_000_000:
         parser.error("--agents must be from 1000 to 12000000")

@@ -1,21 +1,21 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Runs `posthaste-bench forward`, with the rivals that must be compiled first. With `--traffic
-requests`, it then runs the program posthaste itself: on a capture, on memif and on AF_XDP.
+"""Runs `posthaste-bench forward`, with the baselines that must be compiled first. With `--traffic
+requests`, it then runs the posthaste binary on pcap replay, memif and AF_XDP.
 
-One worker runs between two net_null ports (rig.h), in turn with its rivals (slices.h, l3fwd.h,
+One worker runs between two net_null ports (rig.h), alternating with baselines (slices.h, l3fwd.h,
 testpmd.h, plain_loops.h). Each slice follows 10 ms of untimed forwarding, which refills the caches.
 The generator's time is part of each row (generator.h). A lost frame fails the run. The methods for
-the program itself are in forward/: replay_bench.py, ports_bench.py and heartbeat_bench.py.
+the router binary are in forward/: replay_bench.py, ports_bench.py and heartbeat_bench.py.
 
 l3fwd is compiled from the unchanged sources in Debian's dpdk-doc, with -O3 -march=native. It has
-bursts of 32, and a flow for each agent, at most 2 097 152. Compare with it on --hugepages: by
-default DPDK gives each small page one buffer, so the buffers share a few sets of the first cache.
-l3fwd keeps that default, while the buffers of the router and of testpmd lie side by side. The first
+bursts of 32, and a flow for each agent, at most 2,097,152. Compare with it on --hugepages: by
+default DPDK gives each small page one buffer, so the buffers share a few sets of the L1 cache.
+l3fwd keeps that default, while the buffers of the router and of testpmd are contiguous. The first
 run compiles l3fwd and the reference into ~/.cache/posthaste.
 
 Each variant changes one thing, and is compared with the same traffic without it (variants.cpp):
-  cold         each frame waits behind 131 072 others, about 40 MB
+  cold         each frame waits behind 131,072 others, about 40 MB
   changes      about each millisecond, ten receivers move and one provider is replaced
   zipf         senders, receivers and capabilities by Zipf's law; the busiest receivers provide
   small_table  zipf with `table = no`, and a route cache of at most a tenth of the full table's
@@ -30,13 +30,13 @@ The request mix also runs on a modelled NIC, with Poisson arrivals, tail drop an
 throughput in eight trials, in the manner of RFC 2544. Latency is then measured at 1% to 110% of
 the median result (load_sweep.h). The output lists what the model leaves out.
 
---overload offers 30 % low, 60 % normal and 10 % high priority, and then normal priority alone
+--overload offers 30% low, 60% normal and 10% high priority, and then normal priority alone
 (overload.h). It uses the modelled NIC at a fixed rate, so it excludes the generator's time.
 
 With --ini, the first port is the ingress, the second the egress, and further ones are idle. The
 benchmark sets their devices, addresses and queues, the roles of the first two, `workers` and
-`hugepages`. No control thread runs, so [agent], [cluster] and [store] have no effect. The program
-itself gets only [dataplane], [lookup] and [capabilities]. It always has two edge ports, IPv4 and
+`hugepages`. No control thread runs, so [agent], [cluster] and [store] have no effect. The router
+binary gets only [dataplane], [lookup] and [capabilities]. It always has two edge ports, IPv4 and
 pages of 4 KiB.
 """
 import argparse
@@ -72,16 +72,16 @@ def folder_or_commit(word: str) -> pathlib.Path | str:
 
 def parser_of_own_options() -> argparse.ArgumentParser:
     parser = command_parser("forward", __doc__, add_help=False, allow_abbrev=False)
-    parser.add_argument("--no-replay", action="store_true", help="do not run the program itself")
+    parser.add_argument("--no-replay", action="store_true", help="do not run the router binary")
     parser.add_argument("--ports", type=names_of("kind", PORT_KINDS), default=",".join(PORT_KINDS),
-                        metavar="KIND,...", help="on which the program itself runs (%(default)s)")
+                        metavar="KIND,...", help="port types for the router binary (%(default)s)")
     parser.add_argument("--reference", nargs="?", const="", type=folder_or_commit,
                         metavar="RELEASE|COMMIT|BUILD",
                         help="compare each row with a release (default: "
                         f"{rival_builds.REFERENCE_RELEASE}), a later commit or a build folder")
     parser.add_argument("--earlier", nargs="?", const="", metavar="BUILD",
-                        help=f"also run the release {earlier_release.RELEASE[:7]}, or the program "
-                        "of this build folder: on the capture, and as root on heartbeats with tags")
+                        help=f"also run the release {earlier_release.RELEASE[:7]}, or the router "
+                        "of this build folder: on pcap replay and, as root, on tagged heartbeats")
     parser.add_argument("--heartbeat-agents", type=int, default=16_384, metavar="N",
                         help="agents with keys, for --earlier (%(default)s)")
     parser.add_argument("--devices", nargs=2, default=["0000:03:00.0", "0000:03:00.1"],
@@ -119,7 +119,7 @@ def rival_options(own: argparse.Namespace, known: argparse.Namespace) -> list[st
         if program := rival_builds.l3fwd():
             words.append(f"--l3fwd={program}")
         else:
-            print(f"forward: l3fwd is left out: no sources in {rival_builds.L3FWD_SOURCES} "
+            print(f"forward: l3fwd is skipped: no sources in {rival_builds.L3FWD_SOURCES} "
                   "(Debian: dpdk-doc)", file=sys.stderr)
     return words
 
@@ -155,7 +155,7 @@ def measure_program(bench: list[str], own: argparse.Namespace, testpmd: str) -> 
         if "pcap" in own.ports:
             measure_replay(lab, options, findings)
     if "earlier" in builds and os.geteuid() != 0:
-        findings.notes.append("heartbeats are left out: their veth pairs need root")
+        findings.notes.append("heartbeats are skipped: their veth pairs need root")
     elif "earlier" in builds:
         with Laboratory(own.build) as lab:
             measure_heartbeats(lab, options, own.heartbeat_agents, findings)

@@ -1,19 +1,19 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Measures other projects' programs through posthaste-link, beside haproxy and direct TCP. There
-are two providers, and the one behind NAT serves. Needs root for the namespaces.
+"""Measures third-party programs through posthaste-link, compared with haproxy and direct TCP.
+There are two providers, and the one behind NAT serves. Needs root for the namespaces.
 
 haproxy runs on the callers' host, in HTTP mode with one thread. It reaches the server over a veth
 pair, as direct connections do.
 
 methods:
   echo    The official MCP client calls server-everything 600 times with 20 bytes, and 60 times with
-          1 MB, after a third as many calls to warm up. Each round takes five ways in random order:
+          1 MB, after a third as many calls to warm up. Each round tests five paths in random order:
           HTTP through the link, through haproxy and direct, and stdio through the link and to a
           local process. The first run installs the npm packages.
   iperf3  One connection for 10 s in each direction. The path has a queue of 40 ms.
   rsync   Sends 100 MB of random bytes to a daemon. The row fails if the copy differs.
-  h2load  100 000 requests of HTTP/1.1 on 100 connections, for a page of 1 000 bytes. The row fails
+  h2load  100,000 requests of HTTP/1.1 on 100 connections, for a page of 1,000 bytes. The row fails
           if a request does.
 """
 import argparse
@@ -34,7 +34,7 @@ from testing import npm
 
 FAILURES = (RuntimeError, OSError, AssertionError, subprocess.TimeoutExpired, npm.MissingProgram,
             npm.InstallFailure)
-PATH = "at 40 ms, 200 Mbit/s and 1 % loss, MB/s"
+PATH = "at 40 ms, 200 Mbit/s and 1% loss, MB/s"
 
 
 class Row(NamedTuple):
@@ -44,12 +44,12 @@ class Row(NamedTuple):
 
 
 ROWS = {
-    "echo": Row("MCP's echo tool, af_packet ports, time to HTTP through haproxy", rows.echo),
-    "echo-listen": Row("MCP's echo tool, posthaste --listen, time to HTTP through haproxy",
+    "echo": Row("MCP's echo tool, af_packet ports, latency relative to haproxy", rows.echo),
+    "echo-listen": Row("MCP's echo tool, posthaste --listen, latency relative to haproxy",
                        rows.echo, sockets=True),
     "iperf3": Row(f"iperf3 {PATH}", rows.iperf3),
     "rsync": Row(f"rsync -c {PATH}", rows.rsync),
-    "h2load": Row("h2load with nginx, rate to that through haproxy", rows.h2load),
+    "h2load": Row("h2load with nginx, throughput relative to haproxy", rows.h2load),
 }
 
 

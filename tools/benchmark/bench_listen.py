@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""What `posthaste --listen` costs: the time until it is ready, its memory, and its idle load.
+"""Measures the startup time, memory usage and idle CPU usage of `posthaste --listen`.
 
 It needs no root. The agents are those of the Python client, with its defaults. Status 1: a goal is
 missed.
@@ -61,7 +61,7 @@ def measure(lab: Laboratory, options: argparse.Namespace) -> list[tuple[str, flo
             receiver.receive(timeout=10.0)
         rows += [(f"idle with {len(agents)} agents, % of a core",
                   idle_percent(router, options.seconds), IDLE_PERCENT_MAX),
-                 ("resident memory with them, at most, MB", peak_resident_mb(router),
+                 ("peak resident memory with agents, MB", peak_resident_mb(router),
                   RESIDENT_MB_MAX)]
     router.stop()
     return rows
@@ -72,7 +72,7 @@ def main() -> int:
     parser.add_argument("--repeat", type=int, default=9, help="starts (%(default)s)")
     parser.add_argument("--agents", type=int, default=5, help="idle agents (%(default)s)")
     parser.add_argument("--seconds", type=float, default=10.0,
-                        help="for each idle figure (%(default)s)")
+                        help="duration of each idle measurement (%(default)s)")
     options = parser.parse_args()
     if options.repeat < 1 or options.seconds <= 0:
         parser.error("--repeat and --seconds must be positive")

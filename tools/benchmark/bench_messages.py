@@ -5,25 +5,25 @@
 The router has one socket port, and it and its clients have default settings. messages/rows.py has
 the loads. Needs no root.
 
-The systems take turns. A turn starts one process of receivers and one of senders, with a thread for
-each client. A rate is timed from the first call of a sender, or the end of the warm-up, until the
+The systems alternate. Each run starts a receiver process and a sender process, with a thread for
+each client. Throughput is timed from a sender's first call, or the end of the warm-up, until the
 last message has reached a receiving program. A cell has the median and the range, and the speed
 ratio is that of the medians of Posthaste and NATS. A goal with a unit is for Posthaste's figure.
 
 At a fixed rate, a message's time counts from when it was planned, so a stall delays all that were
 due in it. Such requests, and several in flight, come from one event loop: ph_sockets for Posthaste.
-Processor time is that of all processes, with the load's own. Four rows have more to their method:
+CPU time covers all processes, including the load generator. Four rows have special methods:
 
   cluster...  The caller is at the first of three servers, and the provider at the last.
   paused      One subscriber is a process of its own, and gets SIGSTOP after the warm-up. It must
               get all messages too.
-  overload    A turn first measures the highest rate, with 1 024 requests in flight. The rate under
-              overload is timed until the last answer.
+  overload    A run first measures peak throughput, with 1,024 requests in flight. Throughput under
+              overload is timed until the last reply.
   idle        The agents settle for 10 s, and are measured for 10 s, which covers their heartbeats.
-              They are in event loops. There is one turn. libnats needs 20 000 threads.
+              They are in event loops. There is one run. libnats needs 20,000 threads.
 
 In the rows gate... and ...-killed, caller and provider use TLS and verify the server: wss:// to a
-posthaste-gate before the router, and tls:// to nats-server. Processor time is that of gate and
+posthaste-gate in front of the router, and tls:// to nats-server. CPU time covers gate and
 router. The gate asks for socket buffers of 4 MiB, whatever --buffers says.
 
   gate-idle   As idle, with a connection for each agent. Its figures are of the gate alone. Memory
@@ -33,13 +33,13 @@ router. The gate asks for socket buffers of 4 MiB, whatever --buffers says.
               A request that may have arrived waits until the router has run for 2.5 s.
 
 Each message has a number, and a length and contents that depend on it. Receivers compare every
-byte. A cell names lost, repeated and damaged messages and failed calls, summed over its turns. Any
+byte. A cell lists lost, duplicate and damaged messages and failed calls, summed over its runs. Any
 of them on Posthaste's side makes the row `missed`. A damaged message also gives exit status 1.
 
 In NATS, a subject stands for an agent, a queue group for a capability, and a subject with several
-subscriptions for messages to all. Requests, replies and messages at a fixed rate use SendAsap.
+subscriptions for pub/sub. Requests, replies and messages at a fixed rate use SendAsap.
 Streams are buffered, and end with a flush. Subscriptions have no pending limits. The first two
-turns measure several ways to use libnats. For each line, the best way has the further turns.
+runs try several libnats configurations. The remaining runs use the best one for each line.
 
 Valkey or Redis (publish and subscribe, with hiredis) and ZeroMQ (through zmq_proxy) get a column
 each where they are installed. They have no rows for Python, TLS, clusters and idle agents.
@@ -53,11 +53,11 @@ With --earlier, the clients of an earlier release take the place of NATS, throug
 Each goal for a ratio is then 1. The row idle and those with TLS have only the present clients.
 
 POSTHASTE_SOCKET_BUFFER sets the buffers of the router and its clients. TCP sizes its buffers
-itself, so both tables have the same turns of the other systems. Rows at a fixed rate or with TLS,
+itself, so both tables share the runs of the other systems. Rows at a fixed rate or with TLS,
 and idle, are only in the first table. If net.core.rmem_max or wmem_max is below 4 MiB, the heading
 has the size that the machine allows.
 
-In JSON, `tables` has each line with its turns, losses, processor times and the way of NATS. `goal`
+In JSON, `tables` has each line with its runs, losses, CPU times and the NATS configuration. `goal`
 is for the ratio, and `bound` for Posthaste's figure. `versions` has those of the other systems.
 `messages_per_second` and `request_us` have the medians of agent and asyncio in the first table.
 """
@@ -115,31 +115,31 @@ def parse() -> argparse.Namespace:
     parser = command_parser("messages", __doc__, has_json=True)
     add = parser.add_argument
     add("--only", type=names_of("row", NAMES), action="extend", metavar="ROW,...",
-        help=f"only these of the rows {', '.join(NAMES)}")
+        help=f"run only these rows: {', '.join(NAMES)}")
     add("--beside", type=names_of("system", rivals.NAMES), action="extend", metavar="SYSTEM,...",
-        help=f"only these of {', '.join(rivals.NAMES)} (all that are installed)")
-    add("--nats-server", metavar="PROGRAM", help="instead of that in PATH")
+        help=f"systems to compare with: {', '.join(rivals.NAMES)} (all installed)")
+    add("--nats-server", metavar="PROGRAM", help="NATS server binary (nats-server in PATH)")
     add("--valkey-server", metavar="PROGRAM",
-        help="instead of valkey-server or redis-server in PATH")
+        help="Valkey server binary (valkey-server or redis-server in PATH)")
     add("--buffers", choices=("large", "default", "both"), default="both",
-        help="socket buffers of 4 MiB, those of a default Linux, or both in turn (%(default)s)")
-    add("--repeat", "--turns", type=positive, help="turns of each (5)")
-    add("--quick", action="store_true", help="one turn with tiny counts, to test the command")
-    add("--messages", type=positive, help="in a turn of a stream (as many as go in 0.4 s)")
-    add("--bytes", type=positive, help="of a message in the rows agent and capability (100)")
-    add("--requests", type=positive, help="in a turn of one client (as many as go in 0.4 s)")
+        help="socket buffers of 4 MiB, the Linux default, or both (%(default)s)")
+    add("--repeat", "--turns", type=positive, help="runs per row and system (5)")
+    add("--quick", action="store_true", help="one run with tiny counts, to test the command")
+    add("--messages", type=positive, help="messages per run of a stream (enough for 0.4 s)")
+    add("--bytes", type=positive, help="message size in the rows agent and capability (100)")
+    add("--requests", type=positive, help="requests per run and client (enough for 0.4 s)")
     add("--patience", type=positive, default=2, metavar="SECONDS",
-        help="after so long without a message, the missing ones count as lost (%(default)s)")
+        help="idle time after which missing messages count as lost (%(default)s)")
     rival = parser.add_mutually_exclusive_group().add_argument
-    rival("--alone", action="store_true", help="without the other systems")
-    rival("--nats-py", type=nats_package, metavar="FOLDER", help="has the source of nats.py")
+    rival("--alone", action="store_true", help="measure only Posthaste")
+    rival("--nats-py", type=nats_package, metavar="FOLDER", help="a clone of nats-io/nats.py")
     rival("--earlier", metavar="RELEASE|CHECKOUT",
-          help="beside its clients instead of NATS, for example 0.2.0")
-    add("--verbose", action="store_true", help="each turn with processor times, on standard error")
-    add("--router", type=pathlib.Path, metavar="PROGRAM", help="instead of the build's posthaste")
+          help="compare with this release's clients instead of NATS, for example 0.2.0")
+    add("--verbose", action="store_true", help="print each run and its CPU times to stderr")
+    add("--router", type=pathlib.Path, metavar="PROGRAM", help="alternative posthaste binary")
     add("--library", type=pathlib.Path, metavar="FOLDER",
-        help="has the libposthaste.so.1 to use instead of the build's")
-    add("--load", type=pathlib.Path, metavar="PROGRAM", help="instead of the build's message-load")
+        help="directory with an alternative libposthaste.so.1")
+    add("--load", type=pathlib.Path, metavar="PROGRAM", help="alternative message-load binary")
     options = parser.parse_args()
     if options.beside and (options.alone or options.earlier):
         parser.error("--beside is not allowed with --alone or --earlier")
@@ -180,7 +180,7 @@ def rivals_of(options: argparse.Namespace) -> dict[str, rivals.Rival]:
         except rivals.Missing as missing:
             if name == "nats" or options.beside or programs.get(name):
                 raise
-            say(f"{name} is left out: {missing}")
+            say(f"{name} is skipped: {missing}")
     return found
 
 

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Registrations of new agents that one control thread serves in a second, by `[port] identity`.
+"""Measures new registrations per second on one control thread, for each `[port] identity`.
 
 A router gets real frames over a veth pair. Python is slower than the router, so it sends batches
-while the control thread waits for their common core. The rate is that of the thread's processor
+while the control thread waits for their common core. Throughput is based on the thread's CPU
 time, for cookie and register together. Needs root.
 """
 import os
@@ -82,9 +82,9 @@ class Bench:
 
 def main() -> int:
     parser = command_parser("registrations", __doc__)
-    parser.add_argument("--repeat", type=int, default=9, help="of each mode (%(default)s)")
+    parser.add_argument("--repeat", type=int, default=9, help="runs per mode (%(default)s)")
     parser.add_argument("--cores", type=int, nargs=2, default=[0, 1],
-                        help="of the control thread and of the worker (0 1)")
+                        help="cores for the control thread and the worker (0 1)")
     options = parser.parse_args()
     with Laboratory(options.build) as lab:
         bench = Bench(lab, options.cores)
@@ -92,7 +92,7 @@ def main() -> int:
         runs = [[bench.rate(mode) for mode in MODES] for _ in range(options.repeat)]
     medians = [statistics.median(rates) for rates in zip(*runs)]
     for mode, rate in zip(MODES, medians):
-        print(f"{mode:6}{rate:9.0f} a second, {rate / medians[0]:.3f} of the rate without a key")
+        print(f"{mode:6}{rate:9.0f}/s, {rate / medians[0]:.3f} of the throughput without a key")
     return 0
 
 

@@ -57,15 +57,15 @@ def parse(arguments: list[str] | None = None) -> argparse.Namespace:
     add("--small-pages", action="store_true", help="run without hugepages, which slows l3fwd down")
     add = parser.add_argument_group("messages").add_argument
     add("--only", type=names_of("row", ROWS), metavar="ROW,...",
-        help=f"only these of the rows {', '.join(ROWS)}")
+        help=f"run only these rows: {', '.join(ROWS)}")
     add("--skip", type=names_of("row", ROWS), default=[], metavar="ROW,...",
         help="omit these rows; the page lists them as not measured")
     add("--beside", type=names_of("system", rivals.NAMES), metavar="SYSTEM,...",
-        help=f"compare with these of {', '.join(rivals.NAMES)} (all that are installed)")
+        help=f"systems to compare with: {', '.join(rivals.NAMES)} (all installed)")
     add("--buffers", choices=("large", "default", "both"), default="both",
         help="socket buffers of 4 MiB, the Linux default, or both (%(default)s)")
-    add("--nats-server", metavar="PROGRAM", help="instead of the one in PATH")
-    add("--valkey-server", metavar="PROGRAM", help="instead of the one in PATH")
+    add("--nats-server", metavar="PROGRAM", help="server binary (the one in PATH)")
+    add("--valkey-server", metavar="PROGRAM", help="server binary (the one in PATH)")
     add("--nats-py", type=nats_package, metavar="FOLDER", help="a clone of nats-io/nats.py")
     options = parser.parse_args(arguments)
     if options.beside and "nats" not in options.beside:

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Times request and reply between two hosts, through Posthaste and through nats-server in turn.
+"""Measures request/reply latency between two hosts, alternating Posthaste and nats-server.
 
     asker -- veth --  posthaste, af_packet ports  -- veth -- answerer
           -- veth -- nats-server, kernel addresses -- veth --
@@ -162,18 +162,18 @@ def show(case: str, figures: dict[str, dict[str, float]]) -> None:
 def parse() -> argparse.Namespace:
     parser = command_parser("requests", __doc__, has_json=True)
     parser.add_argument("--turns", type=int, default=20,
-                        help="turns of each server, one request after the other (%(default)s)")
+                        help="runs of back-to-back requests per server (%(default)s)")
     parser.add_argument("--requests", type=int, default=2_000,
-                        help="requests in a turn (%(default)s)")
+                        help="requests per run (%(default)s)")
     parser.add_argument("--silences", type=int, default=30,
-                        help="requests to each server after a silence (%(default)s)")
+                        help="requests to each server after an idle period (%(default)s)")
     parser.add_argument("--silence-ms", type=int, default=1_000,
-                        help="length of a silence (%(default)s)")
+                        help="length of an idle period (%(default)s)")
     parser.add_argument("--idle-sleep-us", type=int, default=50,
-                        help="the router's key of that name; 0: its worker polls (%(default)s)")
-    parser.add_argument("--alone", action="store_true", help="without nats-server")
+                        help="the router's idle_sleep_us; 0 means busy polling (%(default)s)")
+    parser.add_argument("--alone", action="store_true", help="measure only Posthaste")
     parser.add_argument("--realtime", action="store_true",
-                        help="run servers and clients before all other programs of the machine")
+                        help="run servers and clients at a higher priority than other programs")
     return parser.parse_args()
 
 

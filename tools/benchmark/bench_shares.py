@@ -1,23 +1,23 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Measures what a greedy caller costs the ten polite callers of the same provider. Needs root for
-a namespace.
+"""Measures how a greedy caller affects ten well-behaved callers of the same provider. Needs root
+for a namespace.
 
 The router has socket ports on loopback. It and the libraries have their default settings. The
-provider takes 0.2 ms for each message. A polite caller makes up to 50 calls a second; one in 100 is
+provider takes 0.2 ms for each message. A well-behaved caller makes up to 50 calls/s; one in 100 is
 a request of up to 2 MiB, or a stream that it reads. The greedy caller is of another tenant.
 
 Each row has three runs: without the greedy caller, with it under a rate limit of 200 messages and
-200 kB a second, and with it unlimited. Times are those of the small requests. Memory is the peak
+200 kB per second, and with it unlimited. Latency is that of the small requests. Memory is the peak
 growth of the provider. The seed fixes the calls, but not their timing.
 
-kinds of greed:
-  requests      2 000 at a time, of up to 1 MiB
+greedy workloads:
+  requests      2,000 at a time, of up to 1 MiB
   acknowledged  the same with acknowledged messages, half of them in one conversation
-  plain         up to 100 000 messages a second without acknowledgement
+  plain         up to 100,000 messages/s without acknowledgement
   trickle       16 requests of up to 10 MiB, through a port that limits each id to 200 kB/s
   streams       400 streams that it does not read
-  headers       2 000 empty messages at a time, each with 16 kB of headers
+  headers       2,000 empty messages at a time, each with 16 kB of headers
   ids           the other kinds come from 32 ids at each port, instead of one
 """
 import argparse
@@ -71,14 +71,14 @@ def measure(client: str, options: argparse.Namespace, turn: int) -> Iterator[Fig
 
 def main() -> int:
     parser = row_command.parser_of("shares", __doc__, TITLES)
-    parser.add_argument("--seed", type=int, default=1, help="of the first turn (%(default)s)")
+    parser.add_argument("--seed", type=int, default=1, help="seed of the first run (%(default)s)")
     parser.add_argument("--kinds", nargs="+", choices=KINDS, default=KINDS, metavar="KIND",
-                        help="these kinds of greed instead of all")
+                        help="run only these greedy workloads")
     parser.add_argument("--runs", nargs="+", choices=RUNS, default=RUNS, metavar="RUN",
-                        help=f"some of {', '.join(RUNS)}")
-    parser.add_argument("--seconds", type=float, default=10.0, help="of a run (%(default)s)")
+                        help=f"runs to include: {', '.join(RUNS)}")
+    parser.add_argument("--seconds", type=float, default=10.0, help="run duration (%(default)s)")
     parser.add_argument("--timeout", type=float, default=10.0,
-                        help="seconds that a polite caller waits (%(default)s)")
+                        help="timeout of well-behaved callers, in seconds (%(default)s)")
     options = row_command.parse(parser)
     if options.seconds <= 0 or options.timeout <= 0:
         parser.error("--seconds and --timeout must be positive")

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""For how long agents behind a service address get no answer when a router stops or is killed, or
+"""Measures the outage for agents behind an anycast address when a router stops or is killed, or
 an uplink loses its link. BIRD runs with the files of configs/bird/."""
 import contextlib
 import itertools
@@ -24,7 +24,7 @@ NAMES = (f"echo/{number}" for number in itertools.count())
 
 def await_answers(answers: list[list[float]], after: float) -> None:
     wait_until(lambda: all(times and times[-1] > after for times in answers), SECONDS,
-               "an answer for each asker")
+               "a reply for each caller")
 
 
 def longest_gap(site: RoutedSite, fault: str, address: str) -> float:
@@ -60,7 +60,7 @@ def longest_gap(site: RoutedSite, fault: str, address: str) -> float:
 def main() -> int:
     parser = command_parser("site-address", __doc__)
     parser.add_argument("--rounds", type=int, default=6,
-                        help="of each fault, over IPv4 and IPv6 in turn (default: 6)")
+                        help="runs per fault, alternating IPv4 and IPv6 (default: 6)")
     options = parser.parse_args()
     if os.geteuid() != 0:
         parser.error("network namespaces need root")

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""The gap in acknowledged messages when one of two routed uplinks fails.
+"""Measures the outage for acknowledged messages when one of two routed uplinks fails.
 
 Two routers with default timers have a /31 link to each of two switches. An agent of the Python
-package sends in 16 conversations. The gap is the longest time in which one of them gets no
+package sends in 16 conversations. The outage is the longest time in which one of them gets no
 message. Needs root.
 """
 import functools
@@ -22,7 +22,7 @@ GOAL_SECONDS = 1.0
 
 def main() -> int:
     parser = command_parser("uplinks", __doc__)
-    parser.add_argument("--repeat", type=int, default=6, help="of each fault (%(default)s)")
+    parser.add_argument("--repeat", type=int, default=6, help="runs per fault (%(default)s)")
     options = parser.parse_args()
     is_met = True
     with Laboratory(options.build, idle_sleep_us=1000) as lab:
@@ -46,9 +46,9 @@ def main() -> int:
             gaps = [stream.gap for stream in streams]
             is_whole = all(stream.is_whole for stream in streams)
             is_met = is_met and is_whole and max(gaps) <= GOAL_SECONDS
-            print(f"{title:36} gap: median {statistics.median(gaps):.2f} s, longest "
+            print(f"{title:36} outage: median {statistics.median(gaps):.2f} s, longest "
                   f"{max(gaps):.2f} s, goal {GOAL_SECONDS:.0f} s; "
-                  + ("each message came once and in order" if is_whole else "MESSAGES WERE LOST"))
+                  + ("all delivered once and in order" if is_whole else "MESSAGES WERE LOST"))
     return 0 if is_met else 1
 
 

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""A router forwards as fast as it can, in turn alone and while it is watched.
+"""Measures peak forwarding throughput, alternately with and without monitoring.
 
-Watched means in each second: ten scrapes, the requests of an open status page, and a trace of 100
-frames. The watchers share the core of the control thread. Needs root for a namespace.
+Monitoring means ten metrics scrapes and 100 traced frames per second, and an open status page.
+The monitoring clients share the core of the control thread. Needs root for a namespace.
 """
 import os
 import pathlib
@@ -46,9 +46,9 @@ def rate_of_a_second(router: Router, build: pathlib.Path, watched: bool) -> floa
 
 def main() -> int:
     parser = command_parser("watched", __doc__)
-    parser.add_argument("--repeat", type=int, default=30, help="pairs of seconds (%(default)s)")
+    parser.add_argument("--repeat", type=int, default=30, help="pairs of 1 s runs (%(default)s)")
     parser.add_argument("--cores", type=int, nargs=2, default=(0, 1),
-                        help="of the control thread and of the worker (0 1)")
+                        help="cores for the control thread and the worker (0 1)")
     options = parser.parse_args()
     with Laboratory(options.build) as lab:
         router = lab.router("r", [("eal", {"cores": options.cores}),
@@ -57,8 +57,8 @@ def main() -> int:
         pairs = [[rate_of_a_second(router, options.build, watched) for watched in (False, True)]
                  for _ in range(options.repeat)]
     ratios = [watched / alone for alone, watched in pairs]
-    print(f"alone: {statistics.median(pair[0] for pair in pairs) / 1e6:.2f} M frames/s; watched: "
-          f"{statistics.median(ratios):.3f} of that, median of {len(ratios)} "
+    print(f"unmonitored: {statistics.median(pair[0] for pair in pairs) / 1e6:.2f} M frames/s; "
+          f"monitored: {statistics.median(ratios):.3f} of that, median of {len(ratios)} "
           f"({min(ratios):.3f} to {max(ratios):.3f})")
     return 0
 

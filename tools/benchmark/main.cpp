@@ -14,8 +14,8 @@
 int main(int argc, char** argv) {
     using namespace posthaste::tools;
     CLI::App app(
-        "Measures the router on this machine. Compare figures of one run only: each is given "
-        "beside a rival measured in turn with it, as the median of several repetitions.",
+        "Measures the router on this machine. Compare figures of one run only: each is the "
+        "median of several repetitions, which alternate with those of a baseline.",
         "posthaste-bench");
     posthaste::controlplane::HelpFormatter::install(app);
     app.set_version_flag("-V,--version",

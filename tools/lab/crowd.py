@@ -45,7 +45,7 @@ class Crowd:
             raise TimeoutError(f"the crowd did not answer within {ANSWER_SECONDS} s")
         line = self.process.stdout.readline()
         if not line:
-            raise RuntimeError(f"the crowd ended with status {self.process.wait()}")
+            raise RuntimeError(f"the crowd exited with status {self.process.wait()}")
         counts: Counts = json.loads(line)
         if "error" in counts:
             raise RuntimeError(counts["error"])
@@ -59,7 +59,7 @@ class Crowd:
         def reached() -> Counts | None:
             counts = self.counts()
             if counts["given_up"]:
-                raise RuntimeError(f"{what}: {counts['given_up']} agents were refused for good: "
+                raise RuntimeError(f"{what}: {counts['given_up']} agents were permanently refused: "
                                    f"{counts['refusal']}")
             return counts if condition(counts) else None
 

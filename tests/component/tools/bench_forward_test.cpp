@@ -161,8 +161,8 @@ TEST(bench_forward, takes_the_settings_of_an_ini_file_and_prints_them) {
 
 TEST(bench_forward, runs_two_workers_with_a_queue_each) {
     const Finished run = forward_bench({"--traffic", "requests", "--workers", "2", "--json"});
-    if (run.err.find("needs two processors") != std::string::npos) {
-        GTEST_SKIP() << "needs two processors";
+    if (run.err.find("needs two CPUs") != std::string::npos) {
+        GTEST_SKIP() << "needs two CPUs";
     }
     ASSERT_EQ(run.status, 0) << run.err;
     const Json report = Json::parse(run.out);

@@ -36,7 +36,7 @@ def test_the_table_has_the_goal_the_verdict_and_each_turn(build: pathlib.Path) -
     done = bench(build, "--only", "senders", "--turns", 2)
     assert done.returncode == 0, done.stderr
     line = " ".join(done.stdout.splitlines()[1].split())
-    assert line.startswith("asyncio to asyncio 2 at least 2 met") and line.endswith("turns: 2 2")
+    assert line.startswith("asyncio to asyncio 2 at least 2 met") and line.endswith("runs: 2 2")
 
 
 def test_an_unknown_row_is_refused(build: pathlib.Path) -> None:

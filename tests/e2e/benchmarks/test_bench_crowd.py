@@ -44,7 +44,7 @@ def test_a_row_that_fails_does_not_end_the_others(build):
     assert done.returncode == 1
     report = json.loads(done.stdout)
     (case, why), = report["failures"].items()
-    assert case.startswith("fill:") and "refused for good" in why
+    assert case.startswith("fill:") and "permanently refused" in why
     assert report["rows"]["providers: 1010 agents, one name, no store"][
         "ratio of rates, by processor time"]["value"] > 0
 

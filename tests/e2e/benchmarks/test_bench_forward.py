@@ -35,7 +35,7 @@ def test_variants_and_real_ports_are_compared_with_a_reference(build, port):
     assert done.returncode == 0, done.stderr
     report = json.loads(done.stdout)
     for note in report["notes"]:
-        if "is left out" in note:
+        if "is skipped" in note:
             pytest.skip(note)
     ratios = report["ratios"]
     for row in ("router", "some_heartbeats", "zero_loss", port):

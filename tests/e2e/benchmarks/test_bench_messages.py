@@ -113,7 +113,7 @@ def test_a_named_server_is_used_and_a_missing_system_is_left_out(bench, build, t
     words = ("--quick", "--only", "request", "--buffers", "default", "--load", load)
     done = bench(*words, "--nats-server", server)
     assert "| nats-server 9.8.7 | speed ratio | goal | result |\n" in done.stdout, done.stderr
-    assert "valkey is left out" in done.stderr and "zeromq is left out" in done.stderr
+    assert "valkey is skipped" in done.stderr and "zeromq is skipped" in done.stderr
     done = bench(*words, "--beside", "zeromq")
     assert done.returncode == 1 and "install the package libzmq3-dev" in done.stderr
 

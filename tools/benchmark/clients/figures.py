@@ -60,7 +60,7 @@ def table_line(turns: list[Figure]) -> str:
     if figure.goal:
         goal = f"{figure.goal.kind} {figure.goal.value:g}"
         verdict = "met" if figure.reached() else "missed"
-    each = f"turns: {' '.join(number(turn.value) for turn in turns)}" if len(turns) > 1 else ""
+    each = f"runs: {' '.join(number(turn.value) for turn in turns)}" if len(turns) > 1 else ""
     return (f"  {figure.case:<34} {number(figure.value):>7}  {goal:<13} {verdict:<6}  "
             f"{details(figure.details, each)}").rstrip()
 

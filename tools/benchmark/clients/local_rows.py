@@ -64,7 +64,7 @@ def idle_agents(network: Network, plan: Plan) -> Iterator[Figure]:
             program.prints_within(plan.idle_seconds / 5)  # the work of opening ends
             start, used = time.monotonic(), program.cpu_seconds()
             if program.prints_within(plan.idle_seconds):
-                raise RuntimeError(f"{program.name} has ended")
+                raise RuntimeError(f"{program.name} has exited")
             share = (program.cpu_seconds() - used) / (time.monotonic() - start)
             registered = len(network.agent_ids() - others)
         yield Figure(client, share if registered == plan.idle_agents else None, at_most(0.15),

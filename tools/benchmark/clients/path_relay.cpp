@@ -34,7 +34,7 @@ constexpr std::string_view kUsage =
     "\n"
     "TUN is the non-blocking file descriptor of a tun device. The settings apply to each\n"
     "direction; 0 bits per second is no limit. For each byte of its input, the relay prints the\n"
-    "counters of both directions as a line of JSON. It ends with its input.\n";
+    "counters of both directions as a line of JSON. It exits at end of input.\n";
 
 struct Settings {
     std::int64_t delay;

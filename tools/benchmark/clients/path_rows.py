@@ -73,7 +73,7 @@ def overhead(network: Network, plan: Plan) -> Iterator[Figure]:
             yield Figure(f"{client}, {round_trip_ms} ms",
                          done.out.bytes / plan.long_bytes if done.result.answered else None,
                          at_most(1.15),
-                         details(f"{done.back.bytes / plan.long_bytes:.3f} on the way back",
+                         details(f"{done.back.bytes / plan.long_bytes:.3f} on the return path",
                                  f"{done.result.seconds:.2f} s",
                                  f"path and router dropped {dropped}" if dropped else "",
                                  done.remarks()))

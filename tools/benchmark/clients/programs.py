@@ -101,9 +101,9 @@ class Program:
     def line(self, seconds: float) -> bytes:
         assert self.process.stdout is not None
         if not self.prints_within(seconds):
-            raise TimeoutError(f"{self.name} said nothing for {seconds:.0f} s")
+            raise TimeoutError(f"{self.name} printed nothing for {seconds:.0f} s")
         if not (line := self.process.stdout.readline()):
-            raise RuntimeError(f"{self.name} ended with status {self.process.wait()}")
+            raise RuntimeError(f"{self.name} exited with status {self.process.wait()}")
         return line
 
     def cpu_seconds(self) -> float:

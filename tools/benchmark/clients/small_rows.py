@@ -108,4 +108,4 @@ def small_requests(network: Network, plan: Plan, earlier: Libraries) -> Iterator
                                       sum(each.requests for each in side) for side in both.sides)
             yield Figure(f"{case}, fast path", both.fast_share(0), at_least(0.95),
                          f"earlier {both.fast_share(1):.3f}; "
-                         f"{ours_each:.2f} to {theirs_each:.2f} frames a request")
+                         f"{ours_each:.2f} vs {theirs_each:.2f} frames per request")

@@ -33,7 +33,7 @@ tl::expected<void, std::string> start_eal(unsigned core,
         argv.push_back(word.data());
     }
     if (rte_eal_init(static_cast<int>(argv.size()), argv.data()) < 0) {
-        return tl::unexpected(std::string("EAL does not start") +
+        return tl::unexpected(std::string("cannot initialize EAL") +
                               (hugepages ? "; are there free hugepages?" : ""));
     }
     return {};

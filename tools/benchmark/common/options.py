@@ -14,7 +14,7 @@ def command_parser(command: str, description: str | None, *, has_json: bool = Fa
     parser.add_argument("--build", default="build-release", type=pathlib.Path,
                         help="build folder (%(default)s)")
     if has_json:
-        parser.add_argument("--json", action="store_true", help="one JSON object")
+        parser.add_argument("--json", action="store_true", help="print the results as JSON")
     return parser
 
 

@@ -22,20 +22,20 @@ def parser_of(command: str, description: str | None, titles: Titles) -> argparse
     listed = "".join(f"  {name:<{width}} {title}\n" for name, title in titles.items())
     parser = command_parser(
         command, description, has_json=True,
-        epilog=f"rows:\n{listed}\nstatus: 0 measured, also if goals are missed; 1 a row failed")
+        epilog=f"rows:\n{listed}\nexit status: 0 done, even if goals are missed; 1 a row failed")
     parser.add_argument("--only", action="extend", type=names_of("row", titles),
-                        metavar="ROW,...", help="these rows instead of all")
+                        metavar="ROW,...", help="run only these rows")
     parser.add_argument("--turns", type=int, default=1, metavar="N",
                         help="measure N times, and show the median (%(default)s)")
     parser.add_argument("--quick", action="store_true",
-                        help="tiny sizes, to test this command; the figures mean nothing")
+                        help="tiny sizes, to test this command; the results are not meaningful")
     return parser
 
 
 def parse(parser: argparse.ArgumentParser) -> argparse.Namespace:
     options = parser.parse_args()
     if options.turns < 1:
-        parser.error("--turns is at least 1")
+        parser.error("--turns must be at least 1")
     return options
 
 

@@ -84,7 +84,7 @@ def leave(scene: Scene) -> Iterator[Figure]:
     guest = scene.guest
     event = Event(scene)
     scene.home.command("cluster", "leave")
-    guest.until(has_left, "the news of the leave")
+    guest.until(has_left, "the leave notification")
     known = event.seconds()
     guest.command("cluster", "force-leave", "home", prune=True)
     guest.until(has_forgotten, "an empty route table at the guest")
@@ -108,7 +108,7 @@ def start_peer(scene: Scene) -> None:
     if not select.select([peer.stdout], [], [], scene.plan.patience)[0]:
         raise TimeoutError(f"the claims of the peer: not within {scene.plan.patience} s")
     if (line := peer.stdout.readline().strip()) != "ready":
-        raise RuntimeError(line or "the peer ended")
+        raise RuntimeError(line or "the peer exited")
 
 
 def remote(scene: Scene) -> Iterator[Figure]:

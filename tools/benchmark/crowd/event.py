@@ -76,7 +76,7 @@ class Event:
         yield longest_cycle(*self.boxes)
         if self.probes:
             yield Figure("probes lost", sum(map(self.lost, KINDS)), None, details(*(
-                f"to {name} {self.lost(kind)} of {self.after[f'{kind}probes']}, longest gap "
+                f"to {name} {self.lost(kind)} of {self.after[f'{kind}probes']}, longest outage "
                 f"{self.after[f'{kind}gap_us'] / 1e6:.3f} s"
                 for kind, name in KINDS.items() if self.after[f"{kind}probes"])))
         if self.grown("silences") or self.grown("delays") or self.grown("ring_drops"):

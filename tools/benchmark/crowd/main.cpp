@@ -105,16 +105,15 @@ int run(int argc, char** argv) {
     unsigned seconds = 3'600;
     CLI::App app("Many agents on one memif port of a router. Reads commands until its input ends.");
     app.option_defaults()->always_capture_default();
-    app.add_option("socket", program.socket, "of the router's memif port")->required();
+    app.add_option("socket", program.socket, "socket path of the router's memif port")->required();
     app.add_option("--agents", program.roster.agents, "at most")->check(CLI::Range(1, 16'000'000));
     app.add_option("--lists", lists, "of capabilities")->check(CLI::IsMember(lists_by_name()));
-    app.add_option("--secret", program.roster.secret, "of a throwaway tenant, for tokens");
-    app.add_flag("--key-ids", program.roster.key_ids, "ids follow from the keys");
-    app.add_option("--seed", program.roster.seed, "for other ids, keys and lists");
+    app.add_option("--secret", program.roster.secret, "secret of a throwaway tenant, for tokens");
+    app.add_flag("--key-ids", program.roster.key_ids, "derive agent IDs from the keys");
+    app.add_option("--seed", program.roster.seed, "random seed for IDs, keys and lists");
     app.add_option("--ring-bits", program.ring_bits, "a ring has 2^N frames")
         ->check(CLI::Range(6, 14));
-    app.add_option("--seconds", seconds, "the program ends after this time")
-        ->check(CLI::PositiveNumber);
+    app.add_option("--seconds", seconds, "exit after this time")->check(CLI::PositiveNumber);
     try {
         app.parse(argc, argv);
     } catch (const CLI::ParseError& error) {

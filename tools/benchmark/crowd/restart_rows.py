@@ -27,7 +27,7 @@ def replace(scene: Scene) -> Iterator[Figure]:
     yield Figure(TIME, scene.home.start("--replace"), None, "until the new process answers")
     wait_until(lambda: old.poll() is not None, scene.plan.patience, "the end of the old process")
     if old.returncode != 0:
-        raise RuntimeError(f"the old process ended with status {old.returncode}")
+        raise RuntimeError(f"the old process exited with status {old.returncode}")
     event.mark()
     _, told = recovery(scene, event)
     yield Figure("gap in forwarding, s", event.gap(), at_most(2), f"served: {told}")

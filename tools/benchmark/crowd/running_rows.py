@@ -24,7 +24,7 @@ def fill(scene: Scene) -> Iterator[Figure]:
     took = scene.resize(scene.plan.agents)
     event.end()
     each = (scene.home.control_seconds() - control) / scene.plan.agents
-    yield Figure(TIME, took, None, f"{scene.plan.agents / took:.0f} a second, on "
+    yield Figure(TIME, took, None, f"{scene.plan.agents / took:.0f} per second, on "
                  f"{event.after['hosts']} hosts; {each * 1e6:.1f} us of the control thread each")
     yield from event.figures()
 
@@ -45,7 +45,7 @@ def idle(scene: Scene) -> Iterator[Figure]:
     scene.crowd.pin(os.sched_getaffinity(0))
     beats = event.grown("heartbeats")
     yield Figure("share of one worker", busy / seconds, at_most(0.05),
-                 f"{beats / seconds:.0f} heartbeats a second, {busy / max(beats, 1) * 1e6:.2f} us "
+                 f"{beats / seconds:.0f} heartbeats/s, {busy / max(beats, 1) * 1e6:.2f} us "
                  f"each; interval {event.after['interval_ms']} ms; "
                  f"control thread {control / seconds:.3f}")
     yield from event.figures()
@@ -117,7 +117,7 @@ def churn(scene: Scene) -> Iterator[Figure]:
     replaced = event.grown("departures")
     yield Figure(TIME, (scene.home.control_seconds() - control) / max(replaced, 1) * CHURN, None,
                  f"of the control thread, to replace {CHURN} agents; {replaced} were replaced, "
-                 f"{rate} a second")
+                 f"{rate} per second")
     yield from event.figures()
 
 
@@ -142,5 +142,5 @@ def providers(scene: Scene) -> Iterator[Figure]:
     event.end()
     for unit, low, high in zip(("processor time", "the clock"), among_few, among_many):
         yield Figure(f"ratio of rates, by {unit}", high / low, at_least(0.7),
-                     f"{high:.0f} a second among {many}, {low:.0f} among {few}")
+                     f"{high:.0f} per second among {many}, {low:.0f} among {few}")
     yield from event.figures()

@@ -57,7 +57,7 @@ class Box:
 
     def expect_running(self) -> None:
         if not self.router.running:
-            raise RuntimeError(f"{self.router.name} ended with status "
+            raise RuntimeError(f"{self.router.name} exited with status "
                                f"{self.router.launched().returncode}")
 
     def start(self, *words: str) -> float:
@@ -82,9 +82,9 @@ class Box:
             return not self.router.running
         began = time.monotonic()
         self.router.launched().terminate()
-        wait_until(ended, self.patience, f"the end of {self.router.name}", 0.02)
+        wait_until(ended, self.patience, f"the exit of {self.router.name}", 0.02)
         if status := self.router.launched().returncode:
-            raise RuntimeError(f"{self.router.name} ended with status {status}")
+            raise RuntimeError(f"{self.router.name} exited with status {status}")
         return time.monotonic() - began
 
     def note_cycles(self) -> None:

@@ -84,7 +84,7 @@ tl::expected<std::string, std::string> Dialogue::answer() {
         if (!read_some(deadline)) {
             output_.erase(output_.find_last_not_of('\n') + 1);
             output_.erase(0, output_.size() - std::min(output_.size(), kShownBytes));
-            return tl::unexpected(program_ + " does not answer; it said last: " + output_);
+            return tl::unexpected(program_ + " does not answer; last output: " + output_);
         }
     }
     std::string text = output_.substr(0, output_.find(prompt_));

@@ -50,10 +50,10 @@ std::string heading_of(const ForwardOptions& options) {
                                               : "no fast path");
     std::string heading = text.data();
     if (dataplane::widest_vector_lanes() < 16) {
-        heading += "; this processor lacks AVX-512";
+        heading += "; this CPU lacks AVX-512";
     }
     if (options.has_requests()) {
-        heading += "\nrequests, replies and reports in equal parts; " +
+        heading += "\nrequests, replies and ACKs in equal parts; " +
                    std::to_string(options.capabilities) + " capabilities of " +
                    std::to_string(options.providers) + " providers";
     }
@@ -62,14 +62,14 @@ std::string heading_of(const ForwardOptions& options) {
 
 // Options that choose the router's settings, the frames, and further rows.
 void add_scenario_options(CLI::App& command, ForwardOptions& options) {
-    command.add_option("--ini", options.ini, "settings of the router; without: the defaults")
+    command.add_option("--ini", options.ini, "router configuration file (optional)")
         ->check(CLI::ExistingFile)
         ->take_last();
     command
         .add_option("--traffic",
                     options.traffic,
                     "messages to agents; or requests to capabilities, each a new conversation, "
-                    "with replies and reports, each frame from another sender")
+                    "with replies and ACKs, each frame from another sender")
         ->capture_default_str()
         ->check(CLI::IsMember({"messages", "requests"}));
     std::vector<std::string> names = {"all"};
@@ -100,7 +100,7 @@ void add_scenario_options(CLI::App& command, ForwardOptions& options) {
                      "also offer twice the load that the worker can take, with mixed priorities");
     command.add_flag("--identity",
                      options.identity,
-                     "also measure an edge port that demands keys, and one that demands tags");
+                     "also measure an edge port that requires keys, and one that requires tags");
 }
 
 // Options that choose what the router is compared with, and how it runs.
@@ -171,8 +171,7 @@ ForwardOptions with_nic_model(ForwardOptions options) {
 tl::expected<ForwardOptions, std::string> with_vector_lanes(ForwardOptions options) {
     const unsigned widest = dataplane::widest_vector_lanes();
     if (options.vector_lanes > widest) {
-        return tl::unexpected("--vector-lanes: this processor has at most " +
-                              std::to_string(widest));
+        return tl::unexpected("--vector-lanes: this CPU has at most " + std::to_string(widest));
     }
     options.vector_lanes = options.vector_lanes == 0 ? widest : options.vector_lanes;
     return options;
@@ -183,7 +182,7 @@ tl::expected<ForwardOptions, std::string> with_vector_lanes(ForwardOptions optio
 void add_forward(CLI::App& app, ForwardOptions& options) {
     CLI::App* const command = app.add_subcommand("forward",
                                                  "One worker between two net_null ports, real "
-                                                 "headers written into every frame, in turn with "
+                                                 "headers written into every frame, compared with "
                                                  "l3fwd and dpdk-testpmd");
     const auto add = [command](const char* name, auto& value, const char* help) {
         return command->add_option(name, value, help)->capture_default_str();
@@ -195,12 +194,12 @@ void add_forward(CLI::App& app, ForwardOptions& options) {
     command
         ->add_option("--seconds", options.seconds, "length of one repetition: 1, with variants 0.2")
         ->check(CLI::Range(0.01, 60.0));
-    add("--repeat", options.repeat, "repetitions of each; the medians count")
+    add("--repeat", options.repeat, "repetitions per row; the median is reported")
         ->check(CLI::Range(1U, 101U));
     command
         ->add_option("--burst",
                      options.burst,
-                     "frames that a worker receives at once; without: [dataplane] burst")
+                     "frames that a worker receives at once; default: [dataplane] burst")
         ->check(CLI::Range(1U, 64U));
     command
         ->add_option("--payload",
@@ -213,7 +212,7 @@ void add_forward(CLI::App& app, ForwardOptions& options) {
         ->check(CLI::IsMember({"edge", "fabric"}));
     add("--egress", options.egress, "fabric: the receivers are at another router")
         ->check(CLI::IsMember({"edge", "fabric"}));
-    add("--ip", options.ip, "version of the Internet protocol")->check(CLI::IsMember({4U, 6U}));
+    add("--ip", options.ip, "IP version")->check(CLI::IsMember({4U, 6U}));
     add("--senders",
         options.senders,
         "one agent sends all frames; or many: each frame comes from another agent, and half of the "
@@ -221,18 +220,18 @@ void add_forward(CLI::App& app, ForwardOptions& options) {
         ->check(CLI::IsMember({"one", "many"}));
     add("--testpmd",
         options.testpmd,
-        "the program run beside it in the modes io, macswap, 5tswap, csum; or off");
+        "testpmd binary to compare with, in the modes io, macswap, 5tswap, csum; or off");
     add("--address",
         options.address,
         "any, all: also measure frames to any or all providers of capabilities")
         ->check(CLI::IsMember({"agent", "any", "all"}));
-    add("--strategy", options.strategy, "of choosing one for any")
+    add("--strategy", options.strategy, "load-balancing strategy for --address any")
         ->check(CLI::IsMember({"sticky", "priority", "weighted", "least-loaded"}));
-    add("--capabilities", options.capabilities, "how many there are")
+    add("--capabilities", options.capabilities, "number of capabilities")
         ->check(CLI::Range(1U, 1'000'000U));
     add("--providers",
         options.providers,
-        "agents that have each; 0: 1000 for any, 16 for all, 100 for requests")
+        "providers per capability; 0: 1000 for any, 16 for all, 100 for requests")
         ->check(CLI::Range(0U, 1'000'000U));
     add("--record",
         options.record,
@@ -241,11 +240,11 @@ void add_forward(CLI::App& app, ForwardOptions& options) {
         ->check(CLI::ExistingDirectory);
     add("--replay-frames", options.replay_frames, "frames in that capture")
         ->check(CLI::Range(64U, 8'000'000U));
-    add("--core", options.core, "processor to run on");
+    add("--core", options.core, "CPU core to run on");
     command->add_flag("--hugepages",
                       options.hugepages,
                       "tables and frames in hugepages, the heap in transparent ones");
-    command->add_flag("--json", options.json, "one JSON object instead of a table");
+    command->add_flag("--json", options.json, "print JSON instead of a table");
 }
 
 tl::expected<std::string, std::string> run_forward(const ForwardOptions& given) {
@@ -263,7 +262,7 @@ tl::expected<std::string, std::string> run_forward(const ForwardOptions& given) 
     }
     const unsigned other_core = other_processor(options.core);  // before EAL pins this thread
     if (options.workers == 2 && other_core == options.core) {
-        return tl::unexpected(std::string("--workers 2 needs two processors"));
+        return tl::unexpected(std::string("--workers 2 needs two CPUs"));
     }
     const auto second_core = options.workers == 2 ? std::optional(other_core) : std::nullopt;
     const std::uint64_t bytes =

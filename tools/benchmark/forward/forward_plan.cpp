@@ -81,11 +81,11 @@ void add_identity(ForwardPlan& plan) {
     add_scenario(plan, "keyed", "whole router, identity = key")
         .config.ports[kIngressPort]
         .identity = controlplane::IdentityMode::key;
-    compare_rate(plan, "keyed_rate", "rate with identity = key to that without", 1);
+    compare_rate(plan, "keyed_rate", "throughput with identity = key vs without", 1);
     add_scenario(plan, "tagged", "whole router, source_check = tag")
         .config.ports[kIngressPort]
         .source_check = dataplane::SourceCheck::tag;
-    compare_rate(plan, "tagged_rate", "rate with tags to that without", 0.6);
+    compare_rate(plan, "tagged_rate", "throughput with tags vs without", 0.6);
 }
 
 Scenario& add_to_capabilities(ForwardPlan& plan, std::string key, std::string title) {
@@ -106,10 +106,7 @@ void add_multicast(ForwardPlan& plan) {
 
 void add_anycast(ForwardPlan& plan) {
     add_to_capabilities(plan, "capability", "whole router, to any");
-    compare_rate(plan,
-                 "rate_to_agents",
-                 "rate of frames to any with a capability to that of frames to agents",
-                 0.75);
+    compare_rate(plan, "rate_to_agents", "throughput to a capability vs to an agent", 0.75);
     add_to_capabilities(
         plan, "capability_anew", "whole router, to any, each frame a new conversation")
         .traffic.conversations = 0;
@@ -146,7 +143,7 @@ void add_variants(ForwardPlan& plan) {
         const auto other = std::ranges::find(plan.rig.scenarios, baseline, &Scenario::key);
         const std::string what = variant.by_time ? "time" : "rate";
         plan.comparisons.push_back({name + "_" + what,
-                                    std::string(variant.title) + ": " + what + " to " +
+                                    std::string(variant.title) + ": " + what + " vs " +
                                         (baseline == kPlainKey ? "plain" : other->title),
                                     variant.by_time ? name : baseline,
                                     variant.by_time ? baseline : name,
@@ -179,7 +176,7 @@ tl::expected<ForwardPlan, std::string> plan_forward(const ForwardOptions& given)
     ForwardPlan plan{.options = with_defaults(given)};
     ForwardOptions& options = plan.options;
     if (options.has_requests() && options.address != "agent") {
-        return tl::unexpected(std::string("--address goes with --traffic messages only"));
+        return tl::unexpected(std::string("--address needs --traffic messages"));
     }
     if (!options.variants.empty() && options.ingress != "edge") {
         return tl::unexpected(std::string("--variants needs --ingress edge"));

@@ -136,7 +136,7 @@ tl::expected<void, std::string> ForwardRun::add_reference(const Scenario& scenar
                                      return ask_for_slice(*reference_, seconds);
                                  }});
     group.comparisons.push_back({scenario.key + "_to_reference",
-                                 scenario.title + ": rate to the reference",
+                                 scenario.title + ": throughput vs the reference",
                                  key,
                                  scenario.key,
                                  reference_goal(scenario)});
@@ -310,23 +310,22 @@ void ForwardRun::add_counters(std::size_t scenario) {
 void ForwardRun::add_absolute_figures() {
     const bool has_goals = !options_.has_requests();
     report_.ratios.push_back({"rate_to_hardware",
-                              "rate to 12.5 Mframes/s, a hardware message router's",
+                              "throughput vs 12.5 Mframes/s, a hardware message router's",
                               report_.rows[0].millions_per_s() / kRivalRate,
                               has_goals ? 2.0 : 0});
     if (options_.address == "all") {
         report_.ratios.push_back({"copies_rate",
-                                  "frames sent to all who have a capability, to 29 Mframes/s",
+                                  "pub/sub frames sent, vs 29 Mframes/s",
                                   report_.row("capability")->millions_per_s() / kFanOutRate,
                                   1});
     }
     if (options_.counted_frames > 0) {
         rig_.select(0);
-        report_.ratios.push_back(
-            {"own_instructions",
-             "instructions for a frame beside receiving, writing and sending it",
-             rig_.own_instructions(options_.counted_frames),
-             has_goals ? 220.0 : 0,
-             true});
+        report_.ratios.push_back({"own_instructions",
+                                  "instructions per frame, excluding RX, generation and TX",
+                                  rig_.own_instructions(options_.counted_frames),
+                                  has_goals ? 220.0 : 0,
+                                  true});
     }
 }
 

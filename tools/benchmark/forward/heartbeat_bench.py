@@ -141,7 +141,7 @@ def measure_heartbeats(lab: Laboratory, options: ReplayOptions, agents: int,
         for build, host in hosts.items():
             cycles[build].append(host.cycles_of_a_heartbeat())
     findings.ratios["heartbeat_time_to_earlier"] = Ratio(
-        f"a heartbeat with a tag: time to {options.earlier_name}'s",
+        f"tagged heartbeat: time vs {options.earlier_name}",
         median_ratio(cycles["posthaste"], cycles["earlier"]), 0.4, at_most=True)
     told = ", ".join(f"{options.name_of(build)} {statistics.median(each):.0f}"
                      for build, each in cycles.items())

@@ -57,7 +57,7 @@ std::vector<Scenario> overload_scenarios(const Scenario& base, bool mixed) {
     }
     Scenario overloaded = highest;
     highest.key = "priorities";
-    highest.title = "from a ring, highest rate";
+    highest.title = "from a ring, peak throughput";
     highest.config.dataplane.shed = false;
     overloaded.key = "overload";
     overloaded.title = "twice that offered, delivered";
@@ -104,7 +104,7 @@ double OverloadRun::overloaded() {
 
 void OverloadRun::add_results(Report& report) const {
     report.ratios.push_back({"overload_rate",
-                             "twice the load: rate delivered, to the highest rate",
+                             "twice the load: throughput vs peak",
                              median_ratio(*report.row("priorities"), *report.row("overload")),
                              mixed_ ? 0.5 : 0.9});
     if (mixed_) {
@@ -114,7 +114,7 @@ void OverloadRun::add_results(Report& report) const {
                                  0.95});
         report.ratios.push_back(
             {"overload_one_priority_rate",
-             "twice the load, one priority: rate, to the highest rate",
+             "twice the load, one priority: throughput vs peak",
              median_ratio(*report.row("priorities"), *report.row("overload_one_priority")),
              0.9});
     }

@@ -88,7 +88,7 @@ def measure_kind(lab: Laboratory, recorded: pathlib.Path, options: ReplayOptions
                               ("testpmd_io", "testpmd io", None)):
         if f"{kind}_{name}" in slices:
             findings.ratios[f"{kind}_to_{name}"] = Ratio(
-                f"on {KINDS[kind]}: rate to {title}",
+                f"on {KINDS[kind]}: throughput vs {title}",
                 median_ratio(slices[f"{kind}_{name}"], slices[f"{kind}_posthaste"]), goal)
     for key, router in routers.items():
         with router.running_now():
@@ -98,7 +98,7 @@ def measure_kind(lab: Laboratory, recorded: pathlib.Path, options: ReplayOptions
 
 def what_is_missing(options: ReplayOptions, kind: str) -> str | None:
     if options.testpmd_path() is None or options.core == options.other_core:
-        return "it needs dpdk-testpmd and two processors"
+        return "it needs dpdk-testpmd and two CPUs"
     if kind == "af_xdp":
         try:
             socket.socket(AF_XDP, socket.SOCK_RAW).close()
@@ -112,10 +112,10 @@ def measure_ports(recorded: pathlib.Path, options: ReplayOptions, kinds: list[st
     """`recorded` has the files of `posthaste-bench forward --record`."""
     for kind in kinds:
         if missing := what_is_missing(options, kind):
-            findings.notes.append(f"{KINDS[kind]} is left out: {missing}")
+            findings.notes.append(f"{KINDS[kind]} is skipped: {missing}")
             continue
         try:
             with Laboratory(options.builds["posthaste"]) as lab:
                 measure_kind(lab, recorded, options, kind, findings)
         except NeedsRoot as error:
-            findings.notes.append(f"{KINDS[kind]} is left out: {error}")
+            findings.notes.append(f"{KINDS[kind]} is skipped: {error}")

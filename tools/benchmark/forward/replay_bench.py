@@ -161,18 +161,18 @@ def add_ratios(options: ReplayOptions, slices: dict[str, list[float]], findings:
     for mode in ("io", "csum"):
         if f"testpmd_{mode}" in ns:
             findings.ratios[f"replay_rate_to_{mode}"] = Ratio(
-                f"on the capture: rate to testpmd {mode}'s",
+                f"pcap replay: throughput vs testpmd {mode}",
                 median_ratio(ns[f"testpmd_{mode}"], ns["posthaste"]))
     if "earlier" not in ns:
         return
     findings.ratios["rate_to_earlier"] = Ratio(
-        f"on the capture: rate to {options.earlier_name}'s",
+        f"pcap replay: throughput vs {options.earlier_name}",
         median_ratio(ns["earlier"], ns["posthaste"]), 2.0)
     if "testpmd_io" in ns:
         port = statistics.median(ns["testpmd_io"])
         earlier, now = ([each - port for each in ns[key]] for key in ("earlier", "posthaste"))
         findings.ratios["rate_to_earlier_beyond_io"] = Ratio(
-            "the same, by the times beyond testpmd io's", median_ratio(earlier, now), 2.0)
+            "the same, excluding testpmd io's time", median_ratio(earlier, now), 2.0)
 
 
 def measure_replay(lab: Laboratory, options: ReplayOptions, findings: Findings) -> None:
@@ -180,21 +180,21 @@ def measure_replay(lab: Laboratory, options: ReplayOptions, findings: Findings) 
     routers = {build: start_replay(lab, options, build) for build in options.builds}
     turns: dict[str, Slice] = {}
     for build, router in routers.items():
-        findings.rows[f"replay_{build}"] = Row(f"{options.name_of(build)} on the capture")
+        findings.rows[f"replay_{build}"] = Row(f"{options.name_of(build)} on pcap replay")
         turns[f"replay_{build}"] = functools.partial(forwarding_ns, router)
     if path := options.testpmd_path():
         testpmd = Testpmd(lab, path, [capture_device(lab), SINK], options.frames + SPARE_MBUFS,
                           (options.other_core, options.core))
         for mode in ("io", "csum"):
-            findings.rows[f"replay_testpmd_{mode}"] = Row(f"testpmd {mode} on the capture")
+            findings.rows[f"replay_testpmd_{mode}"] = Row(f"testpmd {mode} on pcap replay")
             turns[f"replay_testpmd_{mode}"] = functools.partial(testpmd.ns_per_frame, mode)
     add_ratios(options, findings.measure_in_turn(turns, options.repeat, options.seconds), findings)
     findings.notes.append(f"net_pcap copies each of the {options.frames} frames of the capture "
-                          "from memory; this is part of every row on the capture.")
+                          "from memory; this is part of every pcap replay row.")
     for build, router in routers.items():
         with router.running_now():
             findings.rows[f"replay_{build}"].fast_path = router.fast_path_share()
-        findings.notes.append(f"settings of {options.name_of(build)} on the capture, beside two "
+        findings.notes.append(f"settings of {options.name_of(build)} on pcap replay, besides two "
                               f"ports and a store: {router.settings_text()}")
     if "earlier" in routers:
         findings.notes.append(f"{options.earlier_name} runs with shed = no: it would shed every "

@@ -546,7 +546,7 @@ tl::expected<void, std::string> Rig::close() {
     devices_.clear();
     if (!dataplane::pool_full(pool_.get())) {
         return tl::unexpected(std::to_string(dataplane::pool_in_use(pool_.get())) +
-                              " mbufs did not come back");
+                              " mbufs leaked");
     }
     return {};
 }

@@ -41,7 +41,8 @@ tl::expected<void, std::string> Rivals::start_for_one_worker() {
             "testpmd does not write its frames: they stay what its txonly mode made of them once. "
             "Its csum mode sums the IPv4 header; the UDP checksum of those frames is absent.");
     } else if (options_.testpmd != "off") {
-        notes.push_back("no " + options_.testpmd + " here (Debian: dpdk-dev): its rows left out");
+        notes.push_back("no " + options_.testpmd +
+                        " here (Debian: dpdk-dev): its rows are skipped");
     }
     if (options_.l3fwd != "off") {
         add_l3fwd(true);
@@ -67,7 +68,7 @@ void Rivals::start_for_one_lookup(std::size_t scenario) {
 void Rivals::compare_with_last(std::string key, double goal) {
     const Contestant& rival = contestants.back();
     comparisons.push_back(
-        {std::move(key), "rate to " + rival.title, rival.key, std::string(kPlainKey), goal});
+        {std::move(key), "throughput vs " + rival.title, rival.key, std::string(kPlainKey), goal});
 }
 
 bool Rivals::add_l3fwd_row(const std::string& key,
@@ -85,7 +86,7 @@ bool Rivals::add_l3fwd_row(const std::string& key,
                                 .hugepages = options_.hugepages});
     if (!started.has_value()) {
         notes.push_back(
-            title + ": left out, since it does not start on the router's kind of pages" +
+            title + ": skipped, since it does not start on the router's kind of pages" +
             (options_.hugepages ? " (its two rows need 500 free hugepages of 2 MiB). " : ". ") +
             started.error());
         return false;
@@ -136,7 +137,7 @@ tl::expected<void, std::string> Rivals::add_loops() {
     const auto memory_slice = [this, memory](double seconds) {
         return slice_without_router(rig_, seconds, std::bind_front(&MemoryLoop::forward, memory));
     };
-    contestants.push_back({"memory_limit", "the limit of the memory", memory_slice});
+    contestants.push_back({"memory_limit", "memory-bound limit", memory_slice});
     compare_with_last("rate_to_memory_limit");
     return {};
 }
@@ -146,10 +147,11 @@ void Rivals::add_parts() {
     contestants.push_back({"io", "receive, write, send", [this](double seconds) {
                                return slice_without_router(rig_, seconds / 4, {});
                            }});
-    contestants.push_back({"generator", "write, which all above include", [this](double seconds) {
-                               rig_.select(0);
-                               return rig_.generate(cycles_in(seconds / 4)).ns_per_frame();
-                           }});
+    contestants.push_back(
+        {"generator", "generator (included in rows above)", [this](double seconds) {
+             rig_.select(0);
+             return rig_.generate(cycles_in(seconds / 4)).ns_per_frame();
+         }});
 }
 
 tl::expected<void, std::string> Rivals::add_testpmd(const std::vector<std::string>& modes,

@@ -136,7 +136,7 @@ tl::expected<double, std::string> testpmd_slice(Dialogue& testpmd,
             return 1e9 / frames;
         }
         if (tries == kTries) {
-            return tl::unexpected("dpdk-testpmd told no rate: " + *output);
+            return tl::unexpected("dpdk-testpmd reported no throughput: " + *output);
         }
     }
 }

@@ -135,5 +135,5 @@ def h2load(site: LinkSite, plan: Plan) -> Iterator[Figure]:
     check_provider(hidden, caller)
     peaks = " and ".join(f"{end.memory_kib('VmHWM') / 1024:.1f}" for end in (caller, hidden))
     yield Figure(f"{servers.CONNECTIONS} connections", link / haproxy, None, details(
-        f"requests a second: link {link:.0f}, haproxy {haproxy:.0f}, direct {direct:.0f}",
+        f"requests/s: link {link:.0f}, haproxy {haproxy:.0f}, direct {direct:.0f}",
         f"peak memory of connect and expose {peaks} MiB"))

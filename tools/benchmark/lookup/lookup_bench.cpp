@@ -91,7 +91,7 @@ class RouteChanges {
         thread_.request_stop();
         thread_.join();
         if (!pinned_) {
-            return tl::unexpected(std::string("cannot run on the processor of --writer-core"));
+            return tl::unexpected(std::string("cannot run on the CPU of --writer-core"));
         }
         return rate_;
     }
@@ -359,7 +359,7 @@ void LookupRun::add_rows(const LookupCase& what, std::vector<LookupTimes>& times
         }
         if (who > 0) {
             report_.ratios.push_back({"rate" + key + (name == "rte_hash" ? "" : "_to_" + name),
-                                      title + "rate to " + name + "'s",
+                                      title + "throughput vs " + name,
                                       median_ratio(row, times[0].row),
                                       has_goal ? 1.0 : 0.0,
                                       false});
@@ -448,21 +448,20 @@ void add_provider_option(CLI::App& command, LookupOptions& options) {
 
 void add_lookup(CLI::App& app, LookupOptions& options) {
     CLI::App* const command = app.add_subcommand(
-        "lookup", "Single, batch and capability lookups by size, beside rte_hash");
+        "lookup", "Single, batch and capability lookups by size, compared with rte_hash");
     command->add_option("--agents", options.agents, "agents in the table, a list")
         ->delimiter(',')
         ->check(CLI::Range(1U, 50'000'000U))
         ->capture_default_str();
     command
-        ->add_option(
-            "--stream",
-            options.streams,
-            "ids asked for, a list: hits (each agent alike), zipf (exponent 0.99), misses, "
-            "churn (hits while routes change)")
+        ->add_option("--stream",
+                     options.streams,
+                     "lookup patterns, a list: hits (uniform), zipf (exponent 0.99), misses, "
+                     "churn (hits while routes change)")
         ->delimiter(',')
         ->check(CLI::IsMember({"hits", "zipf", "misses", "churn"}))
         ->capture_default_str();
-    command->add_option("--batch", options.batches, "ids that come in at once, a list")
+    command->add_option("--batch", options.batches, "batch sizes, a list")
         ->delimiter(',')
         ->check(CLI::Range(1U, kLookupBatchMax))
         ->capture_default_str();
@@ -471,19 +470,19 @@ void add_lookup(CLI::App& app, LookupOptions& options) {
     command->add_option("--seconds", options.seconds, "length of one repetition")
         ->check(CLI::Range(0.001, 60.0))
         ->capture_default_str();
-    command->add_option("--repeat", options.repeat, "repetitions of each; the medians count")
+    command->add_option("--repeat", options.repeat, "repetitions per row; the median is reported")
         ->check(CLI::Range(1U, 101U))
         ->capture_default_str();
-    command->add_option("--core", options.core, "processor to run on")->capture_default_str();
-    command->add_option("--writer-core", options.writer_core, "processor for churn (another one)")
+    command->add_option("--core", options.core, "CPU core to run on")->capture_default_str();
+    command->add_option("--writer-core", options.writer_core, "CPU core for churn (another one)")
         ->check(CLI::Range(0U, 1'023U));
     command
         ->add_option("--changes-per-second", options.changes_per_second, "routes changed by churn")
         ->check(CLI::Range(1U, 10'000'000U))
         ->capture_default_str();
-    command->add_option("--seed", options.seed, "of the streams")->capture_default_str();
+    command->add_option("--seed", options.seed, "random seed")->capture_default_str();
     command->add_flag("--hugepages", options.hugepages, "tables in hugepages");
-    command->add_flag("--json", options.json, "one JSON object instead of a table");
+    command->add_flag("--json", options.json, "print JSON instead of a table");
     command->add_option("--save", options.save, "a file to write the JSON object to, as well");
 }
 

@@ -33,17 +33,17 @@ struct Contender {
 // clang-format off
 inline constexpr std::array<Contender, 6> kContenders = {{
     {"resolver-uncached", "router", Contender::Table::fib, false,
-     "the router's table, asked as a worker asks it"},
+     "the router's table, queried as a worker does"},
     {"resolver", "router_cached", Contender::Table::cached_fib, false,
      "the same with table = no, and a cache for a tenth of the routes"},
     {"resolver-single", "router_single", Contender::Table::fib, true,
-     "the router's table, one id a call"},
+     "the router's table, one id per call"},
     {"fib-rte-hash", "router_rte_hash", Contender::Table::fib_rte_hash, false,
      "only the router's keyed hash and its rte_hash"},
     {"rte-hash-bulk", "rte_hash", Contender::Table::rte_hash, false,
-     "rte_hash with CRC32C, up to 64 ids a call; lock-free mode for churn"},
+     "rte_hash with CRC32C, up to 64 ids per call; lock-free mode for churn"},
     {"rte-hash-single", "rte_hash_single", Contender::Table::rte_hash, true,
-     "the same, one id a call"},
+     "the same, one id per call"},
 }};
 // clang-format on
 

@@ -32,7 +32,7 @@ def installed(given: str | None, *usual: str) -> pathlib.Path:
     for name in [given] if given else usual:
         if found := shutil.which(name):
             return pathlib.Path(found).absolute()
-    raise Missing(f"{given} is no program" if given else
+    raise Missing(f"{given} is not executable" if given else
                   f"no {' or '.join(usual)}: install the package {usual[-1]}")
 
 

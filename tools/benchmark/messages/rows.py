@@ -92,8 +92,8 @@ def spaced(number: float) -> str:
 
 STREAM = "stream to a capability, {size} bytes"
 WINDOW = "{in_flight} requests in flight, {size} bytes"
-AT_RATE = (Line("{rate} requests a second, median", "median_us"),
-           Line("{rate} requests a second, 99th percentile", "p99_us"))
+AT_RATE = (Line("{rate} requests/s, median", "median_us"),
+           Line("{rate} requests/s, 99th percentile", "p99_us"))
 ROWS = (
     Row("request", (Line("request and reply, {size} bytes", "median_us", 4),), True),
     Row("many", (Line("{senders} clients, requests", "per_second", 1.5),
@@ -118,12 +118,12 @@ ROWS = (
         warm_ms=50, send_ms=300, in_flight=32),
     Row("window-1024", (Line(WINDOW, "per_second", 1),), True, least_size=50, size=150,
         warm_ms=50, send_ms=300, in_flight=1_024),
-    Row("one-way", (Line("one way, {rate} a second, median", "median_us", 1.2),), False,
+    Row("one-way", (Line("one way, {rate} messages/s, median", "median_us", 1.2),), False,
         warm_ms=100, rate=10_000),
     Row("rate-1000", AT_RATE, True, warm_ms=100, send_ms=600, rate=1_000),
     Row("rate-10000", (
-        *AT_RATE, Line("{rate} requests a second, processor time of each", "processor_us"),
-        Line("{rate} requests a second, the server's part of that", "server_us")),
+        *AT_RATE, Line("{rate} requests/s, CPU time per request", "processor_us"),
+        Line("{rate} requests/s, server CPU time per request", "server_us")),
         True, warm_ms=100, rate=10_000),
     Row("many-warm", (Line("{senders} clients after {warm:g} s, requests", "per_second", 1.2),
                       Line("{senders} clients after {warm:g} s, 99th percentile", "p99_us", 1)),
@@ -131,17 +131,17 @@ ROWS = (
     Row("cluster", (Line("cluster of three, request and reply", "median_us", 2.5),), True,
         warm_ms=50, servers=3),
     Row("cluster-10000", (
-        Line("cluster of three, {rate} requests a second, median", "median_us", 3),),
+        Line("cluster of three, {rate} requests/s, median", "median_us", 3),),
         True, warm_ms=100, rate=10_000, servers=3),
-    Row("one-core", (Line("all on one core, {rate} requests a second, median", "median_us", 1.4),),
+    Row("one-core", (Line("all on one core, {rate} requests/s, median", "median_us", 1.4),),
         True, warm_ms=100, rate=5_000, one_core=True),
     Row("paused", (Line("one of {receivers} subscribers pauses for {pause:g} s, longest wait of "
                         "the others", "longest_us", bound=50_000),),
         False, "all", receivers=4, warm_ms=100, send_ms=2_200, rate=10_000, pause_ms=2_000),
-    Row("overload", (Line("answers at {overload} times the highest rate, to that rate",
+    Row("overload", (Line("throughput at {overload} times peak load, relative to peak",
                           "of_highest", bound=0.9),),
         True, warm_ms=50, in_flight=1_024, overload=1.2),
-    Row("idle", (Line("{receivers} idle agents, the server's share of a core", "core_share",
+    Row("idle", (Line("{receivers} idle agents, server CPU usage in cores", "core_share",
                       bound=0.1),),
         True, receivers=10_000, warm_ms=10_000, send_ms=10_000, idle=True),
     Row("gate", (Line("TLS, request and reply, {size} bytes", "median_us", 0.8),), True, tls=True),
@@ -152,11 +152,11 @@ ROWS = (
     Row("gate-asyncio-1m", (Line("TLS, Python, 1 MiB each way", "median_us", 1),), True,
         size=KIB * KIB, python=True, tls=True),
     Row("gate-idle", (
-        Line("TLS, {receivers} idle agents, the gate's memory for each", "bytes_each",
+        Line("TLS, {receivers} idle agents, gate memory per agent", "bytes_each",
              bound=50_000),
-        Line("TLS, {receivers} idle agents, the gate's share of a core", "core_share", bound=0.1)),
+        Line("TLS, {receivers} idle agents, gate CPU usage in cores", "core_share", bound=0.1)),
         True, receivers=8_000, warm_ms=10_000, send_ms=10_000, idle=True, tls=True),
-    *(Row(f"{killed}-killed", (Line(f"TLS, {killed} killed at {{rate}} requests a second, longest "
+    *(Row(f"{killed}-killed", (Line(f"TLS, {killed} killed at {{rate}} requests/s, longest "
                                     "wait", "longest_us", bound=2_500_000),),
           True, warm_ms=500, send_ms=3_000, rate=1_000, tls=True, kills=killed)
       for killed in ("gate", "router")),

@@ -57,12 +57,12 @@ class Turn(NamedTuple):
 
     def text(self) -> str:
         if self.core_share:
-            return f"the server has {self.core_share:.4f} of a core; {self.bytes_each:.0f} B each"
+            return f"the server uses {self.core_share:.4f} of a core; {self.bytes_each:.0f} B each"
         times = (f"median {self.median_us:.1f} us, p99 {self.p99_us:.0f} us, "
                  f"longest {self.longest_us:.0f} us, ")
-        share = f"{self.of_highest:.2f} of the highest rate, " if self.of_highest else ""
+        share = f"{self.of_highest:.2f} of peak throughput, " if self.of_highest else ""
         return (f"{self.per_second:.0f}/s, {share}{times if self.median_us else ''}"
-                f"{self.lost} of {self.expected} lost, {self.errors} errors; processor us a "
+                f"{self.lost} of {self.expected} lost, {self.errors} errors; CPU us per "
                 f"message: server {self.server_us:.3f}, senders {self.senders_us:.3f}, receivers "
                 f"{self.receivers_us:.3f}; sleeps {self.sleeps:.3f}")
 
@@ -80,7 +80,7 @@ class Clients:
             raise RuntimeError(f"{self.what}: no result within {WAIT_SECONDS} s")
         line = self.output.readline()
         if not line:
-            raise RuntimeError(f"{self.what}: the program has ended without a result")
+            raise RuntimeError(f"{self.what}: the program exited without a result")
         return line.decode().strip()
 
     def say(self, line: object) -> None:

@@ -298,22 +298,22 @@ tl::expected<void, std::string> measure(const PolicyBenchOptions& options,
 }  // namespace
 
 void add_policies(CLI::App& app, PolicyBenchOptions& options) {
-    CLI::App* const command = app.add_subcommand(
-        "policy", "Payloads scanned for the rules of content policies, beside Hyperscan alone");
-    command->add_option("--rules", options.rules, "how many, for each part of the table")
+    CLI::App* const command =
+        app.add_subcommand("policy", "Content policy scanning, compared with Hyperscan alone");
+    command->add_option("--rules", options.rules, "rule counts to measure")
         ->delimiter(',')
         ->check(CLI::Range(std::size_t{1}, routing::kPolicyRulesMax))
         ->capture_default_str();
-    command->add_option("--payload", options.payload, "bytes of a payload")
+    command->add_option("--payload", options.payload, "payload size in bytes")
         ->check(CLI::Range(64U, routing::kPolicyDepthMax))
         ->capture_default_str();
     command->add_option("--seconds", options.seconds, "length of one repetition")
         ->check(CLI::Range(0.001, 60.0))
         ->capture_default_str();
-    command->add_option("--repeat", options.repeat, "repetitions of each; the medians count")
+    command->add_option("--repeat", options.repeat, "repetitions per row; the median is reported")
         ->check(CLI::Range(1U, 101U))
         ->capture_default_str();
-    command->add_flag("--json", options.json, "one JSON object instead of a table");
+    command->add_flag("--json", options.json, "print JSON instead of a table");
 }
 
 tl::expected<std::string, std::string> run_policies(const PolicyBenchOptions& options) {

@@ -89,7 +89,7 @@ class Scene:
                 is_over = polite.prints_within(0.1) or time.monotonic() >= until
                 for other in others:
                     if (status := other.process.poll()) is not None:
-                        raise RuntimeError(f"{other.name} ended with status {status}")
+                        raise RuntimeError(f"{other.name} exited with status {status}")
                 grown_mib = (provider.peak_memory() - before) / MIB
                 if grown_mib > RUNAWAY * self.limits_mib:
                     raise RuntimeError(f"the provider grew by {grown_mib:.0f} MiB, and was killed")
