@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Checks of the tree that no compiler makes: layering, sizes, banned words and calls.
+"""Checks source conventions: layering, sizes, banned words and calls.
 
 Prints one line per violation, `path:line: rule: what`; status 1 if there is any. An exception
 to a rule is an entry in a table of this file, with its reason, and is reviewed as such.
@@ -78,7 +78,7 @@ CONSTRUCTS = {"counters.h", "fan_out.cpp", "idle_wait.h", "name_check.cpp", "rec
 BANNED_EVERYWHERE = (
     (r"\b(TO[D]O|FIX[M]E|X[X]X|HA[C]K)\b", "unfinished work"),
     (r"\b(not imple[m]ented|unimple[m]ented|place[h]older|for no[w])\b", "unfinished work"),
-    (r"(?<![\w.])/(wor[k]|hom[e]|roo[t])/", "a path of one machine"),
+    (r"(?<![\w.])/(wor[k]|hom[e]|roo[t])/", "a machine-specific path"),
 )
 # Scripts and the files of the packages run on each release of Debian. Comments may name versions.
 VERSIONS = (
@@ -111,7 +111,7 @@ BANNED_IN_PURE_CODE = (
 )
 TIMED_WAITS = (
     (r"\bsleep_(for|until)\b|\b(u|nano)?sleep\s*\(|\btime\.sleep\b|\brte_delay_\w+\s*\(",
-     "waits for a time; wait for the event"),
+     "sleeps; wait for the event instead"),
 )
 WAITS_BY_DESIGN = (
     "configs/web/backend.py",  # it paces its stream, so that a reader sees the parts arrive
@@ -136,7 +136,7 @@ READS_REAL_CLOCK = (
     "tools/lab/quickstart_lab.py",  # it measures real latencies for the user
     "tools/lab/quickstart_listen.py",  # the same
 )
-SHELL_WAITS = ((r"(^|[;&|]|\bdo|\bthen)\s*sleep\s", "waits for a time; wait for the event"),)
+SHELL_WAITS = ((r"(^|[;&|]|\bdo|\bthen)\s*sleep\s", "sleeps; wait for the event instead"),)
 LINK = re.compile(r"\]\((?!\w+:)([^)\s]+)\)")
 PAGE_NAME = re.compile(r"(?<![\w}-])(\w[\w/-]*\.md\b(?:#[\w-]+)?)")
 MADE_UP_PAGES = ("tests/checks/",)  # they write the pages of small repositories
@@ -306,7 +306,7 @@ class Tree:
             self.report(path, len(lines), "text", "no newline at the end")
         for number, line in enumerate(lines, 1):
             if line != line.rstrip() and kind != "prose":
-                self.report(path, number, "text", "blanks at the end of the line")
+                self.report(path, number, "text", "trailing whitespace")
             if len(line) > COLUMNS_MAX and kind != "prose":
                 self.report(path, number, "columns", f"{len(line)} > {COLUMNS_MAX}")
         for host in self.hosts:
@@ -338,7 +338,7 @@ class Tree:
                 self.classes[path.rpartition("/")[0], owner][path] += last - first + 1
         for match in re.finditer(BANNED_NAMES, code):
             self.report(path, code.count("\n", 0, match.start()) + 1, "names",
-                        f"{match.group(1)} says nothing of what it is")
+                        f"{match.group(1)} is not a descriptive name")
         if path.endswith(".h"):
             if "#pragma once" not in text:
                 self.report(path, 1, "header", "no #pragma once")
@@ -479,7 +479,7 @@ class Tree:
 
     def check_shell(self, path: str, text: str) -> None:
         if "set -euo pipefail" not in text:
-            self.report(path, 1, "shell", "without set -euo pipefail")
+            self.report(path, 1, "shell", "missing set -euo pipefail")
         if not (self.root / path).stat().st_mode & 0o100:
             self.report(path, 1, "shell", "not executable")
         self.search(path, text, "wait", SHELL_WAITS)

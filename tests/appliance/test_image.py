@@ -145,7 +145,7 @@ class TestBios:
         assert f"Failed with result '{result}'" in machine.shell(new_lines)
 
     @pytest.mark.parametrize("device, reason", [(MANAGEMENT_CARD, "for the address 10.0.2.15"),
-                                                ("0000:00:02.0", "is not a network card"),
+                                                ("0000:00:02.0", "is not a NIC"),
                                                 (EDGE.device, "without-iommu.conf")])
     def test_a_card_is_refused(self, machine: BootedImage, device: str, reason: str) -> None:
         assert reason in machine.shell(

@@ -97,7 +97,7 @@ class EmulatedPath:
         assert self._relay.stdin is not None and self._relay.stdout is not None
         self._relay.stdin.write(b"\n")
         if not (line := self._relay.stdout.readline()):
-            raise RuntimeError(f"path-relay ended with status {self._relay.wait()}")
+            raise RuntimeError(f"path-relay exited with status {self._relay.wait()}")
         out, back = json.loads(line)
         return (Counters(**out, overrun=self._overrun(self.host)),
                 Counters(**back, overrun=self._overrun(self.gateway)))

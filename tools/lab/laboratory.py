@@ -48,7 +48,7 @@ class PatientAgent(client.Agent):
                 return self.register(**options)
             except client.Refused:
                 return None
-        return wait_until(taken, seconds, "a registration that is taken")
+        return wait_until(taken, seconds, "an accepted registration")
 
     def receive(self, timeout=None):
         if timeout is not None and timeout >= 1.0:

@@ -97,7 +97,7 @@ class Link:
         try:
             return self.process.wait(seconds)
         except subprocess.TimeoutExpired:
-            raise AssertionError(f"{self.process.args!r} did not end within {seconds} s\n"
+            raise AssertionError(f"{self.process.args!r} did not exit within {seconds} s\n"
                                  f"{self.text()}") from None
 
     def stop(self, seconds: float = PATIENCE_SECONDS) -> int:

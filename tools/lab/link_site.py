@@ -48,7 +48,7 @@ class Program:
     def listening(self, number: int) -> Program:
         """Waits until a TCP port listens. It makes no connection, which a server might count."""
         def listens() -> bool:
-            assert self.process.poll() is None, f"{self.process.args} has ended\n{self.text()}"
+            assert self.process.poll() is None, f"{self.process.args} has exited\n{self.text()}"
             return bool(self.space.run("ss", "-Hltn", f"sport = :{number}").stdout)
         wait_until(listens, what=f"{self.process.args} listens", pause=0.05)
         return self

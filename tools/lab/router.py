@@ -156,7 +156,7 @@ class Router:
     def _answers(self):
         process = self.launched()
         if process.poll() is not None:
-            raise AssertionError(f"{self.name} ended with {process.returncode} at its start\n"
+            raise AssertionError(f"{self.name} exited with {process.returncode} at startup\n"
                                  f"{self.log_text()}")
         try:
             return self.command("show", "version")["pid"] == process.pid
@@ -196,7 +196,7 @@ class Router:
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()
-            raise AssertionError(f"{self.name} did not end within {timeout} s\n"
+            raise AssertionError(f"{self.name} did not exit within {timeout} s\n"
                                  f"{self.log_text()}") from None
 
     def signal(self, number):

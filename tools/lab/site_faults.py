@@ -169,7 +169,7 @@ class Faults:
         """SIGTERM. Returns when the router has drained and ended."""
         router = self._site.routers[number]
         status = router.stop()
-        assert status == 0, f"{router.name} ended with {status}\n{router.log_text()}"
+        assert status == 0, f"{router.name} exited with {status}\n{router.log_text()}"
         return Fault(router.start)
 
     def pause(self, number: int) -> Fault:
@@ -184,7 +184,7 @@ class Faults:
         self._site.lab.processes.append(old)
         router.start("--replace")
         status = old.wait(STOP_SECONDS)
-        assert status == 0, f"the old {router.name} ended with {status}\n{router.log_text()}"
+        assert status == 0, f"the old {router.name} exited with {status}\n{router.log_text()}"
         return Fault()
 
     def start_without(self, number: int, *networks: str) -> Fault:

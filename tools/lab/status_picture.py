@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Takes the README's picture of the status page.
+"""Takes the README's screenshot of the status page.
 
 Three routers on socket ports run in network namespaces, and message-load sends streams through
 them as fast as it can. It needs root, an idle machine, and the packages that tools/bootstrap
@@ -77,7 +77,7 @@ def picture_of_a_cluster(lab: Laboratory, seconds: float) -> bytes:
         shot = page.execute_cdp_cmd("Page.captureScreenshot", {"clip": clip})
         for router in cluster.routers.values():
             if findings := router.command("check")["findings"]:
-                sys.exit(f"no picture, because {router.name} is not healthy: {findings[0]['text']}")
+                sys.exit(f"no screenshot: {router.name} is not healthy: {findings[0]['text']}")
     return base64.b64decode(shot["data"])
 
 
@@ -88,7 +88,7 @@ def main() -> None:
     parser.add_argument("--output", type=pathlib.Path, default=ROOT / PICTURE,
                         help=f"the PNG file ({PICTURE}); a .dirty build needs another")
     parser.add_argument("--seconds", type=float, default=125,
-                        help="of traffic before the picture; the chart shows 120 (%(default)s)")
+                        help="seconds of traffic to record; the chart shows 120 (%(default)s)")
     options = parser.parse_args()
     if os.geteuid() != 0:
         parser.error("network namespaces need root")

@@ -61,7 +61,7 @@ class Testpmd:
             except OSError:  # the process has ended
                 more = b""
             if not more:
-                raise RuntimeError("dpdk-testpmd does not answer; it said last: "
+                raise RuntimeError("dpdk-testpmd does not answer; last output: "
                                    + text[-300:].decode(errors="replace"))
             text += more
         return text.decode(errors="replace")
@@ -87,7 +87,7 @@ class Testpmd:
             shown = self.command(f"show port stats {device}")  # the rate since the last time
             found = re.search(r"Rx-pps:\s*(\d+)", shown)
             if found is None:
-                raise RuntimeError(f"dpdk-testpmd told no rate: {shown}")
+                raise RuntimeError(f"dpdk-testpmd reported no throughput: {shown}")
             return int(found[1])
 
         with self.running_now(mode):

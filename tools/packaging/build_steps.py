@@ -27,7 +27,7 @@ def run(*command: object, **options: Any) -> str:
                           errors="replace", check=False, **options)
     if done.returncode != 0:
         said = [*done.stdout.splitlines()[-TAIL_LINES:], *done.stderr.splitlines()[-TAIL_LINES:]]
-        raise Failed("\n  ".join([f"{command[0]} ended with status {done.returncode}:", *said]))
+        raise Failed("\n  ".join([f"{command[0]} exited with status {done.returncode}:", *said]))
     return str(done.stdout)
 
 

@@ -122,14 +122,14 @@ def apply(values: dict[str, str]) -> None:
         NETWORK_FILE.write_text(network_text(interface, values))
     else:
         NETWORK_FILE.unlink(missing_ok=True)
-        print("no management interface: all cards are ports of the router")
+        print("no management interface: all NICs are ports of the router")
 
 
 def main(path: pathlib.Path) -> int:
     try:
         apply(read_machine(path))
     except (Refused, OSError) as error:
-        print(f"{path}: {error}; the earlier settings stay", file=sys.stderr)
+        print(f"{path}: {error}; the previous settings remain in use", file=sys.stderr)
         return 1
     return 0
 

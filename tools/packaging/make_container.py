@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes a container image in OCI format with the router, posthastectl, posthaste-agent,
+"""Build an OCI container image with the router, posthastectl, posthaste-agent,
 posthaste-gate and posthaste-link. Needs root. The image has the same release of Debian as this
 machine."""
 from __future__ import annotations
@@ -119,14 +119,14 @@ def parse_arguments() -> argparse.Namespace:
                                      epilog="How to use the image: tools/docs/sockets.md")
     parser.add_argument("--output", type=pathlib.Path, metavar="FILE",
                         default=ROOT / "build-container/posthaste.tar",
-                        help="the image, a tar file (build-container/posthaste.tar)")
+                        help="output tar file (default: build-container/posthaste.tar)")
     parser.add_argument("--packages", type=pathlib.Path, metavar="FOLDER",
-                        help="take the packages that tools/package has written there")
+                        help="use the packages that tools/package wrote to this directory")
     parser.add_argument("--name", type=image_name, default=NAME, metavar="REPOSITORY:TAG",
-                        help="of the image when it is loaded (%(default)s)")
+                        help="image name and tag (default: %(default)s)")
     parser.add_argument("--mirror", action="append", default=[],
                         help="address of a Debian mirror, or a line for sources.list; may be "
-                        "repeated (the mirrors of this machine)")
+                        "repeated (default: this machine's mirrors)")
     return parser.parse_args()
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes a disk image of a small Debian with the router, for UEFI and BIOS. Needs root. The image
+"""Build a minimal Debian disk image with the router, for UEFI and BIOS. Needs root. The image
 has the same release of Debian as this machine."""
 from __future__ import annotations
 
@@ -117,22 +117,22 @@ def parse_arguments() -> argparse.Namespace:
                                      epilog="How to use the image: tools/docs/appliance.md")
     parser.add_argument("--output", type=pathlib.Path, metavar="FILE",
                         default=ROOT / "build-image/posthaste.img",
-                        help="the image, a raw disk (build-image/posthaste.img)")
+                        help="output raw disk image (default: build-image/posthaste.img)")
     parser.add_argument("--packages", type=pathlib.Path, metavar="FOLDER",
-                        help="take the packages that tools/package has written there")
+                        help="use the packages that tools/package wrote to this directory")
     parser.add_argument("--config", type=pathlib.Path, metavar="FILE",
-                        help="the router's configuration (that of the package)")
+                        help="router configuration file (default: the packaged one)")
     parser.add_argument("--machine", type=pathlib.Path, metavar="FILE",
                         default=HERE / "machine.ini",
                         help="host name, password and management interface "
-                        "(tools/packaging/machine.ini: DHCP)")
+                        "(default: tools/packaging/machine.ini, which uses DHCP)")
     parser.add_argument("--ssh-key", type=pathlib.Path, metavar="FILE",
                         help="install an SSH server, and let these public keys log in as root")
     parser.add_argument("--include", action="append", default=[], metavar="PACKAGE",
-                        help="a further Debian package; may be repeated")
+                        help="additional Debian package to install; may be repeated")
     parser.add_argument("--mirror", action="append", default=[],
                         help="address of a Debian mirror, or a line for sources.list; may be "
-                        "repeated (the mirrors of this machine)")
+                        "repeated (default: this machine's mirrors)")
     parser.add_argument("--keep-mirror", action="store_true",
                         help="leave the mirrors in the image, for updates")
     return parser.parse_args()
@@ -152,7 +152,7 @@ def main() -> None:
         if options.config:
             run("dpkg-deb", "--extract", packages[0], router)
             run(router / "usr/bin/posthaste", "--elsewhere", "--check", options.config)
-        with step("installing Debian (some minutes)"):
+        with step("installing Debian (several minutes)"):
             install_system(root, packages, options)
             configure_system(root, options)
         with step("writing the disk"):

@@ -70,13 +70,13 @@ def make_packages(output: pathlib.Path, build: pathlib.Path | None = None,
         run("dpkg", "--validate-version", "--", version)
     if build is None:
         build = RELEASE_BUILD
-        with step("compiling a release (some minutes)"):
+        with step("compiling a release (several minutes)"):
             run(ROOT / "tools/build_release", *TARGETS)
     for target in TARGETS:
         if not (build / target).exists():
             raise Failed(f"{build / target} is missing; compile it: ninja -C {build} {target}")
     output.mkdir(parents=True, exist_ok=True)
-    with step("making the packages"), tempfile.TemporaryDirectory(prefix="posthaste-") as scratch:
+    with step("building the packages"), tempfile.TemporaryDirectory(prefix="posthaste-") as scratch:
         tree = pathlib.Path(scratch, "posthaste")
         write_debian_folder(tree / "debian", build, version)
         (tree / "source").symlink_to(ROOT)
@@ -89,7 +89,7 @@ def make_packages(output: pathlib.Path, build: pathlib.Path | None = None,
 
 def make_python_packages(output: pathlib.Path, build: pathlib.Path) -> list[pathlib.Path]:
     """The wheel, which contains the library of `build`, and the sdist."""
-    with step("making the Python packages"), tempfile.TemporaryDirectory() as scratch:
+    with step("building the Python packages"), tempfile.TemporaryDirectory() as scratch:
         for hook in "build_wheel", "build_sdist":
             run(sys.executable, "-Bc", f"import wheel_builder; wheel_builder.{hook}({scratch!r})",
                 cwd=CLIENT, env={**os.environ, "POSTHASTE_LIBRARY": str(build.resolve() / LIBRARY)})
@@ -104,7 +104,7 @@ def make_npm_package(output: pathlib.Path) -> list[pathlib.Path]:
     try:
         if not shutil.which("npm"):
             raise Failed("npm is missing")
-        with step("making the npm package"), tempfile.TemporaryDirectory() as scratch:
+        with step("building the npm package"), tempfile.TemporaryDirectory() as scratch:
             # The package is built by a script, which the user's npm settings may disable.
             run("npm", "pack", "--ignore-scripts=false", "--pack-destination", scratch,
                 cwd=CLIENT / "javascript")

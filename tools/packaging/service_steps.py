@@ -4,9 +4,9 @@
 
 The steps of posthaste.service that depend on the router's configuration file.
 
-  prepare  binds the cards of the file to a driver for DPDK, and reserves hugepages on
+  prepare  binds the configured NICs to a DPDK-compatible driver, and reserves hugepages on
            each NUMA node; needs root
-  reload   reloads the router through its admin socket; unlike SIGHUP, this tells the outcome"""
+  reload   reloads the router through its admin socket; unlike SIGHUP, this reports the result"""
 from __future__ import annotations
 
 import json
@@ -99,7 +99,7 @@ def driver_of(card: pathlib.Path) -> str:
 def check_unused(card: pathlib.Path, is_shared: bool = False) -> None:
     """A wrong address in the file must not take a disk or the management interface away."""
     if not (card / "class").read_text().startswith(NETWORK_CLASS):
-        raise Refused(f"{card.name} is not a network card; posthastectl doctor lists the cards")
+        raise Refused(f"{card.name} is not a NIC; posthastectl doctor lists the NICs")
     for interface in (*card.glob("net/*"), *card.glob("virtio*/net/*")):
         shown = subprocess.check_output(["ip", "-json", "address", "show", "dev", interface.name])
         # The router sets the interface of a shared card up. It may then get an address from any
@@ -110,7 +110,7 @@ def check_unused(card: pathlib.Path, is_shared: bool = False) -> None:
         uses += [upper.name.removeprefix("upper_") for upper in interface.glob("upper_*")]
         if uses:
             raise Refused(f"the kernel uses {card.name} as {interface.name}, for {uses[0]}; name "
-                          "another card, or remove this one from the machine's network settings")
+                          "another NIC, or remove this one from the machine's network settings")
 
 
 def bind(card: pathlib.Path, driver: str) -> None:
@@ -200,7 +200,7 @@ def reserve_hugepages(megabytes: int, pools: pathlib.Path = HUGEPAGES) -> bool:
     given = int(count.read_text()) - before
     if given < missing:
         count.write_text(str(before))  # or the rest of the machine has no memory left
-        print(f"the kernel has only {given} of {missing} further hugepages of 2 MiB in {pools}")
+        print(f"the kernel has only {given} of {missing} additional hugepages of 2 MiB in {pools}")
         return False
     print(f"reserved {given} hugepages of 2 MiB in {pools}")
     return True

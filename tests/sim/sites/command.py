@@ -29,26 +29,26 @@ from .speed import print_speeds
 KEPT, VIOLATED, NOT_RUN = range(3)
 SECONDS_MAX = 14_400  # the record of a run is in memory
 EPILOG = """The last line of a single run is the digest of its history.
-Status: 0 all rules hold, 1 violations, 2 it cannot run."""
+Exit status: 0 all rules hold, 1 violations, 2 it cannot run."""
 
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tools/simulate", description=__doc__, epilog=EPILOG)
     add = parser.add_argument
-    add("--seed", type=int, default=1, help="of the site, its traffic and its faults; the first "
+    add("--seed", type=int, default=1, help="seed for the site, traffic and faults; the first "
         "one of a search (%(default)s)")
     add("--seconds", type=float, default=SECONDS,
-        help=f"of site time, after which no round begins (%(default).0f; at most {SECONDS_MAX})")
+        help=f"simulated time limit for starting rounds (%(default).0f; at most {SECONDS_MAX})")
     add("--fault", action="append", metavar="NAME",
-        help="play this fault, or the pair 'ONE + OTHER', in place of the seed's; may be repeated")
+        help="inject this fault, or the pair 'ONE + OTHER', not the seeded ones; may be repeated")
     add("--keep", type=pathlib.Path, metavar="FOLDER",
-        help="write history.txt and frames.pcap there, and do not shorten a failure")
+        help="write history.txt and frames.pcap there, and do not minimize a failure")
     add("--list", action="store_true", help="print the faults that the seed's site can have")
-    add("--hours", type=float, default=math.inf, help="search seeds for so much site time")
-    add("--minutes", type=float, default=math.inf, help="search seeds for so much real time")
-    add("--jobs", type=int, default=TEST_JOBS, help="of a search (%(default)s)")
-    add("--speed", action="store_true", help="measure the site time for a second of one core")
-    add("--defects", action="store_true", help="plant defects in a copy, and search for each")
+    add("--hours", type=float, default=math.inf, help="search seeds for this much simulated time")
+    add("--minutes", type=float, default=math.inf, help="search seeds for this much real time")
+    add("--jobs", type=int, default=TEST_JOBS, help="parallel jobs in a search (%(default)s)")
+    add("--speed", action="store_true", help="measure simulated time per CPU second")
+    add("--defects", action="store_true", help="inject bugs into a copy, and search for each")
     add("--build", type=pathlib.Path, default=os.environ.get("POSTHASTE_BUILD"),
         help="use this build folder as it is (default: $POSTHASTE_BUILD, or compile in build-test)")
     options = parser.parse_args()
