@@ -244,7 +244,7 @@ def test_a_reload_moves_the_address(lab):
     await_state(second, "master")
     await_state(first, "backup")
     assert shared(first)["served_by"] == "10.7.0.2"
-    first.await_logged("port lan: 10.7.0.2 serves the shared address 10.7.0.100")
+    first.await_logged("port lan: 10.7.0.2 serves the virtual IP 10.7.0.100")
 
 
 @pytest.fixture(name="cluster")

@@ -72,7 +72,7 @@ def test_messages_have_headers(hosts, blocking):
             await agent.send("job", b"", headers={"k": "v"}, to_all=True)
         except ValueError as error:
             say(error)
-        """, provider.id) == ["a message to all providers cannot have headers"]
+        """, provider.id) == ["a pub/sub message cannot have headers"]
     assert [provider.line() for _ in range(4)] == [
         "1 {'k': '1'}", "50000 {'k': '2'}", "0 {}", "3 {'ü': ''}"]
 
