@@ -4,15 +4,30 @@ from __future__ import annotations
 
 import contextlib
 import os
+import pathlib
+import subprocess
 import sys
 import tempfile
 import traceback
 from collections.abc import Callable
 from typing import NoReturn
 
+from lab import clock
+
+ENTER = str(pathlib.Path(__file__).resolve().parents[2] / "tests/runner/environments/enter")
+
+
+def leave_faketime() -> None:
+    """The router hangs with libfaketime, so this restarts the command with the date shim."""
+    if "libfaketime" in os.environ.get("LD_PRELOAD", ""):
+        del os.environ["LD_PRELOAD"]
+        offset = int(clock.unix_time()) - int(subprocess.check_output(["date", "+%s"]))
+        os.execv(ENTER, [ENTER, "ahead", str(offset), *sys.orig_argv])
+
 
 def run_command(name: str, main: Callable[[], int]) -> NoReturn:
     try:
+        leave_faketime()
         sys.exit(main())
     except KeyboardInterrupt:
         sys.exit(130)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import argparse
-import pathlib
 import shutil
 from collections.abc import Sequence
 
+from lab.entry_point import ENTER
 from lab.namespaces import failure_of
 from runner.builds import OPTIMIZED, PYTHON_SUITE
 from runner.environments.table import ENVIRONMENTS
@@ -16,7 +16,6 @@ from runner.report import ROOT, Report
 from runner.steps import FIRST_STEPS, run_step
 from runner.suites import as_root, install
 
-ENTER = str(pathlib.Path(__file__).resolve().with_name("enter"))
 FOLDER = ROOT / "build-environments"
 ODD_NAME = "my pöst haste"
 # The order in which `enter` applies them. Those that drop privileges come late.
