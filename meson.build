@@ -49,6 +49,9 @@ endif
 if get_option('tests')
   add_project_arguments('-UNDEBUG', language: ['c', 'cpp'])
 endif
+# For libraries without assertions on the forwarding path. Their compiler commands are then the same
+# with and without tests, so ccache compiles them once for both builds.
+keep_assertions = ['-UNDEBUG']
 root = include_directories('.')
 
 # What lcores run is compiled for speed whatever the build type, under a sanitizer for less.
@@ -73,6 +76,9 @@ endif
 
 threads = dependency('threads')
 crypto = dependency('libcrypto', version: '>=3.0', include_type: 'system')
+
+# First, so that its long link step runs while the other cores still have work.
+subdir('tools/client/c')
 
 # Lowest layer first; a layer links only what stands above it here.
 if get_option('router')

@@ -19,6 +19,7 @@ version = declare_dependency(link_with: version_lib, include_directories: root)
 files_lib = static_library(
   'files',
   ['files/user_folder.cpp', 'files/write.cpp'],
+  cpp_args: keep_assertions,
   include_directories: root,
   override_options: control_optimization,
 )
@@ -47,7 +48,7 @@ worker_setup = declare_dependency(
       'workers/source_numbers.cpp',
       'workers/worker_options.cpp',
     ],
-    cpp_args: steering,
+    cpp_args: [keep_assertions, steering],
     dependencies: worker_setup_needs,
     override_options: control_optimization,
   ),
@@ -222,7 +223,7 @@ controlplane_lib = static_library(
     'config/table_defaults.cpp',
     'cluster/keyring_file.cpp',
   ],
-  cpp_args: steering,
+  cpp_args: [keep_assertions, steering],
   dependencies: [
     cli11,
     crypto,
@@ -359,7 +360,7 @@ router_lib = static_library(
     'listen/listen_config.cpp',
     'listen/next_steps.cpp',
   ],
-  cpp_args: steering,
+  cpp_args: [keep_assertions, steering],
   dependencies: router_needs,
   override_options: control_optimization + 'unity_size=64',  # two units of the same size
 )
@@ -368,6 +369,7 @@ router = declare_dependency(link_with: [router_lib, selftest_load_lib], dependen
 posthaste = executable(
   'posthaste',
   ['main.cpp', 'reference.cpp', 'router_process.cpp', 'small_process.cpp'],
+  cpp_args: keep_assertions,
   dependencies: router,
   install: true,
   override_options: control_optimization,

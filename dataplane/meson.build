@@ -156,7 +156,8 @@ ports_lib = static_library(
     'trains/packet_ring.cpp',
     'trains/train.cpp',
   ],
-  cpp_args: [dataplane_args, steering, '-DALLOW_EXPERIMENTAL_API'],  # rte_eth_fec_set()
+  # rte_eth_fec_set() is experimental.
+  cpp_args: [dataplane_args, keep_assertions, steering, '-DALLOW_EXPERIMENTAL_API'],
   link_with: tsc_lib,
   override_options: usual_optimization,
   include_directories: root,
@@ -174,7 +175,8 @@ bonds = declare_dependency(
   link_with: static_library(
     'bonds',
     ['bonds/bond.cpp', 'bonds/bond_device.cpp', 'bonds/queue_hooks.cpp'],
-    cpp_args: [dataplane_args, '-DALLOW_EXPERIMENTAL_API'],  # rte_eth_dev_conf_get()
+    # rte_eth_dev_conf_get() is experimental.
+    cpp_args: [dataplane_args, keep_assertions, '-DALLOW_EXPERIMENTAL_API'],
     dependencies: bonds_needs,
     override_options: usual_optimization,
   ),

@@ -93,7 +93,7 @@ routing_lib = static_library(
   dependencies: [crypto, dpdk, hyperscan, uuid],
   # Parsing, checksums and hashes are the hot path. The tables get faster, too.
   override_options: lcore_optimization,
-  cpp_args: [lcore_tuning, steering],
+  cpp_args: [keep_assertions, lcore_tuning, steering],
 )
 routing = declare_dependency(
   link_with: routing_lib,

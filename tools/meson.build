@@ -1,5 +1,4 @@
 # Programs beside the router.
-subdir('client/c')
 subdir('client/conformance')
 subdir('client/examples')
 subdir('client/javascript')

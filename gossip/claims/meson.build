@@ -30,7 +30,7 @@ gossip_claims_lib = static_library(
   ],
   include_directories: root,
   dependencies: [routing, xxhash],
-  cpp_args: steering,
+  cpp_args: [keep_assertions, steering],
   override_options: usual_optimization,
 )
 gossip_claims = declare_dependency(

@@ -32,7 +32,7 @@ gossip_membership_lib = static_library(
   ),
   include_directories: root,
   dependencies: [gossip_seal, pcre2, zlib],
-  cpp_args: steering,
+  cpp_args: [keep_assertions, steering],
   override_options: usual_optimization,
 )
 gossip_membership = declare_dependency(

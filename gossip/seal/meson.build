@@ -3,7 +3,7 @@ gossip_seal_lib = static_library(
   files('keyring.cpp', 'sealed_stream.cpp'),
   include_directories: root,
   dependencies: crypto,
-  cpp_args: steering,
+  cpp_args: [keep_assertions, steering],
   override_options: usual_optimization,
 )
 gossip_seal = declare_dependency(

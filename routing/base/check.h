@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// CHECK (always on) and DCHECK (debug builds only): abort when an invariant of the program is
-// broken.
+// CHECK and DCHECK abort when an invariant of the program is broken. CHECK is always on. A release
+// omits DCHECK, except in the libraries that Meson compiles with `keep_assertions`.
 //
 // Never for errors that a frame, a user or the system can cause.
 #pragma once

@@ -40,6 +40,20 @@ def test_the_default_build_has_the_product_in_large_units_and_nothing_else(tmp_p
 
 
 @pytest.mark.slow
+def test_the_test_build_has_all_assertions_and_shares_commands_with_the_release(tmp_path):
+    def commands(name, *options):
+        output_of("meson", "setup", tmp_path / name, *options)
+        entries = json.loads((tmp_path / name / "compile_commands.json").read_text())
+        return {entry["output"]: entry["command"] for entry in entries}
+    release, tests = commands("release"), commands("tests", "-Dtests=true")
+    assert all(each.rfind("-UNDEBUG") > each.rfind("-DNDEBUG") for each in tests.values())
+    differing = {re.search(r"(\w+)(\.a)?\.p/", unit)[1] for unit in release
+                 if not unit.startswith("tools/") and release[unit] != tests[unit]}
+    assert differing == {"libpipeline", "libselftest_load", "libtsc", "libvector1", "libvector8",
+                         "libvector16", "libversion"}
+
+
+@pytest.mark.slow
 def test_the_library_and_the_link_are_built_and_installed_without_dpdk(tmp_path):
     build, prefix, packages = tmp_path / "build", tmp_path / "prefix", tmp_path / "packages"
     packages.mkdir()
