@@ -1,21 +1,29 @@
 gtest = dependency('gtest', main: false)
 
-# The code of most tests runs once, so it compiles without optimisation. A program that computes
-# much in its own code adds this to its arguments.
-computes = optimized ? ['-O1'] : []
 unoptimized = ['optimization=0']
-seeded_getrandom = declare_dependency(
+test_hooks = declare_dependency(
   link_whole: static_library(
-    'seeded_getrandom',
-    'support/seeded_getrandom.cpp',
+    'test_hooks',
+    ['support/case_costs.cpp', 'support/seeded_getrandom.cpp'],
     dependencies: gtest,
     override_options: unoptimized,
   ),
   dependencies: gtest,
 )
+precompiled_headers = declare_dependency()
+# The linter takes its flags from a build without unity, and must see missing includes.
+if get_option('router') and get_option('unity') != 'off'
+  subdir('support/precompiled')
+endif
+# The code of most tests runs once, so it compiles without optimisation.
+gtest_needs = [dependency('gtest', main: true), test_hooks]
 gtest_main = declare_dependency(
   compile_args: '-O0',
-  dependencies: [dependency('gtest', main: true), seeded_getrandom],
+  dependencies: [gtest_needs, precompiled_headers],
+)
+# For a program that computes much in its own code.
+gtest_main_optimized = (
+  optimized ? declare_dependency(compile_args: '-O1', dependencies: gtest_needs) : gtest_main
 )
 
 # Under a sanitizer RapidCheck's cases take the longer the more there are: its fake stacks grow.

@@ -40,8 +40,7 @@ test(
   executable(
     'optimized-dataplane',
     ['silence_test.cpp', fast_path_tests],
-    cpp_args: computes,
-    dependencies: [eal_fixture, gtest_main, pipeline, ring_router],
+    dependencies: [eal_fixture, gtest_main_optimized, pipeline, ring_router],
   ),
   suite: 'optimized',
   protocol: 'gtest',

@@ -29,21 +29,6 @@ property_large = executable(
     'slot_interleavings_test.cpp',
   ],
   include_directories: root,
-  cpp_args: computes,
-  dependencies: [gtest_main, routing],
+  dependencies: [gtest_main_optimized, routing],
 )
-most_patterns = 'pattern_table/pattern_counts.are_all_found/2'
-test(
-  'property-large',
-  property_large,
-  args: '--gtest_filter=-' + most_patterns,
-  suite: 'property',
-  protocol: 'gtest',
-)
-test(
-  'property-most-patterns',
-  property_large,
-  args: '--gtest_filter=' + most_patterns,
-  suite: 'slow',
-  protocol: 'gtest',
-)
+test('property-large', property_large, suite: 'property', protocol: 'gtest')

@@ -31,6 +31,7 @@ foreach name, arguments : {
   'poison': ['--scenario', 'poison'],
   'chaos': ['--scenario', 'chaos'],
 }
-  suite = name in ['lossy', 'update-1000'] ? 'slow' : 'sim'  # the largest clusters
+  is_long = name in ['crash-100', 'lossy', 'slow', 'update-100-lossy', 'update-1000']
+  suite = is_long ? 'slow' : 'sim'
   test('sim-membership-' + name, membership_simulate, args: arguments, suite: suite)
 endforeach

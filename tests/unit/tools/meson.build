@@ -82,7 +82,8 @@ test(
     'unit-crowd',
     ['crowd_test.cpp', 'replaceable_random.c'],
     c_args: client_arguments,
-    dependencies: [client_internals, crowd_agents, gtest_main],
+    dependencies: [client_internals, crowd_agents, gtest_needs],  # no precompiled C++ for its C
+    override_options: unoptimized,
   ),
   suite: 'benchmark',
   protocol: 'gtest',

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The library headers that most test programs include. Tests still include what they use.
+// DPDK's headers stay out: g++ 12 would lose the pragmas with which they suppress warnings.
+#include <gtest/gtest.h>
+#include <rte_config.h>
+#include <x86intrin.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <bit>
+#include <charconv>
+#include <chrono>
+#include <deque>
+#include <filesystem>
+#include <fstream>
+#include <functional>
+#include <map>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <random>
+#include <set>
+#include <span>
+#include <string>
+#include <thread>
+#include <tl/expected.hpp>
+#include <unordered_map>
+#include <vector>
