@@ -17,13 +17,18 @@ BUILD = pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"))
 MARKERS = ("timed: asserts real time or races a real timer, so it runs alone, before a release",
            "smoke: a timed test that also runs in .ci/run",
            "prerelease: an untimed test that is too slow for every merge",
+           "bench: tests a benchmark; implies prerelease",
+           "old_core: simulates the client core of release 0.2.0; implies prerelease",
            "slow: takes long, or needs a program that tools/test does not install or build",
+           "sampled: only its first case is quick; the others are slow",
            "virtual: its fixture lab is simulated, so that waits for timers take no time",
            "namespaces: mounts a file system, or starts a program that makes network namespaces",
            "root: tests what happens to uid 0",
            "real_root: needs what the root of a user namespace may not do")
 SLOW_FIXTURES = {"earlier_build", "earlier_clients"}  # they compile an earlier release
 SLOW_FOLDERS = {"appliance", "vm"}
+SAMPLES = pytest.StashKey[dict]()  # the quick case of each sampled test function
+CPU_AT_START = pytest.StashKey[float]()
 MISSING_IN_NAMESPACE = re.compile(r'exec of "([\w-]+)" failed: No such file')  # of ip netns exec
 
 
@@ -44,14 +49,31 @@ def pytest_configure(config):
 
 
 def pytest_itemcollected(item):
+    if any(map(item.get_closest_marker, ("bench", "old_core"))):
+        item.add_marker(pytest.mark.prerelease)
     if (SLOW_FIXTURES & set(item.fixturenames) or item.path.parent.name in SLOW_FOLDERS
             or item.get_closest_marker("prerelease")):
         item.add_marker(pytest.mark.slow)
+    marks = {mark.name for mark in item.iter_markers()}
+    if "sampled" in marks and not marks & {"slow", "timed"}:
+        samples = item.config.stash.setdefault(SAMPLES, {})
+        if samples.setdefault(item.function, item) is not item:
+            item.add_marker(pytest.mark.slow)
 
 
 def runs_only_before_a_release(item):
     marks = {mark.name for mark in item.iter_markers()}
     return "prerelease" in marks or ("timed" in marks and "smoke" not in marks)
+
+
+def cpu_seconds():
+    """Of this process, and of its child processes that have exited."""
+    return sum(os.times()[:4])
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_protocol(item):
+    item.stash[CPU_AT_START] = cpu_seconds()
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -83,6 +105,9 @@ def missing_prerequisite(raised):
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
+    if call.when == "teardown":  # for the runner's list of the most expensive files
+        used = cpu_seconds() - item.stash[CPU_AT_START]
+        item.user_properties += [("source", str(item.path)), ("cpu_seconds", f"{used:.2f}")]
     report = (yield).get_result()
     if call.excinfo is not None and (reason := missing_prerequisite(call.excinfo)):
         report.outcome = "skipped"

@@ -23,7 +23,7 @@ def test_only_a_failure_to_install_an_essential_package_stops_it(tmp_path, progr
     for name, line in {**programs, "sudo": 'shift; [ "$1" = true ] || exec "$@"'}.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{line}\n")
         (tmp_path / name).chmod(0o755)
-    done = subprocess.run([ROOT / "tools/bootstrap", "--test", "--quiet"], capture_output=True,
+    done = subprocess.run([ROOT / "tools/bootstrap", "--lint", "--quiet"], capture_output=True,
                           text=True, env={"PATH": str(tmp_path), "TMPDIR": str(tmp_path)})
     assert done.returncode == status and text in done.stdout.splitlines()[-1], done
 

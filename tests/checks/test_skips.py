@@ -9,7 +9,7 @@ import pytest
 
 from runner import main
 from runner.report import ROOT, Report, junit
-from runner.suites import PARALLEL, PYTEST, repeat_in_pytest
+from runner.suites import PARALLEL, PYTEST, QUICK_PARALLEL, repeat_in_pytest
 
 TESTS = """
 import subprocess, pytest
@@ -21,10 +21,17 @@ def test_file(): open("no-such-file")
 """
 KINDS = """
 import pytest
-KINDS = "virtual slow prerelease timed timed+slow timed+smoke timed+smoke+prerelease".split()
+KINDS = ("virtual slow prerelease bench old_core "
+         "timed timed+slow timed+smoke timed+smoke+prerelease").split()
 @pytest.mark.parametrize("kind", [
     pytest.param(kind, marks=[getattr(pytest.mark, name) for name in kind.split("+")])
     for kind in KINDS])
+def test_kind(kind): pass
+"""
+SAMPLED = """
+import pytest
+@pytest.mark.sampled
+@pytest.mark.parametrize("kind", [pytest.param("a", marks=pytest.mark.slow), "b", "c", "d"])
 def test_kind(kind): pass
 """
 IMPORT_PATHS = {"PYTHONPATH": f"{ROOT}/tests:{ROOT}/tools"}
@@ -32,20 +39,28 @@ IMPORT_PATHS = {"PYTHONPATH": f"{ROOT}/tests:{ROOT}/tools"}
 
 @pytest.mark.slow
 @pytest.mark.parametrize("part, kinds, deferred", [
-    ("e2e", "virtual", 6), ("slow", "slow", 1), ("smoke", "timed+smoke", 3),
-    ("old-releases", "prerelease", 0),
+    ("e2e", "virtual", 8), ("slow", "slow", 3), ("smoke", "timed+smoke", 3),
+    ("old-releases", "prerelease", 0), ("benchmarks", "bench", 0), ("old-core", "old_core", 0),
     ("timed-extra", "timed timed+slow timed+smoke+prerelease", 0),
     ("timed", "timed timed+slow timed+smoke timed+smoke+prerelease", 0)])
 def test_each_kind_of_test_runs_in_its_part(tmp_path, part, kinds, deferred):
     assert "timed" not in kinds or "-n" not in main.SELECTIONS[part]
     (tmp_path / "test_a.py").write_text(KINDS)
-    options = [word for word in main.SELECTIONS[part] if word not in PARALLEL]
+    options = [word for word in main.SELECTIONS[part] if word not in PARALLEL + QUICK_PARALLEL]
     read = junit(tmp_path / "results.xml", repeat_in_pytest())
     output = subprocess.check_output(
         [*PYTEST, "-p", "conftest", "-rp", "--junitxml=results.xml", *options], cwd=tmp_path,
         env=os.environ | IMPORT_PATHS, text=True)
     assert re.findall(r"^PASSED .*\[(.+)\]", output, flags=re.M) == kinds.split()
     assert [skip.deferred for skip in read().skipped] == [True] * deferred
+
+
+@pytest.mark.parametrize("options, kinds", [(["--quick"], ["b"]), (["-m", "slow"], [*"acd"])])
+def test_a_sampled_test_has_one_quick_case_and_the_others_are_slow(tmp_path, options, kinds):
+    (tmp_path / "test_a.py").write_text(SAMPLED)
+    output = subprocess.check_output([*PYTEST, "-p", "conftest", "-rp", *options], cwd=tmp_path,
+                                     env=os.environ | IMPORT_PATHS, text=True)
+    assert re.findall(r"^PASSED .*\[(.+)\]", output, flags=re.M) == kinds
 
 
 def test_the_summary_separates_the_full_suite_from_what_cannot_run_here(tmp_path, capsys):

@@ -11,7 +11,8 @@ import pytest
 from lab.namespaces import wait_until
 from lab.timing import assert_in_time
 from runner import meson_suites, main
-from runner.builds import ADDRESS, DEVELOPMENT, OPTIMIZED, SLOW_SUITES, THREAD, Build
+from runner.builds import (
+    ADDRESS, BENCHMARK_SUITES, DEVELOPMENT, OPTIMIZED, SLOW_SUITES, THREAD, Build)
 from runner.report import ROOT, Report, junit
 from runner.suites import PYTEST, repeat_in_pytest
 
@@ -64,7 +65,8 @@ def sources_of(suites: tuple[str, ...]) -> set[pathlib.Path]:
 @pytest.mark.slow
 @pytest.mark.usefixtures("configured")
 def test_each_test_file_is_in_a_suite_that_a_full_run_has() -> None:
-    run = sources_of((*OPTIMIZED.suites, *ADDRESS.suites, *THREAD.suites, *SLOW_SUITES))
+    run = sources_of((*OPTIMIZED.suites, *ADDRESS.suites, *THREAD.suites, *SLOW_SUITES,
+                      *BENCHMARK_SUITES))
     assert set((ROOT / "tests").rglob("*_test.cpp")) - run == set()
 
 
@@ -167,7 +169,8 @@ def test_no_step_of_the_rest_runs_beside_a_timed_one_and_no_compiler_beside_a_te
             super().finish()
             awaited.clear()
     for name in ("install", "run_slow_checks", "build_earlier_releases", "run_pytest", "run_suites",
-                 "run_part", "run_fuzzer", "run_timed_cases", "run_history", "run_sanitized"):
+                 "run_part", "run_fuzzer", "run_timed_cases", "run_history", "run_sanitized",
+                 "check_sources"):
         monkeypatch.setattr(main, name, step(name))
     monkeypatch.setattr(Build, "compile", step("compile"))
     monkeypatch.setattr(Build, "configure", step("configure"))

@@ -17,6 +17,8 @@ from testkit.link_ends import laptop_of
 
 OF_A_FILE = {"shared", "tiny"}  # fixtures that the tests of a file have together
 IDLE_SLEEP_US = 1_000  # many routers run at once, and few of them have a frame to forward
+SIMULATIONS = pathlib.Path(__file__).parents[1] / "sim"
+SIMULATIONS_END = 0.7  # of the run, so that no long file is left for the end
 WAIT_LONG = "test_serf"  # for failures that serf takes its time to see
 
 
@@ -42,8 +44,20 @@ def pytest_collection_modifyitems(items):
     for item in items:
         if OF_A_FILE & set(item.fixturenames):
             item.add_marker(pytest.mark.xdist_group(item.path.stem))
+    simulations = [item for item in items if item.path.is_relative_to(SIMULATIONS)]
+    others = [item for item in items if not item.path.is_relative_to(SIMULATIONS)]
+    # Simulations compute while end-to-end tests wait, so their files alternate, each on one worker.
+    place = places_of_files(others, 1.0) | places_of_files(simulations, SIMULATIONS_END)
     items.sort(key=lambda item: (item.path.stem != WAIT_LONG,
-                                 item.get_closest_marker("xdist_group") is None))
+                                 item.get_closest_marker("xdist_group") is None, place[item.path]))
+    for item in simulations:
+        item.add_marker(pytest.mark.xdist_group(item.path.stem))
+
+
+def places_of_files(items, end):
+    """Spreads the files of these tests evenly from 0 to `end`."""
+    paths = dict.fromkeys(item.path for item in items)
+    return {path: end * index / len(paths) for index, path in enumerate(paths)}
 
 
 @pytest.fixture(name="earlier_build", scope="session")

@@ -8,21 +8,20 @@ import os
 import pathlib
 import re
 import shutil
+import sys
 from collections.abc import Sequence
 from typing import Any
 
-from runner.report import ROOT, Cases, Report
+from runner.report import ROOT, Cases, Failure, Report
+from testing import compiler_cache
 from testing.jobs import COMPILE_JOBS
 
-# What was compiled before, here or in another folder, is not compiled again, where there is ccache.
-CACHE = {"CCACHE_BASEDIR": str(ROOT), "CCACHE_NOHASHDIR": "1", "CCACHE_DEPEND": "1"}
 # .ci/run sets it. For a user, a new compiler's warning must not stop the build.
 WARNINGS_ARE_ERRORS = os.environ.get("POSTHASTE_WERROR") == "1"
 WERROR = f"-Dwerror={str(WARNINGS_ARE_ERRORS).lower()}"
 # Passed on through sudo and chroot.
 BUILD_VARIABLES = ("CFLAGS", "CXXFLAGS", "POSTHASTE_JOBS", "POSTHASTE_WERROR")
-# The report looks for English messages in the log, and ccache shares no object between locales.
-NINJA = ("env", "-uLC_ALL", "-uLC_CTYPE", "-uLC_MESSAGES", "LANG=C.UTF-8", "ninja")
+COMPILER_WARNING = re.compile(r"^.*warning: .*\[.*-W.*", re.M)  # with or without colours
 C_COMPILER = {"g++": "gcc", "clang++": "clang"}  # of the same kind, for the same sanitizers
 
 
@@ -64,53 +63,57 @@ class Build:
         shutil.rmtree(self.folder / "meson-private", ignore_errors=True)  # has earlier settings
         cache = "ccache " if shutil.which("ccache") else ""
         if not report.run(f"{self.name}: configure", ["meson", "setup", self.folder, *options], log,
-                          env={**CACHE, "CXX": cache + self.compiler, "CXX_LD": self.linker,
+                          env={"CXX": cache + self.compiler, "CXX_LD": self.linker,
                                "CC": cache + C_COMPILER[self.compiler], "CC_LD": self.linker},
                           quiet=quiet):
             return False
         stamp.write_text(settings, encoding="utf-8")
         return True
 
-    def make_unity_files_relative(self) -> None:
-        """Meson writes absolute paths into them, so ccache could not share them between clones."""
-        for unit in self.folder.glob("**/*.p/*-unity*.c*"):
-            text = unit.read_text(encoding="utf-8") if unit.suffix in (".c", ".cpp") else ""
-            if sources := re.findall(r"^#include ?<(/.+)>$", text, flags=re.M):
-                unit.write_text("".join(f'#include "{os.path.relpath(source, unit.parent)}"\n'
-                                        for source in sources), encoding="utf-8")
-
     def compile(self, report: Report, *, suites: Sequence[str] = (), files: Sequence[str] = (),
                 quiet: bool = False) -> bool:
         """Compiles what these suites run, and these files."""
         if not self.configure(report, quiet):
             return False
-        if shutil.which("ccache"):
-            self.make_unity_files_relative()
         wanted = [*self.targets(suites), *files]
         if not wanted:
             report.count(f"{self.name}: no target to compile", Cases(failed=1))
             return False
-        return report.run(f"{self.name}: compile",
-                          [*NINJA, "-j", str(COMPILE_JOBS), "-C", self.folder, *wanted],
-                          self.folder / "log/compile.txt", env=CACHE, quiet=quiet)
+        log = self.folder / "log/compile.txt"
+        command = [sys.executable, compiler_cache.__file__, str(self.folder), f"-j{COMPILE_JOBS}",
+                   *wanted]
+        compiled = report.run(f"{self.name}: compile", command, log, quiet=quiet)
+        return self.check_cached_warnings(report, log) and compiled
+
+    def check_cached_warnings(self, report: Report, log: pathlib.Path) -> bool:
+        """Applies -Werror to object files that a build without it has put into the cache."""
+        warnings = COMPILER_WARNING.findall(log.read_text(errors="replace"))
+        if not (WARNINGS_ARE_ERRORS and warnings):
+            return True
+        failure = Failure(f"{self.name}: compiler warning", warnings[0], ".ci/run")
+        report.count(failure.name, Cases(failed=1, failures=(failure,)))
+        # Without its log, ninja asks ccache for every file again, so the next run fails too.
+        (self.folder / ".ninja_log").unlink()
+        return False
 
 
 # Its one test depends on the programs that the Python tests run.
 PYTHON_SUITE = "python"
 # What only slow and timed tests run.
 BENCH = "tools/benchmark/posthaste-bench"
-BENCHMARKS = (BENCH, "tools/benchmark/forward-worker", "tools/benchmark/request-timer",
-              "tools/benchmark/messages/message-load",
+LOAD_GENERATORS = (BENCH, "tools/benchmark/request-timer", "tools/benchmark/messages/message-load",
+                   "tools/benchmark/client-agents", "tools/benchmark/path-relay",
+                   "tools/benchmark/crowd/posthaste-crowd", "tools/benchmark/crowd/crowd-peer")
+BENCHMARKS = (*LOAD_GENERATORS, "tools/benchmark/forward-worker",
               "tools/benchmark/messages/message-load-valkey",
               "tools/benchmark/messages/message-load-zeromq",
-              "tools/benchmark/messages/zeromq-proxy", "tools/benchmark/client-agents",
-              "tools/benchmark/path-relay", "tools/benchmark/crowd/posthaste-crowd",
-              "tools/benchmark/crowd/crowd-peer")
-SLOW_SUITES = ("benchmark", "slow")
+              "tools/benchmark/messages/zeromq-proxy")
+SLOW_SUITES = ("property", "memory", "slow")
+BENCHMARK_SUITES = ("benchmark",)
 LINK_CROWD = "tests/e2e/link/link_crowd/link-crowd"
 # As users build it, but with assertions. It is not build/, from which users install.
 OPTIMIZED = Build(ROOT / "build-test", "g++", (),
-                  ("unit", "component", "property", "sim", "memory", "optimized"), linker="bfd")
+                  ("unit", "component", "sim", "optimized"), linker="bfd")
 # To compile with optimisation takes twice as long, which the tests do not win back. Line numbers
 # are all that the report of a sanitizer needs. UBSan's checks of pointers compile faster as traps;
 # AddressSanitizer reports those as ILL, with their lines.

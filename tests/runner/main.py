@@ -27,7 +27,8 @@ if __name__ == "__main__":
 from lab.entry_point import run_command
 from runner.arm64 import run_arm64
 from runner.builds import (
-    ADDRESS, BENCH, BENCHMARKS, LINK_CROWD, OPTIMIZED, PYTHON_SUITE, SLOW_SUITES, THREAD)
+    ADDRESS, BENCH, BENCHMARK_SUITES, BENCHMARKS, LINK_CROWD, LOAD_GENERATORS, OPTIMIZED,
+    PYTHON_SUITE, SLOW_SUITES, THREAD)
 from runner.environments.runner import low_uptime, parse_row, run_environments
 from runner.environments.table import ENVIRONMENTS
 from runner.fuzzing import fuzz_targets, run_fuzzer
@@ -40,7 +41,8 @@ from runner.sanitized import run_sanitized, sanitized_targets
 from runner.skips import PRERELEASE, Skip
 from runner.steps import FIRST_STEPS, SUBSETS
 from runner.suites import (
-    PARALLEL, build_earlier_releases, install, run_history, run_part, run_pytest, skip_pytest)
+    PARALLEL, QUICK_PARALLEL, build_earlier_releases, install, run_history, run_part, run_pytest,
+    skip_pytest)
 from testing import earlier_release
 from testing.jobs import TEST_JOBS
 from testing.sources import source_files
@@ -49,24 +51,28 @@ HISTORY_SECONDS = 3600
 SEARCH_MINUTES = 10
 PYTHON_FOLDERS = ("tests/e2e", "tests/scapy", "tests/sim")
 # The pytest options of the parts that run these folders. Timed tests never run in parallel.
-SELECTIONS = {"e2e": ("--quick", *PARALLEL),
+SELECTIONS = {"e2e": ("--quick", *QUICK_PARALLEL),
               "slow": ("--merge-gate", "-m", "slow and not timed", *PARALLEL),
-              "old-releases": ("-m", "prerelease and not timed", *PARALLEL),
+              "old-releases": ("-m", "prerelease and not (timed or bench or old_core)", *PARALLEL),
+              "old-core": ("-m", "old_core", *PARALLEL),
+              "benchmarks": ("-m", "bench and not timed", *PARALLEL),
               "smoke": ("--merge-gate", "-m", "timed"),
               "timed-extra": ("-m", "timed and (prerelease or not smoke)"),
               "timed": ("-m", "timed")}
-QUICK = ("sources", "build", "e2e")
-REST = ("checks", "asan", "asan-sample", "fuzz", "tsan", "vm", "slow", "smoke")
+QUICK = ("build", "e2e")
+REST = ("sources", "checks", "asan", "asan-sample", "fuzz", "tsan", "vm", "slow", "smoke")
 ALIASES = {"record": "checks"}
 GROUPS = {"quick": QUICK, "rest": REST}
 # They download a Debian system, so they run only by name.
 APPLIANCE = ("package", "image", "container")
 NEED_ALL_RELEASES = ("timed", "timed-extra", "old-releases", "asan-e2e", "arm64")
-NAMED = ("release", *APPLIANCE, "numa", "history", "search", "link", "lint", *NEED_ALL_RELEASES)
+NAMED = ("release", *APPLIANCE, "numa", "history", "search", "link", "lint", "old-core",
+         "benchmarks", *NEED_ALL_RELEASES)
 PARTS = (*GROUPS, *QUICK, *REST, *NAMED, *ALIASES)
 CHROOT_STEPS = (*FIRST_STEPS, *GROUPS, "package", "image")  # unless others are named
 # The option of tools/bootstrap for each part that needs more than the quick ones.
-PACKAGES = {**dict.fromkeys((*REST, *NEED_ALL_RELEASES, "numa", "history", "lint"), "--rest"),
+PACKAGES = {**dict.fromkeys((*REST, *NEED_ALL_RELEASES, "numa", "history", "benchmarks"), "--rest"),
+            "sources": "--lint", "lint": "--lint",
             "package": "--appliance", "image": "--appliance", "container": "--podman",
             "arm64": "--arm64"}
 SANITIZED = {"asan-sample", "asan-e2e"}
@@ -75,10 +81,10 @@ RUN_PROGRAMS = {*SELECTIONS, *SANITIZED, "vm", "numa", "history", "link", "arm64
 ENVIRONMENT_LINES = "\n".join(f"  {name:10} {it.description}" for name, it in ENVIRONMENTS.items())
 EPILOG = f"""\
 quick parts, which run by default:
-  sources    format, tidy.py, lint, types, and the tests of these checks
-  build      unit, component, property and simulation tests in C++
+  build      unit and component tests and short simulations in C++
   e2e        the quick Python tests: end to end, and the simulations of clients and sites
 rest, which .ci/run runs after the quick parts:
+  sources    formatting, tidy.py, linters, type checks, and the tests of these checks
   checks     the slow tests of the linters, the runner and the build (alias: record)
   asan       unit and component tests with AddressSanitizer and UBSan
   asan-sample
@@ -86,13 +92,15 @@ rest, which .ci/run runs after the quick parts:
   fuzz       each fuzz target, from a fixed seed
   tsan       thread tests with ThreadSanitizer
   vm         a virtual machine with emulated NICs
-  slow       tests that take long, or need other programs or the latest release
+  slow       property tests, long simulations, and tests that need other programs or a release
   smoke      the real-time smoke tests and the real-time C++ tests, one at a time
 prerelease, which resumes after an interruption (to restart, remove build-prerelease):
   timed-extra
              the real-time tests that smoke leaves out, one at a time
   old-releases
-             compatibility with release 0.1.0, and with the router and link of 0.2.0
+             compatibility with the releases before the latest
+  old-core   simulations with the client core of 0.2.0; run it after changing the protocol
+  benchmarks the tests of tools/bench; run it after changing a benchmark
   asan-e2e   end-to-end tests of the gate, the link and the C library with ASan and UBSan
   lint       tools/lint.py --all
   fuzz       here from a new seed, for a minute per target
@@ -122,7 +130,7 @@ variables:
 examples:
   tools/test routing/rib/rib.cpp               the tests of that file
   tools/test tests/e2e/gate/test_gate.py       the tests in that file
-  tools/test tests/e2e/releases::1.1.0         those in that folder with these words in their names
+  tools/test tests/e2e/releases::1.2.0         those in that folder with these words in their names
   tools/test a_lease_ends                      all whose names have these words
   tools/test --only quick tests/e2e            only the quick ones of these Python tests
 
@@ -152,14 +160,24 @@ class Plan:
 
     def run(self) -> None:
         packages = sorted({PACKAGES[part] for part in self.parts if part in PACKAGES})
-        if not all(install(self.report, option) for option in packages):
+        # apt uses one core, and the earlier releases need none of these packages.
+        self.start_earlier_releases()
+        installed = all(install(self.report, option) for option in packages)
+        self.finish()
+        if not installed:
             return
         self.compile()
-        if not self.parts <= set(QUICK):
-            self.finish()  # from here on no compiler runs
+        self.finish()  # from here on no compiler runs
         self.start_untimed_tests()
         self.finish()
         self.run_timed_tests()
+
+    def start_earlier_releases(self) -> None:
+        if self.parts & {*NEED_ALL_RELEASES}:
+            self.start(build_earlier_releases, [*earlier_release.RELEASES], "--clients")
+        elif self.parts & {"slow", "smoke"}:
+            self.start(build_earlier_releases, [earlier_release.LATEST])
+            self.start(build_earlier_releases, ["0.1.0", earlier_release.LATEST], "--library-only")
 
     def compile(self) -> None:
         """Compiles folder after folder, and checks the sources meanwhile."""
@@ -170,17 +188,13 @@ class Plan:
             self.start(run_slow_checks)
         if "lint" in parts:
             self.start(run_script, "lint: all", "lint", "--all")
-        if parts & {*NEED_ALL_RELEASES}:
-            build_earlier_releases(self.report, [*earlier_release.RELEASES], "--clients")
-        elif parts & {"slow", "smoke"}:
-            # Each library takes one core, so they compile while other steps use the rest.
-            self.start(build_earlier_releases, [*earlier_release.RELEASES], "--library-only")
-            build_earlier_releases(self.report, [earlier_release.LATEST])
         suites = [*(OPTIMIZED.suites if parts & {"build", "smoke", "timed"} else ()),
                   *(SLOW_SUITES if parts & {"slow", "smoke", "timed"} else ()),
+                  *(BENCHMARK_SUITES if parts & {"benchmarks", "timed"} else ()),
                   *([PYTHON_SUITE] if parts & RUN_PROGRAMS else ())]
         files = [*([LINK_CROWD] if "link" in parts else ()),
-                 *(BENCHMARKS if parts & {"slow", "smoke", *NEED_ALL_RELEASES} else ())]
+                 *(LOAD_GENERATORS if parts & {"slow", "smoke"} else ()),
+                 *(BENCHMARKS if parts & {"benchmarks", *NEED_ALL_RELEASES} else ())]
         if suites and OPTIMIZED.compile(self.report, suites=suites, files=files):
             self.compiled.add(OPTIMIZED.name)
         if parts & {"asan", "fuzz", *SANITIZED} and ADDRESS.configure(self.report):
@@ -199,12 +213,14 @@ class Plan:
         """What takes longest begins first."""
         parts = self.parts
         if OPTIMIZED.name in self.compiled:
-            for part in sorted(parts & {"e2e", "slow", "old-releases"}):
+            for part in sorted(parts & {"e2e", "slow", "old-releases", "old-core", "benchmarks"}):
                 self.start(run_selection, part, self.inside)
             if "build" in parts:
                 self.start(run_suites, OPTIMIZED, OPTIMIZED.suites)
             if "slow" in parts:
                 self.start(run_suites, OPTIMIZED, SLOW_SUITES)
+            if "benchmarks" in parts:
+                self.start(run_suites, OPTIMIZED, BENCHMARK_SUITES)
             for part in sorted(parts & {"vm", *APPLIANCE}):
                 self.start(run_part, part)
             if "numa" in parts:
@@ -229,6 +245,8 @@ class Plan:
             run_timed_cases(self.report, THREAD, THREAD.suites)
         if OPTIMIZED.name in self.compiled and self.parts & {"smoke", "timed"}:
             run_timed_cases(self.report, OPTIMIZED, (*OPTIMIZED.suites, *SLOW_SUITES))
+        if OPTIMIZED.name in self.compiled and self.parts & {"benchmarks", "timed"}:
+            run_timed_cases(self.report, OPTIMIZED, BENCHMARK_SUITES)
         if OPTIMIZED.name in self.compiled:
             for part in sorted(self.parts & {"smoke", "timed", "timed-extra"}):
                 run_selection(self.report, part)
@@ -255,15 +273,16 @@ def skip_rest(report: Report) -> None:
     skip_timed_cases(report)
     report.count("rest", Cases(skipped=tuple(
         Skip(name, "they need further builds or programs (run: tools/test --rest)", deferred=True)
-        for name in ("sanitizers", "fuzzers", "emulated NICs", "benchmarks",
-                     "the largest simulations"))))
+        for name in ("source checks", "sanitizers", "fuzzers", "emulated NICs",
+                     "property tests", "memory estimates", "long simulations"))))
 
 
 def skip_named_parts(report: Report) -> None:
     """Counts what .ci/run leaves out, beside the tests that pytest skips."""
     report.count("prerelease", Cases(skipped=tuple(
         Skip(name, PRERELEASE, deferred=True)
-        for name in ("asan-e2e", "lint", "fuzzing with new seeds", "search", "environments"))))
+        for name in ("asan-e2e", "lint", "fuzzing with new seeds", "search", "environments",
+                     "C++ tests of the benchmarks"))))
     for part, why in {**dict.fromkeys(APPLIANCE, "they download a Debian system"),
                       "numa": "they boot seven emulated servers",
                       "link": "they take a quarter of an hour"}.items():
@@ -316,7 +335,7 @@ def run_slow_checks(report: Report) -> None:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="tools/test", formatter_class=argparse.RawDescriptionHelpFormatter, epilog=EPILOG,
-        description="Installs what is missing, builds, runs the tests that judge no real time.")
+        description="Install missing packages, build Posthaste and run the quick tests.")
     parser.add_argument("subject", nargs="*", metavar="FILE_OR_NAME",
                         help="run only the tests of this file, or those with this in their name")
     parser.add_argument("--rest", action="store_const", dest="only", const="rest",
@@ -329,23 +348,23 @@ def parse_arguments() -> argparse.Namespace:
                         help="as in .ci/run: start the Python tests at an uptime of 10 s, and fail "
                         "for a skip that tests/runner/skips.py does not accept")
     parser.add_argument("--environment", action="append", type=parse_row, metavar="NAME",
-                        help="of --only environments: try only this one, or a combination such as "
+                        help="with --only environments: run this one, or a combination such as "
                         "container+small; may be repeated")
     parser.add_argument("--step", action="append",
                         choices=(*FIRST_STEPS, *SUBSETS, *PARTS),
                         metavar="STEP", help="in the chroot or environment, run only this part, "
                         f"or one of {', '.join([*FIRST_STEPS, *SUBSETS])}; may be repeated")
     parser.add_argument("--chroot", type=pathlib.Path, metavar="FOLDER",
-                        help="keep the chroot in this folder, and use the one that is there")
+                        help="keep the chroot in this folder, and reuse it if it exists")
     parser.add_argument("--counts", type=pathlib.Path, metavar="FILE",
-                        help="also write the sums, the skipped and the failed cases there, as JSON")
+                        help="write the totals and the skipped and failed cases to FILE, as JSON")
     parser.add_argument("--fuzz-seconds", type=int, default=0,
                         help="search this long with each fuzz target, from a new seed; without it "
                         "each gets a fixed number of inputs from a fixed seed")
     parser.add_argument("--history-seconds", type=int, default=HISTORY_SECONDS,
-                        help="of --only history (%(default)s)")
+                        help="duration of --only history (%(default)s)")
     parser.add_argument("--history-seed", type=int, default=1,
-                        help="of the faults of --only history (%(default)s)")
+                        help="seed for the faults of --only history (%(default)s)")
     options = parser.parse_args()
     for name, parts in (("environment", ("environments",)), ("chroot", RELEASES),
                         ("step", (*RELEASES, "environments"))):

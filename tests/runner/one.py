@@ -17,7 +17,7 @@ from typing import Any
 
 from runner.builds import BENCHMARKS, DEVELOPMENT, OPTIMIZED, PYTHON_SUITE
 from runner.report import ROOT, Cases, Report, command_line, junit
-from runner.suites import PARALLEL, install, run_pytest
+from runner.suites import QUICK_PARALLEL, install, run_pytest
 from testing.sources import source_files
 
 CASE = re.compile(r"^(?:TEST(?:_[FP])?|RC_GTEST_PROP|TYPED_TEST)\(\s*(\w+),\s*(\w+)|"
@@ -125,13 +125,14 @@ class Program:
 def run_scripts(report: Report, scripts: Sequence[Chosen], quick: bool) -> None:
     """Runs Python tests: only the quick ones in parallel, or all of them one after the other."""
     text = "" if quick else "".join(choice.path.read_text(encoding="utf-8") for choice in scripts)
-    if re.search(r"mark\.(slow|timed|prerelease)|\bqemu", text) and not install(report, "--rest"):
+    needs_more = re.search(r"mark\.(slow|timed|prerelease|bench)|\bqemu", text)
+    if needs_more and not install(report, "--rest"):
         return
     benchmarks = BENCHMARKS if re.search("bench|crowd|emulated_path", text) else ()
     if OPTIMIZED.compile(report, suites=[PYTHON_SUITE], files=benchmarks, quiet=True):
         words = {choice.words for choice in scripts}
         run_pytest(report, "Python tests", "one",
-                   [*(("--quick", *PARALLEL) if quick else ()),
+                   [*(("--quick", *QUICK_PARALLEL) if quick else ()),
                     *(str(choice.path) for choice in scripts),
                     *(("-k", " or ".join(sorted(words))) if "" not in words else ())])
 

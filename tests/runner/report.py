@@ -2,6 +2,7 @@
 """Runs commands side by side, counts their cases and their time, and says how they ended."""
 from __future__ import annotations
 
+import collections
 import dataclasses
 import json
 import os
@@ -22,6 +23,7 @@ PROGRESS_SECONDS = 30
 TAIL_LINES = 40
 NAMES_SHOWN = 3  # of the cases that were skipped for one reason
 FAILURES_SHOWN = 20
+EXPENSIVE_FILES_SHOWN = 10
 MESSAGE_CHARACTERS = 400  # of each
 FAILURE_LINE = re.compile(r"\berror:|FAILED|^E  |ERROR: |^==\d+==|WARNING: ThreadSanitizer")
 
@@ -45,6 +47,7 @@ class Cases:
     skipped: tuple[Skip, ...] = ()
     failures: tuple[Failure, ...] = ()
     excuses: tuple[str, ...] = ()  # late results that the history check attributes to a stall
+    cpu_seconds: Mapping[str, float] = dataclasses.field(default_factory=dict)  # by test file
 
 
 @dataclasses.dataclass(frozen=True)
@@ -145,6 +148,7 @@ class Report:
         self._ended.set()
         self._print_times()
         sums = self._sums()
+        show_expensive_files(sums.cpu_seconds)
         for deferred, title in ((True, "belongs to the full suite"), (False, "cannot run here")):
             if skipped := [skip for skip in sums.skipped if skip.deferred == deferred]:
                 self.say(f"{title}, {len(skipped)} cases skipped:")
@@ -154,7 +158,7 @@ class Report:
         for failure in sums.failures[:FAILURES_SHOWN]:
             print(f"    {failure.name}: {failure.message}\n        repeat: {failure.repeat}")
         if len(sums.failures) > FAILURES_SHOWN:
-            print(f"    and {len(sums.failures) - FAILURES_SHOWN} more, which the logs name")
+            print(f"    and {len(sums.failures) - FAILURES_SHOWN} more; see the logs")
         for excuse in sums.excuses:
             print(f"    excused: {excuse}")
         print(f"{sums.passed} passed, {sums.failed} failed", flush=True)
@@ -166,11 +170,16 @@ class Report:
         path.write_text(json.dumps(dataclasses.asdict(self._sums())), encoding="utf-8")
 
     def _sums(self) -> Cases:
+        cpu_seconds: dict[str, float] = collections.defaultdict(float)
+        for cases in self._cases:
+            for file, seconds in cases.cpu_seconds.items():
+                cpu_seconds[file] += seconds
         return Cases(sum(cases.passed for cases in self._cases),
                      sum(cases.failed for cases in self._cases),
                      tuple(skip for cases in self._cases for skip in cases.skipped),
                      tuple(each for cases in self._cases for each in cases.failures),
-                     tuple(each for cases in self._cases for each in cases.excuses))
+                     tuple(each for cases in self._cases for each in cases.excuses),
+                     dict(cpu_seconds))
 
     def _print_times(self) -> None:
         """Commands whose names begin alike, up to a colon, are one part."""
@@ -179,14 +188,14 @@ class Report:
             parts.setdefault(timing.what.split(" (")[0], []).append(timing)
         whole = time.monotonic() - self._started
         width = max([len(name) for name in parts], default=0)
-        print(f"\n{'part':{width}}  seconds  of processors")
+        print(f"\n{'part':{width}}  seconds    CPU seconds")
         for name, timings in parts.items():
             print(f"{name:{width}}  {sum(each.seconds for each in timings):7.0f}  "
                   f"{sum(each.processor_seconds for each in timings):13.0f}")
         used = sum(timing.processor_seconds for timing in self._timings)
         cores = Resources().cpus()
-        print(f"{'all, side by side':{width}}  {whole:7.0f}  {used:13.0f}  "
-              f"({100 * used / (whole * cores):.0f} % of {cores} processors)\n")
+        print(f"{'total':{width}}  {whole:7.0f}  {used:13.0f}  "
+              f"({100 * used / (whole * cores):.0f}% of {cores} CPUs)\n")
 
     def _show_progress(self) -> None:
         while not self._ended.wait(PROGRESS_SECONDS):
@@ -223,7 +232,7 @@ def show_tail(log: pathlib.Path) -> None:
         print("\n".join(f"    {line}" for line in lines[marked:marked + 15]))
         print("    ...")
     print("\n".join(f"    {line}" for line in lines[first:]))
-    print(f"    (all of it: {os.path.relpath(log, ROOT)})", flush=True)
+    print(f"    (full log: {os.path.relpath(log, ROOT)})", flush=True)
 
 
 def show_reasons(skipped: Sequence[Skip]) -> None:
@@ -231,6 +240,25 @@ def show_reasons(skipped: Sequence[Skip]) -> None:
         names = [skip.name for skip in skipped if skip.reason == reason]
         more = f" and {len(names) - NAMES_SHOWN} more" if len(names) > NAMES_SHOWN else ""
         print(f"    {reason}\n        {', '.join(names[:NAMES_SHOWN])}{more}")
+
+
+def show_expensive_files(cpu_seconds: Mapping[str, float]) -> None:
+    if len(cpu_seconds) > 1:
+        print("most expensive test files, in CPU seconds:")
+        for file in sorted(cpu_seconds, key=lambda it: -cpu_seconds[it])[:EXPENSIVE_FILES_SHOWN]:
+            print(f"{cpu_seconds[file]:9.1f}  {file}")
+        print()
+
+
+def cost_of(case: ElementTree.Element) -> tuple[str, float]:
+    """The file and the CPU time that conftest.py or case_costs.cpp has recorded. A program without
+    GoogleTest only computes, so its name and its elapsed time stand in."""
+    recorded = {it.get("name"): it.get("value", "") for it in case.iter("property")}
+    if "cpu_seconds" not in recorded:
+        return case.get("name", "").rpartition(" ")[2], float(case.get("time", 0))
+    # The compiler's paths are relative to a build directory, next to tests/.
+    path = os.path.relpath(ROOT / "build" / recorded["source"], ROOT)
+    return path, float(recorded["cpu_seconds"])
 
 
 def skip_of(case: ElementTree.Element) -> Skip | None:
@@ -253,6 +281,7 @@ def junit(path: pathlib.Path, repeat: Repeat) -> Callable[[], Cases]:
         passed = failed = 0
         skipped = []
         failures = []
+        cpu_seconds: dict[str, float] = collections.defaultdict(float)
         if not path.exists():
             return Cases()
         for suite in ElementTree.parse(path).getroot().iter("testsuite"):
@@ -260,6 +289,8 @@ def junit(path: pathlib.Path, repeat: Repeat) -> Callable[[], Cases]:
             if not cases and suite.find("error") is not None:
                 failed += 1
             for case in cases:
+                file, seconds = cost_of(case)
+                cpu_seconds[file] += seconds
                 place = f"{case.get('classname')} {case.get('name')}"
                 if faults := [*case.findall("failure"), *case.findall("error")]:
                     failed += 1
@@ -270,7 +301,7 @@ def junit(path: pathlib.Path, repeat: Repeat) -> Callable[[], Cases]:
                     skipped.append(skip)
                 else:
                     passed += 1
-        return Cases(passed, failed, tuple(skipped), tuple(failures))
+        return Cases(passed, failed, tuple(skipped), tuple(failures), cpu_seconds=cpu_seconds)
     path.unlink(missing_ok=True)
     return read
 
@@ -281,7 +312,8 @@ def read_counts(path: pathlib.Path) -> Cases:
         return Cases(failed=1)
     sums = json.loads(path.read_text(encoding="utf-8"))
     return Cases(sums["passed"], sums["failed"], tuple(Skip(**skip) for skip in sums["skipped"]),
-                 tuple(Failure(**failure) for failure in sums["failures"]), tuple(sums["excuses"]))
+                 tuple(Failure(**failure) for failure in sums["failures"]), tuple(sums["excuses"]),
+                 sums.get("cpu_seconds", {}))
 
 
 def counts(path: pathlib.Path) -> Callable[[], Cases]:

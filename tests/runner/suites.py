@@ -19,7 +19,7 @@ from testing import earlier_release, npm
 from testing.jobs import TEST_JOBS
 
 # Parts that pytest runs: their names in the report, and their files in tests/.
-PYTEST_PARTS = {"vm": ("emulated cards", "vm/test_*.py"),
+PYTEST_PARTS = {"vm": ("emulated NICs", "vm/test_*.py"),
                 "numa": ("NUMA nodes", "vm/numa_matrix.py"),
                 "link": ("limits of the link", "e2e/link/link_limits.py"),
                 "package": ("Debian packages", "appliance/test_package.py"),
@@ -29,9 +29,16 @@ PYTEST = (sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider")
 # An empty value lets Python keep its compiled modules, which each started agent would compile anew.
 PYTHON_VARIABLES = {"PYTHONHASHSEED": "0", "PYTHONDONTWRITEBYTECODE": "", "PYTHONUTF8": "1"}
 MODULES = ("cryptography", "prometheus_client", "pytest", "scapy", "yaml")  # that the tests import
+
+
+def in_parallel(workers: int) -> tuple[str, ...]:
+    has_xdist = importlib.util.find_spec("xdist")
+    return ("-n", str(min(workers, 8)), "--dist", "loadgroup") if has_xdist else ()
+
+
 # The tests wait for much of their time, so more of them run than there are processors.
-PARALLEL = (("-n", str(min(TEST_JOBS + 1, 8)), "--dist", "loadgroup")
-            if importlib.util.find_spec("xdist") else ())
+PARALLEL = in_parallel(TEST_JOBS + 1)
+QUICK_PARALLEL = in_parallel(2 * TEST_JOBS)  # quick tests have no time limits
 
 
 def repeat_in_pytest(prefix: Sequence[str] = ()) -> Repeat:

@@ -8,7 +8,7 @@ import pytest
 from e2e.benchmarks.commands import command
 from testing import earlier_release
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.bench
 
 bench = command("clients", "--quick")
 NEED_FIRST_RELEASE = ("idle-costs", "small", "megabyte")

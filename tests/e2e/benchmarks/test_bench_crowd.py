@@ -6,7 +6,7 @@ import pytest
 
 from e2e.benchmarks.commands import command
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.bench
 
 bench = command("crowd", "--agents", 1000, "--seconds", 0.2,
                 "--set", "dataplane.idle_sleep_us=1000")

@@ -8,12 +8,11 @@ import pytest
 
 from e2e.benchmarks.commands import command
 
-pytestmark = pytest.mark.slow
-
 forward = command("forward", "--agents", 2000, "--capabilities", 10, "--replay-frames", 2048,
                   "--repeat", 1, "--seconds", 0.05, "--counted-frames", 0)
 
 
+@pytest.mark.bench
 def test_the_program_forwards_the_capture_beside_another_build_and_testpmd(build):
     """The benchmark itself fails if a router drops a frame or refuses a heartbeat."""
     done = forward(build, "--traffic", "requests", "--json", "--earlier", build,
@@ -29,6 +28,7 @@ def test_the_program_forwards_the_capture_beside_another_build_and_testpmd(build
 
 
 @pytest.mark.parametrize("port", ["memif", pytest.param("af_xdp", marks=pytest.mark.real_root)])
+@pytest.mark.bench
 def test_variants_and_real_ports_are_compared_with_a_reference(build, port):
     done = forward(build, "--traffic", "requests", "--json", "--reference", build, "--l3fwd", "off",
                    "--variants", "some_heartbeats", "--ports", port)
@@ -45,6 +45,7 @@ def test_variants_and_real_ports_are_compared_with_a_reference(build, port):
 
 @pytest.mark.skipif(not os.path.exists("/usr/share/dpdk/examples/l3fwd/main.c"),
                     reason="needs the sources of l3fwd (Debian: dpdk-doc)")
+@pytest.mark.bench
 def test_l3fwd_is_compiled_and_routes_every_flow(build):
     """The benchmark itself fails if l3fwd has no route for a frame."""
     done = forward(build, "--traffic", "requests", "--json", "--no-replay", "--testpmd", "off",
@@ -56,6 +57,7 @@ def test_l3fwd_is_compiled_and_routes_every_flow(build):
     assert report["ratios"]["no_source_check_to_l3fwd"]["value"] > 0
 
 
+@pytest.mark.slow  # the smoke test of the benchmarks in .ci/run
 def test_the_replay_can_be_left_out(build):
     done = forward(build, "--traffic", "requests", "--no-replay", "--testpmd", "off",
                    "--l3fwd", "off")
@@ -63,12 +65,14 @@ def test_the_replay_can_be_left_out(build):
     assert "whole router" in done.stdout and "capture" not in done.stdout
 
 
+@pytest.mark.bench
 def test_an_unknown_reference_is_refused(build):
     done = forward(build, "--reference", "9.9.9")
     assert done.returncode == 1
     assert "--reference 9.9.9 is not a build folder, a release or a commit" in done.stderr
 
 
+@pytest.mark.bench
 def test_an_earlier_release_needs_the_replay(build):
     done = forward(build, "--earlier")
     assert done.returncode == 2

@@ -9,7 +9,7 @@ import pytest
 
 from lab.namespaces import run
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.bench
 
 CORE = min(os.sched_getaffinity(0))
 QUICK = ("--agents", 1000, "--seconds", 0.001, "--repeat", 1, "--core", CORE)

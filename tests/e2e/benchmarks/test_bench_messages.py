@@ -62,7 +62,7 @@ def assert_complete(line, *systems):
         assert side["median"] > 0 or line["row"].endswith("idle"), line
 
 
-@pytest.mark.slow
+@pytest.mark.bench
 def test_each_row_counts_every_message_of_both_sides(bench):
     node.node_clients()  # downloads its packages, which the namespace cannot
     done = bench("--quick", "--json", "--beside", "nats", "--buffers", "default")
@@ -88,7 +88,7 @@ def test_each_row_counts_every_message_of_both_sides(bench):
         assert_complete(line, *([] if line["row"].endswith("-killed") else ["nats-server"]))
 
 
-@pytest.mark.slow
+@pytest.mark.bench
 def test_valkey_and_zeromq_count_every_message_in_both_tables(bench):
     done = bench("--quick", "--json", "--beside", "valkey,zeromq",
                  "--only", "many,mixed-4k,window-32,paused")
@@ -103,7 +103,7 @@ def test_valkey_and_zeromq_count_every_message_in_both_tables(bench):
             assert_complete(line, "valkey", "zeromq")
 
 
-@pytest.mark.slow
+@pytest.mark.bench
 def test_a_named_server_is_used_and_a_missing_system_is_left_out(bench, build, tmp_path):
     server, load = tmp_path / "another-server", tmp_path / "message-load"
     server.write_text('#!/bin/sh\n[ "$1" = --version ] || exec nats-server "$@"\n'
@@ -118,7 +118,7 @@ def test_a_named_server_is_used_and_a_missing_system_is_left_out(bench, build, t
     assert done.returncode == 1 and "install the package libzmq3-dev" in done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.bench
 def test_times_count_from_the_plan_so_a_stall_delays_later_messages(bench, tmp_path):
     done = bench("--alone", "--turns", 1, "--messages", 100, "--only", "one-way", "--json",
                  "--buffers", "default", before=preloaded(STALLING, tmp_path))
@@ -126,7 +126,7 @@ def test_times_count_from_the_plan_so_a_stall_delays_later_messages(bench, tmp_p
     assert json.loads(done.stdout)["tables"][0]["lines"][0]["posthaste"]["median"] > 80_000
 
 
-@pytest.mark.slow
+@pytest.mark.bench
 def test_the_clients_are_measured(bench):
     done = bench("--alone", "--repeat", "1", "--messages", "200", "--requests", "10", "--json",
                  "--only", "agent,asyncio", "--buffers", "default")
@@ -136,7 +136,7 @@ def test_the_clients_are_measured(bench):
     assert [line["posthaste"]["expected"] for line in figures["tables"][0]["lines"]] == [200, 10]
 
 
-@pytest.mark.slow
+@pytest.mark.bench
 def test_the_stand_in_is_named_and_a_folder_takes_its_place(bench, tmp_path):
     words = ("--quick", "--only", "asyncio", "--buffers", "default")
     assert "; with a stand-in for nats.py |" in bench(*words).stdout
@@ -149,7 +149,7 @@ def test_the_stand_in_is_named_and_a_folder_takes_its_place(bench, tmp_path):
     assert done.returncode == 1 and "this folder was imported" in done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.bench
 def test_an_earlier_release_takes_the_place_of_nats(bench):
     try:
         earlier_release.full_name(earlier_release.RELEASES["0.2.0"])
@@ -162,7 +162,7 @@ def test_an_earlier_release_takes_the_place_of_nats(bench):
             json.loads(done.stdout)["tables"][0]["lines"]] == [(100, 0, 1), (5, 0, 1)]
 
 
-@pytest.mark.slow
+@pytest.mark.bench
 def test_a_lost_a_repeated_and_a_damaged_message_are_in_the_table(bench, tmp_path):
     done = bench("--quick", "--alone", "--only", "mixed-1300", "--buffers", "default",
                  "--patience", 6, before=preloaded(FAULTY, tmp_path))

@@ -160,7 +160,7 @@ def test_the_plots_have_the_measured_points(bench):
     assert plots.throughput_by_size(run).endswith("\n20 10.0\n500 10.0\ne\n20 12.5\n500 12.5\ne\n")
 
 
-@pytest.mark.slow  # gnuplot comes with tools/bootstrap --rest
+@pytest.mark.bench  # gnuplot comes with tools/bootstrap --rest
 @pytest.mark.skipif(not shutil.which("gnuplot"), reason="gnuplot is not installed")
 def test_render_needs_no_build_and_is_repeatable(bench, tmp_path):
     root = tmp_path / "pages"

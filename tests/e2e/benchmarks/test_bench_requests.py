@@ -7,7 +7,7 @@ import pytest
 
 from e2e.benchmarks.commands import command
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.bench
 
 bench = command("requests")
 

@@ -119,6 +119,7 @@ def test_memory_is_planned_as_it_is_taken(lab, space):
     assert 0 < caches["bytes"] < 100 * 2**20
 
 
+@pytest.mark.slow
 def test_records_of_many_agents_are_planned_as_they_are_taken(lab, space):
     keys = {"port": "edge1", "address": "10.1.1.2", "mac": "02:00:00:00:00:02", "name": "n" * 20,
             "capabilities": ", ".join(f"render/{number}" for number in range(4))}

@@ -11,6 +11,7 @@ STAYS = ("asyncio.run(posthaste.Agent(sys.argv[1], secret_file=sys.argv[2], "
 @pytest.mark.parametrize("identity, rules, section", [
     ("open", {"capabilities": "web/*"}, "[port edge]"), ("token", {}, "[tenant web]"),
     ("token", {"capabilities": "*"}, "[tenant web]"), ("token", {"capabilities": "web/*"}, None)])
+@pytest.mark.sampled
 def test_check_advises_while_agents_behind_a_gate_may_offer_any_name(lab, identity, rules, section):
     secret = lab.folder / "secret"
     secret.touch(0o600)

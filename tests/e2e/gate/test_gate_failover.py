@@ -87,6 +87,7 @@ def test_it_serves_through_a_cut_off_router_until_there_is_a_better_one(host):
 
 @pytest.mark.parametrize("in_cookie, in_ack", [(NO_MOVES + DRAINS, b""), (NO_MOVES, DRAINS),
                                                (b"", DRAINS)], ids=["1.2", "1.1", "no-condition"])
+@pytest.mark.sampled
 def test_it_leaves_a_draining_router_that_still_answers(host, in_cookie, in_ack):
     first = StandIn(host)
     gate, add_router = gate_at_first(host)

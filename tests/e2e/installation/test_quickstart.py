@@ -94,6 +94,7 @@ def test_the_next_steps_work_with_only_the_router_and_the_library(lab, keeps, is
 
 
 @pytest.mark.parametrize("broken", ["unshare", pytest.param("nft", marks=pytest.mark.namespaces)])
+@pytest.mark.sampled
 def test_it_falls_back_to_loopback_and_says_why(build, tmp_path, broken):
     for name in (broken, "sudo"):
         (tmp_path / name).write_text("#!/bin/sh\necho not permitted here >&2\nexit 1\n")
@@ -123,8 +124,8 @@ def test_it_runs_with_the_capabilities_of_a_container(build):
 
 
 @pytest.mark.slow
-def test_it_runs_three_years_ahead(build):
-    assert_shows_the_appliance(run(*prefix_of(["date"]), TOOL.parents[1] / "quickstart",
+def test_it_runs_under_faketime(build):
+    assert_shows_the_appliance(run("faketime", "+3 years", TOOL.parents[1] / "quickstart",
                                    "--build", build, "--listen", "--count", 20, *BRIEFLY).stdout)
 
 

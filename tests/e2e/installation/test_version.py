@@ -138,6 +138,7 @@ def test_a_copy_of_the_python_package_takes_no_foreign_version(tmp_path: pathlib
     assert python_version(wheel_of(client, tmp_path)) == "0+unknown"
 
 
+@pytest.mark.slow
 def test_pip_upgrades_the_package_of_the_earlier_releases(tmp_path: pathlib.Path) -> None:
     """Their Python packages were numbered 1.0.0."""
     run(sys.executable, "-m", "venv", "--without-pip", "--system-site-packages", tmp_path / "venv")

@@ -55,6 +55,7 @@ def test_a_failed_command_gives_all_its_output_and_then_its_status(laptop, end, 
 
 
 @pytest.mark.parametrize("how", ["reset", "connect is killed", "expose is stopped"])
+@pytest.mark.sampled
 def test_no_process_outlives_its_stream(laptop, how):
     """This one is a child of the command, reads no input and ignores SIGTERM."""
     provider = laptop.expose("--drain-timeout", 0, "--", "sh", "-c",

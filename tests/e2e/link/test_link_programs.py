@@ -156,6 +156,7 @@ def test_rsync_copies_a_file_both_ways_over_a_long_and_lossy_path(lab):
 
 
 @pytest.mark.parametrize("row", ["echo", "echo-listen", "iperf3", "rsync", "h2load"])
+@pytest.mark.bench
 def test_each_row_of_the_benchmark_has_figures(build, row):
     done = run(sys.executable, ROOT / "tools/benchmark/bench_link.py", "--build", build, "--quick",
                "--json", "--only", row, timeout=300)

@@ -27,6 +27,7 @@ def test_no_polite_call_fails_and_the_provider_keeps_its_limits(lab, client):
 
 
 @pytest.mark.namespaces
+@pytest.mark.bench
 def test_the_benchmark_has_three_figures_with_goals(build):
     done = run(sys.executable, ROOT / "tools/benchmark/bench_shares.py", "--build", build, "--json",
                "--quick", "--only", "C", "--kinds", "ids", "--timeout", HANG_SECONDS)

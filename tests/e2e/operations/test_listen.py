@@ -100,7 +100,7 @@ def test_the_printed_commands_work_in_a_checkout(laptop):
     laptop.prefix.pop()
     laptop.follow(router)
     said = router.log_text() + laptop.ctl("doctor").stdout + laptop.ctl("check", check=False).stdout
-    assert not re.search("EAL|hugepage|card|isolcpus|open to all", said), said
+    assert not re.search("EAL|hugepage|card|NIC|isolcpus|open to all", said), said
     maps = pathlib.Path(f"/proc/{router.process.pid}/maps").read_text()
     assert "librte_mempool_ring" in maps and "librte_net_tap" not in maps
 
@@ -305,7 +305,7 @@ def test_the_quickstart_runs_and_keeps_a_router_without_namespaces(laptop, build
     assert not list((laptop.lab.folder / "posthaste").glob("*.sock"))
 
 
-@pytest.mark.slow
+@pytest.mark.bench
 def test_the_benchmark_prints_its_figures(laptop, build):
     done = laptop.run("python3", ROOT / "tools/benchmark/bench_listen.py", "--build",
                       build.resolve(), "--repeat", 2, "--seconds", 0.2, "--agents", 2, check=False)

@@ -176,6 +176,7 @@ def test_a_new_file_takes_agents_over_and_another_store_has_its_own(stored):
 
 
 @pytest.mark.parametrize("word", [TAKE_OVER, READY], ids=["loading", "starting"])
+@pytest.mark.sampled
 def test_the_old_process_serves_when_the_new_one_is_killed(box, word):
     box.router.start()
     sender, provider = box.agent(), box.agent(capabilities=["mail/sort"])

@@ -86,6 +86,7 @@ class Peers:
 @pytest.mark.parametrize("ends", [((VHOST, 3), (VIRTIO, 1)), ((VHOST, 1), (VIRTIO, 3)),
                                   ((SERVER, 3), (CLIENT, 2))],
                          ids=["fewer-vhost", "more-vhost", "fewer-memif"])
+@pytest.mark.sampled
 def test_a_peer_with_other_queues_is_served(lab: Laboratory, ends: Any) -> None:
     peers = Peers(lab, *ends)
     peers.exchange()

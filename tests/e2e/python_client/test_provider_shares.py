@@ -26,6 +26,7 @@ def test_a_generator_that_waits_is_closed(hosts, end):
 
 @BOTH_AGENTS
 @pytest.mark.parametrize("count, end", [(1_000, "1000"), (10**9, "unread")])
+@pytest.mark.sampled
 def test_an_unread_stream_gives_way_to_another_caller(hosts, blocking, count, end):
     Provider(hosts, """
         def handle(message):

@@ -75,6 +75,7 @@ def test_a_fork_draws_a_new_id_unless_the_program_knows_the_old_one(hosts, tmp_p
 @pytest.mark.parametrize("blocking, threads, kind, verb", [
     (False, 0, "def", "return"), (False, 0, "async def", "return"), (False, 2, "def", "yield"),
     (True, 0, "def", "return"), (True, 2, "def", "return")])
+@pytest.mark.sampled
 def test_a_handler_runs_in_a_copy_of_the_opening_context(hosts, blocking, threads, kind, verb):
     Provider(hosts, f"""
         import contextvars
@@ -112,6 +113,7 @@ def test_calls_from_another_loop_fail_while_the_agents_loop_is_stopped(hosts):
 
 @BOTH_AGENTS
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.sampled
 def test_the_applications_signal_handler_runs_too(hosts, blocking, number):
     provider = Provider(hosts, f"signal.signal({number:d}, lambda *_: say('own'))\n{ECHO}",
                         blocking)
@@ -281,6 +283,7 @@ def test_ordered_handlers_overlap_only_across_conversations(hosts):
 
 
 @pytest.mark.parametrize("offers", ["NAME", "NAME NAME NAME", "NAME*", "NAME NAME* NAME** NAME*"])
+@pytest.mark.sampled
 def test_a_message_published_after_flush_reaches_the_subscriber(hosts, offers):
     assert with_agent(hosts, False, """
         for name in (f"topic/{letter}" for letter in "abcde"):

@@ -101,6 +101,7 @@ def test_the_wheel_is_built_without_tomllib_and_has_types_and_licence(
         set(files["METADATA"].splitlines())
 
 
+@pytest.mark.slow
 def test_an_editable_install_uses_the_sources(tmp_path: pathlib.Path) -> None:
     subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-index", "--target",
                     tmp_path, "-e", CLIENT], check=True)

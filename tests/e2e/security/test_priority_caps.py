@@ -14,6 +14,7 @@ REQUEST = 0x13
 
 @pytest.mark.parametrize("fast_path", [True, False])
 @pytest.mark.parametrize("source_check", ["tag", "off"])
+@pytest.mark.sampled
 def test_only_messages_above_the_cap_are_lowered(hosts, tmp_path, source_check, fast_path):
     router = hosts.router
     policies = [] if fast_path else [("policy any", {"expression": "secret", "ports": "edge0"})]

@@ -72,6 +72,7 @@ def test_a_renamed_tenant_keeps_its_agents_and_a_deleted_one_leaves_none_on_an_o
 
 
 @pytest.mark.parametrize("replace", [False, True], ids=["crash", "replace"])
+@pytest.mark.sampled
 def test_a_restart_does_not_keep_the_agents_of_a_removed_secret(lab, replace):
     network = site(lab)
     west = network.west

@@ -137,6 +137,7 @@ def test_the_counts_tell_when_the_old_secret_can_go(hosts, clients, tmp_path):
 
 
 @pytest.mark.parametrize("store", [False, True], ids=["without a store", "with a store"])
+@pytest.mark.sampled
 def test_the_counts_outlast_restarts_and_end_with_the_lease(lab, store):
     network = site(lab, identity="token")
     west = network.west

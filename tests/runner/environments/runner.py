@@ -46,11 +46,12 @@ def run_environments(report: Report, rows: Sequence[Sequence[str]], steps: Seque
     """By default all environments, each with the quickstart and its own steps."""
     if cause := failure_of("unshare", "--mount", "true"):
         return report.skip("environments", f"they need root with CAP_SYS_ADMIN ({cause})")
-    if not install(report, "--chroot"):
+    if not (install(report, "--chroot") and install(report, "--lint")):
         return
     for names in rows or [(name,) for name in ENVIRONMENTS]:
         own = dict.fromkeys(step for name in names for step in ENVIRONMENTS[name].steps)
-        chosen = steps or ["quickstart", *(["quick"] if "quick" in own else own)]
+        needed = [step for step in own if "quick" not in own or step in ("sources", "quick")]
+        chosen = steps or ["quickstart", *needed]
         if names[0] in RELEASES:
             run_release(report, names[0], chosen, None, ())
         else:

@@ -16,7 +16,7 @@ ENVIRONMENTS = {
     "uptime": Environment("an uptime of 10 s", ("sources", "quick")),
     "date": Environment("a date three years ahead", ("build", "dated")),
     "container": Environment("root with Docker's default capabilities, without user namespaces",
-                             ("quick",)),
+                             ("sources", "quick")),
     "user": Environment("an ordinary user without sudo", ("sources", "build", "processes")),
     "archive": Environment("a source archive without .git", ("sources", "installation")),
     "shallow": Environment("a clone of depth 1", ("sources", "installation")),
@@ -27,5 +27,5 @@ ENVIRONMENTS = {
                            compiles=True),
     "no-apt": Environment("neither apt-get nor dpkg", ("installation",)),
     "debian12": Environment("a minimal Debian 12 chroot, with Node.js 18", ("sources", "dated")),
-    "debian13": Environment("a minimal Debian 13 chroot", ("quick",)),
+    "debian13": Environment("a minimal Debian 13 chroot", ("sources", "quick")),
 }

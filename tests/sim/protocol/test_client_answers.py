@@ -54,6 +54,7 @@ def ask_steadily(scene, count, pause, **options):
 
 @pytest.mark.parametrize("delay", [0.0001, 0.005, 0.04])
 @pytest.mark.parametrize("options", [{}, {"answer_size": 1_000}, {"conversation": 1}], ids=str)
+@pytest.mark.sampled
 def test_a_request_takes_about_two_frames_at_any_distance(scenes, delay, options):
     scene, wire = scenes(delay=delay)
     ask_steadily(scene, 200, 0.02, **options)

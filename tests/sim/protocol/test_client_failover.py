@@ -36,6 +36,7 @@ def lost_call(scene, seconds, **options):
 @pytest.mark.parametrize("options", [
     {}, {"strategy": "weighted"}, {"is_request": False}, {"parts": 3}, {"size": 5_000},
     {"repeat": "if-silent"}], ids=str)
+@pytest.mark.sampled
 def test_new_messages_avoid_a_silent_provider(scene, options):
     scene.providers[0].stall(60)
     calls = steady_calls(scene, 200, timeout=1.5, **options)

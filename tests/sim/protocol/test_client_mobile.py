@@ -48,6 +48,7 @@ def maker_of_scenes(request):
 
 @pytest.mark.parametrize("failure", [ABSENT, BUSY, UNCLEAR])
 @pytest.mark.parametrize("direction", [1, -1])
+@pytest.mark.sampled
 def test_a_stream_survives_an_outage_of_nearly_the_lease(scenes, failure, direction):
     scene = scenes()
     call = scene.stream(*(scene.phone, scene.backend)[::direction])
@@ -114,6 +115,7 @@ def test_the_backoff_does_not_delay_a_failover(scenes):
 
 @pytest.mark.parametrize("process, queue", [(Process, 1), (GatedProcess, math.inf)])
 @pytest.mark.parametrize("routers", [1, 2])
+@pytest.mark.sampled
 def test_a_slow_link_is_no_lost_router(scenes, process, queue, routers):
     scene = scenes(process, routers, bits_per_second=500e3, queue=queue, delay=0.03)
     for sizes in {"answer_size": 700_000}, {"size": 700_000}, {"answer_size": 900, "parts": 700}:

@@ -310,6 +310,7 @@ def test_a_trial_keeps_to_the_named_time_and_costs_no_register_at_home(sites, ki
 
 
 @pytest.mark.parametrize("told, lease, seconds, most", [(0, 30, 4.1, 100), (15, 3, 60, 12)])
+@pytest.mark.sampled
 def test_the_return_to_the_first_router_spreads_by_the_crowd(sites, told, lease, seconds, most):
     """With a short lease, the heartbeats of a crowd do not spread it."""
     site = sites(2, told, lease)

@@ -173,6 +173,7 @@ def test_a_stream_to_a_mistyped_name_fails_soon(scenes):
 
 
 @seeds_in_parts(HISTORIES // 6)
+@pytest.mark.slow
 def test_histories_with_streams_keep_the_contract(cores, seeds):
     for seed in seeds:
         try:

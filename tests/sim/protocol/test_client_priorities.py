@@ -101,6 +101,7 @@ def test_unanswered_requests_of_a_basic_caller_are_forgotten(cores, begin):
         5, 8]
 
 
+@pytest.mark.slow
 def test_seeded_histories_keep_the_contract_with_mixed_priorities(mixing):
     for seed in range(2):
         History(seed, mixing).run()

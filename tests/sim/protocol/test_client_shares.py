@@ -56,6 +56,7 @@ def test_a_called_agent_cannot_answer_for_another(scene, knows_the_id):
 
 @pytest.mark.parametrize("ids, tenant, turns", [(1, b"", 3), (20, b"greedy", 3), (20, b"", 22)])
 @pytest.mark.parametrize("is_request", [False, True])
+@pytest.mark.sampled
 def test_a_flood_delays_another_sender_by_one_turn(scene, ids, tenant, turns, is_request):
     scene.providers[0].read_pause = 0.02
     for agent in greedy(scene, ids, tenant):
@@ -111,6 +112,7 @@ def test_a_conversation_stays_in_order_when_others_fill_the_table(scene):
 @pytest.mark.parametrize("options, deaths", [
     ({}, 3), ({"conversation": 1}, 3), ({"repeat": "if-silent"}, 3), ({"repeats_max": 4}, 5),
     ({"repeats_max": 0}, 1)])
+@pytest.mark.sampled
 def test_a_request_ends_few_providers(scene, crashes_after, options, deaths):
     scene.cluster.set_lease(30)
     for _ in range(6):

@@ -64,6 +64,7 @@ def maker_of_scenes(request):
 
 
 @seeds_in_parts(HISTORIES)
+@pytest.mark.slow
 def test_seeded_histories_keep_the_contract(cores, seeds):
     outcomes = set()
     for seed in seeds:
@@ -76,6 +77,7 @@ def test_seeded_histories_keep_the_contract(cores, seeds):
 
 
 @seeds_in_parts(HISTORIES // 4)
+@pytest.mark.slow
 def test_histories_with_gathering_waiting_and_closing_keep_the_contract(cores, seeds):
     outcomes = set()
     for seed in seeds:
@@ -96,6 +98,7 @@ def test_histories_at_crowded_routers_keep_the_contract(cores, seeds):
 
 
 @seeds_in_parts(HISTORIES // 5, mixed=False)
+@pytest.mark.slow
 def test_histories_behind_gates_keep_the_contract(cores, seeds):
     for seed in seeds:
         try:
@@ -106,6 +109,7 @@ def test_histories_behind_gates_keep_the_contract(cores, seeds):
 
 
 @seeds_in_parts(HISTORIES // 3)
+@pytest.mark.slow
 def test_damaged_frames_break_no_core(cores, seeds):
     for seed in seeds:
         assert any(call.ended_at < math.inf for call in run_damaged(seed, cores))
@@ -113,8 +117,16 @@ def test_damaged_frames_break_no_core(cores, seeds):
 
 @ALONE_AND_MIXED
 @pytest.mark.parametrize("seed", [91, 460, 600, 1043])
+@pytest.mark.sampled
 def test_histories_that_once_broke_the_contract(cores, seed):
     History(seed, cores).without_receipts().run()
+
+
+@pytest.mark.slow
+def test_a_history_with_the_released_core_keeps_the_contract(core, earlier_core):
+    """The smoke test in .ci/run for the cases that have the mark old_core."""
+    world = History(91, {"c": core, "peer": earlier_core}).without_receipts().run().world
+    assert "ok" in {call.outcome for call in world.calls}
 
 
 def test_a_seed_gives_the_same_history(cores):
@@ -396,6 +408,7 @@ def test_a_slow_caller_slows_a_stream(scenes):
 
 
 @pytest.mark.parametrize("delay", [0.0001, 0.01, 0.05, 0.15, 0.6])
+@pytest.mark.sampled
 def test_data_are_sent_once_at_any_round_trip(scenes, delay):
     scene = scenes(delay=delay, bits_per_second=2e8)
     before = scene.caller.up.bytes
@@ -406,6 +419,7 @@ def test_data_are_sent_once_at_any_round_trip(scenes, delay):
     assert scene.caller.up.bytes - before < 1.15 * (2 * MIB + 300 * 1_300)
 
 
+@pytest.mark.slow
 def test_the_rate_follows_a_long_path_also_with_some_loss(scenes):
     assert scenes(delay=0.05, bits_per_second=2e8).seconds("job", 10 * MIB) < 1.4
     clean, lossy = (scenes(delay=0.02, bits_per_second=2e8, loss=loss).seconds("job", 10**7)
@@ -414,6 +428,7 @@ def test_the_rate_follows_a_long_path_also_with_some_loss(scenes):
 
 
 @pytest.mark.parametrize("delay, queue", [(0.0001, 0.05), (0.02, 0.005)])
+@pytest.mark.sampled
 def test_a_narrow_link_is_filled_and_drops_little(scenes, delay, queue):
     scene = scenes(delay=delay, bits_per_second=2e7, queue=queue)
     for _ in range(8):

@@ -16,6 +16,7 @@ def narrow(process, size, ways=("up", "down")):
 @pytest.mark.parametrize("size", [1_372, 1_172, 548])
 @pytest.mark.parametrize("way", ["up", "down"])
 @pytest.mark.parametrize("length", [1_350, 1_500, 200_000])
+@pytest.mark.sampled
 def test_requests_and_answers_pass_a_black_hole(scenes, size, way, length):
     scene = scenes()
     narrow(scene.providers[0], size, [way])
@@ -103,6 +104,7 @@ def test_messages_that_are_sent_once_to_a_capability_follow_a_router_s_error(sce
 
 
 @seeds_in_parts(HISTORIES // 5)
+@pytest.mark.slow
 def test_histories_keep_the_contract_while_paths_become_narrow(cores, seeds):
     for seed in seeds:
         history = History(seed, cores)

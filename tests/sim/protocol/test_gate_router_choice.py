@@ -108,6 +108,7 @@ def seconds_for(world, call):
 @pytest.mark.parametrize("fault, gates, seconds", [
     ("cut_off", [[0, 1, 2]], 4), ("crash", [[0, 1, 2]], 4), ("drain", [[0, 1, 2]], 1),
     ("crash", [[0], [1]], 6)])
+@pytest.mark.sampled
 def test_agents_fail_over(cores, behind, fault, gates, seconds):
     with site(cores, gates, behind) as world:
         getattr(world.cluster, fault)(0)

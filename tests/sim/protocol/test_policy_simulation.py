@@ -30,6 +30,7 @@ def address(scene, by):
 
 @pytest.mark.parametrize("faults", [False, True])
 @seeds_in_parts(HISTORIES // 10)
+@pytest.mark.slow
 def test_seeded_histories_with_policies_keep_the_contract(cores, seeds, faults):
     outcomes = set()
     for seed in seeds:
@@ -90,6 +91,7 @@ def test_a_lost_copy_leaves_doubt_only_if_the_policy_is_newer(scene, is_new, out
 
 @pytest.mark.parametrize("struck_max", [63, 1, 0])
 @pytest.mark.parametrize("by, conversation", [("id", None), ("name", 1), ("name", None)])
+@pytest.mark.sampled
 def test_only_the_messages_of_a_pack_that_match_are_taken_out(scene, by, conversation, struck_max):
     to, scene.script.struck_max = address(scene, by), struck_max
     scene.seconds(to)
@@ -269,6 +271,7 @@ def test_a_redirected_message_to_all_is_taken_once(audience, kind):
 
 
 @pytest.mark.parametrize("loss", [0, 0.02])
+@pytest.mark.sampled
 def test_a_long_message_to_all_begins_again_after_a_reload(audience, loss):
     audience.listeners[0].down.loss = loss
     audience.sender.up.bits_per_second = 1e8

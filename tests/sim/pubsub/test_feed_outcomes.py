@@ -56,6 +56,7 @@ def test_subscribers_that_lose_every_frame_get_all_before_close(world, sizes):
 @pytest.mark.parametrize("delay", [0, 0.7])
 @pytest.mark.parametrize("fault", ["crash", "restart"])
 @pytest.mark.parametrize("router", [0, 1], ids=["publisher's", "subscriber's"])
+@pytest.mark.sampled
 def test_a_single_message_survives_the_failure_of_a_router(world, router, fault, delay):
     subscribers = [subscriber_at(world, 0), subscriber_at(world, 1, [*MANY_OFFERS, NAME])]
     getattr(world.cluster, fault)(router)
@@ -80,6 +81,7 @@ def test_a_registration_in_several_frames_keeps_the_subscription(world):
 
 @pytest.mark.parametrize("seconds", [1, 6, 20, 90])
 @pytest.mark.parametrize("is_known", [False, True])
+@pytest.mark.sampled
 def test_a_subscriber_learns_of_the_last_message_after_an_outage(world, is_known, seconds):
     subscriber = subscriber_at(world, 0)
     world.sender.send([8] * is_known)
@@ -94,6 +96,7 @@ def test_a_subscriber_learns_of_the_last_message_after_an_outage(world, is_known
 
 @pytest.mark.parametrize("seconds", [0.5, 2.4, 3.2, 4, 6, 40])
 @pytest.mark.parametrize("others", [0, 1])
+@pytest.mark.sampled
 def test_a_subscriber_learns_of_an_outage_that_outlasts_the_publisher(world, others, seconds):
     for _ in range(others):
         world.join()
@@ -176,6 +179,7 @@ def test_close_fails_if_a_live_subscriber_cannot_confirm(world, lost):
 @pytest.mark.parametrize("fate, router, seconds", [
     ("basic", 0, 0.3), ("basic", 1, 0.3), ("killed", 0, 0.6), ("killed", 1, 0.6),
     ("vanished", 0, 5.5), ("vanished", 1, 5.5), ("machine", 1, 7)])
+@pytest.mark.sampled
 def test_a_dead_or_basic_subscriber_does_not_fail_close(world, fate, router, seconds, others):
     for _ in range(others):
         world.join()

@@ -42,6 +42,7 @@ def test_listeners_that_pause_delay_nobody_and_miss_nothing(world, paused, secon
 
 
 @pytest.mark.parametrize("pause, period", [(0.15, 0.2), (0.035, 0.037)])
+@pytest.mark.sampled
 def test_a_listener_that_pauses_again_and_again_delays_nobody(world, pause, period):
     for turn in range(round(0.7 / period)):
         world.clock.after(turn * period, world.listeners[0].stall, pause)
@@ -60,6 +61,7 @@ def test_a_slow_program_delays_nobody(world):
 @pytest.mark.parametrize("link", [
     {"delay": 0.05}, {"delay": 0.017}, {"delay": 0.005, "loss": 0.05}, {"loss": 0.2},
     {"bits_per_second": 2e6, "queue": 0.05}], ids=["far", "nearer", "lossy", "near", "narrow"])
+@pytest.mark.sampled
 def test_a_listener_on_a_bad_link_delays_nobody(world, link):
     vars(world.listeners[0].down).update(link)
     world.listeners[0].up.delay = world.listeners[0].down.delay

@@ -28,6 +28,7 @@ def test_seeded_histories_bring_all_messages_in_order(cores, seeds):
 
 
 @seeds_in_parts(HISTORIES // 10)
+@pytest.mark.slow
 def test_damaged_frames_break_no_feed(cores, seeds):
     for seed in seeds:
         world, senders = run_history(seed, cores, KINDS, damage=0.05)
@@ -271,6 +272,7 @@ def test_a_gap_ends_when_the_sender_has_died(world):
     assert listener.got[world.sender] == [0, 2] and listener.told == 1
 
 
+@pytest.mark.slow
 def test_a_large_audience_spreads_its_reports(world):
     world.kinds = ["c"] * 9 + ["peer"]
     world.begin(200).sender.send([100] * 400)

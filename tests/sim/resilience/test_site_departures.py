@@ -213,6 +213,7 @@ def burst(agents, caller, kind="request", count=20):
 
 @pytest.mark.parametrize("neighbour", [R1, R2, R3])
 @pytest.mark.parametrize("kind", ["request", "send"])
+@pytest.mark.sampled
 def test_a_search_that_overtakes_the_news_of_a_removal_asks_that_provider(build, neighbour, kind):
     """Its router selects a substitute, while the caller's router still lists it as available."""
     with opened(build, 1, Scenario()) as (site, agents):

@@ -108,6 +108,7 @@ def test_a_healthy_request_takes_two_frames(build, tmp_path, seeds, after_outage
 
 @pytest.mark.parametrize("kind, timeout, idle_seconds", [
     ("request", 4, 0), ("request", 120, 0), ("send", 120, 0), ("request", 1, 34)])
+@pytest.mark.sampled
 def test_a_conversation_leaves_a_dead_machine(build, kind, timeout, idle_seconds):
     with running(build, providers=[1]) as service:
         service.caller.add(Traffic(kind, [WORK], conversations=[5], turns=1))

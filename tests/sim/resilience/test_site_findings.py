@@ -64,6 +64,7 @@ SEEDS = {
 
 
 @pytest.mark.parametrize("name", FINDINGS)
+@pytest.mark.sampled
 def test_it_no_longer_happens_that(build, name):
     faults, seeds = FINDINGS[name]
     for seed in seeds:
@@ -71,12 +72,14 @@ def test_it_no_longer_happens_that(build, name):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.sampled
 def test_the_site_of_a_seed_survives_its_fault(build, seed):
     run(build, seed, [SEEDS[seed]] * 2, scenario=Scenario.with_few_workers(seed)).check()
 
 
 @pytest.mark.parametrize("seconds", [0.2, 0.5, 0.8, 1.2, 1.6, 2.4, 3.2])
 @pytest.mark.parametrize("end", ["kill", "cut_power"])
+@pytest.mark.sampled
 def test_a_router_that_restarts_before_it_counts_as_failed_gets_routes_at_once(build, end, seconds):
     with opened(build, 1, Scenario()) as (site, agents):
         site.start()
@@ -372,6 +375,7 @@ def test_a_reply_waits_until_the_router_knows_the_callers_new_process(build, see
 
 @pytest.mark.parametrize("outage", [1.2, 3.2, 4.0, 7.9, 16.0, 31.0])
 @pytest.mark.parametrize("fault", ["cut", "cannot_hear"])
+@pytest.mark.sampled
 def test_routers_that_start_before_their_network_join_soon_after_it(build, fault, outage):
     """Searches for lost requests wait until the routers have joined and settled."""
     with opened(build, 1, Scenario(routers=2)) as (site, agents):

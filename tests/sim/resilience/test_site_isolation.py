@@ -30,6 +30,7 @@ def sessions(router):
 
 @pytest.mark.parametrize("sockets", [(), (1, 2)], ids=["DPDK", "sockets"])
 @pytest.mark.parametrize("fault", ["cut", "cannot_send", "cannot_hear"])
+@pytest.mark.sampled
 def test_claims_cross_the_fabric_from_the_start_of_an_outage(build, fault, sockets):
     with opened(build, 1, Scenario(sockets=sockets)) as (site, agents):
         site.start()
@@ -50,6 +51,7 @@ def test_claims_cross_the_fabric_from_the_start_of_an_outage(build, fault, socke
 
 
 @pytest.mark.parametrize("way", ["crash", "stop", "stop before the outage", "unknown to the other"])
+@pytest.mark.sampled
 def test_a_router_that_starts_during_an_outage_exchanges_claims(build, way):
     with opened(build, 1, Scenario()) as (site, agents):
         site.start()

@@ -30,6 +30,7 @@ def test_only_a_seed_serves_alone_and_only_after_a_wait(opened_site, is_seed):
 
 
 @pytest.mark.parametrize("key", ["keyring", "label", "name"])
+@pytest.mark.sampled
 def test_a_seed_is_not_ready_while_the_others_refuse_it(opened_site, key):
     site, agents = opened_site
     site.configure(3, ALL)

@@ -33,6 +33,7 @@ def publish_and_close(agents, publisher):
 
 
 @pytest.mark.parametrize("router", [R1, R2], ids=["remote", "local"])
+@pytest.mark.sampled
 def test_idle_subscribers_vanish_from_a_busy_router_and_return(opened_site, router):
     site, agents = opened_site
     site.configure(2, {"agents": {"heartbeats_per_second": 1}})
@@ -80,6 +81,7 @@ def test_subscribers_on_both_sides_of_a_partition_get_a_notice(opened_site):
 
 
 @pytest.mark.parametrize("end", ["kill", "stop"])
+@pytest.mark.sampled
 def test_a_failover_and_the_return_of_its_router_cause_no_notice(opened_site, end):
     site, agents = opened_site
     site.start()

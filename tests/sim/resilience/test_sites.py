@@ -26,6 +26,7 @@ def simulate(build, *arguments, **variables):
 
 
 @pytest.mark.parametrize("part", range(PARTS))
+@pytest.mark.sampled
 def test_the_rules_hold_after_each_fault(build, part):
     faults = [*kinds_for(Scenario())][part::PARTS]
     result = run(build, part, faults, scenario=Scenario())
@@ -34,10 +35,12 @@ def test_the_rules_hold_after_each_fault(build, part):
 
 
 @pytest.mark.parametrize("seed", range(1, 9))
+@pytest.mark.slow
 def test_the_rules_hold_for_a_seed(build, seed):
     run(build, seed, seconds=200).check()
 
 
+@pytest.mark.slow
 def test_the_rules_hold_for_hundreds_of_agents(build):
     result = run(build, 1, ["kill r1"], scenario=Scenario(agents=300))
     result.check()
@@ -45,6 +48,7 @@ def test_the_rules_hold_for_hundreds_of_agents(build):
 
 
 @pytest.mark.parametrize("routers", [1, 2, 7])
+@pytest.mark.sampled
 def test_the_rules_hold_for_other_cluster_sizes(build, routers):
     result = run(build, 1, ["kill r1", "power cut of all machines"],
                  scenario=Scenario(agents=14, routers=routers, distance=0.05))
@@ -66,6 +70,7 @@ def test_a_starved_router_delays_requests(build):
     assert healthy < 0.005 < starved
 
 
+@pytest.mark.slow
 def test_a_seed_decides_each_byte(build, tmp_path):
     def output(seed, folder):
         done = simulate(build, "--seed", seed, "--seconds", "60", "--keep", tmp_path / folder,
@@ -105,6 +110,7 @@ def test_the_failover_limits_apply_to_their_faults(build, monkeypatch):
         play().check()
 
 
+@pytest.mark.slow
 def test_a_search_sums_its_seeds(build):
     done = simulate(build, "--hours", "0.005", "--fault", "pause r1", "--jobs", "1")
     assert done.returncode == 0 and "| pause r1 |" in done.stdout, done.stdout + done.stderr

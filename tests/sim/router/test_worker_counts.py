@@ -51,6 +51,7 @@ def offer(site, senders, to, receivers, **fields):
 
 
 @pytest.mark.parametrize("senders", [1, 32])
+@pytest.mark.sampled
 def test_a_port_has_one_error_rate(site, senders):
     agents = agents_at(site, senders)
     # Half of error_rate as a burst and again as the rate, less the reserve for other senders.
@@ -58,6 +59,7 @@ def test_a_port_has_one_error_rate(site, senders):
 
 
 @pytest.mark.parametrize("senders", [1, 32])
+@pytest.mark.sampled
 def test_a_tenant_has_one_quota(site, senders, tmp_path):
     site.faults.reconfigure({"tenant shop": {
         "secret_file": write_secrets(tmp_path / "shop", SECRET), "messages_per_second": 100}}, 1)
@@ -69,6 +71,7 @@ def test_a_tenant_has_one_quota(site, senders, tmp_path):
 
 
 @pytest.mark.parametrize("workers", [1, 4, 32])
+@pytest.mark.sampled
 def test_200_requests_a_second_to_unknown_ids_all_get_their_error(build, workers):
     with opened(build, 1, Scenario(rules=False, policy=False)) as (site, agents):
         site.configure(1, {"dataplane": {"workers": workers}, "port edge": {"queues": workers}})
