@@ -10,10 +10,12 @@ test_hooks = declare_dependency(
   ),
   dependencies: gtest,
 )
-precompiled_headers = declare_dependency()
-# The linter takes its flags from a build without unity, and must see missing includes.
-if get_option('router') and get_option('unity') != 'off'
+if get_option('router')
   subdir('support/precompiled')
+endif
+# The linter takes its flags from a build without unity, and must see missing includes.
+if not get_option('router') or get_option('unity') == 'off'
+  precompiled_headers = declare_dependency()
 endif
 # The code of most tests runs once, so it compiles without optimisation.
 gtest_needs = [dependency('gtest', main: true), test_hooks]
