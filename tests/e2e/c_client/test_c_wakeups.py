@@ -31,6 +31,14 @@ def test_ph_sockets_delivers_a_whole_burst_to_an_edge_triggered_loop(build):
         scenario.finish()
 
 
+def test_a_nonblocking_receive_finds_a_message_that_was_just_acknowledged(build):
+    with MockRouter() as router, \
+            started(build, "receive_right_after_the_report", router) as scenario:
+        scenario.expect("registered")
+        router.tell(b"message", suite.ACKNOWLEDGE)
+        scenario.finish()
+
+
 def test_a_blocked_notify_callback_does_not_block_the_agent(build):
     with RefusingRouter(SUPERSEDED, lambda frame: False) as router, \
             started(build, "notify_takes_an_application_lock", router) as scenario:

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Scenarios for test_c_wakeups.py. */
+#include <dlfcn.h>
 #include <pthread.h>
 #include <semaphore.h>
+#include <stdatomic.h>
 #include <sys/epoll.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "tests/e2e/c_client/steps.h"
@@ -80,11 +83,55 @@ static void offer_is_refused(void) {
     ph_close(agent);
 }
 
+/* The library's thread pauses right after it has sent a report, until the program needs a lock. */
+static atomic_bool pause_after_report;
+static _Thread_local bool resume_at_lock;
+static sem_t paused, resumed;
+
+int sendmmsg(int fd, struct mmsghdr* messages, unsigned count, int flags) {
+    enum { TYPE_OFFSET = 3, TYPE_MESSAGE = 1 }; /* reports have this frame type */
+
+    __typeof__(sendmmsg)* const real = dlsym(RTLD_NEXT, "sendmmsg");
+    const int sent = real(fd, messages, count, flags);
+    for (int i = 0; i < sent; ++i) {
+        const uint8_t* const frame = messages[i].msg_hdr.msg_iov->iov_base;
+        if (frame[TYPE_OFFSET] == TYPE_MESSAGE && atomic_exchange(&pause_after_report, false)) {
+            sem_post(&paused);
+            CHECK(sem_wait(&resumed) == 0);
+        }
+    }
+    return sent;
+}
+
+int pthread_mutex_lock(pthread_mutex_t* mutex) {
+    if (resume_at_lock) {
+        resume_at_lock = false;
+        sem_post(&resumed);
+    }
+    __typeof__(pthread_mutex_lock)* const real = dlsym(RTLD_NEXT, "pthread_mutex_lock");
+    return real(mutex);
+}
+
+static void receive_right_after_the_report(void) {
+    sem_init(&paused, 0, 0);
+    sem_init(&resumed, 0, 0);
+    pause_after_report = true;
+    ph_agent* const agent = open_agent();
+    puts("registered");
+    CHECK(sem_wait(&paused) == 0);
+    resume_at_lock = true;
+    ph_message* const message = ph_receive(agent, 0);
+    CHECK(message != NULL);
+    ph_free(message);
+    ph_close(agent);
+}
+
 int main(int count, char** words) {
     CHECK(count == 4);
     RUN(words, burst_with_one_edge);
     RUN(words, notify_takes_an_application_lock);
     RUN(words, open_is_refused);
     RUN(words, offer_is_refused);
+    RUN(words, receive_right_after_the_report);
     return 0;
 }

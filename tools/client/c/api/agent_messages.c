@@ -119,15 +119,15 @@ int ph_remaining_ms(const ph_message* request) {
     return ms_until(ph_core_deadline(request));
 }
 
-/* In the grace period after a call, only a caller finds what has come. */
+/* In the grace period after a call, only a caller finds what has come. Otherwise the library's
+ * thread may have acknowledged a message, and sets is_ready only before it releases the lock. */
 static ph_message* take_without_waiting(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
-    const bool callers_read = agent->polling.callers_read;
-    if (callers_read) {
+    if (agent->polling.callers_read) {
         agent_work(agent, agent_read(agent));
     }
     pthread_mutex_unlock(&agent->lock);
-    return callers_read ? take(agent, 0) : NULL;
+    return take(agent, 0);
 }
 
 ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
