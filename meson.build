@@ -57,7 +57,7 @@ root = include_directories('.')
 # What lcores run is compiled for speed whatever the build type, under a sanitizer for less.
 sanitized = get_option('b_sanitize') != 'none'
 # The size of a unit changes what g++ inlines. The published rates are those of this size.
-lcore_optimization = ['optimization=' + (sanitized ? '1' : '3'), 'unity_size=20']
+lcore_optimization = sanitized ? ['optimization=1'] : ['optimization=3', 'unity_size=20']
 # DPDK's -march=corei7 tunes for a CPU on which unaligned vectors are best moved in halves.
 # Vectors of 512 bits lower the clock of some CPUs.
 lcore_tuning = ['-mtune=haswell', '-mprefer-vector-width=256']
@@ -72,6 +72,10 @@ if fuzzing
   # A copy has the same path in each build folder, so ccache can share the objects.
   configure_file(input: 'tests/fuzz/unsteered.txt', output: 'unsteered.txt', copy: true)
   steering = ['-fsanitize=fuzzer-no-link', '-fsanitize-coverage-ignorelist=unsteered.txt']
+  # With AddressSanitizer's checks as calls, unoptimized code compiles in three quarters of the time
+  # and runs as fast. Optimized code keeps them inline.
+  add_project_arguments('-fsanitize-address-outline-instrumentation', language: 'cpp')
+  lcore_tuning += '-fno-sanitize-address-outline-instrumentation'
 endif
 
 threads = dependency('threads')

@@ -37,7 +37,7 @@ gate_parts = declare_dependency(
       [router_choice_source, websocket_sources],
       c_args: client_arguments,
       include_directories: [root, client_folder],
-      override_options: ['c_std=c11', 'optimization=3', 'unity=off'],
+      override_options: client_options,
     ),
   ],
   include_directories: [root, client_folder],

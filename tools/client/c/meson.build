@@ -17,6 +17,10 @@ client_inlines = client_compiler.get_id() == 'gcc' and not get_option('tests')
 client_inlining = (
   client_inlines ? ['-flto', '-flto-partition=one', '-fno-semantic-interposition'] : []
 )
+# Optimized in every build type, except with a sanitizer, where that doubles the compile time.
+client_options = ['c_std=c11', 'unity=off'] + (
+  get_option('b_sanitize') == 'none' ? ['optimization=3'] : []
+)
 client_lib = shared_library(
   'posthaste',
   client_sources,
@@ -26,9 +30,7 @@ client_lib = shared_library(
   # Threads and the handlers for fork() may outlast dlclose().
   link_args: client_compiler.get_supported_link_arguments('-Wl,-z,nodelete') + client_inlining,
   # objcopy, below, cannot change the names in objects for link-time optimisation.
-  override_options: ['c_std=c11', 'optimization=3', 'unity=off'] + (
-    client_kind == 'shared' ? [] : ['b_lto=false']
-  ),
+  override_options: client_options + (client_kind == 'shared' ? [] : ['b_lto=false']),
   soversion: '1',  # of the ABI; it does not follow the version
   version: meson.project_version(),
   build_by_default: client_kind != 'static',
