@@ -4,12 +4,13 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 import pytest
 
 from runner.report import ROOT
-from testing.jobs import COMPILE_JOBS
+from testing.jobs import COMPILE_JOBS, COMPILER_ENVIRONMENT
 
 HEADERS = {"posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h"}
 VERSION, = re.findall(r"^  version: '(.+)',", (ROOT / "meson.build").read_text(), flags=re.M)
@@ -61,9 +62,11 @@ def test_the_library_and_the_link_are_built_and_installed_without_dpdk(tmp_path)
         for path in pathlib.Path(folder).glob("*.pc"):
             if not re.match("libdpdk|libhs", path.name) and not (packages / path.name).exists():
                 (packages / path.name).symlink_to(path)
+    # The subject is the dependencies, so this uses the compiler settings that are quickest.
     output_of("meson", "setup", build, "-Drouter=false", f"--prefix={prefix}", "--libdir=lib",
-              "--buildtype=plain", PKG_CONFIG_LIBDIR=str(packages), PKG_CONFIG_PATH="")
-    output_of("ninja", f"-j{COMPILE_JOBS}", "-C", build)
+              "--buildtype=plain", PKG_CONFIG_LIBDIR=str(packages), PKG_CONFIG_PATH="",
+              CXX=shutil.which("clang++") or "c++", CFLAGS="-O0")
+    output_of("ninja", f"-j{COMPILE_JOBS}", "-C", build, **COMPILER_ENVIRONMENT)
     output_of("meson", "install", "-C", build)
     assert {path.name for path in prefix.rglob("*") if not path.is_dir()} == CLIENT | LINKS
     assert not re.search(r"/rte_\w+\.h|/hs\.h", output_of("ninja", "-C", build, "-t", "deps"))

@@ -14,6 +14,9 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tools"))
+from testing.jobs import COMPILER_ENVIRONMENT  # noqa: E402
+
 SETTINGS = {
     "CCACHE_BASEDIR": str(ROOT),
     "CCACHE_NOHASHDIR": "1",
@@ -39,7 +42,7 @@ def make_unity_files_relative(build: pathlib.Path) -> None:
 
 
 def main(build: str, *arguments: str) -> int:
-    os.environ.update(SETTINGS, **dict.fromkeys(LOCALE_VARIABLES, "C.UTF-8"))
+    os.environ.update(SETTINGS | COMPILER_ENVIRONMENT, **dict.fromkeys(LOCALE_VARIABLES, "C.UTF-8"))
     if shutil.which("ccache"):
         # If a meson.build has changed, Meson must rewrite the unity files first.
         update = subprocess.run(["ninja", "-C", build, "build.ninja"], stdout=subprocess.PIPE,

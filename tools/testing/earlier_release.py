@@ -20,7 +20,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tools"))
-from testing.jobs import COMPILE_JOBS  # noqa: E402
+from testing.jobs import COMPILE_JOBS, COMPILER_ENVIRONMENT  # noqa: E402
 from testing.sources import NO_CHECKOUT, is_checkout  # noqa: E402
 
 # The releases that the tests of upgrades begin with.
@@ -128,7 +128,7 @@ class SourceTree:
         # Without the header, ccache shares the objects with a plain checkout of the commit.
         if subprocess.call(["pkg-config", "--atleast-version=23", "libdpdk"]) == 0:
             flags = ["-include", str(folder / "first.h"), *flags]
-        self.env.update(CCACHE_BASEDIR=str(folder), CCACHE_NOHASHDIR="1",
+        self.env.update(COMPILER_ENVIRONMENT, CCACHE_BASEDIR=str(folder), CCACHE_NOHASHDIR="1",
                         CXXFLAGS=shlex.join(flags))
         if quickest and shutil.which("clang++"):
             self.env["CXX"] = "clang++"  # without optimisation it is quicker than g++

@@ -17,6 +17,10 @@ from collections.abc import Iterator
 VARIABLE = "POSTHASTE_JOBS"
 COMPILER_BYTES = 2_500_000_000  # what g++ needs for the largest translation unit
 TEST_BYTES = 1_000_000_000  # for a Python test with its routers, and a C++ test beside it
+# With transparent huge pages for malloc, clang needs an eighth less CPU time. Where the kernel uses
+# them only on request, glibc 2.35 and later can make that request.
+COMPILER_ENVIRONMENT = {"GLIBC_TUNABLES": os.environ.get(
+    "GLIBC_TUNABLES", f"glibc.malloc.hugetlb=1:glibc.malloc.top_pad={16 << 20}")}
 
 
 def text_of(path: pathlib.Path) -> str:
