@@ -32,7 +32,7 @@ from runner.builds import DEVELOPMENT
 from runner.report import ROOT, Report
 from testing import npm
 from testing.earlier_release import RELEASES, cache_home
-from testing.jobs import COMPILE_JOBS
+from testing.jobs import COMPILE_JOBS, COMPILER_ENVIRONMENT
 from testing.sources import NO_CHECKOUT, is_checkout, source_files
 
 CPP = (".cpp", ".c", ".h")
@@ -42,6 +42,7 @@ C_CLIENT = "tools/client/c/"
 TOOLS_IN_TESTS = ("tests/history/", "tests/runner/", "tests/sim/sites/",
                   *(f"tests/testkit/{name}.py" for name in ("hosts", "page", "tshark", "users")))
 ESLINT = ROOT / "tools/testing/eslint"
+BASELINE = ROOT / "tools/testing/lint_baseline.txt"  # written by --record
 SEPARATE_MAX = 12  # C++ files; each takes about 10 s of CPU time, nearly all of it in headers
 PASSED_MAX = 6000  # entries of the cache, of about 8 KB each
 INCLUDE = re.compile(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', flags=re.M)
@@ -50,9 +51,10 @@ FINDING = re.compile(r"(?P<path>[^\s:][^:]*):(?P<line>\d+):(?:\d+:)? (?:warning|
 FLAKE8_FINDING = re.compile(r"(?P<path>[^:]+):(?P<line>\d+):\d+: (?P<check>\w+) (?P<what>.*)")
 
 EPILOG = f"""\
-clang-tidy checks the files that differ from the newest release, committed or not. It ignores
-renames and changes to the folders in #include paths. Files that passed are cached for all clones
-in $XDG_CACHE_HOME/posthaste/lint, until their text, headers, flags or clang-tidy setup change.
+clang-tidy checks the files that differ from the baseline, committed or not. The baseline is the
+newest release, or a later commit that --record has written to tools/testing/lint_baseline.txt.
+Renames and changes to the folders in #include paths do not count. Files that passed are cached in
+$XDG_CACHE_HOME/posthaste/lint, until their text, headers, flags or clang-tidy setup change.
 
 If more than {SEPARATE_MAX} changed C++ files are not cached, those of one Meson target are parsed
 together. This hides missing #includes and unused file-scope constants. --all and FILE always
@@ -103,14 +105,26 @@ def git(*arguments: str) -> list[str]:
     return [each for each in run(["git", *arguments]).split("\0") if each.strip()]
 
 
+def last_passed_commit() -> str:
+    """The recorded commit, unless a release is newer. Empty if the history lacks that release."""
+    release = newest_release()
+    if not run(["git", "rev-parse", "--quiet", "--verify", f"{release}^{{commit}}"], good=(0, 1)):
+        return ""
+    recorded = BASELINE.read_text(encoding="utf-8").strip() if BASELINE.exists() else ""
+    return recorded if recorded in run(["git", "rev-list", f"{release}..HEAD"]).split() else release
+
+
+def newest_release() -> str:
+    return RELEASES[max(RELEASES, key=lambda version: list(map(int, version.split("."))))]
+
+
 def base_commit() -> str:
-    """The newest release or, if the history lacks it, the oldest commit."""
-    release = RELEASES[max(RELEASES, key=lambda version: list(map(int, version.split("."))))]
-    if run(["git", "rev-parse", "--quiet", "--verify", f"{release}^{{commit}}"], good=(0, 1)):
-        return release
+    """The last commit that passed or, if the history lacks it, the oldest commit."""
+    if passed := last_passed_commit():
+        return passed
     oldest = run(["git", "rev-list", "--first-parent", "--max-parents=0", "HEAD"]).strip()
     print(f"skipped: clang-tidy on the changes up to {oldest[:8]}: the history has no commit "
-          f"{release[:8]} (in a shallow clone, run: git fetch --unshallow)")
+          f"{newest_release()[:8]} (in a shallow clone, run: git fetch --unshallow)")
     return oldest
 
 
@@ -296,7 +310,8 @@ def check_unit(files: Sequence[File], passed: PassedFiles) -> set[Finding]:
                    for word in ("-Xclang", option)]
         reported = "|".join(re.escape(file.path) for file in files)
         output = run(["clang-tidy", "--quiet", "-p", folder, "--config-file=.clang-tidy", *listing,
-                      f"--header-filter=(^|/)({reported})$", main], good=(0, 1)).strip()
+                      f"--header-filter=(^|/)({reported})$", main], good=(0, 1),
+                     env=COMPILER_ENVIRONMENT).strip()
         if not output:
             passed.add(files, unity, header_list)
     found = parse_findings(output, DEVELOPMENT.folder)
@@ -392,6 +407,8 @@ def parse_arguments() -> argparse.Namespace:
     choice = parser.add_mutually_exclusive_group()
     choice.add_argument("--since", metavar="REV", help="compare with this commit")
     choice.add_argument("--all", action="store_true", help="check all files (hours if not cached)")
+    choice.add_argument("--record", action="store_true",
+                        help="run only clang-tidy and, if it passes, make HEAD the baseline")
     choice.add_argument("files", nargs="*", default=[], metavar="FILE",
                         help="check only these files or folders, in any language")
     return parser.parse_args()
@@ -421,9 +438,25 @@ def lint(options: argparse.Namespace) -> int:
                report("tsc", tsc, typescript))
 
 
+def record_baseline() -> int:
+    """Nothing may be skipped here, since later runs trust the baseline."""
+    if not (base := last_passed_commit()):
+        raise ToolFailure("--record needs the history since the newest release")
+    if uncommitted := changed_files("HEAD"):
+        raise ToolFailure(f"--record: commit {uncommitted[0]} first")
+    head = run(["git", "rev-parse", "HEAD"])
+    if findings := clang_tidy(changed_files(base), allow_unity=True):
+        print(*sorted(findings), sep="\n")
+        return 1
+    BASELINE.write_text(head, encoding="utf-8")
+    print(f"lint: {head[:8]} is the new baseline; commit {BASELINE.relative_to(ROOT)}")
+    return 0
+
+
 def main() -> int:
+    options = parse_arguments()
     try:
-        return lint(parse_arguments())
+        return record_baseline() if options.record else lint(options)
     except ToolFailure as failure:
         print(f"lint: {failure}", file=sys.stderr)
         return 2

@@ -70,6 +70,25 @@ def test_a_fresh_clone_checks_all_changes_since_the_newest_release(tree: Reposit
     assert clone.run("lint", "--since=unknown").returncode == 2
 
 
+def test_only_a_commit_that_passed_becomes_the_baseline(tree: Repository, parsed, cache) -> None:
+    assert tree.run("lint", "--record").returncode == 2  # the history has no release
+    release = tree.git("rev-parse", "HEAD").strip()
+    with open(tree.root / "tools/testing/earlier_release.py", "a") as module:
+        module.write(f"RELEASES['100.0.0'] = '{release}'\n")
+    tree.commit({"a.cpp": NO_INCLUDE})
+    assert [tree.run("lint", *words).returncode for words in (["--record"], [])] == [1, 1]
+    tree.write({"a.cpp": "int fixed;\n"})
+    assert "commit a.cpp first" in tree.run("lint", "--record").stderr
+    tree.commit({"a.cpp": "int fixed;\n"})
+    assert parsed(tree, "--record") == 1
+    shutil.rmtree(cache)
+    assert parsed(tree) == 0
+    tree.commit({"b.c": NO_INCLUDE})
+    assert "b.c:1: clang-diagnostic-error" in tree.run("lint").stdout
+    tree.write({"tools/testing/lint_baseline.txt": "HEAD\n"})  # not a commit's full name
+    assert f"2 C and C++ files since {release[:8]}" in tree.run("lint").stdout
+
+
 def test_a_move_is_no_change_but_a_lost_include_is(tree: Repository, parsed) -> None:
     (tree.root / "types.h").unlink()
     tree.commit({"new/types.h": PROJECT["types.h"],
