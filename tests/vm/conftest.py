@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The virtual machine that all tests of this folder share. See tests/README.md."""
+"""The laboratory and the virtual router for the tests of this folder. See tests/README.md."""
 from __future__ import annotations
 
 import os
@@ -47,9 +47,10 @@ def laboratory() -> Iterator[Laboratory]:
         yield made
 
 
-@pytest.fixture(name="router", scope="session")
+@pytest.fixture(name="router", scope="module")
 def virtual_router(lab: Laboratory, request: pytest.FixtureRequest) -> Iterator[VirtualRouter]:
-    """A router with all cards. At the end its accounts must be settled and its status 0."""
+    """A router with all cards. At the end its accounts must be settled and its status 0. It ends
+    with its test module, since even an idle emulated router uses most of a CPU."""
     hosts = lab.namespace("hosts")
     ports = [(f"port {card.name}", {"device": card.device, "role": "edge", "queues": card.queues,
                                     "addresses": card.prefixes(1)}) for card in CARDS]

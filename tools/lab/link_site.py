@@ -19,7 +19,7 @@ ROUTER_PORT = 4747
 # In place of the laboratory's small settings. The router still runs without hugepages, and its
 # threads may share a core.
 DEFAULTS = [("system", {"drain_ms": 2000}), ("agents", {"agents_max": 100_000}),
-            ("dataplane", {"rx_descriptors": 512, "tx_descriptors": 512, "idle_sleep_us": 0})]
+            ("dataplane", {"rx_descriptors": 512, "tx_descriptors": 512})]
 CHOICES_MAX = 40  # all go to the same one of two providers once in 500 billion runs
 
 
@@ -68,11 +68,13 @@ def listening_router(lab: Laboratory, space: Namespace, address: str) -> Router:
 
 class LinkSite:
     """`sockets`: the router is `posthaste --listen`, instead of one with af_packet ports.
+    `idle_sleep_us`: for the latter. With the default of 0, its worker occupies a CPU.
 
     Providers allow only the key of `callers`, and callers trust only the providers' keys."""
 
-    def __init__(self, lab: Laboratory, sockets: bool = False) -> None:
+    def __init__(self, lab: Laboratory, sockets: bool = False, idle_sleep_us: int = 0) -> None:
         self.lab = lab
+        self._settings = [*DEFAULTS, ("dataplane", {"idle_sleep_us": idle_sleep_us})]
         self.router_space = lab.namespace("r")
         self.router_space.disable_ipv6()
         self.callers, self.open, gateway = (
@@ -106,7 +108,8 @@ class LinkSite:
         if not sockets:
             ports = [port(f"edge{number}", "edge", [f"{host.router}/24"])
                      for number, host in enumerate(edges)]
-            made: Router = self.lab.router("r", [*ports, *DEFAULTS], self.router_space).start()
+            made: Router = self.lab.router("r", [*ports, *self._settings],
+                                           self.router_space).start()
             return made
         return listening_router(self.lab, self.router_space, f":{ROUTER_PORT}")
 

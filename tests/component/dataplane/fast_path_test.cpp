@@ -47,6 +47,18 @@ class Draw {
     // Rises from round to round, but for a few.
     std::uint64_t next_message() { return odd(8) ? 0 : message_ += below(2); }
 
+    // Bytes from 0xfc to 0xff, and one 'x' in 30. One random number gives eight bytes.
+    std::vector<std::uint8_t> payload(std::size_t size) {
+        std::vector<std::uint8_t> bytes(size);
+        std::uint8_t* const data = bytes.data();
+        std::uint64_t digits = 0;
+        for (std::size_t i = 0; i < size; ++i) {
+            digits = i % 8 == 0 ? random_() : digits / (30 * 4);
+            data[i] = static_cast<std::uint8_t>(digits % 30 == 0 ? 'x' : 0xff - digits / 30 % 4);
+        }
+        return bytes;
+    }
+
     template <typename T>
     T of(std::initializer_list<T> values) {
         return values.begin()[below(static_cast<std::uint32_t>(values.size()))];
@@ -158,9 +170,7 @@ FrameSpec any_spec(Draw& draw,
     spec.flags |= draw.of<std::uint16_t>({0, 0, 32, 64, 64, 128});
     spec.lifetime_ms = draw.one_in(2) ? 0 : ~static_cast<std::uint32_t>(draw.below(1'000));
     spec.hop_limit = static_cast<std::uint8_t>(draw.odd(20) ? draw.below(2) : 30);
-    spec.payload.resize(draw.below(draw.of({1, 140, 300, 1'500})));
-    std::ranges::generate(spec.payload,
-                          [&] { return draw.one_in(30) ? 'x' : 0xff - draw.below(4); });
+    spec.payload = draw.payload(draw.below(draw.of({1, 140, 300, 1'500})));
     if (draw.one_in(5)) {
         spec.tlvs = {200, static_cast<std::uint8_t>(draw.odd(4) ? 99 : 2), 1, 1};
     }

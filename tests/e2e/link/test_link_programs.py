@@ -23,7 +23,7 @@ A2A_PORT = 3003
 
 
 def site_with_sdk(lab, *node):
-    site = LinkSite(lab)
+    site = LinkSite(lab, idle_sleep_us=1000)  # leaves the CPUs to Node.js
     try:
         return site, SdkPrograms(site, *node)
     except npm.MissingProgram as missing:
