@@ -210,7 +210,7 @@ class Plan:
                             ROOT / "build-release/log/compile.txt")
 
     def start_untimed_tests(self) -> None:
-        """What takes longest begins first."""
+        """Long steps and those that mostly wait begin first, so no CPU is idle at the end."""
         parts = self.parts
         if OPTIMIZED.name in self.compiled:
             for part in sorted(parts & {"e2e", "slow", "old-releases", "old-core", "benchmarks"}):
@@ -225,11 +225,11 @@ class Plan:
                 self.start(run_part, part)
             if "numa" in parts:
                 self.start(run_part, "numa", "-s")
-        if ADDRESS.name in self.compiled and "asan" in parts:
-            self.start(run_suites, ADDRESS, ADDRESS.suites)
         if {OPTIMIZED.name, ADDRESS.name} <= self.compiled:
             for part in sorted(parts & SANITIZED):
                 self.start(run_sanitized, part)
+        if ADDRESS.name in self.compiled and "asan" in parts:
+            self.start(run_suites, ADDRESS, ADDRESS.suites)
         if THREAD.name in self.compiled:
             self.start(run_suites, THREAD, THREAD.suites)
         if ADDRESS.name in self.compiled and "fuzz" in parts:
