@@ -309,6 +309,6 @@ def test_the_quickstart_runs_and_keeps_a_router_without_namespaces(laptop, build
 def test_the_benchmark_prints_its_figures(laptop, build):
     done = laptop.run("python3", ROOT / "tools/benchmark/bench_listen.py", "--build",
                       build.resolve(), "--repeat", 2, "--seconds", 0.2, "--agents", 2, check=False)
-    figures = re.findall(r"^(?:until|idle|resident).* (\d+\.\d\d) ", done.stdout, re.MULTILINE)
+    figures = re.findall(r"^(?:until|idle|resident|peak).* (\d+\.\d\d) ", done.stdout, re.MULTILINE)
     assert len(figures) == 5 and float(figures[2]) > 1, done.stdout + done.stderr
     assert done.returncode == ("MISSED" in done.stdout)
