@@ -121,8 +121,8 @@ def test_a_fabric_address_in_another_subnet_is_found_and_the_gate_waits_for_its_
     first, third = cluster.routers[1], cluster.routers[3]
     change(third, "port fabric", addresses="10.0.9.3/24")
     cluster.start()
-    for number in (2, 3):
-        await_findings(cluster.routers[number], "no_fabric_route")
+    await_findings(cluster.routers[2], "no_fabric_route")
+    await_findings(third, "no_fabric_route", "cut_off")
     texts = await_findings(first, "no_fabric_route")
     assert "router r3: no fabric port reaches 10.0.9.3" in texts["no_fabric_route"]
     assert ctl(lab, first, "check").returncode == 2
