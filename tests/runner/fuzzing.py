@@ -27,7 +27,9 @@ RUNS = {"admin": 130, "claims_frame": 7_000, "claims_session": 200, "client": 3_
 
 
 def fuzz_targets(build: Build) -> list[pathlib.Path]:
-    return sorted(path for path in (build.folder / "tests/fuzz").glob("*_fuzz") if path.is_file())
+    """The policy target comes first, since it takes over a third of the time of all seeded runs."""
+    found = (path for path in (build.folder / "tests/fuzz").glob("*_fuzz") if path.is_file())
+    return sorted(found, key=lambda path: (path.name != "policy_fuzz", path))
 
 
 def run_fuzzer(report: Report, build: Build, target: pathlib.Path, seconds: int) -> None:

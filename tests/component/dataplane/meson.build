@@ -30,6 +30,7 @@ test(
     ],
     dependencies: [eal_fixture, gtest_main, pipeline, ring_router],
   ),
+  priority: 1,
   suite: 'component',
   protocol: 'gtest',
 )
