@@ -442,7 +442,7 @@ def record_baseline() -> int:
     """Nothing may be skipped here, since later runs trust the baseline."""
     if not (base := last_passed_commit()):
         raise ToolFailure("--record needs the history since the newest release")
-    if uncommitted := changed_files("HEAD"):
+    if uncommitted := git("diff", "--name-only", "-z", "HEAD"):
         raise ToolFailure(f"--record: commit {uncommitted[0]} first")
     head = run(["git", "rev-parse", "HEAD"])
     if findings := clang_tidy(changed_files(base), allow_unity=True):

@@ -77,6 +77,8 @@ def test_only_a_commit_that_passed_becomes_the_baseline(tree: Repository, parsed
         module.write(f"RELEASES['100.0.0'] = '{release}'\n")
     tree.commit({"a.cpp": NO_INCLUDE})
     assert [tree.run("lint", *words).returncode for words in (["--record"], [])] == [1, 1]
+    (tree.root / "a.cpp").unlink()
+    assert "commit a.cpp first" in tree.run("lint", "--record").stderr
     tree.write({"a.cpp": "int fixed;\n"})
     assert "commit a.cpp first" in tree.run("lint", "--record").stderr
     tree.commit({"a.cpp": "int fixed;\n"})
