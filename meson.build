@@ -72,8 +72,8 @@ if fuzzing
   # A copy has the same path in each build folder, so ccache can share the objects.
   configure_file(input: 'tests/fuzz/unsteered.txt', output: 'unsteered.txt', copy: true)
   steering = ['-fsanitize=fuzzer-no-link', '-fsanitize-coverage-ignorelist=unsteered.txt']
-  # With AddressSanitizer's checks as calls, unoptimized code compiles in three quarters of the time
-  # and runs as fast. Optimized code keeps them inline.
+  # With ASan's checks as calls, unoptimized code takes a quarter less time to compile.
+  # That outweighs the few tests that run up to a third longer. Optimized code keeps them inline.
   add_project_arguments('-fsanitize-address-outline-instrumentation', language: 'cpp')
   lcore_tuning += '-fno-sanitize-address-outline-instrumentation'
 endif
