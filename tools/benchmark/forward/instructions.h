@@ -9,8 +9,16 @@
 
 namespace posthaste::tools {
 
+enum class CountedCode : std::uint8_t {
+    all,
+    // Excludes shared libraries, since functions such as memcpy() differ between CPU models.
+    // A string instruction counts once, however often it repeats.
+    cpu_independent,
+};
+
 // The instructions of `code` on this thread, system calls and the kernel excluded. One call at a
 // time in a process.
-[[nodiscard]] std::uint64_t count_instructions(const std::function<void()>& code);
+[[nodiscard]] std::uint64_t count_instructions(const std::function<void()>& code,
+                                               CountedCode counted = CountedCode::all);
 
 }  // namespace posthaste::tools
