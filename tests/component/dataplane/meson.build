@@ -35,12 +35,40 @@ test(
   protocol: 'gtest',
 )
 
+# What this build lacks for a comparison with tests/golden/instructions.txt.
+count_needs = ''
+if compiler.get_id() != 'gcc' or compiler.version() != '12.2.0'
+  count_needs = 'g++ 12.2.0'
+elif not dpdk.version().startswith('22.11.')
+  count_needs = 'DPDK 22.11'
+elif get_option('cpp_args').length() > 0
+  count_needs = 'a build without extra compiler flags'
+elif (
+  get_option('optimization') != '3'
+  or get_option('unity') != 'on'
+  or get_option('b_coverage')
+  or get_option('b_lto')
+  or get_option('b_pgo') != 'off'
+  or not get_option('b_staticpic')
+  or sanitized
+)
+  count_needs = 'the build options of build-test'
+endif
+# The benchmark's own library takes too long to compile for the quick tests.
+instruction_counter = static_library(
+  'instruction_counter',
+  '../../../tools/benchmark/forward/instructions.cpp',
+  include_directories: root,
+)
+
 # The worker as g++ optimises it. silence_test replaces malloc, which a sanitizer does not allow.
 test(
   'optimized-dataplane',
   executable(
     'optimized-dataplane',
-    ['silence_test.cpp', fast_path_tests],
+    ['instruction_count_test.cpp', 'silence_test.cpp', fast_path_tests],
+    cpp_args: '-DPOSTHASTE_COUNT_NEEDS="@0@"'.format(count_needs),
+    link_with: [instruction_counter, source_root],
     dependencies: [eal_fixture, gtest_main_optimized, pipeline, ring_router],
   ),
   suite: 'optimized',

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Compares the worker's instructions per frame of the request mix with the figures in tests/golden.
+// The count is exact: keys, traffic, clock and vector width are fixed, and it excludes shared
+// libraries, which select their code by the CPU model.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <cstdlib>
+#include <fstream>
+#include <iomanip>
+#include <numeric>
+#include <random>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "routing/frame/client_flags.h"
+#include "tests/support/capability_router.h"
+#include "tests/support/source_root.h"
+#include "tools/benchmark/forward/instructions.h"
+
+namespace posthaste::test {
+
+namespace {
+
+// Requests, replies and ACKs in equal parts and in random order, as in `tools/bench forward`.
+// Each request begins a conversation. The worker verifies and updates all checksums in software.
+class RequestMix {
+  public:
+    static constexpr unsigned kSenders = 4'000;
+    static constexpr unsigned kCapabilities = 40;
+    static constexpr unsigned kProviders = 100;  // of each capability
+    static constexpr unsigned kReceivers = kCapabilities * kProviders;
+    static constexpr unsigned kRoundFrames = 48;  // each round has exactly equal parts
+
+    // Adds the agents and capabilities to the router.
+    explicit RequestMix(CapabilityRouter& router) {
+        for (std::uint32_t number = 0; number < kSenders + kReceivers; ++number) {
+            CHECK(router.fib().set(edge_agent(number), 0));
+        }
+        std::vector<std::uint32_t> providers(kProviders);
+        for (unsigned i = 0; i < kCapabilities; ++i) {
+            const std::string name = "service/" + std::to_string(i);
+            std::iota(providers.begin(), providers.end(), kSenders + i * kProviders);
+            router.provide(name, providers);
+            requests_.push_back(to_capability(name));
+        }
+        for (unsigned i = 0; i < kRoundFrames; ++i) {
+            round_[i] = static_cast<Kind>(i % 3);
+        }
+    }
+
+    FrameBytes next() {
+        if (frames_ % kRoundFrames == 0) {
+            std::ranges::shuffle(round_, random_);
+        }
+        FrameSpec spec = spec_of(round_[frames_++ % kRoundFrames]);
+        const routing::FibEntry sender = edge_agent(random_() % kSenders);
+        spec.source = sender.agent;
+        spec.source_mac = sender.endpoint.mac;
+        spec.source_ip = sender.endpoint.ip;
+        spec.source_port = sender.endpoint.udp_port;
+        spec.conversation = random_();
+        return build(spec);
+    }
+
+  private:
+    enum class Kind : std::uint8_t { request, reply, ack };
+
+    static constexpr unsigned kPayloadBytes = 100;
+    static constexpr unsigned kAckBytes = 22;
+
+    FrameSpec spec_of(Kind kind) {
+        FrameSpec spec;
+        if (kind == Kind::request) {
+            spec = requests_[random_() % kCapabilities];
+        } else {
+            spec.destination = agent(kSenders + random_() % kReceivers);
+        }
+        if (kind == Kind::ack) {
+            spec.flags = routing::flag::report;
+            spec.payload.resize(kAckBytes);
+        } else {
+            spec.flags = routing::flag::acknowledge | routing::flag::want_error;
+            spec.performative = kind == Kind::request ? routing::kRequest : routing::kInform;
+            spec.payload.resize(kPayloadBytes);
+        }
+        return spec;
+    }
+
+    std::mt19937_64 random_{1};
+    std::vector<FrameSpec> requests_;  // by capability
+    std::array<Kind, kRoundFrames> round_{};
+    unsigned frames_ = 0;
+};
+
+// An AVX2 worker that receives the mix in bursts of one size. Its queue is empty between bursts.
+class CountedWorker {
+  public:
+    explicit CountedWorker(unsigned burst) : burst_(burst) {
+        dataplane::ForwardingState state = small_world();
+        for (std::uint16_t port = 0; port < kPortCount; ++port) {
+            state.ports[port].up = port == kEdge;  // polls of idle ports would dilute the count
+        }
+        router_.publish(state);
+        warm_up();
+    }
+
+    // The clock is paused, so this excludes the work that is done once per millisecond.
+    double instructions_per_frame(unsigned frames) {
+        dataplane::Worker& worker = router_.worker();
+        std::uint64_t instructions = 0;
+        for (unsigned sent = 0; sent < frames; sent += burst_) {
+            offer_burst();
+            instructions += tools::count_instructions([&] { worker.run_once(now_ms_); },
+                                                      tools::CountedCode::cpu_independent);
+            EXPECT_EQ(router_.discard(kEdge), burst_);
+            EXPECT_EQ(router_.turn(), 0U);
+        }
+        EXPECT_EQ(router_.port(kEdge).sent.read(), router_.port(kEdge).received.read());
+        EXPECT_EQ(router_.broken_law(), "");
+        return static_cast<double>(instructions) / frames;
+    }
+
+  private:
+    // 80,000 conversations, which fill the flow journal.
+    static constexpr unsigned kWarmUpMs = 50;
+    static constexpr unsigned kFramesPerMs = 100 * RequestMix::kRoundFrames;
+
+    static RingRouterOptions options() {
+        RingRouterOptions made;
+        made.small_routes = false;
+        made.fib_capacity =
+            RequestMix::kSenders + RequestMix::kReceivers + RequestMix::kCapabilities;
+        made.worker.burst = dataplane::kBurstMax;
+        made.worker.vector_lanes = 8;
+        return made;
+    }
+
+    void warm_up() {
+        while (now_ms_ < kWarmUpMs) {
+            router_.set_ms(++now_ms_);
+            for (unsigned sent = 0; sent < kFramesPerMs; sent += burst_) {
+                offer_burst();
+                router_.turn();
+                router_.discard(kEdge);
+            }
+            run_control_thread();
+        }
+    }
+
+    // The control thread's work, after each millisecond of the warm-up.
+    void run_control_thread() {
+        std::array<dataplane::RouteUse, dataplane::kBurstMax> samples;
+        while (router_.worker().sample_ring().pop(samples) > 0) {
+        }
+    }
+
+    void offer_burst() {
+        for (unsigned i = 0; i < burst_; ++i) {
+            router_.arrive(kEdge, mix_.next());
+        }
+    }
+
+    unsigned burst_;
+    std::uint32_t now_ms_ = 0;
+    CapabilityRouter router_{options()};
+    RequestMix mix_{router_};
+};
+
+struct CountedBursts {
+    unsigned size;
+    unsigned rounds;  // few, because counting takes microseconds per instruction
+};
+
+constexpr CountedBursts kCountedBursts[] = {{1, 1}, {8, 4}, {64, 8}};
+constexpr double kInstructionTolerance = 0.03;
+constexpr std::string_view kHowToRecordInstructions =
+    "record the new figures and commit tests/golden/instructions.txt:\n"
+    "  POSTHASTE_WRITE_GOLDEN=1 meson test -C build-test --no-rebuild optimized-dataplane";
+
+double count_per_frame(const CountedBursts& bursts) {
+    return CountedWorker(bursts.size)
+        .instructions_per_frame(bursts.rounds * RequestMix::kRoundFrames);
+}
+
+// Each line has a burst size and its instructions per frame.
+void record_instructions(const std::string& path) {
+    std::ofstream file(path);
+    file << std::fixed << std::setprecision(3);
+    for (const CountedBursts& bursts : kCountedBursts) {
+        file << bursts.size << ' ' << count_per_frame(bursts) << '\n';
+    }
+}
+
+}  // namespace
+
+TEST(instruction_count, of_the_request_mix_is_within_3_percent_of_the_recorded_one) {
+    if (!std::string_view(POSTHASTE_COUNT_NEEDS).empty()) {
+        GTEST_SKIP() << "the recorded instruction counts need " << POSTHASTE_COUNT_NEEDS;
+    }
+    if (!dataplane::has_fast_path()) {
+        GTEST_SKIP() << "this CPU has no AVX2 or no AES instructions";
+    }
+    const std::string path = std::string(support::source_root()) + "/tests/golden/instructions.txt";
+    if (std::getenv("POSTHASTE_WRITE_GOLDEN") != nullptr) {
+        record_instructions(path);
+    }
+    std::ifstream file(path);
+    for (const CountedBursts& bursts : kCountedBursts) {
+        unsigned size = 0;
+        double recorded = 0;
+        ASSERT_TRUE(file >> size >> recorded && size == bursts.size)
+            << "Bursts of " << bursts.size << " have no figure; " << kHowToRecordInstructions;
+        const double counted = count_per_frame(bursts);
+        if (std::abs(counted / recorded - 1) > kInstructionTolerance) {
+            ADD_FAILURE() << std::fixed << std::setprecision(1) << "At bursts of " << size
+                          << ", instructions per frame went from " << recorded << " to " << counted
+                          << ". "
+                          << (counted > recorded ? "If this cost is intended, "
+                                                 : "To keep the limit tight, ")
+                          << kHowToRecordInstructions;
+        }
+    }
+}
+
+}  // namespace posthaste::test
