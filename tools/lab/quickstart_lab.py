@@ -172,6 +172,18 @@ def say_fast_path_share(network: TwoRouters) -> None:
         "calls")
 
 
+def print_speed(speed: quickstart_pcap.WorkerSpeed) -> None:
+    rates, times = speed.rates, speed.own_times
+    say("skipped: the fast path (this CPU lacks AVX2 or AES-NI)" if speed.fast_share is None else
+        f"{speed.fast_share:.1%} of these frames were forwarded on the fast path (SIMD)")
+    explain(f"One worker forwards {statistics.median(rates) / 1e6:.2f} million frames/s on "
+            f"this machine (median of {len(rates)} samples: {min(rates) / 1e6:.2f} to "
+            f"{max(rates) / 1e6:.2f}).\n"
+            f"Its own time is {statistics.median(times):.0f} {speed.time_unit} per frame "
+            f"({min(times):.0f} to {max(times):.0f}), without the ports' receive and transmit."
+            f"\n\n{quickstart_pcap.LEFT_OUT}", end="\n")
+
+
 def show_appliance(build: pathlib.Path, seconds: float) -> bool:
     """True where every frame was forwarded. Call it before other routers take processor time."""
     begin_part(1, "forward a packet capture")
@@ -185,15 +197,11 @@ def show_appliance(build: pathlib.Path, seconds: float) -> bool:
         say(f"replaying a capture in a loop for {seconds:g} s: {quickstart_pcap.AGENTS:,} agents, "
             f"payloads of 0 to {quickstart_pcap.PAYLOAD_MAX:,} bytes ...")
         with Laboratory(build) as lab:
-            rates, fast_share, complaints = quickstart_pcap.measure_worker(lab, seconds)
+            speed, complaints = quickstart_pcap.measure_worker(lab, seconds)
     for complaint in complaints:
         say(f"FAILED: {complaint}")
     if not complaints:
-        say("skipped: the fast path (this CPU lacks AVX2 or AES-NI)" if fast_share is None else
-            f"{fast_share:.1%} of these frames were forwarded on the fast path (SIMD)")
-        explain(f"One worker forwards {statistics.median(rates) / 1e6:.2f} million frames/s on "
-                f"this machine (median of {len(rates)} samples: {min(rates) / 1e6:.2f} to "
-                f"{max(rates) / 1e6:.2f}).\n\n{quickstart_pcap.LEFT_OUT}", end="\n")
+        print_speed(speed)
     return not complaints
 
 

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The quickstart's routers on captures: configs/pcap.ini, and the rate of one worker."""
 import dataclasses
+import itertools
 import pathlib
 import random
+import re
 import socket
 import uuid
 
@@ -26,11 +28,13 @@ SPARE_MBUFS = 4_096  # the port keeps each frame of the capture in an mbuf
 PAYLOAD_MAX = 1_400
 SAMPLES = 5
 FAST_SHARE_MIN = 0.9
+LOG_TSC_FREQUENCY = "--log-level=debug --log-level=lib.eal:debug"  # both levels must allow it
 LEFT_OUT = """\
 This is memory-to-memory forwarding: it excludes the NIC, its driver and PCIe. The messages have
 no UDP checksum, no policy applies, and this small route table fits in the CPU cache. Throughput
-is reduced by the pcap port's copy of each frame, by 4 KiB pages, and by other programs on the
-worker's core. For full benchmarks, see tools/docs/performance.md."""
+includes the pcap port's copy of each frame, which a NIC does by DMA; the worker's own time does
+not. Both suffer from 4 KiB pages and from other programs on the worker's core. For full
+benchmarks, see tools/docs/performance.md."""
 
 Delivery = tuple[str, str, int, bytes]  # MAC address, IP address, UDP port, message
 
@@ -123,29 +127,65 @@ def fast_path_counts(router: Router) -> tuple[int, int]:
     return sum(port["taken"] for port in ports), sum(port["messages"] for port in ports)
 
 
-def measure_worker(lab: Laboratory, seconds: float) -> tuple[list[float], float | None, list[str]]:
-    """Frames per second in each of SAMPLES parts of that time, the fraction on the fast path (None
-    if the CPU cannot run it), and complaints."""
+@dataclasses.dataclass(frozen=True)
+class Reading:
+    """The router's counters at one time."""
+    seconds: float
+    transmitted: int
+    timed_frames: int  # the worker times a sample of its bursts
+    own_cycles: float  # for the timed frames
+
+
+@dataclasses.dataclass(frozen=True)
+class WorkerSpeed:
+    """The lists have one value per sample."""
+    rates: list[float]  # frames per second
+    own_times: list[float]  # per frame
+    time_unit: str
+    fast_share: float | None  # None if the CPU cannot run the fast path
+
+
+def read_counters(router: Router) -> Reading:
+    """Only the stage `receive` includes a driver. `transmit` merely queues frames for a port."""
+    stages = {row["stage"]: row for row in router.command("show", "stages")}
+    timed_frames = stages.pop("receive")["frames"]
+    own_cycles = sum(row["frames"] * (row["cycles_per_frame"] or 0) for row in stages.values())
+    transmitted = router.ports()["out"]["transmitted"]
+    return Reading(clock.now(), transmitted, timed_frames, own_cycles)
+
+
+def speed_of(readings: list[Reading], log: str, fast_share: float | None) -> WorkerSpeed:
+    """Times are in nanoseconds if the router's log has the TSC frequency, and else in cycles."""
+    khz = re.search(r"TSC frequency is ~(\d+) KHz", log)
+    per_cycle, unit = (1e6 / int(khz[1]), "ns") if khz else (1.0, "TSC cycles")
+    rates, own_times = [], []
+    for first, last in itertools.pairwise(readings):
+        rates.append((last.transmitted - first.transmitted) / (last.seconds - first.seconds))
+        own_times.append(per_cycle * (last.own_cycles - first.own_cycles) /
+                         (last.timed_frames - first.timed_frames))
+    return WorkerSpeed(rates, own_times, unit, fast_share)
+
+
+def measure_worker(lab: Laboratory, seconds: float) -> tuple[WorkerSpeed, list[str]]:
+    """The speed in SAMPLES parts of that time, and complaints."""
     router = lab.router("rate", [("dataplane", {"mbufs": FRAMES + SPARE_MBUFS}),
                                  ("agents", {"agents_max": 2 * AGENTS}),
+                                 ("eal", {"extra": LOG_TSC_FREQUENCY}),
                                  ("http", {"listen": "off"}), ("system", {"drain_ms": 0}),
                                  *mixed_sections(lab.folder)]).start()
-
-    def transmitted() -> tuple[int, float]:
-        return router.ports()["out"]["transmitted"], clock.now()
-
     wait_until(lambda: router.ports()["edge"]["received"] > 2 * FRAMES,
                what="the router replays the capture")
-    counts = [transmitted()]
+    readings = [read_counters(router)]
     for _ in range(SAMPLES):
         let_pass(seconds / SAMPLES)
-        counts.append(transmitted())
-    rates = [(last - first) / (ended - began)
-             for (first, began), (last, ended) in zip(counts, counts[1:])]
+        wait_until(lambda: read_counters(router).timed_frames > readings[-1].timed_frames,
+                   what="the worker times a burst")
+        readings.append(read_counters(router))
     complaints = [f"the router dropped {frames} frames: {reason}"
                   for reason, frames in router.drops().items() if frames]
     taken, messages = fast_path_counts(router)
     fast_share = None if "no_fast_path" in router.findings() else taken / messages
     if fast_share is not None and fast_share < FAST_SHARE_MIN:
         complaints.append(f"the fast path forwarded only {taken} of {messages} frames")
-    return rates, fast_share, [*complaints, *stop(router)]
+    complaints += stop(router)
+    return speed_of(readings, router.log_text(), fast_share), complaints

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What tools/quickstart builds and shows, what --keep leaves running, and that --stop ends it."""
+import dataclasses
 import os
 import pathlib
 import re
 import shutil
+import types
 
 import pytest
 
@@ -23,6 +25,7 @@ GATE = "tools/gate/posthaste-gate"
 def assert_shows_the_appliance(output):
     assert "the output has all 32 messages" in output, output
     assert re.search(r"One worker forwards [\d.]+ million frames/s", output), output
+    assert re.search(r"Its own time is [1-9]\d* ns per frame", output), output
     assert "excludes the NIC" in output, output
     has_fast_path = {"aes", "avx2"} <= set(pathlib.Path("/proc/cpuinfo").read_text().split())
     assert ("forwarded on the fast path" if has_fast_path else "skipped: the fast path") in output
@@ -55,6 +58,22 @@ def test_each_mode_builds_only_its_programs(lab, has_sudo, words, programs, scri
         **PLAIN_USER)
     assert set((lab.folder / "build-release/log/quickstart.txt").read_text().split()) == {
         *programs, "libposthaste"}
+
+
+@pytest.mark.parametrize("log, expected", [("EAL: TSC frequency is ~2000000 KHz", "70 ns"),
+                                           ("", "140 TSC cycles")])
+def test_the_own_time_excludes_receive_and_weights_stages_by_their_frames(capsys, log, expected):
+    def reading(seconds, **stages):
+        rows = [{"stage": name, "frames": frames, "cycles_per_frame": cycles}
+                for name, (frames, cycles) in stages.items()]
+        router = types.SimpleNamespace(command=lambda *_: rows,
+                                       ports=lambda: {"out": {"transmitted": 0}})
+        return dataclasses.replace(quickstart_pcap.read_counters(router), seconds=seconds)
+
+    readings = [reading(0, receive=(100, 900), fast_path=(100, 300), parse=(0, None)),
+                reading(1, receive=(200, 900), fast_path=(200, 200), parse=(10, 400))]
+    quickstart_lab.print_speed(quickstart_pcap.speed_of(readings, log, 1.0))
+    assert f"Its own time is {expected} per frame" in capsys.readouterr().out
 
 
 def test_without_namespaces_it_shows_the_appliance_and_the_flows(build):
