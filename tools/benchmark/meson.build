@@ -24,6 +24,7 @@ benchmark_lib = static_library(
     'forward/instructions.cpp',
     'forward/l3fwd.cpp',
     'forward/load_sweep.cpp',
+    'forward/loss_trials.cpp',
     'lookup/lookup_bench.cpp',
     'lookup/lookup_providers.cpp',
     'lookup/lookup_tables.cpp',

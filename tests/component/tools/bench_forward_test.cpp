@@ -201,9 +201,9 @@ TEST(bench_forward, a_pause_overflows_a_small_ring_of_the_modelled_nic) {
     EXPECT_EQ(results[1].at("rx_ring"), 4'096);
     EXPECT_LT(results[0].at("zero_loss_mframes_per_s"), results[1].at("zero_loss_mframes_per_s"));
     EXPECT_GT(results[0].at("loads").back().at("frames").at("missed"), 0);
-    const Json& quarter_load = results[1].at("loads").at(2);
-    EXPECT_EQ(quarter_load.at("loss"), 0);
-    EXPECT_GT(quarter_load.at("p99_us"), 1'000) << "latency includes the wait in the ring";
+    const Json& light_load = results[1].at("loads").at(0);
+    EXPECT_EQ(light_load.at("loss"), 0);
+    EXPECT_GT(light_load.at("p99_us"), 1'000) << "latency includes the wait in the ring";
 }
 
 TEST(bench_forward, says_what_the_modelled_nic_leaves_out) {

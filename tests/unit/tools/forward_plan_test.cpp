@@ -44,7 +44,7 @@ TEST(forward_plan, every_scenario_has_a_configuration_that_a_router_accepts) {
     const ForwardPlan plan =
         plan_forward({.variants = {"all"}, .workers = 2, .identity = true, .overload = true})
             .value();
-    EXPECT_EQ(plan.rig.scenarios.size(), 1 + 2 + all_variants().size() + 1 + 3);
+    EXPECT_EQ(plan.rig.scenarios.size(), 1 + 2 + all_variants().size() + 1 + 6);
     for (const Scenario& scenario : plan.rig.scenarios) {
         const auto read = controlplane::parse_config(print_config(scenario.config), scenario.key);
         EXPECT_TRUE(read.has_value()) << read.error().text;

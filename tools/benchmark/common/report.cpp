@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <cstdio>
 #include <utility>
 
@@ -20,8 +21,13 @@ std::string machine_line() {
            machine.release;
 }
 
-std::string line_of(const Row& row, const std::string& unit) {
+Interval range_of(const Row& row) {
     const auto [low, high] = std::ranges::minmax(row.ns);
+    return {std::min(low, row.cost()), std::max(high, row.cost())};
+}
+
+std::string line_of(const Row& row, const std::string& unit) {
+    const auto [low, high] = range_of(row);
     std::array<char, 256> text;
     std::snprintf(text.data(),
                   text.size(),
@@ -43,25 +49,32 @@ std::string line_of(const Row& row, const std::string& unit) {
 
 std::string line_of(const Ratio& ratio) {
     std::array<char, 256> text;
-    if (ratio.goal == 0) {
-        std::snprintf(
-            text.data(), text.size(), "  %-58s %6.2f\n", ratio.title.c_str(), ratio.value);
-        return text.data();
+    std::snprintf(text.data(), text.size(), "  %-58s %6.2f", ratio.title.c_str(), ratio.value);
+    std::string line = text.data();
+    if (const double ns = ratio.denominator_ns; ns != 0) {
+        std::snprintf(text.data(), text.size(), " = %.1f / %.1f ns", ratio.value * ns, ns);
+        line += text.data();
     }
-    std::snprintf(text.data(),
-                  text.size(),
-                  "  %-58s %6.2f  goal: at %s %.2f%s\n",
-                  ratio.title.c_str(),
-                  ratio.value,
-                  ratio.at_most ? "most" : "least",
-                  ratio.goal,
-                  ratio.reached() ? "" : "  (missed)");
-    return text.data();
+    if (ratio.interval) {
+        const auto [low, high] = *ratio.interval;
+        std::snprintf(text.data(), text.size(), "  (95%% CI %.2f to %.2f)", low, high);
+        line += text.data();
+    }
+    if (ratio.goal != 0) {
+        std::snprintf(text.data(),
+                      text.size(),
+                      "  goal: at %s %.2f%s",
+                      ratio.at_most ? "most" : "least",
+                      ratio.goal,
+                      ratio.reached() ? "" : "  (missed)");
+        line += text.data();
+    }
+    return line + "\n";
 }
 
 // Prints as many digits as a comparison needs.
 double rounded(double value) {
-    return static_cast<double>(static_cast<std::int64_t>(value * 1'000 + 0.5)) / 1'000;
+    return std::round(value * 1'000) / 1'000;
 }
 
 }  // namespace
@@ -71,12 +84,40 @@ double median(std::vector<double> values) {
     return values[values.size() / 2];
 }
 
-double median_ratio(const Row& upper, const Row& lower) {
+std::optional<Interval> median_interval(std::vector<double> values) {
+    // The number of values below the true median is binomial.
+    const auto count = static_cast<double>(values.size());
+    double log_probability = -count * std::log(2.0);
+    std::size_t rank = 0;
+    for (double tail = std::exp(log_probability); tail <= 0.025;) {
+        const auto below = static_cast<double>(++rank);
+        log_probability += std::log((count - below + 1) / below);
+        tail += std::exp(log_probability);
+    }
+    if (rank == 0) {
+        return std::nullopt;
+    }
+    std::ranges::sort(values);
+    return Interval{values[rank - 1], values[values.size() - rank]};
+}
+
+std::vector<double> paired_ratios(const Row& upper, const Row& lower) {
     std::vector<double> ratios;
     for (std::size_t i = 0; i < upper.ns.size() && i < lower.ns.size(); ++i) {
         ratios.push_back(upper.ns[i] / lower.ns[i]);
     }
-    return median(std::move(ratios));
+    return ratios;
+}
+
+double median_ratio(const Row& upper, const Row& lower) {
+    return median(paired_ratios(upper, lower));
+}
+
+Ratio Ratio::with_samples(const std::vector<double>& samples) const {
+    Ratio ratio = *this;
+    ratio.value = median(samples);
+    ratio.interval = median_interval(samples);
+    return ratio;
 }
 
 const Row* Report::row(const std::string& key) const {
@@ -111,7 +152,7 @@ std::string json_of(const Report& report) {
                        {"kernel", machine.release}};
     made["rows"] = Json::object();
     for (const Row& row : report.rows) {
-        const auto [low, high] = std::ranges::minmax(row.ns);
+        const auto [low, high] = range_of(row);
         made["rows"][row.key] = {{"ns_per_" + report.unit, rounded(row.cost())},
                                  {"m" + report.unit + "s_per_s", rounded(row.millions_per_s())},
                                  {"ns_least", rounded(low)},
@@ -122,14 +163,20 @@ std::string json_of(const Report& report) {
     }
     made["ratios"] = Json::object();
     for (const Ratio& ratio : report.ratios) {
-        if (ratio.goal == 0) {
-            made["ratios"][ratio.key] = {{"value", rounded(ratio.value)}};
-            continue;
+        Json& json = made["ratios"][ratio.key];
+        json = {{"value", rounded(ratio.value)}};
+        if (ratio.interval) {
+            json["ci95"] = {rounded(ratio.interval->first), rounded(ratio.interval->second)};
         }
-        made["ratios"][ratio.key] = {{"value", rounded(ratio.value)},
-                                     {"goal", ratio.goal},
-                                     {"goal_is", ratio.at_most ? "at most" : "at least"},
-                                     {"reached", ratio.reached()}};
+        if (ratio.denominator_ns != 0) {
+            json["numerator_ns"] = rounded(ratio.value * ratio.denominator_ns);
+            json["denominator_ns"] = rounded(ratio.denominator_ns);
+        }
+        if (ratio.goal != 0) {
+            json["goal"] = ratio.goal;
+            json["goal_is"] = ratio.at_most ? "at most" : "at least";
+            json["reached"] = ratio.reached();
+        }
     }
     made["notes"] = report.notes;
     for (const auto& [key, value] : report.more.items()) {

@@ -97,7 +97,8 @@ void add_scenario_options(CLI::App& command, ForwardOptions& options) {
         "with --overload: all messages have normal priority, as those of the client libraries");
     command.add_flag("--overload",
                      options.overload,
-                     "also offer twice the load that the worker can take, with mixed priorities");
+                     "also measure loss at 90% to 110% of the peak load, and throughput at twice "
+                     "the peak, with one priority and with mixed priorities");
     command.add_flag("--identity",
                      options.identity,
                      "also measure an edge port that requires keys, and one that requires tags");

@@ -165,8 +165,8 @@ void add_modelled_nics(ForwardPlan& plan) {
     for (const unsigned frames : rings.empty() ? std::vector{0U} : rings) {
         Scenario& scenario = add_scenario(
             plan, frames == 0 ? "nic" : "nic_" + std::to_string(frames), "modelled NIC");
-        scenario.on_modelled_nic = true;
         set_rx_ring(scenario, frames);
+        plan.rig.scenarios.insert(plan.rig.scenarios.end() - 1, without_shedding(scenario));
     }
 }
 

@@ -13,6 +13,7 @@
 
 #include "tools/benchmark/forward/forward_json.h"
 #include "tools/benchmark/forward/load_sweep.h"
+#include "tools/benchmark/forward/loss_trials.h"
 #include "tools/benchmark/forward/overload.h"
 #include "tools/benchmark/forward/rivals.h"
 #include "tools/benchmark/forward/slices.h"
@@ -45,7 +46,10 @@ class ForwardRun {
     tl::expected<void, std::string> add_reference(const Scenario& scenario, Group& group);
     tl::expected<Report, std::string> measure(const Group& group, const Schedule& schedule);
     tl::expected<void, std::string> measure_scenario(std::size_t scenario);
-    tl::expected<void, std::string> measure_overload(std::size_t first);
+    tl::expected<void, std::string> measure_overload();
+    tl::expected<void, std::string> measure_loss_near_peak();
+    TrialRunner runner(const std::string& key, bool in_reference = false);
+    [[nodiscard]] SweepOptions sweep_options() const;
     tl::expected<void, std::string> measure_modelled_nic();
     tl::expected<void, std::string> add_subjects(std::size_t scenario,
                                                  std::vector<SweepSubject>& subjects);
@@ -62,6 +66,9 @@ class ForwardRun {
     Rig& rig_;
     std::unique_ptr<Dialogue> reference_;  // null: none
     bool reference_has_nic_model_ = false;
+    unsigned reference_revision_ = 0;
+    std::vector<unsigned> pauses_us_ =
+        options_.pauses_us.empty() ? std::vector{0U} : options_.pauses_us;
     Report report_;
 };
 
@@ -70,19 +77,17 @@ tl::expected<Report, std::string> ForwardRun::run() {
         report_.notes.emplace_back(
             "All frames come from one agent, which a router looks up once for those in a row.");
     }
-    const std::size_t overloads = !options_.overload ? 0 : options_.one_priority ? 2 : 3;
-    const std::size_t sliced = rig_.scenarios().size() - overloads;
     auto done = start_reference();
-    for (std::size_t i = 0; done.has_value() && i < sliced; ++i) {
+    for (std::size_t i = 0; done.has_value() && i < rig_.scenarios().size(); ++i) {
         if (!rig_.scenarios()[i].on_modelled_nic) {
             done = measure_scenario(i);
         }
     }
-    if (done.has_value() && !rig_.nic_scenarios().empty()) {
+    if (done.has_value() && options_.nic_model != "off") {
         done = measure_modelled_nic();
     }
     if (done.has_value() && options_.overload) {
-        done = measure_overload(sliced);
+        done = measure_overload().and_then([this] { return measure_loss_near_peak(); });
     }
     if (done.has_value() && reference_ != nullptr) {
         done = reference_->ask("close").map([](const std::string&) {});
@@ -141,7 +146,11 @@ tl::expected<void, std::string> ForwardRun::add_reference(const Scenario& scenar
                                  scenario.key,
                                  reference_goal(scenario)});
     return reference_->ask("load " + scenario.key).map([this](const std::string& answer) {
-        reference_has_nic_model_ = answer.find(kRingAnswer) != std::string::npos;
+        const std::size_t at = answer.find(kRingAnswer);
+        reference_has_nic_model_ = at != std::string::npos;
+        std::string skipped;
+        std::istringstream(answer.substr(std::min(at, answer.size()))) >> skipped >> skipped >>
+            reference_revision_;
     });
 }
 
@@ -201,29 +210,51 @@ tl::expected<void, std::string> ForwardRun::measure_scenario(std::size_t scenari
         });
 }
 
+TrialRunner ForwardRun::runner(const std::string& key, bool in_reference) {
+    if (!in_reference) {
+        return std::bind_front(&Rig::trial, &rig_, rig_.index_of(key));
+    }
+    return [this, key](const NicTrial& trial) {
+        std::ostringstream command;
+        command << "trial " << trial;
+        return reference_->ask("load " + key).and_then([&](const std::string&) {
+            return ask_for<NicResult>(*reference_, command.str(), kTrialAnswer);
+        });
+    };
+}
+
+// One round of trials for each slice of a row, within a limit that only --repeat raises.
+SweepOptions ForwardRun::sweep_options() const {
+    constexpr unsigned kRoundsMax = 51;
+    const Schedule schedule = Schedule::sliced(options_.repeat, *options_.seconds);
+    return {.repetitions =
+                std::max(options_.repeat, std::min(options_.repeat * schedule.slices, kRoundsMax)),
+            .trial_ms = options_.trial_ms != 0 ? options_.trial_ms : 1e3 * schedule.seconds,
+            .frame_ns = report_.rows[0].cost(),
+            .with_latency = options_.nic_model == "full",
+            .goal_to_reference = reference_goal(rig_.scenarios()[rig_.nic_scenarios()[0]])};
+}
+
 // For each pause: this build, and then the reference.
 tl::expected<void, std::string> ForwardRun::add_subjects(std::size_t scenario,
                                                          std::vector<SweepSubject>& subjects) {
     std::vector<SweepSubject> builds;
-    builds.push_back(
-        {.rx_ring = rig_.scenarios()[scenario].rx_ring,
-         .run = [this, scenario](const NicTrial& trial) { return rig_.trial(scenario, trial); }});
+    const std::string& key = rig_.scenarios()[scenario].key;
+    builds.push_back({.rx_ring = rig_.scenarios()[scenario].rx_ring,
+                      .run = runner(key),
+                      .run_without_shedding = runner(key + kNoShedSuffix)});
     if (reference_has_nic_model_) {
-        const std::string load = "load " + rig_.scenarios()[scenario].key;
-        const auto ring = ask_for<unsigned>(*reference_, load, kRingAnswer);
+        const auto ring = ask_for<unsigned>(*reference_, "load " + key, kRingAnswer);
         if (!ring.has_value()) {
             return tl::unexpected(ring.error());
         }
-        const auto ask_for_trial = [this, load](const NicTrial& trial) {
-            std::ostringstream command;
-            command << "trial " << trial;
-            return reference_->ask(load).and_then([&](const std::string&) {
-                return ask_for<NicResult>(*reference_, command.str(), kTrialAnswer);
-            });
-        };
-        builds.push_back({.is_reference = true, .rx_ring = *ring, .run = ask_for_trial});
+        builds.push_back(
+            {.is_reference = true,
+             .rx_ring = *ring,
+             .run = runner(key, true),
+             .run_without_shedding = runner(key + kNoShedSuffix, reference_revision_ != 0)});
     }
-    for (const unsigned pause : options_.pauses_us.empty() ? std::vector{0U} : options_.pauses_us) {
+    for (const unsigned pause : pauses_us_) {
         for (const SweepSubject& build : builds) {
             subjects.emplace_back(build).pause_us = pause;
         }
@@ -240,19 +271,42 @@ tl::expected<void, std::string> ForwardRun::measure_modelled_nic() {
     std::vector<SweepSubject> subjects;
     auto done = rig_.load(scenarios);
     for (std::size_t i = 0; done.has_value() && i < scenarios.size(); ++i) {
-        done = add_subjects(scenarios[i], subjects);
+        const std::string& key = rig_.scenarios()[scenarios[i]].key;
+        if (key.starts_with("nic") && !key.ends_with(kNoShedSuffix)) {
+            done = add_subjects(scenarios[i], subjects);
+        }
     }
-    const double slice_ms = 1e3 * Schedule::sliced(options_.repeat, *options_.seconds).seconds;
-    const SweepOptions sweep{.repetitions = options_.repeat,
-                             .trial_ms = options_.trial_ms != 0 ? options_.trial_ms : slice_ms,
-                             .frame_ns = report_.rows[0].cost(),
-                             .with_latency = options_.nic_model == "full",
-                             .goal_to_reference = reference_goal(rig_.scenarios()[scenarios[0]])};
-    return done.and_then([&] { return sweep_loads(subjects, sweep, report_); });
+    return done.and_then([&] { return sweep_loads(subjects, sweep_options(), report_); });
+}
+
+tl::expected<void, std::string> ForwardRun::measure_loss_near_peak() {
+    std::vector<LossTable> tables;
+    const auto add_table = [&](const std::string& key, const std::string& control, unsigned pause) {
+        LossTable& table = tables.emplace_back();
+        table.mixed = key == kOverloadKey && !options_.one_priority;
+        for (const std::string& column : {key, control, key + kNoStatusSuffix}) {
+            table.columns.push_back({.pause_us = pause,
+                                     .run = runner(column),
+                                     .run_without_shedding = runner(control)});
+        }
+        if (reference_revision_ != 0) {
+            table.columns.push_back({.pause_us = pause,
+                                     .run = runner(key, true),
+                                     .run_without_shedding = runner(control, true)});
+        }
+    };
+    for (const unsigned pause : pauses_us_) {
+        if (!options_.one_priority) {
+            add_table(kOnePriorityKey, std::string(kOnePriorityKey) + kNoShedSuffix, pause);
+        }
+        add_table(kOverloadKey, kPeakKey, pause);
+    }
+    return measure_loss(tables, sweep_options(), report_);
 }
 
 // Shedding needs time to settle, so these repetitions are not divided into slices.
-tl::expected<void, std::string> ForwardRun::measure_overload(std::size_t first) {
+tl::expected<void, std::string> ForwardRun::measure_overload() {
+    const std::size_t first = rig_.index_of(kPeakKey);
     OverloadRun overload(
         rig_, first, *options_.seconds, report_.rows[0].cost(), !options_.one_priority);
     constexpr std::array kRepetitions = {&OverloadRun::highest,
@@ -260,7 +314,19 @@ tl::expected<void, std::string> ForwardRun::measure_overload(std::size_t first) 
                                          &OverloadRun::overloaded_with_one_priority};
     Group group;
     std::vector<std::size_t> loaded;
-    for (std::size_t i = first; i < rig_.scenarios().size(); ++i) {
+    group.comparisons.push_back({"overload_rate",
+                                 "twice the load: throughput vs peak",
+                                 kPeakKey,
+                                 kOverloadKey,
+                                 options_.one_priority ? 0.9 : 0.5});
+    if (!options_.one_priority) {
+        group.comparisons.push_back({"overload_one_priority_rate",
+                                     "twice the load, one priority: throughput vs peak",
+                                     kPeakKey,
+                                     kOnePriorityKey,
+                                     0.9});
+    }
+    for (std::size_t i = first; i <= first + group.comparisons.size(); ++i) {
         const auto repetition = [&overload, member = kRepetitions.at(i - first)](double) {
             return (overload.*member)();
         };
@@ -268,7 +334,7 @@ tl::expected<void, std::string> ForwardRun::measure_overload(std::size_t first) 
             {rig_.scenarios()[i].key, rig_.scenarios()[i].title, repetition});
         loaded.push_back(i);
     }
-    return rig_.load(loaded)
+    return rig_.load(rig_.nic_scenarios())
         .and_then([&] { return measure(group, {.repetitions = options_.repeat}); })
         .map([&](const Report&) {
             std::ranges::for_each(loaded, std::bind_front(&ForwardRun::add_counters, this));

@@ -7,7 +7,6 @@
 //   load KEY         chooses the scenario, and prints kRingAnswer with the size of its ring
 //   trial NIC_TRIAL  runs it on the modelled NIC, and prints kTrialAnswer with the NicResult
 //   close            checks that no frame was lost
-#include <algorithm>
 #include <iostream>
 #include <stdexcept>
 #include <string>
@@ -33,18 +32,17 @@ auto value_or_throw(Result result) {
 }
 
 std::size_t load_scenario(Rig& rig, const std::string& key) {
-    const auto found = std::ranges::find(rig.scenarios(), key, &Scenario::key);
-    if (found == rig.scenarios().end()) {
+    const std::size_t index = rig.index_of(key);
+    if (index == rig.scenarios().size()) {
         throw std::runtime_error("this build has no scenario " + key);
     }
-    const auto index = static_cast<std::size_t>(found - rig.scenarios().begin());
-    value_or_throw(rig.load(found->on_modelled_nic ? rig.nic_scenarios() : std::vector{index}));
+    value_or_throw(rig.load(rig.scenarios()[index].on_modelled_nic ? rig.nic_scenarios()
+                                                                   : std::vector{index}));
     return index;
 }
 
 void serve_slices(ForwardOptions options) {
     options.workers = 1;
-    options.overload = false;
     const ForwardPlan plan = value_or_throw(plan_forward(options));
     value_or_throw(start_eal(options.core, options.hugepages, plan.rig.eal_bytes()));
     const std::unique_ptr<Rig> rig = value_or_throw(Rig::open(plan.rig));
@@ -54,7 +52,8 @@ void serve_slices(ForwardOptions options) {
     while (std::cout << kSlicePrompt << std::flush && std::cin >> command) {
         if (command == "load" && std::cin >> argument) {
             loaded = load_scenario(*rig, argument);
-            std::cout << kRingAnswer << ' ' << rig->scenarios()[*loaded].rx_ring << '\n';
+            std::cout << kRingAnswer << ' ' << rig->scenarios()[*loaded].rx_ring << ' '
+                      << kWorkerRevision << '\n';
         } else if (NicTrial trial; command == "trial" && loaded && std::cin >> trial) {
             const NicResult result = rig->trial(*loaded, trial);
             std::cout << kTrialAnswer << ' ' << result << '\n';

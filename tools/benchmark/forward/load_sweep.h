@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Zero-loss throughput by binary search, in the manner of RFC 2544, and latency by offered load.
-// All subjects take their trials in turn, with the same arrival times. Needs no EAL.
+// All subjects take their trials in turn, each at a share of its own peak. Needs no EAL.
 #pragma once
 
 #include <functional>
@@ -13,12 +13,15 @@
 
 namespace posthaste::tools {
 
+using TrialRunner = std::function<tl::expected<NicResult, std::string>(const NicTrial&)>;
+
 // One build of the worker, with one ring size and one pause.
 struct SweepSubject {
     bool is_reference = false;  // if so, it follows the subject that it is compared with
     unsigned rx_ring = 0;
     unsigned pause_us = 0;
-    std::function<tl::expected<NicResult, std::string>(const NicTrial&)> run;
+    TrialRunner run;
+    TrialRunner run_without_shedding{};  // empty: `run` does not shed
 };
 
 struct SweepOptions {
@@ -28,6 +31,15 @@ struct SweepOptions {
     bool with_latency = true;
     double goal_to_reference = 0;  // 0: none
 };
+
+struct PacedResult : NicResult {
+    double peak = 0;  // in Mframes/s
+};
+
+// Measures the subject's peak throughput without shedding and pauses, and at once offers it `share`
+// of that peak. An older peak would not do, since a core may change its speed within seconds.
+[[nodiscard]] tl::expected<PacedResult, std::string> run_at_share_of_peak(
+    const SweepSubject& subject, const SweepOptions& options, double share, unsigned seed);
 
 // Adds the results to the report, as text and as the JSON key "nic_model". Fails if a trial does
 // not account for every frame.

@@ -43,6 +43,9 @@ ModelledNic::ModelledNic(const Wiring& wiring, const NicTrial& trial)
       ring_(wiring.rx_ring, trial) {
     struct rte_eth_fp_ops& ingress = rte_eth_fp_ops[wiring.ingress];
     ingress.rx_pkt_burst = receive;
+    if (trial.has_descriptor_status) {  // net_null has none
+        ingress.rx_descriptor_status = descriptor_status;
+    }
     ingress.rxq.data = &queue_;
     ingress.rxq.clbk = &no_callback_;
     struct rte_eth_fp_ops& egress = rte_eth_fp_ops[wiring.egress];
@@ -58,9 +61,9 @@ ModelledNic::~ModelledNic() {
 }
 
 NicResult ModelledNic::run(dataplane::Worker& worker) noexcept {
-    const dataplane::Counter& shed =
-        worker.counters().port[kIngressPort].drops[static_cast<std::size_t>(routing::Drop::shed)];
-    const std::uint64_t shed_before = shed.read();
+    shed_ =
+        &worker.counters().port[kIngressPort].drops[static_cast<std::size_t>(routing::Drop::shed)];
+    shed_before_ = shed_->read();
     const double cycles_per_ns = 1 / ns_per_cycle_;
     start_clock();
     const std::uint64_t origin = started_tsc_;
@@ -73,13 +76,48 @@ NicResult ModelledNic::run(dataplane::Worker& worker) noexcept {
     return {.offered = ring_.offered(),
             .delivered = latencies_.count(),
             .missed = ring_.missed(),
-            .shed = shed.read() - shed_before,
+            .shed = shed_->read() - shed_before_,
             .elapsed_ns = std::max(clock_.now(), length_ns_),
             .interrupted_ns = clock_.interrupted_ns(),
             .median_us = latencies_.quantile_ns(0.5) / 1e3,
             .p99_us = latencies_.quantile_ns(0.99) / 1e3,
             .mean_burst = static_cast<double>(latencies_.count()) /
-                          static_cast<double>(std::max<std::uint64_t>(bursts_, 1))};
+                          static_cast<double>(std::max<std::uint64_t>(bursts_, 1)),
+            .delivered_shares = delivered_shares()};
+}
+
+// The outer headers of a frame may differ between ingress and egress.
+unsigned ModelledNic::priority_of(const rte_mbuf* frame) noexcept {
+    const auto* const bytes = rte_pktmbuf_mtod(frame, const std::uint8_t*);
+    const bool vlan = bytes[12] == 0x81;
+    const bool ipv6 = bytes[vlan ? 16 : 12] == 0x86;
+    const Link link{.family = ipv6 ? routing::Family::ipv6 : routing::Family::ipv4, .vlan = vlan};
+    return bytes[link.message_at() + offsetof(routing::WireHeader, priority)] >> 4;
+}
+
+// Missed frames are never generated. A full ring drops all priorities alike.
+std::array<double, 3> ModelledNic::delivered_shares() const noexcept {
+    const auto share = [](std::uint64_t part, std::uint64_t whole) {
+        return static_cast<double>(part) / static_cast<double>(std::max<std::uint64_t>(whole, 1));
+    };
+    std::array received = generated_by_priority_;
+    for (const rte_mbuf* const unused : ready_) {
+        --received[priority_of(unused)];
+    }
+    std::array<double, 3> shares{};
+    std::ranges::transform(kPriorityParts, shares.begin(), [&](const PriorityPart& part) {
+        return share(sent_by_priority_[part.priority], received[part.priority]) *
+               share(received_, ring_.offered());
+    });
+    return shares;
+}
+
+int ModelledNic::descriptor_status(void* self, std::uint16_t offset) {
+    ModelledNic& nic = *static_cast<ModelledNic*>(self);
+    nic.stop_clock();
+    const unsigned waiting = nic.ring_.advance(nic.clock_.now());
+    nic.start_clock();
+    return offset < waiting ? RTE_ETH_RX_DESC_DONE : RTE_ETH_RX_DESC_AVAIL;
 }
 
 std::uint16_t ModelledNic::receive(void* self, rte_mbuf** frames, std::uint16_t wanted) {
@@ -95,6 +133,7 @@ std::uint16_t ModelledNic::receive(void* self, rte_mbuf** frames, std::uint16_t 
         frame->ol_flags = RTE_MBUF_F_RX_IP_CKSUM_GOOD | RTE_MBUF_F_RX_L4_CKSUM_GOOD;
         arrival_stamp(frame) = stamp_at(nic.ring_.take());
     }
+    nic.received_ += count;
     nic.start_clock();
     return static_cast<std::uint16_t>(count);
 }
@@ -106,9 +145,7 @@ std::uint16_t ModelledNic::transmit(void* self, rte_mbuf** frames, std::uint16_t
     for (rte_mbuf* const frame : std::span(frames, count)) {
         nic.latencies_.add(now - arrival_stamp(frame));
         nic.sent_.push_back(frame);
-    }
-    if (nic.wiring_.on_sent && count > 0) {
-        nic.wiring_.on_sent({frames, count});
+        ++nic.sent_by_priority_[priority_of(frame)];
     }
     ++nic.bursts_;
     nic.start_clock();
@@ -116,10 +153,12 @@ std::uint16_t ModelledNic::transmit(void* self, rte_mbuf** frames, std::uint16_t
 }
 
 void ModelledNic::stop_clock() noexcept {
-    clock_.advance(static_cast<double>(fenced_tsc() - started_tsc_) * ns_per_cycle_);
+    clock_.advance(static_cast<double>(fenced_tsc() - started_tsc_) * ns_per_cycle_, backlog_);
 }
 
 void ModelledNic::start_clock() noexcept {
+    const std::uint64_t held = received_ - latencies_.count() - (shed_->read() - shed_before_);
+    backlog_ = held - std::min<std::uint64_t>(held, dataplane::kBurstMax);
     started_tsc_ = fenced_tsc();
 }
 
@@ -134,6 +173,9 @@ void ModelledNic::generate() noexcept {
     const std::span reused = std::span(sent_).last(kGeneratedFrames);
     std::ranges::for_each(reused, rte_pktmbuf_reset);
     wiring_.generator->fill(reused.data(), kGeneratedFrames);
+    for (const rte_mbuf* const frame : reused) {
+        ++generated_by_priority_[priority_of(frame)];
+    }
     ready_.assign(reused.rbegin(), reused.rend());
     sent_.resize(sent_.size() - kGeneratedFrames);
     _mm_mfence();  // the worker must not wait for these stores

@@ -9,9 +9,8 @@
 
 #include <rte_ethdev.h>
 
+#include <array>
 #include <cstdint>
-#include <functional>
-#include <span>
 #include <vector>
 
 #include "dataplane/worker.h"
@@ -31,7 +30,6 @@ class ModelledNic {
         unsigned rx_ring;
         rte_mempool* pool;
         Generator* generator;
-        std::function<void(std::span<rte_mbuf*>)> on_sent{};  // optional; not timed
     };
 
     ModelledNic(const Wiring& wiring, const NicTrial& trial);
@@ -45,6 +43,9 @@ class ModelledNic {
   private:
     static std::uint16_t receive(void* self, rte_mbuf** frames, std::uint16_t wanted);
     static std::uint16_t transmit(void* self, rte_mbuf** frames, std::uint16_t count);
+    static int descriptor_status(void* self, std::uint16_t offset);
+    [[nodiscard]] static unsigned priority_of(const rte_mbuf* frame) noexcept;
+    [[nodiscard]] std::array<double, 3> delivered_shares() const noexcept;
     void stop_clock() noexcept;
     void start_clock() noexcept;
     void generate() noexcept;
@@ -63,6 +64,12 @@ class ModelledNic {
     std::vector<rte_mbuf*> ready_;  // generated frames, the next one last
     std::vector<rte_mbuf*> sent_;   // buffers for generate()
     std::uint64_t bursts_ = 0;
+    const dataplane::Counter* shed_ = nullptr;
+    std::uint64_t shed_before_ = 0;
+    std::uint64_t received_ = 0;
+    std::uint64_t backlog_ = 0;  // at the last start_clock(), beyond one burst
+    std::array<std::uint64_t, 16> generated_by_priority_{};
+    std::array<std::uint64_t, 16> sent_by_priority_{};
 };
 
 }  // namespace posthaste::tools

@@ -26,9 +26,12 @@ class ModelClock {
     // A longer step is taken for an interruption by the kernel or the hypervisor.
     [[nodiscard]] double step_ns_max() const noexcept { return std::max(4 * full_burst_ns_, 10e3); }
 
-    // An interrupted step counts as one full burst.
-    void advance(double step_ns) noexcept {
-        const double counted = !is_flood_ && step_ns > step_ns_max() ? full_burst_ns_ : step_ns;
+    // An interrupted step counts as one full burst. `backlog`: the frames that the worker has read
+    // ahead. It may classify or shed them all in one step, so each of them raises the limit.
+    void advance(double step_ns, std::uint64_t backlog = 0) noexcept {
+        const double limit =
+            step_ns_max() + full_burst_ns_ * static_cast<double>(backlog) / dataplane::kBurstMax;
+        const double counted = !is_flood_ && step_ns > limit ? full_burst_ns_ : step_ns;
         interrupted_ns_ += step_ns - counted;
         now_ += counted;
         if (now_ >= next_pause_) {

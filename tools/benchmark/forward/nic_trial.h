@@ -3,13 +3,25 @@
 // forward-worker can run trials for another build.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <istream>
 #include <ostream>
+#include <string>
 
 namespace posthaste::tools {
 
 inline constexpr double kPausePeriodNs = 10e6;
+
+struct PriorityPart {
+    const char* name;
+    std::uint8_t priority;
+    unsigned tenths;  // of the offered frames, if priorities are mixed
+};
+
+// At twice the peak load, more than the low ones must go, so normal ones are shed, too.
+inline constexpr std::array<PriorityPart, 3> kPriorityParts = {
+    {{"low", 1, 3}, {"normal", 5, 6}, {"high", 8, 1}}};
 
 struct NicTrial {
     double load = 0;       // offered, in Mframes/s; above 0
@@ -20,6 +32,8 @@ struct NicTrial {
     // Frames arrive at a fixed rate, and no step counts as an interruption, since shedding a large
     // backlog can take as long as one. Not part of the text form.
     bool is_flood = false;
+    // Whether rte_eth_rx_descriptor_status() works. If not, the text form ends in "no_status".
+    bool has_descriptor_status = true;
 };
 
 struct NicResult {
@@ -32,6 +46,8 @@ struct NicResult {
     double median_us = 0;       // latency of the delivered frames
     double p99_us = 0;
     double mean_burst = 0;
+    // Of the offered frames of each of kPriorityParts. Optional in the text form.
+    std::array<double, 3> delivered_shares{};
 
     [[nodiscard]] double loss() const noexcept {
         return offered == 0 ? 0 : 1 - static_cast<double>(delivered) / static_cast<double>(offered);
@@ -45,23 +61,36 @@ struct NicResult {
 
 inline std::ostream& operator<<(std::ostream& out, const NicTrial& trial) {
     return out << trial.load << ' ' << trial.length_ns << ' ' << trial.pause_ns << ' '
-               << trial.frame_ns << ' ' << trial.seed;
+               << trial.frame_ns << ' ' << trial.seed
+               << (trial.has_descriptor_status ? "" : " no_status");
 }
 
 inline std::istream& operator>>(std::istream& in, NicTrial& trial) {
-    return in >> trial.load >> trial.length_ns >> trial.pause_ns >> trial.frame_ns >> trial.seed;
+    in >> trial.load >> trial.length_ns >> trial.pause_ns >> trial.frame_ns >> trial.seed;
+    if (std::string word;
+        in.good() && in.peek() == ' ' && in.ignore().peek() == 'n' && in >> word) {
+        trial.has_descriptor_status = word != "no_status";
+    }
+    return in;
 }
 
 inline std::ostream& operator<<(std::ostream& out, const NicResult& result) {
-    return out << result.offered << ' ' << result.delivered << ' ' << result.missed << ' '
-               << result.shed << ' ' << result.elapsed_ns << ' ' << result.interrupted_ns << ' '
-               << result.median_us << ' ' << result.p99_us << ' ' << result.mean_burst;
+    out << result.offered << ' ' << result.delivered << ' ' << result.missed << ' ' << result.shed
+        << ' ' << result.elapsed_ns << ' ' << result.interrupted_ns << ' ' << result.median_us
+        << ' ' << result.p99_us << ' ' << result.mean_burst;
+    if (const auto [low, normal, high] = result.delivered_shares; low + normal + high > 0) {
+        out << ' ' << low << ' ' << normal << ' ' << high;
+    }
+    return out;
 }
 
 inline std::istream& operator>>(std::istream& in, NicResult& result) {
-    return in >> result.offered >> result.delivered >> result.missed >> result.shed >>
-           result.elapsed_ns >> result.interrupted_ns >> result.median_us >> result.p99_us >>
-           result.mean_burst;
+    in >> result.offered >> result.delivered >> result.missed >> result.shed >> result.elapsed_ns >>
+        result.interrupted_ns >> result.median_us >> result.p99_us >> result.mean_burst;
+    if (auto& [low, normal, high] = result.delivered_shares; in.good() && in.peek() == ' ') {
+        in >> low >> normal >> high;
+    }
+    return in;
 }
 
 }  // namespace posthaste::tools

@@ -12,9 +12,13 @@
 
 namespace posthaste::tools {
 
+inline constexpr const char* kPeakKey = "priorities";
+inline constexpr const char* kOverloadKey = "overload";
+inline constexpr const char* kOnePriorityKey = "overload_one_priority";
+
 // The frames of `base` from the modelled NIC; if `mixed`, with low, normal and high priority. In
 // the first scenario the ring is always full, and nothing is shed. The second has twice that load.
-// If `mixed`, a third has that load with one priority.
+// If `mixed`, a third has that load with one priority. The rest are controls for loss_trials.h.
 [[nodiscard]] std::vector<Scenario> overload_scenarios(const Scenario& base, bool mixed);
 
 class OverloadRun {
@@ -30,12 +34,12 @@ class OverloadRun {
     [[nodiscard]] double overloaded();
     [[nodiscard]] double overloaded_with_one_priority();  // only if `mixed`
 
-    // The ratios, and the fate of the offered frames. The report must have all rows.
+    // The fate of the offered frames.
     void add_results(Report& report) const;
 
   private:
     // `load`: relative to the highest rate.
-    NicResult flood(std::size_t scenario, double load, const Rig::BurstWork& on_sent = {});
+    NicResult flood(std::size_t scenario, double load);
 
     Rig& rig_;
     std::size_t first_;

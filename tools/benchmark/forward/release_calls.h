@@ -32,6 +32,14 @@ template <typename DataplaneConfig>
     return config.rx_descriptors;
 }
 
+// As for an Intel NIC. Up to release 1.2.0, workers never asked.
+template <typename DeviceQueues>
+void allow_descriptor_status(DeviceQueues& queues, bool is_allowed) noexcept {
+    if constexpr (requires { queues.has_descriptor_status; }) {
+        queues.has_descriptor_status = is_allowed;
+    }
+}
+
 // What a worker reads.
 struct WorkerTables {
     routing::Published<dataplane::ForwardingState>& forwarding;

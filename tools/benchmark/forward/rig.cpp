@@ -117,11 +117,12 @@ void add_other_router(const Scenario& scenario, dataplane::ForwardingState& stat
     state.adjacencies[0].path_count = static_cast<std::uint16_t>(scenario.path_ports.size());
 }
 
-// Empty if the worker has sent every frame, or shed it where it may.
+// Empty if the worker has sent every frame, or shed it where it may. Workers on the modelled NIC
+// are loaded together, and need not all have run.
 std::string losses_of(const dataplane::WorkerCounters& counters, bool may_shed) {
     const dataplane::PortCounters& in = counters.port[kIngressPort];
     const std::uint64_t shed = in.drops[static_cast<std::size_t>(routing::Drop::shed)].read();
-    if (in.received.read() > 0 &&
+    if ((may_shed || in.received.read() > 0) &&
         in.received.read() + in.copied.read() == in.sent.read() + (may_shed ? shed : 0)) {
         const bool sent_all = std::ranges::all_of(counters.port, [](const auto& out) {
             return out.queued.read() == out.transmitted.read();
@@ -320,6 +321,7 @@ tl::expected<void, std::string> Rig::add_router(std::size_t index) {
     }
     if (scenario.rx_ring != 0) {
         queues[kIngressPort].rx_ring_frames = scenario.rx_ring;
+        allow_descriptor_status(queues[kIngressPort], scenario.has_descriptor_status);
     }
     GeneratorOptions frames = generator_options(scenario, options_.population);
     for (unsigned id = 0; id < config.dataplane.workers; ++id) {
@@ -439,6 +441,11 @@ double Rig::slice(std::size_t scenario, double seconds) noexcept {
     return forward(cycles_in(seconds)).ns_per_frame();
 }
 
+std::size_t Rig::index_of(const std::string& key) const {
+    return static_cast<std::size_t>(std::ranges::find(scenarios(), key, &Scenario::key) -
+                                    scenarios().begin());
+}
+
 std::vector<std::size_t> Rig::nic_scenarios() const {
     std::vector<std::size_t> found;
     for (std::size_t i = 0; i < scenarios().size(); ++i) {
@@ -449,13 +456,14 @@ std::vector<std::size_t> Rig::nic_scenarios() const {
     return found;
 }
 
-NicResult Rig::trial(std::size_t scenario, const NicTrial& wanted, const BurstWork& on_sent) {
+NicResult Rig::trial(std::size_t scenario, NicTrial wanted) {
     select(scenario);
-    ModelledNic::Wiring wiring{.ingress = selected_->ingress,
-                               .egress = selected_->egress,
-                               .rx_ring = selected_->scenario->rx_ring,
-                               .pool = pool_.get(),
-                               .generator = selected_->generators[0].get()};
+    wanted.has_descriptor_status &= selected_->scenario->has_descriptor_status;
+    const ModelledNic::Wiring wiring{.ingress = selected_->ingress,
+                                     .egress = selected_->egress,
+                                     .rx_ring = selected_->scenario->rx_ring,
+                                     .pool = pool_.get(),
+                                     .generator = selected_->generators[0].get()};
     // Half the saturation load refills the CPU caches without triggering load shedding.
     const NicTrial half_load{.load = 0.5e3 / wanted.frame_ns,
                              .length_ns = wanted.length_ns * kWarmUpShare,
@@ -466,7 +474,6 @@ NicResult Rig::trial(std::size_t scenario, const NicTrial& wanted, const BurstWo
         result = ModelledNic(wiring, each).run(*selected_->workers[0]);
         qsbr_.offline(0);
         control_cycle();
-        wiring.on_sent = on_sent;
     }
     return result;
 }

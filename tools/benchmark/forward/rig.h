@@ -75,13 +75,10 @@ class Rig {
     // Selects a scenario, and measures one slice of it. Returns nanoseconds per frame.
     [[nodiscard]] double slice(std::size_t scenario, double seconds) noexcept;
 
-    using BurstWork = std::function<void(std::span<rte_mbuf*>)>;
-    // Selects a scenario on the modelled NIC, warms up, and runs one trial. `on_sent` sees each
-    // burst that is sent after the warm-up.
-    [[nodiscard]] NicResult trial(std::size_t scenario,
-                                  const NicTrial& wanted,
-                                  const BurstWork& on_sent = {});
+    // Selects a scenario on the modelled NIC, warms up, and runs one trial.
+    [[nodiscard]] NicResult trial(std::size_t scenario, NicTrial wanted);
 
+    using BurstWork = std::function<void(std::span<rte_mbuf*>)>;
     // Receives and sends, with only `work` in between. The generator writes the headers on receive.
     [[nodiscard]] Turned pass(std::uint64_t cycles, const BurstWork& work = {}) noexcept;
     // Runs only the generator, on the same few mbufs.
@@ -97,6 +94,9 @@ class Rig {
     [[nodiscard]] const std::vector<Scenario>& scenarios() const noexcept {
         return options_.scenarios;
     }
+
+    // The number of scenarios if none has this key.
+    [[nodiscard]] std::size_t index_of(const std::string& key) const;
 
     // The scenarios on the modelled NIC. Their trials alternate, so load them together.
     [[nodiscard]] std::vector<std::size_t> nic_scenarios() const;

@@ -76,11 +76,18 @@ std::string null_device(std::size_t port) {
 
 void set_rx_ring(Scenario& scenario, unsigned frames) {
     Config& config = scenario.config;
+    scenario.on_modelled_nic = true;
     scenario.rx_ring = std::bit_ceil(frames != 0 ? frames : nic_ring_frames(config.dataplane));
     // The ring itself, the one and a half rings that a worker may read ahead, and a margin, since a
     // worker stops reading ahead when less than an eighth of the pool is free.
     config.dataplane.mbufs = controlplane::plan_memory(config).frame_mbufs + 3 * scenario.rx_ring +
                              2 * ModelledNic::kGeneratedFrames;
+}
+
+Scenario without_shedding(Scenario scenario) {
+    scenario.key += kNoShedSuffix;
+    scenario.config.dataplane.shed = false;
+    return scenario;
 }
 
 PortConfig& add_idle_port(Config& config) {

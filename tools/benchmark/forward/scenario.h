@@ -16,6 +16,10 @@
 namespace posthaste::tools {
 
 inline constexpr std::uint32_t kFewAgents = 10'000;
+// Appended to the key of a scenario on the modelled NIC: the same with `shed = no`, and the same
+// with a driver that lacks rte_eth_rx_descriptor_status().
+inline constexpr const char* kNoShedSuffix = "_no_shed";
+inline constexpr const char* kNoStatusSuffix = "_no_status";
 
 struct Scenario {
     std::string key;
@@ -36,6 +40,7 @@ struct Scenario {
     // The ports of the paths to the other router, if there are several. A port may have more than
     // one.
     std::vector<std::uint16_t> path_ports{};
+    bool has_descriptor_status = true;  // of the modelled NIC's driver
 
     [[nodiscard]] bool has_partial_table() const noexcept {
         return !config.lookup.table && config.lookup.cache_kb != 0U;
@@ -48,9 +53,11 @@ struct Scenario {
 [[nodiscard]] tl::expected<controlplane::Config, std::string> bench_config(
     const std::string& ini_path, const Population& population);
 
-// Gives the ingress a receive ring, and enlarges the pool for it. `frames` is rounded up to a power
+// Puts the scenario on the modelled NIC, and enlarges the pool. `frames` is rounded up to a power
 // of two. 0: the configured size, or this build's default for NICs.
 void set_rx_ring(Scenario& scenario, unsigned frames);
+
+[[nodiscard]] Scenario without_shedding(Scenario scenario);
 
 // Adds a port that receives nothing.
 controlplane::PortConfig& add_idle_port(controlplane::Config& config);
