@@ -8,6 +8,10 @@ testpmd.h, plain_loops.h). Each slice follows 10 ms of untimed forwarding, which
 The generator's time is part of each row (generator.h). A lost frame fails the run. The methods for
 the router binary are in forward/: replay_bench.py, ports_bench.py and heartbeat_bench.py.
 
+A slice's time is that of its median millisecond; for testpmd it is the mean. A ratio is the median
+over all rounds of slices, with a 95% confidence interval from six rounds on. The first row has its
+median time, and rows that alternate with it have the times that follow from their ratios.
+
 l3fwd is compiled from the unchanged sources in Debian's dpdk-doc, with -O3 -march=native. It has
 bursts of 32, and a flow for each agent, at most 2,097,152. Compare with it on --hugepages: by
 default DPDK gives each small page one buffer, so the buffers share a few sets of the L1 cache.
@@ -16,7 +20,8 @@ run compiles l3fwd and the reference into ~/.cache/posthaste.
 
 Each variant changes one thing, and is compared with the same traffic without it (variants.cpp):
   cold         each frame waits behind 131,072 others, about 40 MB
-  changes      about each millisecond, ten receivers move and one provider is replaced
+  churn        about each millisecond, ten receivers move and one provider is replaced
+  changes      the same with ten times the providers per capability
   zipf         senders, receivers and capabilities by Zipf's law; the busiest receivers provide
   small_table  zipf with `table = no`, and a route cache of at most a tenth of the full table's
                memory, which fills for 5 s first
@@ -26,12 +31,14 @@ Each variant changes one thing, and is compared with the same traffic without it
 Changes of tables and admission to the route cache run on the worker's core, and are not timed.
 
 The request mix also runs on a modelled NIC, with Poisson arrivals, tail drop and checksum offload
-(modelled_nic.h). Its results exclude the generator's time. Each repetition finds the zero-loss
+(modelled_nic.h). Its results exclude the generator's time. Each round finds the zero-loss
 throughput in eight trials, in the manner of RFC 2544. Latency is then measured at 1% to 110% of
-the median result (load_sweep.h). The output lists what the model leaves out.
+the peak. Each trial follows its own measurement of the peak with `shed = no` (load_sweep.h). There
+is one round per slice, up to 51 or --repeat. The output lists what the model leaves out.
 
---overload offers 30% low, 60% normal and 10% high priority, and then normal priority alone
-(overload.h). It uses the modelled NIC at a fixed rate, so it excludes the generator's time.
+--overload offers 30% low, 60% normal and 10% high priority, and normal priority alone, on the
+modelled NIC: at twice the peak (overload.h), and in short trials at 90% to 110% (loss_trials.h).
+The column no_shed has `shed = no`, and no_status a driver without rte_eth_rx_descriptor_status().
 
 With --ini, the first port is the ingress, the second the egress, and further ones are idle. The
 benchmark sets their devices, addresses and queues, the roles of the first two, `workers` and

@@ -116,6 +116,9 @@ TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
                                    "one_provider",
                                    "batches",
                                    "weighted",
+                                   "priority",
+                                   "least_loaded",
+                                   "churn",
                                    "no_source_check",
                                    "cold",
                                    "changes",
@@ -190,6 +193,13 @@ TEST(bench_forward, accounts_for_the_frames_that_overload_a_worker) {
     EXPECT_NEAR(report["ratios"].at("overload_high_share")["value"].get<double>(),
                 share("high_delivered"),
                 0.001);
+    const Json& near_peak = report.at("loss").at("results");
+    ASSERT_EQ(near_peak.size(), 6U);
+    for (const char* const column : {"default", "no_shed", "no_status"}) {
+        const Json& cell = near_peak.back().at(column);
+        EXPECT_NEAR(
+            cell.at("low_delivered").get<double>() + cell.at("loss").get<double>(), 1, 1e-9);
+    }
 }
 
 // The program itself checks that every offered frame is delivered, missed or shed.

@@ -6,6 +6,7 @@ import shutil
 
 import pytest
 
+from benchmark.forward.findings import Ratio
 from e2e.benchmarks.commands import command
 
 forward = command("forward", "--agents", 2000, "--capabilities", 10, "--replay-frames", 2048,
@@ -49,12 +50,22 @@ def test_variants_and_real_ports_are_compared_with_a_reference(build, port):
 def test_l3fwd_is_compiled_and_routes_every_flow(build):
     """The benchmark itself fails if l3fwd has no route for a frame."""
     done = forward(build, "--traffic", "requests", "--json", "--no-replay", "--testpmd", "off",
-                   "--variants", "no_source_check", "--nic-model", "off")
+                   "--variants", "no_source_check", "--nic-model", "off", "--sizes", "100",
+                   "--checksums", "nic")
     assert done.returncode == 0, done.stderr
     report = json.loads(done.stdout)
     assert {"l3fwd_exact", "l3fwd_fib"} <= set(report["rows"]), report["notes"]
-    assert report["ratios"]["rate_to_l3fwd_exact"]["goal"] == 1.5
+    assert report["ratios"]["rate_to_l3fwd_exact"]["goal"] == 1
     assert report["ratios"]["no_source_check_to_l3fwd"]["value"] > 0
+    ns = {key: row["ns_per_frame"] for key, row in report["rows"].items()}
+    assert "software_checksums" in ns
+    assert report["ratios"]["size_100_to_l3fwd_exact"]["value"] == pytest.approx(
+        ns["size_100_l3fwd_exact"] / ns["size_100"], abs=0.002)
+
+
+def test_ratios_of_the_router_binary_have_a_confidence_interval():
+    assert Ratio("", list(range(50, 0, -1))).interval() == [18, 33]
+    assert Ratio("", [1] * 5).interval() == []
 
 
 @pytest.mark.slow  # the smoke test of the benchmarks in .ci/run

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <numeric>
 #include <string>
 #include <vector>
 
@@ -116,6 +117,63 @@ TEST(slices, a_ratio_holds_while_the_core_changes_its_speed) {
     EXPECT_EQ(taken, 20U);
     EXPECT_EQ(median_ratio(rows[0], rows[1]), 2);
     EXPECT_EQ(by_repetition(rows[1], schedule).ns, (std::vector{10.0, 30.0}));
+}
+
+TEST(slices, times_agree_with_their_ratios) {
+    std::vector<Row> rows = {
+        {"a", "", {10, 10, 30}}, {"b", "", {20, 60, 60}}, {"c", "", {5, 9, 15}}};
+    const auto ratios = compare_rows(rows, {{"", "", "b", "a"}, {"", "", "b", "c"}});
+    EXPECT_EQ(ratios[0].value, 2);
+    EXPECT_EQ(rows[1].cost(), 20);
+    EXPECT_EQ(ratios[1].value, 4);
+    EXPECT_EQ(by_repetition(rows[2], {}).cost(), 5);
+}
+
+TEST(slices, the_confidence_interval_has_the_ranks_of_the_sign_test) {
+    const auto ranks = [](unsigned count) {
+        std::vector<double> values(count);
+        std::iota(values.rbegin(), values.rend(), 1);
+        return median_interval(values);
+    };
+    EXPECT_EQ(ranks(5), std::nullopt);
+    EXPECT_EQ(ranks(6), Interval(1, 6));
+    EXPECT_EQ(ranks(50), Interval(18, 33));
+    EXPECT_EQ(ranks(2'000), Interval(956, 1'045));
+}
+
+TEST(slices, an_interrupted_millisecond_does_not_count) {
+    SliceParts parts;
+    for (const double seconds : {0.001, 0.009, 0.001}) {
+        parts.add(seconds, 10'000);
+    }
+    EXPECT_DOUBLE_EQ(parts.ns_per_frame(), 100);
+}
+
+TEST(forward_plan, each_size_has_the_tables_and_settings_of_such_a_router) {
+    const RigOptions rig = plan_forward({.traffic = "requests", .sizes = {10'000}}).value().rig;
+    const Scenario& small = rig.scenarios.at(1);
+    EXPECT_EQ(small.config.agents.agents_max, 10'001U);
+    EXPECT_EQ(population_in(small, rig.population).capabilities, 100U);
+    EXPECT_EQ(population_in(small, rig.population).providers, 10U);
+    EXPECT_EQ(told_heartbeat_ms(small, rig.population), 0U);
+    EXPECT_EQ(told_heartbeat_ms(rig.scenarios[0], rig.population), 15'000U);
+    EXPECT_FALSE(plan_forward({.agents = 10, .sizes = {10}}).has_value());
+}
+
+TEST(forward_plan, only_frames_with_nic_checksums_arrive_as_verified) {
+    const RigOptions rig = plan_forward({.checksums = "nic"}).value().rig;
+    const auto flags_in = [&rig](std::size_t scenario) {
+        GeneratorOptions options = generator_options(rig.scenarios.at(scenario), rig.population);
+        options.frames = 64;
+        std::vector<std::uint8_t> buffer(Generator::kWrittenBytesMax);
+        rte_mbuf mbuf{};
+        mbuf.buf_addr = buffer.data();
+        rte_mbuf* frame = &mbuf;
+        Generator(options).fill(&frame, 1);
+        return mbuf.ol_flags & RTE_MBUF_F_RX_L4_CKSUM_MASK;
+    };
+    EXPECT_EQ(flags_in(0), RTE_MBUF_F_RX_L4_CKSUM_GOOD);
+    EXPECT_EQ(flags_in(1), 0U);
 }
 
 }  // namespace

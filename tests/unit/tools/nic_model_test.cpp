@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "tools/benchmark/forward/load_sweep.h"
+#include "tools/benchmark/forward/loss_trials.h"
 #include "tools/benchmark/forward/nic_timing.h"
 
 namespace posthaste::tools {
@@ -148,6 +149,52 @@ TEST(nic_model, trials_and_results_survive_their_text_form) {
     std::ostringstream out;
     out << trial << ' ' << result;
     EXPECT_EQ(out.str(), text);
+}
+
+TEST(nic_model, optional_fields_survive_the_text_form) {
+    std::stringstream text;
+    text << NicTrial{.has_descriptor_status = false} << '\n'
+         << NicResult{.delivered_shares = {0, 0.5, 1}};
+    NicTrial trial;
+    NicResult result;
+    ASSERT_TRUE(text >> trial >> result);
+    EXPECT_FALSE(trial.has_descriptor_status);
+    EXPECT_EQ(result.delivered_shares[1], 0.5);
+}
+
+TEST(nic_model, shedding_a_backlog_is_not_an_interruption) {
+    ModelClock clock(NicTrial{.frame_ns = 100});
+    clock.advance(100e3, 1'024);
+    clock.advance(1e6, 1'024);
+    EXPECT_EQ(clock.now(), 100e3 + 6'400);
+}
+
+TEST(nic_model, each_loss_trial_follows_its_own_peak) {
+    double service_ns = 1'000;
+    SweepSubject subject;
+    subject.run = [&](const NicTrial& trial) { return simulate_worker(service_ns, 128, trial); };
+    subject.run_without_shedding = [&](const NicTrial& trial) {
+        service_ns *= 1.1;  // the core keeps slowing down
+        return subject.run(trial);
+    };
+    Report report;
+    ASSERT_TRUE(measure_loss({{.columns = {subject, subject}}}, kShortSweep, report).has_value());
+    const auto& rows = report.more.at("loss").at("results");
+    EXPECT_EQ(rows.at(1).at("default").at("loss").get<double>(), 0);
+    EXPECT_NEAR(rows.at(3).at("no_shed").at("loss").get<double>(), 0.07, 0.03);
+}
+
+TEST(nic_model, the_zero_loss_throughput_is_below_every_load_that_lost_frames) {
+    unsigned trials = 0;
+    SweepSubject lucky;  // in the search
+    lucky.run_without_shedding = simulated_subject(1'000, 128).run;
+    lucky.run = [&trials](const NicTrial& trial) {
+        return simulate_worker(++trials <= 8 ? 1'000 : 1'350, 128, trial);
+    };
+    Report report;
+    ASSERT_TRUE(sweep_loads({lucky}, kShortSweep, report).has_value());
+    const auto& result = report.more.at("nic_model").at("results").at(0);
+    EXPECT_NEAR(result.at("zero_loss_mframes_per_s").get<double>(), 0.7, 0.01);
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Rows and ratios of a benchmark, in the forms in which posthaste-bench prints its own."""
 import dataclasses
+import itertools
+import math
 import statistics
 import sys
 from collections.abc import Callable, Iterable, Mapping
@@ -21,9 +23,20 @@ class Row:
 @dataclasses.dataclass
 class Ratio:
     title: str
-    value: float
+    samples: list[float]
     goal: float | None = None
     at_most: bool = False
+
+    @property
+    def value(self) -> float:
+        return statistics.median(self.samples)
+
+    def interval(self) -> list[float]:
+        """The 95% confidence interval of the median, as in common/report.h. Empty if none."""
+        values, count = sorted(self.samples), len(self.samples)
+        tails = itertools.accumulate(math.comb(count, below) for below in range(count // 2))
+        rank = sum(40 * tail <= 2 ** count for tail in tails)
+        return [round(values[rank - 1], 3), round(values[-rank], 3)] if rank else []
 
     def aim(self) -> dict[str, Any]:
         if self.goal is None:
@@ -32,9 +45,8 @@ class Ratio:
                 "reached": self.value <= self.goal if self.at_most else self.value >= self.goal}
 
 
-def median_ratio(upper: Iterable[float], lower: Iterable[float]) -> float:
-    """The median of the ratios of each repetition."""
-    return statistics.median(above / below for above, below in zip(upper, lower))
+def paired_ratios(upper: Iterable[float], lower: Iterable[float]) -> list[float]:
+    return [above / below for above, below in zip(upper, lower)]
 
 
 class Findings:
@@ -67,6 +79,8 @@ class Findings:
         lines += ["ratios"] if self.ratios else []
         for ratio in self.ratios.values():
             line = f"  {ratio.title:58} {ratio.value:6.2f}"
+            if interval := ratio.interval():
+                line += f"  (95% CI {interval[0]:.2f} to {interval[1]:.2f})"
             if aim := ratio.aim():
                 line += f"  goal: {aim['goal_is']} {aim['goal']:.2f}"
                 line += "" if aim["reached"] else "  (missed)"
@@ -83,4 +97,6 @@ class Findings:
                                    if value is not None}
         for key, ratio in self.ratios.items():
             report["ratios"][key] = {"value": round(ratio.value, 3), **ratio.aim()}
+            if interval := ratio.interval():
+                report["ratios"][key]["ci95"] = interval
         report["notes"] += self.notes

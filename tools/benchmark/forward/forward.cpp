@@ -26,11 +26,11 @@ namespace posthaste::tools {
 namespace {
 
 std::string heading_of(const ForwardOptions& options) {
-    std::array<char, 256> text;
+    std::array<char, 320> text;
     std::snprintf(text.data(),
                   text.size(),
                   "forward: %u agents, uniform, %s to %s, IPv%u, %s sender%s, bursts of %u, "
-                  "%u byte payload, checksum on, %s pages\n"
+                  "%u byte payload, %s checksums, %s pages\n"
                   "%u repetitions of %.2f s in slices of %.0f ms, core %u, %s",
                   options.agents,
                   options.ingress.c_str(),
@@ -40,6 +40,7 @@ std::string heading_of(const ForwardOptions& options) {
                   options.senders == "one" ? "" : "s",
                   *options.burst,
                   *options.payload,
+                  options.checksums == "nic" ? "NIC" : "software",
                   options.hugepages ? "2 MiB" : "4 KiB",
                   options.repeat,
                   *options.seconds,
@@ -106,6 +107,20 @@ void add_scenario_options(CLI::App& command, ForwardOptions& options) {
 
 // Options that choose what the router is compared with, and how it runs.
 void add_comparison_options(CLI::App& command, ForwardOptions& options) {
+    command
+        .add_option("--checksums",
+                    options.checksums,
+                    "nic: frames arrive with verified checksums, as l3fwd always assumes; a "
+                    "further row then verifies them in software")
+        ->capture_default_str()
+        ->check(CLI::IsMember({"software", "nic"}));
+    command
+        .add_option("--sizes",
+                    options.sizes,
+                    "also measure routers with these smaller numbers of agents, and l3fwd with as "
+                    "many flows, separated by commas")
+        ->delimiter(',')
+        ->check(CLI::Range(1U, 50'000'000U));
     command.add_option(
         "--l3fwd", options.l3fwd, "DPDK's l3fwd, as tools/bench forward compiles it; or off");
     command

@@ -46,11 +46,13 @@ struct ForwardOptions {
     bool overload = false;
     bool one_priority = false;
     bool json = false;
-    std::string reference_release{};    // of reference_worker, if known; it selects the goals
-    std::string nic_model = "auto";     // or off, throughput, full; run_forward() resolves "auto"
-    std::vector<unsigned> rx_rings{};   // empty: each build's default for NICs
-    std::vector<unsigned> pauses_us{};  // empty: no pause
-    unsigned trial_ms = 0;              // 0: one slice
+    std::string reference_release{};     // of reference_worker, if known; it selects the goals
+    std::string nic_model = "auto";      // or off, throughput, full; run_forward() resolves "auto"
+    std::vector<unsigned> rx_rings{};    // empty: each build's default for NICs
+    std::vector<unsigned> pauses_us{};   // empty: no pause
+    unsigned trial_ms = 0;               // 0: one slice
+    std::string checksums = "software";  // or nic
+    std::vector<std::uint32_t> sizes{};  // further numbers of agents
 
     [[nodiscard]] bool has_requests() const { return traffic == "requests" || !variants.empty(); }
 };

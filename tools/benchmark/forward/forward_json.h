@@ -38,6 +38,8 @@ void visit_options(Options& options, Visit visit) {
     visit("counted_frames", options.counted_frames);
     visit("nic_model", options.nic_model);
     visit("rx_rings", options.rx_rings);
+    visit("checksums", options.checksums);
+    visit("sizes", options.sizes);
 }
 
 [[nodiscard]] inline nlohmann::ordered_json options_of(const ForwardOptions& options) {
@@ -46,10 +48,11 @@ void visit_options(Options& options, Visit visit) {
     return json;
 }
 
-// Throws if a key is missing.
+// A missing key keeps its default.
 [[nodiscard]] inline ForwardOptions options_from(const nlohmann::ordered_json& json) {
     ForwardOptions options{.seconds = 0, .burst = 0, .payload = 0};
-    visit_options(options, [&json](const char* key, auto& value) { json.at(key).get_to(value); });
+    visit_options(options,
+                  [&json](const char* key, auto& value) { value = json.value(key, value); });
     return options;
 }
 

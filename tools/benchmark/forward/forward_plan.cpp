@@ -45,6 +45,7 @@ Scenario plain_scenario(const ForwardOptions& options, controlplane::Config conf
         .key = std::string(kPlainKey), .title = "whole router", .config = std::move(config)};
     plain.layout.family = options.ip == 6 ? routing::Family::ipv6 : routing::Family::ipv4;
     plain.layout.remote = options.egress == "fabric";
+    plain.nic_checksums = options.checksums == "nic";
     plain.vector_lanes = options.vector_lanes;
     plain.config.eal.hugepages = options.hugepages;
     plain.config.dataplane.burst =
@@ -75,6 +76,24 @@ void compare_rate(ForwardPlan& plan, std::string key, std::string title, double 
                                 std::string(kPlainKey),
                                 plan.rig.scenarios.back().key,
                                 goal});
+}
+
+void add_main_table(ForwardPlan& plan) {
+    if (plan.rig.scenarios[0].nic_checksums) {
+        Scenario& scenario = add_scenario(plan, "software_checksums", "with software checksums");
+        scenario.in_main_table = true;
+        scenario.nic_checksums = false;
+        compare_rate(plan, scenario.key + "_rate", scenario.title + ": rate vs plain", 0);
+    }
+    const std::set sizes(plan.options.sizes.begin(), plan.options.sizes.end());
+    for (const std::uint32_t agents : sizes) {
+        const std::string count = std::to_string(agents);
+        Scenario& scenario = add_scenario(plan, "size_" + count, count + " agents");
+        scenario.in_main_table = true;
+        scenario.scaled_agents = agents;
+        scenario.config.agents.agents_max = agents + 1;
+        compare_rate(plan, scenario.key + "_rate", scenario.title + ": rate vs plain", 0);
+    }
 }
 
 void add_identity(ForwardPlan& plan) {
@@ -181,6 +200,9 @@ tl::expected<ForwardPlan, std::string> plan_forward(const ForwardOptions& given)
     if (!options.variants.empty() && options.ingress != "edge") {
         return tl::unexpected(std::string("--variants needs --ingress edge"));
     }
+    if (!options.sizes.empty() && std::ranges::max(options.sizes) >= options.agents) {
+        return tl::unexpected(std::string("--sizes must be below --agents"));
+    }
     plan.rig.population = population_of(options);
     auto config = bench_config(options.ini, plan.rig.population);
     if (!config.has_value()) {
@@ -189,6 +211,7 @@ tl::expected<ForwardPlan, std::string> plan_forward(const ForwardOptions& given)
     plan.rig.scenarios.push_back(plain_scenario(options, std::move(*config)));
     options.burst = plan.rig.scenarios[0].config.dataplane.burst;
     options.providers = plan.rig.population.providers;
+    add_main_table(plan);
     if (options.identity) {
         add_identity(plan);
     }

@@ -7,20 +7,11 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "tools/benchmark/forward/comparison.h"
 #include "tools/benchmark/forward/forward.h"
 #include "tools/benchmark/forward/rig.h"
 
 namespace posthaste::tools {
-
-// The ratio of the times of two rows.
-struct Comparison {
-    std::string key;
-    std::string title;
-    std::string upper;  // keys of the rows
-    std::string lower;
-    double goal = 0;  // 0: none
-    bool at_most = false;
-};
 
 struct ForwardPlan {
     ForwardOptions options;  // with a value for each that was left open

@@ -79,7 +79,8 @@ tl::expected<Report, std::string> ForwardRun::run() {
     }
     auto done = start_reference();
     for (std::size_t i = 0; done.has_value() && i < rig_.scenarios().size(); ++i) {
-        if (!rig_.scenarios()[i].on_modelled_nic) {
+        const Scenario& scenario = rig_.scenarios()[i];
+        if (!scenario.on_modelled_nic && (!scenario.in_main_table || reference_ != nullptr)) {
             done = measure_scenario(i);
         }
     }
@@ -94,6 +95,11 @@ tl::expected<Report, std::string> ForwardRun::run() {
     }
     if (!done.has_value()) {
         return tl::unexpected(done.error());
+    }
+    if (reference_ != nullptr && reference_revision_ == 0) {
+        report_.notes.emplace_back(
+            "the reference build has an older benchmark, with other settings and fewer rows; pass "
+            "its commit to --reference instead");
     }
     add_absolute_figures();
     add_settings();
@@ -110,11 +116,17 @@ tl::expected<void, std::string> ForwardRun::start_reference() {
 }
 
 // The scenario, the earlier one that it is compared with, and the same scenario in the reference.
+// The plain scenario brings the whole main table, whose rows later alternate only with the
+// reference.
 tl::expected<ForwardRun::Group, std::string> ForwardRun::load_group(std::size_t scenario) {
     const std::vector<Scenario>& all = rig_.scenarios();
     Group group;
     std::vector<std::size_t> loaded = {scenario};
-    for (std::size_t other = 0; other < scenario; ++other) {
+    for (std::size_t other = 0; other < all.size(); ++other) {
+        if (scenario == 0 ? !all[other].in_main_table
+                          : other >= scenario || all[scenario].in_main_table) {
+            continue;
+        }
         for (const Comparison& each : plan_.comparisons) {
             if (std::minmax(each.upper, each.lower) ==
                 std::minmax(all[scenario].key, all[other].key)) {
@@ -133,7 +145,11 @@ tl::expected<ForwardRun::Group, std::string> ForwardRun::load_group(std::size_t 
 }
 
 tl::expected<void, std::string> ForwardRun::add_reference(const Scenario& scenario, Group& group) {
-    if (reference_ == nullptr || scenario.config.dataplane.workers > 1) {
+    constexpr std::array kLaterKeys = {"priority", "least_loaded", "churn", "software_checksums"};
+    const bool is_later =
+        scenario.scaled_agents != 0 || std::ranges::count(kLaterKeys, scenario.key) > 0;
+    if (reference_ == nullptr || scenario.config.dataplane.workers > 1 ||
+        (is_later && reference_revision_ == 0)) {
         return {};
     }
     const std::string key = "reference_" + scenario.key;
@@ -158,6 +174,9 @@ double ForwardRun::reference_goal(const Scenario& scenario) const {
     if (!options_.has_requests()) {
         return 0;
     }
+    if (options_.reference_release == "1.2.0") {
+        return goal_to_release_1_2(scenario);
+    }
     return options_.reference_release == "1.1.0" ? goal_to_release_1_1(scenario)
                                                  : goal_to_reference(scenario);
 }
@@ -170,17 +189,12 @@ tl::expected<Report, std::string> ForwardRun::measure(const Group& group,
         return tl::unexpected(rows.error());
     }
     Report slices{.rows = *rows};
+    std::ranges::move(compare_rows(slices.rows, group.comparisons),
+                      std::back_inserter(report_.ratios));
     for (const Row& row : slices.rows) {
         if (report_.row(row.key) == nullptr) {
             report_.rows.push_back(by_repetition(row, schedule));
         }
-    }
-    for (const Comparison& each : group.comparisons) {
-        report_.ratios.push_back({each.key,
-                                  each.title,
-                                  median_ratio(*slices.row(each.upper), *slices.row(each.lower)),
-                                  each.goal,
-                                  each.at_most});
     }
     return slices;
 }
@@ -197,16 +211,28 @@ tl::expected<void, std::string> ForwardRun::measure_scenario(std::size_t scenari
         if (!started.has_value()) {
             return started;
         }
-    } else if (rig_.scenarios()[scenario].key == kNoSourceCheckKey) {
-        rivals.start_for_one_lookup(scenario);
     }
     std::ranges::move(rivals.contestants, std::back_inserter(group->contestants));
     std::ranges::move(rivals.comparisons, std::back_inserter(group->comparisons));
+    // The closer in time two slices are, the narrower is the interval of their ratio.
+    std::vector<Contestant>& order = group->contestants;
+    for (const Comparison& each : group->comparisons) {
+        if (each.upper.ends_with("l3fwd_exact") || each.upper.ends_with("l3fwd") ||
+            each.upper.starts_with("reference_")) {
+            const auto rival = std::ranges::find(order, each.upper, &Contestant::key);
+            std::rotate(
+                std::ranges::find(order, each.lower, &Contestant::key) + 1, rival, rival + 1);
+        }
+    }
     std::ranges::move(rivals.notes, std::back_inserter(report_.notes));
     return measure(*group, Schedule::sliced(options_.repeat, *options_.seconds))
         .map([this, scenario](const Report& slices) {
             add_gains(slices);
-            add_counters(scenario);
+            for (std::size_t i = 0; i < rig_.scenarios().size(); ++i) {
+                if (scenario == (rig_.scenarios()[i].in_main_table ? 0 : i)) {
+                    add_counters(i);
+                }
+            }
         });
 }
 
@@ -263,10 +289,6 @@ tl::expected<void, std::string> ForwardRun::add_subjects(std::size_t scenario,
 }
 
 tl::expected<void, std::string> ForwardRun::measure_modelled_nic() {
-    if (reference_ != nullptr && !reference_has_nic_model_) {
-        report_.notes.emplace_back(
-            "the reference build has no modelled NIC; pass its commit to --reference instead");
-    }
     const std::vector<std::size_t> scenarios = rig_.nic_scenarios();
     std::vector<SweepSubject> subjects;
     auto done = rig_.load(scenarios);
@@ -347,12 +369,14 @@ void ForwardRun::add_gains(const Report& slices) {
     if (two == nullptr) {
         return;
     }
-    const double gain = median_ratio(*slices.row("testpmd_csum"), *two);
-    const double own =
-        median_ratio(*slices.row(std::string(kPlainKey)), *slices.row("two_workers"));
-    report_.ratios.push_back({"testpmd_gain", "testpmd on two cores: gain over one", gain});
+    const Row gain{.ns = paired_ratios(*slices.row("testpmd_csum"), *two)};
+    const Row own{
+        .ns = paired_ratios(*slices.row(std::string(kPlainKey)), *slices.row("two_workers"))};
     report_.ratios.push_back(
-        {"gain_to_testpmd", "two workers: gain, to testpmd's gain", own / gain, 0.9});
+        Ratio{"testpmd_gain", "testpmd on two cores: gain over one"}.with_samples(gain.ns));
+    report_.ratios.push_back(
+        Ratio{"gain_to_testpmd", "two workers: gain, to testpmd's gain", 0, 0.9}.with_samples(
+            paired_ratios(own, gain)));
 }
 
 void ForwardRun::add_counters(std::size_t scenario) {
@@ -386,11 +410,12 @@ void ForwardRun::add_absolute_figures() {
                                   1});
     }
     if (options_.counted_frames > 0) {
+        const double mix_goal = options_.reference_release == "1.2.0" ? 400 : 0;
         rig_.select(0);
         report_.ratios.push_back({"own_instructions",
                                   "instructions per frame, excluding RX, generation and TX",
                                   rig_.own_instructions(options_.counted_frames),
-                                  has_goals ? 220.0 : 0,
+                                  has_goals ? 220.0 : mix_goal,
                                   true});
     }
 }

@@ -135,7 +135,8 @@ void Generator::write(unsigned count, Place place) noexcept {
 Generator::Generator(const GeneratorOptions& options)
     : destinations_{routing::AgentId{}, routing::kRouterId},
       digits_(kToCapabilities),
-      message_at_(options.link.message_at()) {
+      message_at_(options.link.message_at()),
+      nic_checksums_(options.link.nic_checksums) {
     for (std::uint32_t i = 0; i < options.population.capabilities; ++i) {
         const std::string name = capability_name(i, options.traffic.offered);
         destinations_.push_back(capability_id(i, options.traffic.offered));
@@ -246,11 +247,19 @@ void Generator::rewind() noexcept {
 }
 
 void Generator::fill(rte_mbuf** frames, std::uint16_t count) noexcept {
-    write(count, [frames](std::size_t i, std::uint16_t bytes) {
+    const auto place = [frames](std::size_t i, std::uint16_t bytes) {
         rte_mbuf* const frame = frames[i];
         frame->pkt_len = bytes;
         frame->data_len = bytes;
         return rte_pktmbuf_mtod(frame, std::uint8_t*);
+    };
+    if (!nic_checksums_) {
+        write(count, place);
+        return;
+    }
+    write(count, [frames, place](std::size_t i, std::uint16_t bytes) {
+        frames[i]->ol_flags = RTE_MBUF_F_RX_IP_CKSUM_GOOD | RTE_MBUF_F_RX_L4_CKSUM_GOOD;
+        return place(i, bytes);
     });
 }
 

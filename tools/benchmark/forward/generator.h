@@ -88,6 +88,7 @@ class Generator {
     std::size_t next_ = 0;
     std::uint16_t lap_ = 0;
     unsigned message_at_;
+    bool nic_checksums_;
     unsigned mean_frame_bytes_ = 0;
     bool has_tlvs_ = false;
     bool is_plain_ = false;

@@ -15,7 +15,7 @@ import struct
 import sys
 import uuid
 
-from benchmark.forward.findings import Findings, Ratio, median_ratio
+from benchmark.forward.findings import Findings, Ratio, paired_ratios
 from benchmark.forward.replay_bench import MeasuredRouter, ReplayOptions, worker_settings
 from lab.keyed import HELLO, Prover
 from lab.laboratory import Laboratory, client
@@ -142,7 +142,7 @@ def measure_heartbeats(lab: Laboratory, options: ReplayOptions, agents: int,
             cycles[build].append(host.cycles_of_a_heartbeat())
     findings.ratios["heartbeat_time_to_earlier"] = Ratio(
         f"tagged heartbeat: time vs {options.earlier_name}",
-        median_ratio(cycles["posthaste"], cycles["earlier"]), 0.4, at_most=True)
+        paired_ratios(cycles["posthaste"], cycles["earlier"]), 0.4, at_most=True)
     told = ", ".join(f"{options.name_of(build)} {statistics.median(each):.0f}"
                      for build, each in cycles.items())
     findings.notes.append(f"a heartbeat of one of {agents} agents over veth, with shed = no, in "

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <vector>
 
-#include "tools/benchmark/forward/slice_protocol.h"
+#include "tools/benchmark/forward/slices.h"
 
 namespace posthaste::tools {
 
@@ -65,17 +65,16 @@ tl::expected<std::unique_ptr<Dialogue>, std::string> start_l3fwd(const L3fwdOpti
                   "--lookup=" + lookup,
                   "--rule_ipv4=" + ipv4.path,
                   "--rule_ipv6=" + ipv6.path});
-    auto l3fwd = Dialogue::start(words, kSlicePrompt);
-    if (!l3fwd.has_value()) {
-        return l3fwd;
-    }
-    const auto drawn = (*l3fwd)->ask("flows " + std::to_string(options.flows) +
-                                     (options.exact_match ? " 1 " : " 256 ") +
-                                     std::to_string(options.frame_bytes));
-    if (!drawn.has_value()) {
-        return tl::unexpected(drawn.error());
-    }
-    return l3fwd;
+    return Dialogue::start(words, kSlicePrompt);
+}
+
+tl::expected<double, std::string> l3fwd_slice(Dialogue& l3fwd,
+                                              const L3fwdOptions& options,
+                                              double seconds) {
+    return l3fwd
+        .ask("flows " + std::to_string(options.flows) + (options.exact_match ? " 1 " : " 256 ") +
+             std::to_string(options.frame_bytes))
+        .and_then([&](const std::string&) { return ask_for_slice(l3fwd, seconds); });
 }
 
 }  // namespace posthaste::tools

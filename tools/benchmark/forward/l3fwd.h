@@ -26,4 +26,10 @@ struct L3fwdOptions {
 [[nodiscard]] tl::expected<std::unique_ptr<Dialogue>, std::string> start_l3fwd(
     const L3fwdOptions& options);
 
+// The frame size may differ from that at the start, and there may be fewer flows. l3fwd's tables
+// have a fixed size, so its first flows touch as many cache lines as if there were no others.
+[[nodiscard]] tl::expected<double, std::string> l3fwd_slice(Dialogue& l3fwd,
+                                                            const L3fwdOptions& options,
+                                                            double seconds);
+
 }  // namespace posthaste::tools

@@ -3,8 +3,8 @@
 // it, with --wrap for the functions at the end.
 //
 // A receive callback of port 0 writes the headers of a random flow into each frame. It also speaks
-// slice_protocol.h, so l3fwd stands still in it between slices. The first command is
-// "flows COUNT STEP FRAME_BYTES": flow n goes to 16.0.0.0 + n * STEP.
+// slice_protocol.h, so l3fwd stands still in it between slices. Before a slice, the command
+// "flows COUNT STEP FRAME_BYTES" chooses its traffic: flow n goes to 16.0.0.0 + n * STEP.
 #include <rte_cycles.h>
 #include <rte_ethdev.h>
 #include <rte_ip.h>
@@ -15,6 +15,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <map>
 #include <random>
 #include <vector>
 
@@ -32,7 +33,7 @@ class FlowSource {
         }
         // Copies, which a store to a frame does not force the compiler to read again.
         const Headers headers = headers_;
-        const std::uint32_t* const tape = tape_.data();
+        const std::uint32_t* const tape = tape_;
         const std::uint64_t first = frames_;
         const std::uint16_t bytes = frame_bytes_;
         for (unsigned i = 0; i < count; ++i) {
@@ -58,16 +59,17 @@ class FlowSource {
     void read_flows() {
         unsigned flows = 0;
         unsigned step = 0;
-        std::fputs(kSlicePrompt, stderr);
-        if (std::scanf(" flows %u %u %hu", &flows, &step, &frame_bytes_) != 3) {
+        if (std::scanf("%u %u %hu", &flows, &step, &frame_bytes_) != 3) {
             std::_Exit(0);
         }
         std::mt19937 random;
-        tape_.resize(kTapeFrames);
-        for (std::uint32_t& address : tape_) {
-            address =
-                __builtin_bswap32((16U << 24) + static_cast<unsigned>(random() % flows) * step);
+        std::vector<std::uint32_t>& tape = tapes_[{flows, step}];
+        tape.reserve(kTapeFrames);
+        while (tape.size() < kTapeFrames) {
+            tape.push_back(
+                __builtin_bswap32((16U << 24) + static_cast<unsigned>(random() % flows) * step));
         }
+        tape_ = tape.data();
         rte_ether_hdr ethernet{};
         ethernet.ether_type = __builtin_bswap16(RTE_ETHER_TYPE_IPV4);
         rte_ipv4_hdr ip{};
@@ -87,7 +89,13 @@ class FlowSource {
 
     void await_slice() {
         std::fputs(kSlicePrompt, stderr);
-        if (std::scanf(" run %lf", &slice_seconds_) != 1) {
+        std::array<char, 8> command{};
+        while (std::scanf("%7s", command.data()) == 1 &&
+               std::strcmp(command.data(), "flows") == 0) {
+            read_flows();
+            std::fputs(kSlicePrompt, stderr);
+        }
+        if (tape_ == nullptr || std::scanf("%lf", &slice_seconds_) != 1) {
             std::_Exit(0);
         }
     }
@@ -109,34 +117,40 @@ class FlowSource {
         next_clock_read_ = frames_ + kFramesPerClockRead;
         const double seconds =
             static_cast<double>(rte_rdtsc() - began_) / static_cast<double>(rte_get_tsc_hz());
-        if (seconds < slice_seconds_ * (is_warming_ ? kWarmUpShare : 1)) {
+        const bool is_over = seconds >= slice_seconds_ * (is_warming_ ? kWarmUpShare : 1);
+        if (is_over || seconds - seconds_before_ >= kSlicePartSeconds) {
+            parts_.add(seconds - seconds_before_, frames_ - frames_before_);
+            seconds_before_ = seconds;
+            frames_before_ = frames_;
+        }
+        if (!is_over) {
             return;
         }
-        if (tape_.empty()) {
-            read_flows();
+        if (tape_ == nullptr) {
             await_slice();
         } else if (!is_warming_) {
             check_forwarded();
-            std::fprintf(stderr,
-                         "%s %f\n",
-                         kSliceAnswer,
-                         seconds * 1e9 / static_cast<double>(frames_ - frames_before_));
+            std::fprintf(stderr, "%s %f\n", kSliceAnswer, parts_.ns_per_frame());
             await_slice();
         }
         is_warming_ = !is_warming_;
-        frames_before_ = frames_;
+        parts_ = {};
+        seconds_before_ = 0;
         began_ = rte_rdtsc();
     }
 
     Headers headers_{};
-    std::vector<std::uint32_t> tape_;  // destinations
+    std::map<std::array<unsigned, 2>, std::vector<std::uint32_t>> tapes_;  // by count and step
+    const std::uint32_t* tape_ = nullptr;                                  // destinations
     std::uint16_t frame_bytes_ = 0;
     std::uint64_t frames_ = 0;
     std::uint64_t next_clock_read_ = 0;
     double slice_seconds_ = 0;
     bool is_warming_ = false;
     std::uint64_t began_ = 0;
-    std::uint64_t frames_before_ = 0;
+    std::uint64_t frames_before_ = 0;  // the current part
+    double seconds_before_ = 0;
+    SliceParts parts_;
 };
 
 std::uint16_t write_flows(std::uint16_t /*port*/,

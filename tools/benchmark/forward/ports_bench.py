@@ -13,7 +13,7 @@ import shutil
 import socket
 import sys
 
-from benchmark.forward.findings import Findings, Ratio, Row, Slice, median_ratio
+from benchmark.forward.findings import Findings, Ratio, Row, Slice, paired_ratios
 from benchmark.forward.replay_bench import (
     SINK, SPARE_MBUFS, MeasuredRouter, ReplayOptions, capture_device, stored_settings)
 from lab.laboratory import Laboratory
@@ -89,7 +89,7 @@ def measure_kind(lab: Laboratory, recorded: pathlib.Path, options: ReplayOptions
         if f"{kind}_{name}" in slices:
             findings.ratios[f"{kind}_to_{name}"] = Ratio(
                 f"on {KINDS[kind]}: throughput vs {title}",
-                median_ratio(slices[f"{kind}_{name}"], slices[f"{kind}_posthaste"]), goal)
+                paired_ratios(slices[f"{kind}_{name}"], slices[f"{kind}_posthaste"]), goal)
     for key, router in routers.items():
         with router.running_now():
             if drops := {why: frames for why, frames in router.drops().items() if frames}:

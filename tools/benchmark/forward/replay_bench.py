@@ -21,7 +21,7 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-from benchmark.forward.findings import WARM_UP_SHARE, Findings, Ratio, Row, Slice, median_ratio
+from benchmark.forward.findings import WARM_UP_SHARE, Findings, Ratio, Row, Slice, paired_ratios
 from lab import clock
 from lab.laboratory import Laboratory, program
 from lab.namespaces import Namespace, wait_until
@@ -162,17 +162,17 @@ def add_ratios(options: ReplayOptions, slices: dict[str, list[float]], findings:
         if f"testpmd_{mode}" in ns:
             findings.ratios[f"replay_rate_to_{mode}"] = Ratio(
                 f"pcap replay: throughput vs testpmd {mode}",
-                median_ratio(ns[f"testpmd_{mode}"], ns["posthaste"]))
+                paired_ratios(ns[f"testpmd_{mode}"], ns["posthaste"]))
     if "earlier" not in ns:
         return
     findings.ratios["rate_to_earlier"] = Ratio(
         f"pcap replay: throughput vs {options.earlier_name}",
-        median_ratio(ns["earlier"], ns["posthaste"]), 2.0)
+        paired_ratios(ns["earlier"], ns["posthaste"]), 2.0)
     if "testpmd_io" in ns:
         port = statistics.median(ns["testpmd_io"])
         earlier, now = ([each - port for each in ns[key]] for key in ("earlier", "posthaste"))
         findings.ratios["rate_to_earlier_beyond_io"] = Ratio(
-            "the same, excluding testpmd io's time", median_ratio(earlier, now), 2.0)
+            "the same, excluding testpmd io's time", paired_ratios(earlier, now), 2.0)
 
 
 def measure_replay(lab: Laboratory, options: ReplayOptions, findings: Findings) -> None:

@@ -10,6 +10,7 @@
 #include <array>
 #include <cstring>
 #include <functional>
+#include <numeric>
 #include <utility>
 
 #include "controlplane/config/port_devices.h"
@@ -28,14 +29,14 @@ namespace posthaste::tools {
 namespace {
 
 constexpr unsigned kTurnsPerClockRead = 64;
-constexpr double kControlCycleSeconds = 0.001;
 constexpr unsigned kMovesPerControlCycle = 10;
 constexpr double kAdmissionSecondsPerAgent = 5e-6;  // of forwarding, to fill a partial table
 
 bool share_tables(const Scenario& a, const Scenario& b) {
     return a.layout == b.layout && a.config.lookup == b.config.lookup &&
            a.has_large_sets == b.has_large_sets && a.has_changes == b.has_changes &&
-           a.has_few_agents == b.has_few_agents && a.has_one_provider == b.has_one_provider;
+           a.has_few_agents == b.has_few_agents && a.has_one_provider == b.has_one_provider &&
+           a.scaled_agents == b.scaled_agents;
 }
 
 // The plan with the largest pool. A worker uses only the few mbufs of its cache, so a larger pool
@@ -75,10 +76,19 @@ void clear_frames(rte_mempool* pool, std::size_t bytes) noexcept {
     rte_mempool_obj_iter(pool, clear_frame, &bytes);
 }
 
+struct Turned {
+    std::uint64_t frames = 0;
+    std::uint64_t cycles = 0;
+
+    [[nodiscard]] double seconds() const noexcept {
+        return static_cast<double>(cycles) / static_cast<double>(rte_get_tsc_hz());
+    }
+};
+
 // Calls `turn` until `cycles` have passed, or `may_go_on` says no.
 template <typename Turn, typename Condition>
-Rig::Turned turn_while(std::uint64_t cycles, Turn turn, Condition may_go_on) noexcept {
-    Rig::Turned total;
+Turned turn_while(std::uint64_t cycles, Turn turn, Condition may_go_on) noexcept {
+    Turned total;
     const std::uint64_t start = rte_rdtsc();
     while (total.cycles < cycles && may_go_on()) {
         for (unsigned i = 0; i < kTurnsPerClockRead; ++i) {
@@ -90,8 +100,14 @@ Rig::Turned turn_while(std::uint64_t cycles, Turn turn, Condition may_go_on) noe
 }
 
 template <typename Turn>
-Rig::Turned turn_for(std::uint64_t cycles, Turn turn) noexcept {
-    return turn_while(cycles, turn, [] { return true; });
+double turn_for(std::uint64_t cycles, Turn turn) noexcept {
+    SliceParts parts;
+    for (std::uint64_t spent = 0; spent < cycles;) {
+        const Turned part = turn_while(cycles_in(kSlicePartSeconds), turn, [] { return true; });
+        parts.add(part.seconds(), part.frames);
+        spent += part.cycles;
+    }
+    return parts.ns_per_frame();
 }
 
 const std::string& device_of(const controlplane::Config& config,
@@ -156,7 +172,7 @@ std::uint64_t RigOptions::eal_bytes() const {
     std::vector<std::uint64_t> tables = {0, 0};
     for (const Scenario& scenario : scenarios) {
         const controlplane::MemoryPlan plan = controlplane::plan_memory(scenario.config);
-        bytes += plan.route_caches + plan.rings;
+        bytes += plan.route_caches + plan.rings + (scenario.scaled_agents != 0 ? plan.fib : 0);
         tables.push_back(share_tables(scenario, scenarios[0]) ? 0 : plan.fib);
     }
     std::ranges::sort(tables, std::greater{});
@@ -171,11 +187,6 @@ double fast_path_share(const dataplane::WorkerCounters& counters) noexcept {
     controlplane::FastPathTotals totals;
     totals.add(counters.fast_path[kIngressPort], std::mem_fn(&dataplane::Counter::read));
     return totals.share().value_or(0);
-}
-
-double Rig::Turned::ns_per_frame() const {
-    return static_cast<double>(cycles) * 1e9 / static_cast<double>(rte_get_tsc_hz()) /
-           static_cast<double>(std::max<std::uint64_t>(frames, 1));
 }
 
 Rig::Rig(RigOptions options)
@@ -291,6 +302,7 @@ tl::expected<void, std::string> Rig::publish_state(Router& router) {
         controlplane::configured_state(scenario.config, ports));
     add_other_router(scenario, *state);
     admit_only(host_ip(scenario.layout.family, kIngressPort, kSendersHost), *state);
+    state->heartbeat_ms = told_heartbeat_ms(scenario, options_.population);
     state->policies = policies->set;
     state->access =
         scenario.has_tenants ? access_table_of(scenario.config, options_.population) : nullptr;
@@ -300,6 +312,8 @@ tl::expected<void, std::string> Rig::publish_state(Router& router) {
     return {};
 }
 
+// As in a router without a cluster, workers do not detect stalls. They would take the wait for
+// their next slice for one, and shed requests.
 tl::expected<void, std::string> Rig::add_router(std::size_t index) {
     const Scenario& scenario = scenarios()[index];
     const controlplane::Config& config = scenario.config;
@@ -381,7 +395,7 @@ void Rig::control_cycle() noexcept {
 
 // A router refuses a heartbeat with an old message id. So the sessions begin anew with each lap of
 // a tape that has heartbeats, while the time does not count.
-Rig::Turned Rig::run_worker(unsigned id, std::uint64_t cycles) noexcept {
+double Rig::run_worker(unsigned id, std::uint64_t cycles) noexcept {
     dataplane::Worker& worker = *selected_->workers[id];
     Generator& generator = *selected_->generators[id];
     const bool has_heartbeats = selected_->scenario->traffic.has(Purpose::heartbeat);
@@ -391,7 +405,7 @@ Rig::Turned Rig::run_worker(unsigned id, std::uint64_t cycles) noexcept {
     };
     const auto turn = [&worker] { return worker.run_once(rte_rdtsc()); };
     const dataplane::Counter& sent = worker.counters().port[kIngressPort].sent;
-    const std::uint64_t before = sent.read();
+    SliceParts parts;
     std::uint64_t spent = 0;
     qsbr_.online(id);
     while (spent < cycles) {
@@ -399,20 +413,24 @@ Rig::Turned Rig::run_worker(unsigned id, std::uint64_t cycles) noexcept {
             generator.rewind();
             selected_->tables->begin_sessions();
         }
-        const std::uint64_t part = std::min(cycles - spent, cycles_in(kControlCycleSeconds));
-        spent += turn_while(part, turn, lap_goes_on).cycles;
+        const std::uint64_t before = sent.read();  // run_once() counts each frame twice
+        const Turned part = turn_while(cycles_in(kSlicePartSeconds), turn, lap_goes_on);
+        parts.add(part.seconds(), sent.read() - before);
+        spent += part.cycles;
         if (id == 0) {
             control_cycle();
         }
     }
     qsbr_.offline(id);
-    return {sent.read() - before, spent};  // run_once() counts a frame on receive and on send
+    return parts.ns_per_frame();
 }
 
-Rig::Turned Rig::forward(std::uint64_t cycles) noexcept {
+double Rig::forward(std::uint64_t cycles) noexcept {
     const auto workers = static_cast<unsigned>(selected_->workers.size());
-    std::vector<Turned> turned(workers);
-    std::function<void(unsigned)> run = [&](unsigned id) { turned[id] = run_worker(id, cycles); };
+    std::vector<double> rates(workers);
+    std::function<void(unsigned)> run = [&](unsigned id) {
+        rates[id] = 1 / run_worker(id, cycles);
+    };
     for (unsigned id = 1; id < workers; ++id) {
         const auto on_lcore = [](void* job) {
             (*static_cast<std::function<void(unsigned)>*>(job))(rte_lcore_id());
@@ -422,12 +440,7 @@ Rig::Turned Rig::forward(std::uint64_t cycles) noexcept {
     }
     run(0);
     rte_eal_mp_wait_lcore();
-    Turned all;
-    for (const Turned& one : turned) {
-        all.frames += one.frames;
-        all.cycles = std::max(all.cycles, one.cycles);
-    }
-    return all;
+    return 1 / std::accumulate(rates.begin(), rates.end(), 0.0);
 }
 
 double Rig::slice(std::size_t scenario, double seconds) noexcept {
@@ -438,7 +451,7 @@ double Rig::slice(std::size_t scenario, double seconds) noexcept {
     }
     select(scenario);
     forward(cycles_in(seconds * kWarmUpShare));
-    return forward(cycles_in(seconds)).ns_per_frame();
+    return forward(cycles_in(seconds));
 }
 
 std::size_t Rig::index_of(const std::string& key) const {
@@ -492,7 +505,7 @@ unsigned Rig::pass_burst(const BurstWork& work) noexcept {
     return got;
 }
 
-Rig::Turned Rig::pass(std::uint64_t cycles, const BurstWork& work) noexcept {
+double Rig::pass(std::uint64_t cycles, const BurstWork& work) noexcept {
     return turn_for(cycles, [this, &work] { return pass_burst(work); });
 }
 
@@ -519,17 +532,17 @@ double Rig::own_instructions(unsigned frames) {
     return static_cast<double>(whole - others) / (turns * burst);
 }
 
-Rig::Turned Rig::generate(std::uint64_t cycles) noexcept {
+double Rig::generate(std::uint64_t cycles) noexcept {
     std::array<rte_mbuf*, dataplane::kBurstMax> frames;
     if (rte_pktmbuf_alloc_bulk(pool_.get(), frames.data(), frames.size()) != 0) {
         return {};
     }
-    const Turned turned = turn_for(cycles, [this, &frames] {
+    const double ns = turn_for(cycles, [this, &frames] {
         filling_[0].generator->fill(frames.data(), frames.size());
         return static_cast<unsigned>(frames.size());
     });
     rte_pktmbuf_free_bulk(frames.data(), frames.size());
-    return turned;
+    return ns;
 }
 
 tl::expected<void, std::string> Rig::check_frames(const Router& router) {

@@ -35,7 +35,8 @@ struct RigOptions {
 
     // The most that a scenario has. Worker n runs on lcore n.
     [[nodiscard]] unsigned workers() const;
-    // Memory that EAL needs for the rig, with the tables of the first scenario and of two others.
+    // Memory that EAL needs for the rig, with the tables of the first scenario, its smaller sizes
+    // and two others.
     [[nodiscard]] std::uint64_t eal_bytes() const;
 };
 
@@ -57,20 +58,14 @@ class Rig {
     Rig(const Rig&) = delete;
     Rig& operator=(const Rig&) = delete;
 
-    struct Turned {
-        std::uint64_t frames = 0;  // sent
-        std::uint64_t cycles = 0;
-
-        [[nodiscard]] double ns_per_frame() const;
-    };
-
     // Builds the tables and workers of these scenarios, and frees those of all others but the first
     // one of the rig. Fails if one of those has lost a frame. Call select() next.
     [[nodiscard]] tl::expected<void, std::string> load(const std::vector<std::size_t>& wanted);
     // Chooses the loaded scenario that the following calls run.
     void select(std::size_t scenario) noexcept;
-    // Runs its workers for `cycles` of the TSC.
-    Turned forward(std::uint64_t cycles) noexcept;
+    // Runs its workers for `cycles` of the TSC. Like pass() and generate(), it returns the
+    // nanoseconds per frame of the median millisecond.
+    double forward(std::uint64_t cycles) noexcept;
 
     // Selects a scenario, and measures one slice of it. Returns nanoseconds per frame.
     [[nodiscard]] double slice(std::size_t scenario, double seconds) noexcept;
@@ -80,9 +75,9 @@ class Rig {
 
     using BurstWork = std::function<void(std::span<rte_mbuf*>)>;
     // Receives and sends, with only `work` in between. The generator writes the headers on receive.
-    [[nodiscard]] Turned pass(std::uint64_t cycles, const BurstWork& work = {}) noexcept;
+    [[nodiscard]] double pass(std::uint64_t cycles, const BurstWork& work = {}) noexcept;
     // Runs only the generator, on the same few mbufs.
-    [[nodiscard]] Turned generate(std::uint64_t cycles) noexcept;
+    [[nodiscard]] double generate(std::uint64_t cycles) noexcept;
     // The instructions that the worker executes for each frame, less those of pass(). It is the
     // mean of at least so many frames.
     [[nodiscard]] double own_instructions(unsigned frames);
@@ -133,7 +128,7 @@ class Rig {
     static tl::expected<void, std::string> check_frames(const Router& router);
     void control_cycle() noexcept;
     tl::expected<void, std::string> publish_state(Router& router);
-    Turned run_worker(unsigned id, std::uint64_t cycles) noexcept;
+    double run_worker(unsigned id, std::uint64_t cycles) noexcept;
     unsigned pass_burst(const BurstWork& work) noexcept;
 
     RigOptions options_;

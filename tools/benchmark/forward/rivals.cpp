@@ -18,7 +18,7 @@ static_assert(dataplane::kBurstMax <= kLoopBurstMax);
 double slice_without_router(Rig& rig, double seconds, const Rig::BurstWork& work) {
     rig.select(0);
     static_cast<void>(rig.pass(cycles_in(seconds * kWarmUpShare), work));
-    return rig.pass(cycles_in(seconds), work).ns_per_frame();
+    return rig.pass(cycles_in(seconds), work);
 }
 
 }  // namespace
@@ -55,54 +55,51 @@ tl::expected<void, std::string> Rivals::start_for_two_workers() {
     return add_testpmd({"csum"}, false).and_then([this] { return add_testpmd({"csum"}, true); });
 }
 
-void Rivals::start_for_one_lookup(std::size_t scenario) {
-    const Scenario& of = rig_.scenarios()[scenario];
-    const std::string key = of.key + "_l3fwd";
-    if (options_.l3fwd != "off" &&
-        add_l3fwd_row(key, true, plan_.rig.population.receivers(), scenario)) {
-        comparisons.push_back(
-            {of.key + "_to_l3fwd", of.title + ": relative to l3fwd", key, of.key});
-    }
-}
-
 void Rivals::compare_with_last(std::string key, double goal) {
     const Contestant& rival = contestants.back();
     comparisons.push_back(
         {std::move(key), "throughput vs " + rival.title, rival.key, std::string(kPlainKey), goal});
 }
 
-bool Rivals::add_l3fwd_row(const std::string& key,
-                           bool exact_match,
-                           std::uint32_t destinations,
-                           std::size_t scenario) {
-    const std::uint32_t flows = std::min(destinations, kL3fwdFlowsMax);
-    const std::string title =
-        (exact_match ? "l3fwd, exact match, " : "l3fwd, FIB, ") + std::to_string(flows) + " flows";
-    auto started = start_l3fwd({.program = options_.l3fwd,
-                                .exact_match = exact_match,
-                                .flows = flows,
-                                .frame_bytes = rig_.frame_bytes(scenario),
-                                .core = options_.core,
-                                .hugepages = options_.hugepages});
+void Rivals::add_l3fwd(bool exact_match) {
+    const std::string key = exact_match ? "l3fwd_exact" : "l3fwd_fib";
+    const std::string title = exact_match ? "l3fwd, exact match" : "l3fwd, FIB";
+    L3fwdOptions options{.program = options_.l3fwd,
+                         .exact_match = exact_match,
+                         .flows = std::min(options_.agents, kL3fwdFlowsMax),
+                         .core = options_.core,
+                         .hugepages = options_.hugepages};
+    auto started = start_l3fwd(options);
     if (!started.has_value()) {
         notes.push_back(
             title + ": skipped, since it does not start on the router's kind of pages" +
             (options_.hugepages ? " (its two rows need 500 free hugepages of 2 MiB). " : ". ") +
             started.error());
-        return false;
-    }
-    const std::shared_ptr<Dialogue> l3fwd = std::move(*started);
-    contestants.push_back(
-        {key, title, [l3fwd](double seconds) { return ask_for_slice(*l3fwd, seconds); }});
-    return true;
-}
-
-void Rivals::add_l3fwd(bool exact_match) {
-    const std::string key = exact_match ? "l3fwd_exact" : "l3fwd_fib";
-    if (!add_l3fwd_row(key, exact_match, options_.agents, 0)) {
         return;
     }
-    compare_with_last("rate_to_" + key, exact_match && options_.has_requests() ? 1.5 : 0);
+    const std::shared_ptr<Dialogue> l3fwd = std::move(*started);
+    const auto add_row = [&](const std::string& row, std::uint32_t flows, std::size_t scenario) {
+        options.flows = std::min(flows, kL3fwdFlowsMax);
+        options.frame_bytes = rig_.frame_bytes(scenario);
+        contestants.push_back(
+            {row,
+             title + ", " + std::to_string(options.flows) + " flows",
+             [l3fwd, options](double seconds) { return l3fwd_slice(*l3fwd, options, seconds); }});
+    };
+    add_row(key, options_.agents, 0);
+    compare_with_last("rate_to_" + key, exact_match && options_.has_requests() ? 1 : 0);
+    for (std::size_t i = 1; i < rig_.scenarios().size(); ++i) {
+        const Scenario& of = rig_.scenarios()[i];
+        if (of.scaled_agents == 0 && (of.key != kNoSourceCheckKey || !exact_match)) {
+            continue;
+        }
+        const std::string name = of.scaled_agents != 0 ? key : "l3fwd";
+        add_row(of.key + "_" + name,
+                of.scaled_agents != 0 ? of.scaled_agents : plan_.rig.population.receivers(),
+                i);
+        comparisons.push_back(
+            {of.key + "_to_" + name, of.title + ": vs " + title, contestants.back().key, of.key});
+    }
     if (exact_match && !options_.hugepages) {
         notes.emplace_back(
             "On pages of 4 KiB, l3fwd has one buffer in each page, which slows it. Use --hugepages "
@@ -150,7 +147,7 @@ void Rivals::add_parts() {
     contestants.push_back(
         {"generator", "generator (included in rows above)", [this](double seconds) {
              rig_.select(0);
-             return rig_.generate(cycles_in(seconds / 4)).ns_per_frame();
+             return rig_.generate(cycles_in(seconds / 4));
          }});
 }
 

@@ -14,15 +14,13 @@ namespace posthaste::tools {
 
 class Rivals {
   public:
-    // The rig has its first scenario loaded. `other_core`: as in run_plan().
+    // The rig has the scenarios of the main table loaded. `other_core`: as in run_plan().
     Rivals(const ForwardPlan& plan, unsigned other_core, Rig& rig) noexcept
         : plan_(plan), options_(plan.options), other_core_(other_core), rig_(rig) {}
 
     // A rival that cannot run here is left out with a note, or it is an error.
     [[nodiscard]] tl::expected<void, std::string> start_for_one_worker();
     [[nodiscard]] tl::expected<void, std::string> start_for_two_workers();
-    // l3fwd with the frame size of this loaded scenario, and a flow for each of its destinations.
-    void start_for_one_lookup(std::size_t scenario);
 
     std::vector<Contestant> contestants;
     std::vector<Comparison> comparisons;
@@ -30,11 +28,6 @@ class Rivals {
 
   private:
     void add_l3fwd(bool exact_match);
-    // False if it is left out.
-    bool add_l3fwd_row(const std::string& key,
-                       bool exact_match,
-                       std::uint32_t destinations,
-                       std::size_t scenario);
     tl::expected<void, std::string> add_loops();
     void add_parts();
     tl::expected<void, std::string> add_testpmd(const std::vector<std::string>& modes,

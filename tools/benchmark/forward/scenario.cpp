@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <fstream>
 #include <sstream>
 
@@ -133,6 +134,16 @@ std::vector<std::string> settings_of(const Config& config) {
 
 Population population_in(const Scenario& scenario, const Population& plain) noexcept {
     Population population = plain;
+    if (scenario.scaled_agents != 0) {
+        // The same share of the agents provides a capability.
+        const double factor = std::sqrt(static_cast<double>(scenario.scaled_agents) / plain.agents);
+        const auto scaled = [factor](std::uint32_t count) {
+            return static_cast<std::uint32_t>(std::ceil(count * factor));
+        };
+        population.agents = scenario.scaled_agents;
+        population.capabilities = scaled(plain.capabilities);
+        population.providers = std::min(scaled(plain.providers), population.receivers());
+    }
     if (scenario.has_large_sets) {
         population.capabilities = (plain.capabilities + 9) / 10;
         population.providers = std::min(plain.providers * 10, plain.receivers());
@@ -147,6 +158,14 @@ Population population_in(const Scenario& scenario, const Population& plain) noex
     return population;
 }
 
+std::uint32_t told_heartbeat_ms(const Scenario& scenario, const Population& plain) noexcept {
+    constexpr std::uint32_t kSecondsMax = 15;
+    const Population population = population_in(scenario, plain);
+    const std::uint32_t local = scenario.layout.remote ? population.senders() : population.agents;
+    const std::uint32_t rate = std::max(scenario.config.agents.heartbeats_per_second, 1U);
+    return local <= rate ? 0 : 1'000 * std::min((local + rate - 1) / rate, kSecondsMax);
+}
+
 GeneratorOptions generator_options(const Scenario& scenario, const Population& population) {
     const PortConfig& ingress = scenario.config.ports[kIngressPort];
     const bool edge = ingress.role == dataplane::Role::edge;
@@ -157,7 +176,8 @@ GeneratorOptions generator_options(const Scenario& scenario, const Population& p
                                       .udp_port = scenario.config.dataplane.udp_port,
                                       .relayed = !edge,
                                       .tags = edge && ingress.wants_tags(),
-                                      .partial_checksums = scenario.partial_checksums},
+                                      .partial_checksums = scenario.partial_checksums,
+                                      .nic_checksums = scenario.nic_checksums},
                              .frames = tape_frames_for(population.agents)};
     if (scenario.traffic.zipf) {
         // A short tape lacks most of the rare ids, and so flatters a cache.

@@ -41,6 +41,9 @@ struct Scenario {
     // one.
     std::vector<std::uint16_t> path_ports{};
     bool has_descriptor_status = true;  // of the modelled NIC's driver
+    bool nic_checksums = false;         // the ingress reports them as verified
+    bool in_main_table = false;       // it alternates with the plain scenario and all its baselines
+    std::uint32_t scaled_agents = 0;  // the whole population shrinks to this size; 0: it does not
 
     [[nodiscard]] bool has_partial_table() const noexcept {
         return !config.lookup.table && config.lookup.cache_kb != 0U;
@@ -70,6 +73,10 @@ controlplane::PortConfig& add_idle_port(controlplane::Config& config);
 
 // The agents and capabilities in its tables. `plain`: those of the plain scenario.
 [[nodiscard]] Population population_in(const Scenario& scenario, const Population& plain) noexcept;
+
+// ForwardingState::heartbeat_ms of a router with these local agents; see Rib::heartbeat_ms().
+[[nodiscard]] std::uint32_t told_heartbeat_ms(const Scenario& scenario,
+                                              const Population& plain) noexcept;
 
 // For frames that the ingress port of the scenario accepts.
 [[nodiscard]] GeneratorOptions generator_options(const Scenario& scenario,

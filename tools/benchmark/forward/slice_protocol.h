@@ -5,6 +5,10 @@
 // ends with its input.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
 namespace posthaste::tools {
 
 inline constexpr const char* kSlicePrompt = "slice> ";
@@ -18,5 +22,23 @@ inline constexpr unsigned kWorkerRevision = 2;
 // Other rows have used the processor's caches. So before each slice, a row runs untimed for this
 // share of the slice's length.
 inline constexpr double kWarmUpShare = 0.5;
+
+// A slice is timed in parts of about this length. The median part leaves out interruptions.
+inline constexpr double kSlicePartSeconds = 0.001;
+
+class SliceParts {
+  public:
+    void add(double seconds, std::uint64_t frames) {
+        const double ns = seconds * 1e9 / static_cast<double>(std::max<std::uint64_t>(frames, 1));
+        sorted_ns_.insert(std::upper_bound(sorted_ns_.begin(), sorted_ns_.end(), ns), ns);
+    }
+
+    [[nodiscard]] double ns_per_frame() const noexcept {
+        return sorted_ns_.empty() ? 0 : sorted_ns_[sorted_ns_.size() / 2];
+    }
+
+  private:
+    std::vector<double> sorted_ns_;
+};
 
 }  // namespace posthaste::tools

@@ -35,8 +35,25 @@ tl::expected<std::vector<Row>, std::string> measure_in_turn(
     return rows;
 }
 
+std::vector<Ratio> compare_rows(std::vector<Row>& rows,
+                                const std::vector<Comparison>& comparisons) {
+    std::vector<Ratio> ratios;
+    rows[0].paired_ns = rows[0].cost();
+    for (const Comparison& each : comparisons) {
+        Row& upper = *std::ranges::find(rows, each.upper, &Row::key);
+        Row& lower = *std::ranges::find(rows, each.lower, &Row::key);
+        Ratio ratio = Ratio{each.key, each.title, 0, each.goal, each.at_most}.with_samples(
+            paired_ratios(upper, lower));
+        ratio.denominator_ns = upper.paired_ns ? *upper.paired_ns / ratio.value : lower.cost();
+        lower.paired_ns = ratio.denominator_ns;
+        upper.paired_ns = ratio.denominator_ns * ratio.value;
+        ratios.push_back(ratio);
+    }
+    return ratios;
+}
+
 Row by_repetition(const Row& slices, const Schedule& schedule) {
-    Row row{slices.key, slices.title, {}};
+    Row row{.key = slices.key, .title = slices.title, .paired_ns = slices.paired_ns};
     for (auto first = slices.ns.begin(); first != slices.ns.end(); first += schedule.slices) {
         row.ns.push_back(median({first, first + schedule.slices}));
     }

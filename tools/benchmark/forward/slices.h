@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tools/benchmark/common/report.h"
+#include "tools/benchmark/forward/comparison.h"
 #include "tools/benchmark/forward/dialogue.h"
 #include "tools/benchmark/forward/slice_protocol.h"
 
@@ -36,6 +37,12 @@ struct Schedule {
 // A row for each contestant, with the time of each slice. Prints its progress to stderr.
 [[nodiscard]] tl::expected<std::vector<Row>, std::string> measure_in_turn(
     const std::vector<Contestant>& contestants, const Schedule& schedule);
+
+// The median ratio of each comparison, which must not form a cycle. The first row keeps its median
+// time. Rows that are compared with it, also indirectly, get the times that follow from the ratios:
+// their own medians could stem from periods in which the core had another speed.
+[[nodiscard]] std::vector<Ratio> compare_rows(std::vector<Row>& rows,
+                                              const std::vector<Comparison>& comparisons);
 
 // The same row with the median slice of each repetition.
 [[nodiscard]] Row by_repetition(const Row& slices, const Schedule& schedule);

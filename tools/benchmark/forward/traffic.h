@@ -61,6 +61,7 @@ struct Link {
     bool relayed = false;            // a fabric port
     bool tags = false;               // on all frames
     bool partial_checksums = false;  // as Linux leaves them on a veth
+    bool nic_checksums = false;      // the mbufs say that the NIC has verified them
 
     // Where the Posthaste header begins.
     [[nodiscard]] constexpr unsigned message_at() const noexcept {

@@ -11,6 +11,8 @@ namespace posthaste::tools {
 
 namespace {
 
+using routing::Strategy;
+
 constexpr unsigned kFragmentBytes = 1'356;  // as the client libraries divide a message
 constexpr double kLikePlain = 0.85;
 
@@ -100,6 +102,7 @@ void over_four_paths(Scenario& scenario) {
 
 void like_veth(Scenario& scenario) {
     scenario.partial_checksums = true;
+    scenario.nic_checksums = false;
 }
 
 void all_ports(Scenario& scenario) {
@@ -167,14 +170,16 @@ void with_batches(Scenario& scenario) {
     }
 }
 
-void with_weighted_strategy(Scenario& scenario) {
-    scenario.traffic.strategy = routing::Strategy::weighted;
+template <Strategy kStrategy>
+void with_strategy(Scenario& scenario) {
+    scenario.traffic.strategy = kStrategy;
 }
 
 // The job of l3fwd: one lookup per frame, and no payload to read.
 void without_source_check(Scenario& scenario) {
     scenario.traffic.kinds = {{Purpose::message, 0}};
     scenario.config.ports[kIngressPort].source_check = dataplane::SourceCheck::off;
+    scenario.in_main_table = true;
 }
 
 void from_other_router(Scenario& scenario) {
@@ -198,6 +203,10 @@ void with_large_sets(Scenario& scenario) {
     scenario.has_large_sets = true;
 }
 
+void with_churn(Scenario& scenario) {
+    scenario.has_changes = true;
+}
+
 void with_changes(Scenario& scenario) {
     with_large_sets(scenario);
     scenario.has_changes = true;
@@ -219,7 +228,7 @@ void rte_hash_alone(Scenario& scenario) {
     scenario.config.lookup.cache_kb = 0;
 }
 
-constexpr std::array<Variant, 40> kVariants = {{
+constexpr std::array<Variant, 43> kVariants = {{
     {"trace", "with trace context", with_trace_context, kPlainKey, kLikePlain},
     {"requests", "requests alone", requests_alone, ""},
     {"names", "requests with names", requests_with_names, "requests", kLikePlain},
@@ -251,10 +260,13 @@ constexpr std::array<Variant, 40> kVariants = {{
     {"few_agents", "10,000 agents", with_few_agents},
     {"one_provider", "10,000 agents, one provider", with_one_provider, "few_agents"},
     {"batches", "a third of the frames are batches", with_batches},
-    {"weighted", "weighted strategy", with_weighted_strategy},
+    {"weighted", "weighted strategy", with_strategy<Strategy::weighted>},
+    {"priority", "priority strategy", with_strategy<Strategy::priority>},
+    {"least_loaded", "least-loaded strategy", with_strategy<Strategy::least_loaded>},
     {kNoSourceCheckKey, "messages to ids, no source check", without_source_check},
     {"avx2", "vectors of AVX2", with_avx2},
     {"cold", "frames outside the CPU's cache", with_cold_frames},
+    {"churn", "route and provider churn", with_churn},
     {"large_sets", "sets of ten times the providers", with_large_sets},
     {"changes", "routes and providers that change", with_changes, "large_sets"},
     {"zipf", "ids by Zipf's law", by_zipfs_law},
@@ -292,6 +304,11 @@ double goal_to_release_1_1(const Scenario& scenario) {
         return 1.1;
     }
     return key == "batches" ? 1.4 : key == "one_provider" ? 1.25 : 0.97;
+}
+
+double goal_to_release_1_2(const Scenario& scenario) {
+    const std::string& key = scenario.key;
+    return key == kPlainKey || key == "avx2" || key == "weighted" ? 1.12 : 0.97;
 }
 
 Scenario scenario_of(const Variant& variant, const Scenario& plain) {

@@ -28,8 +28,9 @@ struct Variant {
 
 // For the rate of the mix of requests or of a variant, to its rate in release 0.2.0.
 [[nodiscard]] double goal_to_reference(const Scenario& scenario);
-// The same, relative to release 1.1.0 on a Xeon.
+// The same, relative to releases 1.1.0 and 1.2.0 on a Xeon.
 [[nodiscard]] double goal_to_release_1_1(const Scenario& scenario);
+[[nodiscard]] double goal_to_release_1_2(const Scenario& scenario);
 
 [[nodiscard]] Scenario scenario_of(const Variant& variant, const Scenario& plain);
 
