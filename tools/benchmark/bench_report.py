@@ -46,11 +46,14 @@ def parse(arguments: list[str] | None = None) -> argparse.Namespace:
     add("--render", action="store_true", help="use the stored results, and measure nothing")
     add("--runs", type=positive, default=5, help="runs per row (%(default)s)")
     add = parser.add_argument_group("forwarding").add_argument
+    add("--forwarding-only", action="store_true",
+        help="measure and update only the forwarding results")
     add("--agents", type=table_sizes, default="1000,10000,100000,1000000", metavar="N,...",
         help="table sizes to plot; all other rows use the largest (%(default)s)")
-    add("--seconds", type=float, default=1.0, help="length of a run (%(default)s)")
+    add("--seconds", type=float, default=0.4,
+        help="length of a run; raised until a row has 50 slices (%(default)s)")
     add("--variant-seconds", type=float, default=0.2, metavar="SECONDS",
-        help="length of a run for variants and smaller tables (%(default)s)")
+        help="the same for variants (%(default)s)")
     add("--variants", default="all", metavar="NAME,...", help="as for `forward` (%(default)s)")
     add("--reference", metavar="RELEASE|BUILD",
         help="also compare with this release or build, in the raw JSON only")

@@ -17,21 +17,33 @@ from lab.laboratory import ROOT
 
 def forward_sample(given):
     times = {forward_tables.MIX: 100, "l3fwd_exact": 80, "burst_1": 400, "zipf": 50,
-             "small_table": 62.5}
+             "small_table": 62.5, "no_source_check": 50, "no_source_check_l3fwd": 80}
+    sizes = list(map(int, given["sizes"].split(","))) if "sizes" in given else []
+    for size in sizes:
+        times |= {f"size_{size}": 100, f"size_{size}_l3fwd_exact": 80}
+    cell = {"loss": 0.2, "ci95": [0.1, 0.3], "low_delivered": 0.4, "normal_delivered": 0.95,
+            "high_delivered": 1}
     ratios = {"rate_to_l3fwd_exact": 0.8, "burst_1_time": 4, "zipf_rate": 2,
+              "no_source_check_to_l3fwd": 1.6,
               "small_table_rate": 0.8, **dict.fromkeys(forward_tables.OVERLOAD, 0.9)}
     loads = [{"offered_mframes_per_s": load, "median_us": load / 2, "p99_us": load * 3,
               "mean_burst": load, "loss": loss} for load, loss in ((1, 0), (8, 0), (9, 0.00002))]
     return {
         "options": {"agents": int(given["agents"]), "capabilities": 10, "providers": 5, "burst": 64,
                     "hugepages": "hugepages" in given, "repeat": 3, "seconds": 1,
-                    "vector_lanes": 8},
+                    "vector_lanes": 8, "sizes": sizes},
         "rows": {key: {"ns_per_frame": ns, "ns_least": ns - 1, "ns_most": ns + 1,
                        "mframes_per_s": 1e3 / ns} for key, ns in times.items()},
-        "ratios": {key: {"value": value} for key, value in ratios.items()},
+        "ratios": {key: {"value": value, "ci95": [0.8 * value, 1.25 * value],
+                         "numerator_ns": 120 * value, "denominator_ns": 120}
+                   for key, value in ratios.items()},
+        "loss": {"trial_ms": 20, "rounds": 51, "results": [
+            {"priorities": "mixed", "load_percent": 110,
+             **dict.fromkeys(forward_tables.LOSS_COLUMNS, cell)}]},
         "nic_model": {"trial_ms": 20, "interruption_us": 20, "omits": ["the wire"], "results": [
             {"rx_ring": 512, "zero_loss_mframes_per_s": 8, "zero_loss_least": 7,
-             "zero_loss_most": 9, "interrupted_share": 0.01, "loads": loads}]}}
+             "zero_loss_most": 9, "interrupted_share": 0.01, "loads": loads,
+             "peak_mframes_per_s": 9}], "rounds": 51}}
 
 
 def messages_sample(given):
@@ -84,7 +96,8 @@ def bench(tmp_path, monkeypatch):
 def test_only_the_marked_blocks_of_the_real_pages_change(bench):
     for page, text in pages.texts(bench.measure(), ROOT).items():
         assert markdown.BLOCK.sub("", text) == markdown.BLOCK.sub("", (ROOT / page).read_text())
-        assert "| 10.0 Mpps | DPDK l3fwd, exact match: 12.5 Mpps | 0.80× | l3fwd |" in text
+        assert "load balancing | 10.0 Mpps | 12.5 Mpps | 0.80× (0.64–1.00) | l3fwd |" in text
+        assert "messages | 20.0 Mpps | 12.5 Mpps | 1.60× (1.28–2.00) | Posthaste |" in text
         assert "400 clients | 4.00 ms | NATS: 1.00 ms | 0.25× | NATS |" in text
         assert "1,000 requests/s | 100 µs | NATS: 200 µs | 2.00× | Posthaste |" in text
         assert this_machine()["cpu"] in " ".join(text.split())
@@ -98,7 +111,21 @@ def test_every_row_is_published_with_defeats_and_losses(bench):
     assert "- 400 clients, p99: 1.00 ms, against Posthaste's 4.00 ms" in blocks["nats"]
     assert "copies delivered | 1.00 M/s (1.00–1.00); 3 lost |" in blocks["throughput"]
     assert "| 9.00 Mpps | 4.50 µs | 27.0 µs | 9.0 frames | 0.002% |" in blocks["load"]
-    assert "| Bursts of 1 frame | 400 ns (399–401) | 0.25× |" in blocks["variants"]
+    assert "| Bursts of 1 frame | 480 ns | 120 ns | 0.25× (0.20–0.31) |" in blocks["variants"]
+    assert "mixed priorities | 20.0% (10.0%–30.0%) |" in blocks["overload"]
+    assert "| 110% of the peak | 40% / 95% / 100% |" in blocks["overload"]
+
+
+def test_a_forwarding_run_keeps_the_results_of_messages(bench):
+    for page, text in pages.texts(bench.measure("--forwarding-only"), ROOT).items():
+        for block in markdown.BLOCK.finditer((ROOT / page).read_text()):
+            assert (block[0] in text) == (block[1] in pages.MESSAGE_BLOCKS), block[1]
+    assert bench.ran == ["forward", "variants"]
+
+
+def test_forwarding_has_at_least_50_rounds():
+    for step in steps.forward_steps(bench_report.parse(["--runs=2"])):
+        assert "--seconds=0.5" in step.arguments
 
 
 def test_tables_have_only_what_was_measured(bench):
@@ -117,7 +144,7 @@ def test_every_variant_has_a_title_and_the_benchmarks_baseline():
     header = (ROOT / "tools/benchmark/forward/variants.h").read_text()
     for constant, name in re.findall(r'(k\w+Key) = ("\w+")', header):
         source = source.replace("{" + constant, "{" + name)
-    baselines = dict(re.findall(r'\{"(\w+)",\s+"[^"]+",\s+[\w<>]+(?:,\s+"(\w*)")?', source))
+    baselines = dict(re.findall(r'\{"(\w+)",\s+"[^"]+",\s+[\w<>:]+(?:,\s+"(\w*)")?', source))
     assert baselines == {key: next(iter(group)) if position else ""
                          for group in forward_tables.VARIANTS for position, key in enumerate(group)}
 

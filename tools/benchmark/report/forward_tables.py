@@ -5,6 +5,7 @@ from benchmark.report.results import Json, Run
 
 MIX = "router"  # the row of the standard mix
 RIVALS = {
+    "software_checksums": "Posthaste, verifying UDP checksums in software",
     "l3fwd_exact": "DPDK l3fwd, exact match with one flow per agent",
     "l3fwd_fib": "DPDK l3fwd, FIB mode",
     "hash_loop": "A loop with two `rte_hash` lookups, without validation or provider selection",
@@ -18,6 +19,8 @@ VARIANTS = (
     {"few_agents": "10,000 agents", "one_provider": "One provider per capability"},
     {"batches": "A third of the frames are batches"},
     {"weighted": "Weighted load balancing"},
+    {"priority": "Load balancing by priority"},
+    {"least_loaded": "Least-loaded load balancing"},
     {"no_source_check": "Header-only messages to ids, `source_check = off`"},
     {"requests": "Requests only", "names": "Carrying capability names"},
     {"long": "1,356-byte messages", "fragments": "As fragments",
@@ -39,11 +42,14 @@ VARIANTS = (
     {"heartbeats": "Heartbeats only"},
     {"avx2": "Limited to AVX2"},
     {"cold": "Frames not in the CPU cache"},
+    {"churn": "Route and provider churn"},
     {"large_sets": "Ten times as many providers", "changes": "With route and provider churn"},
     {"zipf": "Zipf-distributed ids", "small_table": "With a route cache of at most 10% of the "
                                                     "full size"},
     {"hash_alone": "`rte_hash` without the route cache"},
 )
+LOSS_COLUMNS = {"default": "Default", "no_shed": "`shed = no`",
+                "no_status": "Default, without descriptor status"}
 OVERLOAD = {
     "overload_one_priority_rate": "Throughput with one priority, relative to the peak",
     "overload_rate": "Throughput with mixed priorities, relative to the peak",
@@ -53,6 +59,17 @@ OVERLOAD = {
 
 def ratio(output: Json, key: str) -> float | None:
     return float(output["ratios"][key]["value"]) if key in output["ratios"] else None
+
+
+def interval(figure: Json, style: str, power: int = 1) -> str:
+    bounds = sorted(bound ** power for bound in figure.get("ci95", ()))
+    return f" ({bounds[0]:{style}}–{bounds[1]:{style}})" if bounds else ""
+
+
+def speedup_cell(output: Json, key: str, power: int = 1) -> str:
+    """A ratio with its confidence interval. A power of -1 inverts it."""
+    figure = output["ratios"].get(key)
+    return factor(figure["value"] ** power) + interval(figure, ".2f", power) if figure else ""
 
 
 def frame_time(row: Json) -> str:
@@ -65,8 +82,7 @@ def throughput(row: Json) -> str:
 
 def duration(output: Json) -> str:
     options = output["options"]
-    return (f"Times are medians of {counted(options['repeat'], 'run')} of {options['seconds']:g} "
-            "s, with the range in parentheses.")
+    return f"Each row has {counted(options['repeat'], 'run')} of {options['seconds']:g} s."
 
 
 def rivals(output: Json) -> str:
@@ -75,38 +91,53 @@ def rivals(output: Json) -> str:
     return paragraph(
         f"The router has {options['agents']:,} agents, and {options['capabilities']:,} "
         f"capabilities with {counted(options['providers'], 'provider')} each. It receives bursts "
-        f"of {options['burst']} frames. All programs use {pages}. {duration(output)}"
+        f"of {options['burst']} frames. All programs use {pages}. {duration(output)} The range "
+        "of their times is in parentheses."
     ) + "\n\n" + table(
         ["Program", "Time per frame", "Throughput",
-         "Posthaste's throughput relative to this program"],
+         "Posthaste's throughput relative to this program (95% CI)"],
         ([title, frame_time(rows[key]), throughput(rows[key]),
-          factor(ratio(output, f"rate_to_{key.removeprefix('testpmd_')}"))]
+          speedup_cell(output, f"rate_to_{key.removeprefix('testpmd_')}")
+          or speedup_cell(output, f"{key}_rate", -1)]
          for key, title in {MIX: "**Posthaste**", **RIVALS}.items() if key in rows))
 
 
+def variant_cells(output: Json, key: str) -> list[str]:
+    """The times of a variant and of the baseline slices that alternated with it."""
+    for name, power in ((f"{key}_rate", 1), (f"{key}_time", -1)):
+        if figure := output["ratios"].get(name):
+            times = [f"{number(figure[side])} ns" for side in ("denominator_ns", "numerator_ns")]
+            return [*times[::power], speedup_cell(output, name, power)]
+    return ["", "", ""]
+
+
 def variants(output: Json) -> str:
-    rows, lines = output["rows"], []
-    for group in VARIANTS:
-        for position, (key, title) in enumerate(group.items()):
-            if key in rows:
-                time = ratio(output, f"{key}_time")
-                lines.append([f"↳ {title}" if position else title, frame_time(rows[key]),
-                              factor(1 / time if time else ratio(output, f"{key}_rate"))])
     text = (f"{duration(output)} The baseline is the standard mix. A row marked ↳ modifies the "
             "nearest unmarked row above it, which is then its baseline.")
-    if (to_l3fwd := ratio(output, "no_source_check_to_l3fwd")) is not None:
-        text += (" Without the source check, a message to an id needs one lookup, as a packet does "
-                 f"in l3fwd; Posthaste then has **{factor(to_l3fwd)} the throughput of l3fwd** in "
-                 "exact-match mode.")
     return f"{paragraph(text)}\n\n" + table(
-        ["Variant", "Time per frame", "Throughput relative to the baseline"],
-        [["Standard mix", frame_time(rows[MIX]), ""], *lines])
+        ["Variant", "Time per frame", "Baseline's time", "Relative throughput (95% CI)"],
+        ([f"↳ {title}" if position else title, *variant_cells(output, key)] for group in VARIANTS
+         for position, (key, title) in enumerate(group.items()) if key in output["rows"]))
 
 
 def overload(output: Json) -> str:
-    return table(["At twice the peak load", "Result"],
-                 ([title, f"{output['ratios'][key]['value']:.0%}"]
-                  for key, title in OVERLOAD.items()))
+    loss, ratios = output["loss"], output["ratios"]
+    kinds = {"one": "one priority", "mixed": "mixed priorities"}
+    return "\n\n".join((
+        paragraph(f"Figures near the peak are medians of {counted(loss['rounds'], 'trial')} of "
+                  f"{loss['trial_ms']:g} ms. Parentheses give the 95% confidence interval."),
+        table(["Frames lost", *LOSS_COLUMNS.values()],
+              ([f"{row['load_percent']}% of the peak, {kinds[row['priorities']]}",
+                *(f"{row[key]['loss']:.1%}{interval(row[key], '.1%')}" for key in LOSS_COLUMNS)]
+               for row in loss["results"])),
+        table(["Delivered: low / normal / high priority", *LOSS_COLUMNS.values()],
+              ([f"{row['load_percent']}% of the peak",
+                *(" / ".join(f"{row[key][f'{priority}_delivered']:.0%}"
+                             for priority in ("low", "normal", "high")) for key in LOSS_COLUMNS)]
+               for row in loss["results"] if row["priorities"] == "mixed")),
+        table(["At twice the peak load", "Result"],
+              ([title, f"{ratios[key]['value']:.0%}{interval(ratios[key], '.0%')}"]
+               for key, title in OVERLOAD.items()))))
 
 
 def modelled(run: Run) -> Json:
@@ -116,10 +147,11 @@ def modelled(run: Run) -> Json:
 
 def latency_by_load(run: Run) -> str:
     output, result = run.steps["forward"], modelled(run)
-    model, runs = output["nic_model"], counted(output["options"]["repeat"], "run")
+    model, runs = output["nic_model"], counted(output["nic_model"]["rounds"], "run")
     text = (f"With a receive ring of {result['rx_ring']:,} descriptors, the zero-loss throughput "
             f"is **{number(result['zero_loss_mframes_per_s'])} Mpps** "
-            f"({number(result['zero_loss_least'])}–{number(result['zero_loss_most'])}). Figures "
+            f"({number(result['zero_loss_least'])}–{number(result['zero_loss_most'])}), and the "
+            f"peak is {number(result['peak_mframes_per_s'])} Mpps. Figures "
             f"are medians of {runs}, with trials of {model['trial_ms']:g} ms. Interruptions of the "
             f"worker longer than {number(model['interruption_us'])} µs are excluded; they "
             f"amounted to {result['interrupted_share']:.1%} of the modelled time.")
@@ -133,15 +165,19 @@ def latency_by_load(run: Run) -> str:
 
 
 def by_size(run: Run) -> dict[int, Json]:
-    """The outputs for the standard mix, by ascending number of agents."""
-    return {output["options"]["agents"]: output
-            for output in (*run.of_kind("size"), run.steps["forward"])}
+    """The rows of the standard mix and of l3fwd, by ascending number of agents."""
+    rows, options = run.steps["forward"]["rows"], run.steps["forward"]["options"]
+    suffixes = {MIX: "", "l3fwd_exact": "_l3fwd_exact", "l3fwd_fib": "_l3fwd_fib"}
+    return {size: {key: rows[f"size_{size}{suffix}"] for key, suffix in suffixes.items()
+                   if key in rows} for size in options["sizes"]} | {options["agents"]: rows}
 
 
 def sizes(run: Run) -> str:
-    return table(["Agents or flows", "Posthaste", "l3fwd, exact match", "l3fwd, FIB mode",
-                  "Posthaste relative to exact match"],
-                 ([f"{agents:,}", *(throughput(output["rows"][key]) if key in output["rows"] else ""
-                                    for key in (MIX, "l3fwd_exact", "l3fwd_fib")),
-                   factor(ratio(output, "rate_to_l3fwd_exact"))]
-                  for agents, output in by_size(run).items()), text_columns=())
+    output = run.steps["forward"]
+    return table(["Agents or flows", "Posthaste", "l3fwd, exact match",
+                  "Posthaste relative to exact match (95% CI)", "l3fwd, FIB mode"],
+                 ([f"{agents:,}", throughput(rows[MIX]), throughput(rows["l3fwd_exact"]),
+                   speedup_cell(output, f"size_{agents}_to_l3fwd_exact")
+                   or speedup_cell(output, "rate_to_l3fwd_exact"),
+                   throughput(rows["l3fwd_fib"]) if "l3fwd_fib" in rows else ""]
+                  for agents, rows in by_size(run).items()), text_columns=())

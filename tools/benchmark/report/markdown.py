@@ -40,8 +40,8 @@ def table(headings: Sequence[str], rows: Iterable[Sequence[str]],
     return "\n".join((head, rule, *lines))
 
 
-def replace_blocks(page: str, text: str, blocks: Mapping[str, str]) -> str:
-    """The text must have exactly these blocks, so that no figure of another run survives."""
+def replace_blocks(page: str, text: str, blocks: Mapping[str, str | None]) -> str:
+    """The text must have exactly these blocks, so that none is overlooked. None keeps a block."""
     found, opened = BLOCK.findall(text), re.findall(r"<!-- report: (\S+)", text)
     for name in (*blocks, *opened):
         if name not in blocks:
@@ -49,5 +49,5 @@ def replace_blocks(page: str, text: str, blocks: Mapping[str, str]) -> str:
         if found.count(name) != 1 or opened.count(name) != 1:
             raise ReportError(f"{page} needs exactly one <!-- report: {name} -->, closed by "
                               "<!-- /report -->")
-    return BLOCK.sub(lambda block: f"<!-- report: {block[1]} -->\n\n{blocks[block[1]]}\n\n"
-                                   "<!-- /report -->", text)
+    return BLOCK.sub(lambda block: block[0] if blocks[block[1]] is None else
+                     f"<!-- report: {block[1]} -->\n\n{blocks[block[1]]}\n\n<!-- /report -->", text)

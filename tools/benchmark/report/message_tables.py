@@ -134,7 +134,8 @@ def method(run: Run, lines: list[Line]) -> str:
 
 def nats_wins(lines: list[Line]) -> str:
     compared = [line for line in lines if line.data["ratio"] is not None]
-    lost = sorted((line for line in compared if line.data["ratio"] < 1),
+    lost = sorted((line for line in compared if line.data["ratio"] < 1
+                   and line.cell(NATS) != line.cell("posthaste")),
                   key=lambda line: float(line.data["ratio"]))
     total = counted(len(compared), "comparison")
     if not lost:

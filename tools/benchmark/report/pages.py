@@ -4,28 +4,37 @@ import pathlib
 
 from benchmark.report import forward_tables, message_tables, plots, summary
 from benchmark.report.markdown import replace_blocks
-from benchmark.report.results import Run
+from benchmark.report.results import ReportError, Run
 
 DOCS = "tools/docs"
 README, PERFORMANCE = "README.md", "tools/docs/performance.md"
 LATENCY_PLOT, SIZE_PLOT = "latency-by-load.svg", "throughput-by-table-size.svg"
+MESSAGE_BLOCKS = ("results", "machine", "nats", "latency", "throughput", "cpu", "tls")
 
 
-def blocks_of(run: Run) -> dict[str, dict[str, str]]:
-    """By page and by the name in the block's marker."""
+def blocks_of(run: Run) -> dict[str, dict[str, str | None]]:
+    """By page and by the name in the block's marker. None: the run does not cover the block."""
+    if "loss" not in run.steps["forward"]:
+        raise ReportError("the forwarding results are from an older version; run without --render")
     latency = "![Median and p99 forwarding latency by offered load]"
     sizes = "![Throughput of Posthaste and l3fwd by table size]"
+    messages: dict[str, str | None] = dict.fromkeys(MESSAGE_BLOCKS)
+    if run.of_kind("messages"):
+        messages.update(message_tables.blocks(run), results=summary.headlines(run),
+                        machine=summary.machine(run))
+    forwarding = summary.forwarding_headlines(run)
     return {
-        README: {"results": f"{summary.headlines(run)}\n\n{latency}({DOCS}/{LATENCY_PLOT})"},
+        README: {"forwarding-results": f"{forwarding}\n\n{latency}({DOCS}/{LATENCY_PLOT})",
+                 "results": messages["results"]},
         PERFORMANCE: {
-            "results": summary.headlines(run),
-            "machine": summary.machine(run),
+            "forwarding-results": forwarding,
+            "forwarding-setup": summary.forwarding_setup(run),
             "forwarding": forward_tables.rivals(run.steps["forward"]),
             "sizes": f"{sizes}({SIZE_PLOT})\n\n{forward_tables.sizes(run)}",
             "load": f"{latency}({LATENCY_PLOT})\n\n{forward_tables.latency_by_load(run)}",
             "variants": forward_tables.variants(run.steps["variants"]),
             "overload": forward_tables.overload(run.steps["forward"]),
-            **message_tables.blocks(run)}}
+            **messages}}
 
 
 def texts(run: Run, root: pathlib.Path) -> dict[str, str]:

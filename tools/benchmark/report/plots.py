@@ -64,8 +64,8 @@ set logscale x
 set xrange [{min(outputs) / 1.3}:{max(outputs) * 1.3}]
 set xtics ({ticks})
 set yrange [0:*]
-""", {title: [(agents, output["rows"][key]["mframes_per_s"]) for agents, output in outputs.items()
-              if key in output["rows"]] for key, title in titles.items()})
+""", {title: [(agents, rows[key]["mframes_per_s"]) for agents, rows in outputs.items()
+              if key in rows] for key, title in titles.items()})
 
 
 def draw(commands: str) -> str:

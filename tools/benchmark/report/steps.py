@@ -8,6 +8,7 @@ import functools
 import hashlib
 import itertools
 import json
+import math
 import pathlib
 import shlex
 import subprocess
@@ -17,6 +18,7 @@ import tomllib
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from benchmark.forward.findings import SLICE_SECONDS
 from benchmark.report.message_tables import ROWS
 from benchmark.report.results import Json, ReportError, Results, this_machine
 
@@ -26,6 +28,7 @@ PROGRAMS = {"forward": ("tools/benchmark/posthaste-bench",),
             "messages": (ROUTER, "tools/gate/posthaste-gate", "tools/client/c/libposthaste.so.1",
                          "tools/benchmark/messages/message-load")}
 ROWS_PER_STEP = 6  # they share a router, which takes long to start
+ROUNDS_MIN = 50  # slices of each forwarding row
 
 
 class Step(NamedTuple):
@@ -41,18 +44,15 @@ def flags(**values: object) -> list[str]:
 
 def forward_steps(options: argparse.Namespace) -> Iterator[Step]:
     common = flags(traffic="requests", no_replay=True, counted_frames=0, repeat=options.runs,
-                   hugepages=not options.small_pages)
-    brief = common + flags(nic_model="off", testpmd="off")
-    *smaller, agents = options.agents
+                   hugepages=not options.small_pages, agents=options.agents[-1],
+                   reference=options.reference)
+    shortest = math.ceil(ROUNDS_MIN / options.runs) * SLICE_SECONDS
     yield Step("forward", "forward", common + flags(
-        agents=agents, seconds=options.seconds, overload=True, nic_model="full",
-        reference=options.reference))
-    yield Step("variants", "forward", brief + flags(
-        agents=agents, seconds=options.variant_seconds, variants=options.variants,
-        reference=options.reference))
-    for size in smaller:
-        yield Step(f"size-{size}", "forward",
-                   brief + flags(agents=size, seconds=options.variant_seconds))
+        seconds=max(options.seconds, shortest), checksums="nic", variants="no_source_check",
+        sizes=",".join(map(str, options.agents[:-1])) or None, overload=True, nic_model="full"))
+    yield Step("variants", "forward", common + flags(
+        seconds=max(options.variant_seconds, shortest), variants=options.variants, nic_model="off",
+        testpmd="off", l3fwd="off"))
 
 
 def message_steps(options: argparse.Namespace) -> Iterator[Step]:
@@ -105,14 +105,15 @@ def run_step(step: Step, build: pathlib.Path) -> Json:
     if process.returncode != 0:
         raise ReportError(f"step {step.name} failed: {shlex.join(command)}")
     output: Json = json.loads(text)
-    if step.benchmark == "forward" and "l3fwd_exact" not in output["rows"]:
+    if step.name == "forward" and "l3fwd_exact" not in output["rows"]:
         raise ReportError("\n".join([f"step {step.name} has no result for l3fwd",
                                      *(note for note in output["notes"] if "l3fwd" in note)]))
     return output
 
 
 def measure(options: argparse.Namespace, results: Results) -> None:
-    steps = {step.name: step for step in (*forward_steps(options), *message_steps(options))}
+    messages = () if options.forwarding_only else message_steps(options)
+    steps = {step.name: step for step in (*forward_steps(options), *messages)}
     inputs = {name: inputs_of(step, options.build) for name, step in steps.items()}
     machine = this_machine()
     missing = results.begin(machine, versions_of(options), inputs)
