@@ -50,7 +50,7 @@ def parse(arguments: list[str] | None = None) -> argparse.Namespace:
         help="measure and update only the forwarding results")
     add("--agents", type=table_sizes, default="1000,10000,100000,1000000", metavar="N,...",
         help="table sizes to plot; all other rows use the largest (%(default)s)")
-    add("--seconds", type=float, default=0.4,
+    add("--seconds", type=float, default=0.3,
         help="length of a run; raised until a row has 50 slices (%(default)s)")
     add("--variant-seconds", type=float, default=0.2, metavar="SECONDS",
         help="the same for variants (%(default)s)")

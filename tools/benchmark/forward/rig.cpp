@@ -67,7 +67,14 @@ std::uint16_t fill_frames(std::uint16_t /*port*/,
 }
 
 // Clears the first `*bytes` of the frame in an mbuf.
-void clear_frame(rte_mempool* /*pool*/, void* bytes, void* mbuf, unsigned /*index*/) {
+void clear_frame(rte_mempool* pool, void* bytes, void* mbuf, unsigned /*index*/) {
+    // Objects are adjacent. Without this, a large pool takes longer to clear than a slice runs.
+    const std::size_t stride = pool->header_size + pool->elt_size + pool->trailer_size;
+    const char* const ahead = static_cast<char*>(mbuf) + 4 * stride;
+    const char* const data = ahead + sizeof(rte_mbuf) + RTE_PKTMBUF_HEADROOM;
+    for (const char* const line : {ahead - 64, ahead, data, data + 64, data + 128}) {
+        __builtin_prefetch(line);
+    }
     auto* const buffer = static_cast<std::uint8_t*>(static_cast<rte_mbuf*>(mbuf)->buf_addr);
     std::memset(buffer + RTE_PKTMBUF_HEADROOM, 0, *static_cast<std::size_t*>(bytes));
 }

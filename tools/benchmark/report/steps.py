@@ -29,6 +29,7 @@ PROGRAMS = {"forward": ("tools/benchmark/posthaste-bench",),
                          "tools/benchmark/messages/message-load")}
 ROWS_PER_STEP = 6  # they share a router, which takes long to start
 ROUNDS_MIN = 50  # slices of each forwarding row
+RUNS_MIN = 6  # for a confidence interval of the floods, which have no slices
 
 
 class Step(NamedTuple):
@@ -43,16 +44,17 @@ def flags(**values: object) -> list[str]:
 
 
 def forward_steps(options: argparse.Namespace) -> Iterator[Step]:
-    common = flags(traffic="requests", no_replay=True, counted_frames=0, repeat=options.runs,
+    common = flags(traffic="requests", no_replay=True, counted_frames=0,
                    hugepages=not options.small_pages, agents=options.agents[-1],
                    reference=options.reference)
     shortest = math.ceil(ROUNDS_MIN / options.runs) * SLICE_SECONDS
     yield Step("forward", "forward", common + flags(
+        repeat=max(options.runs, RUNS_MIN),
         seconds=max(options.seconds, shortest), checksums="nic", variants="no_source_check",
         sizes=",".join(map(str, options.agents[:-1])) or None, overload=True, nic_model="full"))
     yield Step("variants", "forward", common + flags(
         seconds=max(options.variant_seconds, shortest), variants=options.variants, nic_model="off",
-        testpmd="off", l3fwd="off"))
+        testpmd="off", l3fwd="off", repeat=options.runs))
 
 
 def message_steps(options: argparse.Namespace) -> Iterator[Step]:

@@ -28,7 +28,7 @@ def hardware(run: Run) -> str:
 
 
 def machine(run: Run) -> str:
-    options = run.steps["forward"]["options"]
+    options = run.steps["variants"]["options"]
     versions = [*map(" ".join, run.versions.items()), *systems_of(run).values(),
                 f"Linux {run.machine['kernel']}"]
     return table(["Setup", "Value"], [
