@@ -261,7 +261,7 @@ unsigned Worker::serve_rx(const ForwardingState& forwarding) noexcept {
             // A socket tells whether it has room, so the worker need not read ahead to find out.
             const bool has_room = port.rules.on_socket && count > 0 &&
                                   (burst_.frame[count - 1]->ol_flags & kQueueHasRoom) != 0;
-            rx_[i].note_poll(has_room ? 0 : count);
+            rx_[i].note_poll(has_room ? 0 : count, port.ethdev, queue.queue);
             if (count > 0) {
                 run_burst(forwarding, &Worker::forward, timer);
                 total += count;
@@ -292,10 +292,9 @@ unsigned Worker::serve_backlog(const ForwardingState& forwarding, std::size_t qu
 void Worker::shed_surplus(const ForwardingState& forwarding, std::size_t queue) noexcept {
     const RxQueue& rx = options_.rx[queue];
     const SenderCaps caps{forwarding.priority_caps, fib_};
-    bool more = true;
-    for (unsigned total = 0; more && total < kShedBurstsMax * options_.burst; total += kBurstMax) {
+    for (unsigned total = 0; total < kShedBurstsMax * options_.burst; total += kBurstMax) {
         const bool with_highest = shed_budget_.allows(read_tsc());
-        more = rx_[queue].read_ahead(forwarding.ports[rx.port].ethdev, rx.queue, pool_is_short_);
+        rx_[queue].read_ahead(forwarding.ports[rx.port].ethdev, rx.queue, pool_is_short_);
         std::array<rte_mbuf*, kBurstMax> frames;
         const RxBacklog::Surplus surplus =
             rx_[queue].take_surplus(frames, with_highest, caps, now_ms_);
@@ -311,7 +310,9 @@ void Worker::shed_surplus(const ForwardingState& forwarding, std::size_t queue) 
         if (surplus.has_highest) {
             shed_budget_.spend(read_tsc());
         }
-        more = more && surplus.count == kBurstMax;
+        if (surplus.count < kBurstMax) {
+            break;
+        }
     }
 }
 
@@ -320,9 +321,11 @@ void Worker::shed_frames(const ForwardingState& forwarding,
                          std::uint16_t port,
                          std::span<rte_mbuf* const> frames) noexcept {
     ingress_[port].errors.set_rate(forwarding.ports[port].error_rate);
-    const bool may_answer = ingress_[port].errors.left_for(routing::kShedFrames, now_ms_) > 0;
+    const bool may_answer = shed_budget_.allows_errors(now_ms_) &&
+                            ingress_[port].errors.left_for(routing::kShedFrames, now_ms_) > 0;
     if (!forwarding.recordings.empty() || !shed_in_bulk(frames, port, may_answer, counters_)) {
         take_burst(forwarding, port, frames, &Worker::drop_surplus);
+        shed_budget_.spend_errors(now_ms_, burst_.answered.count());
         serve_tx(forwarding);  // so that error frames leave room for the next burst
     }
 }

@@ -57,8 +57,9 @@ namespace posthaste::dataplane {
 struct RxQueue {
     std::uint16_t port = 0;  // index
     std::uint16_t queue = 0;
-    std::uint32_t frames = 0;       // that its ring holds; 0: it has none, so nothing is shed
-    std::vector<VlanPort> vlans{};  // further ports on its device
+    std::uint32_t frames = 0;            // that its ring holds; 0: it has none, so nothing is shed
+    std::vector<VlanPort> vlans{};       // further ports on its device
+    bool has_descriptor_status = false;  // see Habits
 };
 
 // The limits on a port's replies. All workers share them, so that a sender gets the same replies
@@ -180,6 +181,8 @@ class alignas(64) Worker {
     [[nodiscard]] const std::vector<RxQueue>& rx_queues() const noexcept { return options_.rx; }
 
   private:
+    static constexpr unsigned kVlanPollsMax = 4;  // of a device with VLANs, in one turn
+
     // For a queue whose device has several ports.
     struct Sorters {
         explicit Sorters(const RxQueue& rx) : to_forward(rx.port, rx.vlans), to_shed(to_forward) {}

@@ -6,7 +6,6 @@
 namespace posthaste::dataplane {
 
 unsigned Worker::serve_vlans(const ForwardingState& forwarding, std::size_t queue) noexcept {
-    constexpr unsigned kPollsMax = 4;
     const RxQueue& rx = options_.rx[queue];
     const PortView& port = forwarding.ports[rx.port];
     RxBacklog& backlog = rx_[queue];
@@ -21,11 +20,11 @@ unsigned Worker::serve_vlans(const ForwardingState& forwarding, std::size_t queu
         } else {
             receive(burst_, port.ethdev, rx.queue, options_.burst);
             frames = std::span(burst_.frame).first(burst_.received.count());
-            backlog.note_poll(burst_.received.count());
+            backlog.note_poll(burst_.received.count(), port.ethdev, rx.queue);
         }
         sorters_[queue]->to_forward.add(frames);
         total += static_cast<unsigned>(frames.size());
-        more = more && frames.size() == options_.burst && polls < kPollsMax;
+        more = more && frames.size() == options_.burst && polls < kVlanPollsMax;
         while (total > 0 && forward_sorted(forwarding, queue, more ? options_.burst : 1)) {
             if (backlog.size() > 0) {  // a flood fills the ring within a few bursts
                 shed_surplus(forwarding, queue);

@@ -52,7 +52,8 @@ DeviceQueues device_queues(const dataplane::Port& port, unsigned workers) {
     DeviceQueues queues{.rx_queues = port.rx_queues(),
                         .rx_ring_frames = port.rx_ring_frames(),
                         .sockets = port.sockets(),
-                        .queue_sockets = port.queue_sockets()};
+                        .queue_sockets = port.queue_sockets(),
+                        .has_descriptor_status = port.has_descriptor_status()};
     for (unsigned worker = 0; worker < workers; ++worker) {
         queues.tx.push_back(port.tx_assignment(worker));
     }
@@ -104,7 +105,8 @@ void assign_queues(dataplane::WorkerOptions& options,
                 options.rx.push_back({static_cast<std::uint16_t>(port),
                                       queue,
                                       device.rx_ring_frames,
-                                      further_ports(config, port)});
+                                      further_ports(config, port),
+                                      device.has_descriptor_status});
             }
         }
         const dataplane::TxAssignment& tx = device.tx[id];

@@ -23,6 +23,7 @@ struct DeviceQueues {
     std::vector<dataplane::TxAssignment> tx{};      // by worker
     std::vector<int> sockets{};                     // empty: the device must be polled
     std::vector<std::vector<int>> queue_sockets{};  // instead, by receive queue
+    bool has_descriptor_status = false;
 };
 
 [[nodiscard]] DeviceQueues device_queues(const dataplane::Port& port, unsigned workers);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/overload/rx_backlog.h"
 
+#include <rte_ethdev.h>
 #include <rte_mbuf.h>
 
 #include <algorithm>
 #include <limits>
+#include <numeric>
 
 #include "dataplane/stages/receive.h"
 
@@ -15,6 +17,8 @@ namespace {
 constexpr std::array kCountedClasses = {
     ShedClass::low, ShedClass::normal, ShedClass::high, ShedClass::spared};
 constexpr auto kClassesToShed = static_cast<std::size_t>(ShedClass::kept);
+
+constexpr std::uint32_t kArrivalBursts = 16;  // over which arrivals are averaged
 
 // As a loop over `lanes`, but by TZCNT: the compiler's BSF takes several cycles on AMD's Zen 1
 // to 3. CPUs without TZCNT run this encoding as BSF.
@@ -40,23 +44,74 @@ LaneMask last_lanes(LaneMask lanes, unsigned most) noexcept {
     return lanes - LaneMask::first(last_left_out + 1);
 }
 
+// A driver refills up to two bursts of descriptors late, and reports the one before them as free
+// even in a full ring. So the watched descriptor keeps its distance from the end.
+std::uint16_t watched_offset_in(std::uint32_t ring_frames) noexcept {
+    const std::uint32_t margin = std::max(ring_frames / 4, 4 * kBurstMax);
+    return ring_frames < 2 * margin ? 0 : static_cast<std::uint16_t>(ring_frames - margin);
+}
+
 }  // namespace
 
 // The slots hold the most frames twice, so that they are seldom moved to the front.
-RxBacklog::RxBacklog(std::uint32_t ring_frames)
-    : half_(ring_frames / 2),
-      look_after_(ring_frames == 0 ? std::numeric_limits<std::uint64_t>::max() : ring_frames / 4),
-      slots_(kFront + 2 * (2 * half_ + 2 * kBurstMax)),
+RxBacklog::RxBacklog(std::uint32_t ring_frames,
+                     std::uint32_t turn_frames,
+                     bool has_descriptor_status)
+    : ring_(ring_frames),
+      watched_offset_(has_descriptor_status ? watched_offset_in(ring_frames) : 0),
+      look_after_(ring_frames == 0       ? std::numeric_limits<std::uint64_t>::max()
+                  : watched_offset_ != 0 ? kBurstMax - 1
+                                         : ring_frames / 4),
+      state_(ring_frames, turn_frames),
+      slots_(kFront + 2 * (ring_ + 2 * kBurstMax)),
       classifier_(ring_frames),
       frames_(std::make_unique<rte_mbuf*[]>(slots_)),
       marks_(std::make_unique<ShedMark[]>(slots_ + kBurstMax)),
       chosen_(std::make_unique<LaneMask[]>(slots_ / kBurstMax)) {}
 
-bool RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
+bool RxBacklog::ring_has_room(std::uint16_t ethdev, std::uint16_t queue) const noexcept {
+    return watched_offset_ != 0 &&
+           rte_eth_rx_descriptor_status(ethdev, queue, watched_offset_) == RTE_ETH_RX_DESC_AVAIL;
+}
+
+// Under overload, shedding needs some frames to choose from. In a severe one, the ring is kept
+// empty, so that it can absorb a pause. It also stays empty while an overload with mixed priorities
+// may resume.
+bool RxBacklog::may_leave_in_ring() const noexcept {
+    const std::uint32_t needed = kBurstMax + (is_overloaded() ? state_.drained_size() : 0);
+    const bool is_mixed = classifier_.lowest() != classifier_.highest();
+    return watched_offset_ != 0 && !state_.is_severe() && !(is_mixed && state_.may_resume()) &&
+           size() >= needed;
+}
+
+std::uint32_t RxBacklog::limit() const noexcept {
+    if (!is_overloaded()) {
+        return ring_;
+    }
+    // The first frames of a spared sender are classified before it is known.
+    if (spared() != 0) {
+        return ring_ / 2;
+    }
+    if (state_.is_severe()) {
+        return state_.short_size();
+    }
+    return watched_offset_ != 0 ? overflow_size() : ring_;
+}
+
+void RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
     // It goes on reading when the limit falls, so that a higher priority is still noticed.
     const std::uint32_t most =
-        pool_is_short ? 0 : std::min(std::max(limit() + spared(), size()), 2 * half_);
+        pool_is_short ? 0 : std::min(std::max(limit() + spared(), size()), ring_);
+    is_ring_empty_ = false;
     while (size() < most + kBurstMax) {
+        if (may_leave_in_ring()) {
+            if (ring_has_room(ethdev, queue)) {
+                return;
+            }
+            if (size() - spared() >= overflow_size()) {
+                state_.begin_overload();
+            }
+        }
         if (tail_ + kBurstMax > slots_) {
             std::copy(&frames_[head_], frames_.get() + tail_, &frames_[kFront]);
             std::copy(&marks_[head_], &marks_[classified_], &marks_[kFront]);
@@ -67,20 +122,21 @@ bool RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_
         const unsigned count = receive_frames(ethdev, queue, &frames_[tail_], kBurstMax);
         tail_ += count;
         // In a flood a frame arrives during each poll, so no poll is ever empty.
-        if (count == 0 || (count < full_poll_ && size() > most)) {
-            return false;
+        if (count == 0 || (count < full_poll_ && size() > std::min(most, state_.drained_size()))) {
+            is_ring_empty_ = true;
+            return;
         }
         full_poll_ = std::clamp(count, full_poll_, kBurstMax / 2);
     }
-    return true;
 }
 
 std::span<rte_mbuf* const> RxBacklog::take_oldest(unsigned most) noexcept {
     const std::span<rte_mbuf* const> oldest(frames_.get() + head_, std::min(most, size()));
     const auto end = static_cast<std::uint32_t>(head_ + oldest.size());
-    if (size() - spared() > half_) {
-        pressure_ += oldest.size() * (size() >= 2 * half_ ? kSustainedRings : 1);
-    }
+    state_.note_forwarded(end - head_,
+                          {.waiting = size() - spared(),
+                           .is_full = size() >= ring_,
+                           .is_ring_empty = is_ring_empty_});
     const LaneMask marked = LaneMask::first(std::min(end, classified_) - head_);
     for (const ShedClass of : kCountedClasses) {
         of_class_[static_cast<std::size_t>(of)] -=
@@ -90,7 +146,8 @@ std::span<rte_mbuf* const> RxBacklog::take_oldest(unsigned most) noexcept {
     head_ = end;
     classified_ = std::max(classified_, end);
     if (size() == 0) {
-        since_empty_ = pressure_ = lower_shed_ = 0;
+        since_empty_ = lower_shed_ = 0;
+        state_.reset();
         head_ = classified_ = tail_ = kFront;
         classifier_.restart();
     }
@@ -103,35 +160,60 @@ void RxBacklog::classify(const SenderCaps& caps, std::uint32_t now_ms) noexcept 
         ShedMark* const marks = &marks_[classified_];
         classifier_.classify({&frames_[classified_], count}, marks, caps, now_ms);
         for (const ShedClass of : kCountedClasses) {
-            of_class_[static_cast<std::size_t>(of)] +=
+            const auto at = static_cast<std::size_t>(of);
+            const unsigned frames =
                 (LaneMask::first(count) & lanes_marked(marks, bit_of(of))).count();
+            of_class_[at] += frames;
+            arrivals_[at] += frames * kArrivalBursts - arrivals_[at] / kArrivalBursts;
         }
         classified_ += count;
     }
+}
+
+std::uint32_t RxBacklog::limit_for(std::size_t of) const noexcept {
+    if (!is_overloaded() || spared() != 0) {
+        return limit();
+    }
+    const auto arrived_below = [this](std::size_t end) {
+        return std::reduce(arrivals_.begin(), arrivals_.begin() + end);
+    };
+    if (of <= static_cast<std::size_t>(classifier_.lowest())) {
+        return state_.drained_size();
+    }
+    if (2 * arrived_below(of) > arrived_below(kClassesToShed)) {
+        return ring_;  // shedding the lower classes will make room
+    }
+    return state_.is_flushing() ? state_.drained_size() : limit();
 }
 
 RxBacklog::Surplus RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken,
                                            bool with_highest,
                                            const SenderCaps& caps,
                                            std::uint32_t now_ms) noexcept {
-    if (size() <= half_) {
+    if (size() <= ring_ && !is_overloaded() && spared() == 0) {
         return {};
     }
     classify(caps, now_ms);
-    const std::uint32_t most = std::min(std::max(size() - spared(), limit()) - limit(), kBurstMax);
-    with_highest = with_highest && is_overloaded() && lower_shed_ < half_;
+    if (spared() != 0 && size() - spared() <= std::min(spared(), ring_ / 4)) {
+        state_.reset();  // a sender's window looked like an overload until it was classified
+    }
+    with_highest =
+        (with_highest || state_.is_flushing()) && is_overloaded() && lower_shed_ < ring_ / 2;
     const auto highest = static_cast<std::size_t>(classifier_.highest());
     ByClass quota{};
     unsigned count = 0;
     for (std::size_t of = 0; of < kClassesToShed && (with_highest || of < highest); ++of) {
-        quota[of] = std::min(of_class_[of], most - count);
+        const std::uint32_t waiting = size() - spared() - count;
+        quota[of] = std::min(
+            {of_class_[of], waiting - std::min(waiting, limit_for(of)), kBurstMax - count});
         of_class_[of] -= quota[of];
         count += quota[of];
     }
     if (count > 0) {
         take_newest(quota, count, taken.data());
+        state_.note_shed(count);
     }
-    lower_shed_ = std::min(lower_shed_ + count - quota[highest], 2 * half_);
+    lower_shed_ = std::min(lower_shed_ + count - quota[highest], ring_);
     return {.count = count, .has_highest = quota[highest] != 0};
 }
 

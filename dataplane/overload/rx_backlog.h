@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // RxBacklog: the frames that wait at one receive queue, and which of them are too many.
 //
-// Few drivers tell how full their ring is, and a full burst says nothing about it. So a worker
-// counts for itself: when a queue has not been empty for a while, it reads ahead into this FIFO
-// until the queue is empty. Frames beyond a limit are the surplus, which is shed. The ring itself
-// stays nearly empty then, so that no frame of a higher priority is lost in it.
+// Frames wait in the ring while its driver reports that it has room. Most drivers cannot, and a
+// full burst says nothing about it. So a worker also counts for itself: when a queue has not been
+// empty for a while, it reads ahead into this FIFO until the queue is empty. The ring then stays
+// nearly empty, so that no frame of a higher priority is lost in it.
 //
-// The limit is the size of the ring, so a burst that fits the ring loses nothing. Under sustained
-// overload it is half of that, and only then is the highest priority present shed. Spared frames do
+// Frames beyond a limit, which depends on their class and the OverloadState, are the surplus, which
+// is shed. A burst that fits the ring loses nothing, and is not even classified. Spared frames do
 // not count. Frames beyond the size of the ring wait in the ring.
 //
 // One lcore owns it. Memory is allocated in the constructor only.
@@ -18,29 +18,34 @@
 #include <memory>
 #include <span>
 
+#include "dataplane/overload/overload_state.h"
 #include "dataplane/overload/shed_class.h"
 
 namespace posthaste::dataplane {
 
 class alignas(64) RxBacklog {
   public:
-    // `ring_frames`: what the queue holds. 0: it is never read ahead.
-    explicit RxBacklog(std::uint32_t ring_frames);
+    // `ring_frames`: what the queue holds. 0: it is never read ahead. `turn_frames`: as for
+    // OverloadState.
+    RxBacklog(std::uint32_t ring_frames, std::uint32_t turn_frames, bool has_descriptor_status);
 
     // Whether the next burst comes from here, and not from the queue itself.
     [[nodiscard]] bool is_in_use() const noexcept { return since_empty_ > look_after_; }
 
     // Call it after each poll of the queue itself.
-    void note_poll(unsigned frames) noexcept {
+    void note_poll(unsigned frames, std::uint16_t ethdev, std::uint16_t queue) noexcept {
         since_empty_ = frames == 0 ? 0 : since_empty_ + frames;
+        if (is_in_use() && ring_has_room(ethdev, queue)) {
+            since_empty_ = 0;
+        }
     }
 
     [[nodiscard]] std::uint32_t size() const noexcept { return tail_ - head_; }
 
-    // Polls the queue until it is empty, or a whole burst is surplus. The memory plan has no
-    // buffers for this, since most drivers leave some of theirs unused. So while `pool_is_short`,
-    // it stops at one burst. Returns whether the queue may have more frames.
-    bool read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept;
+    // Polls the queue until it is empty or has room, or a whole burst is surplus. The memory plan
+    // has no buffers for this, since most drivers leave some of theirs unused. So while
+    // `pool_is_short`, it stops at one burst.
+    void read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept;
 
     // Takes the oldest frames, at most kBurstMax. They are valid until the next read_ahead().
     [[nodiscard]] std::span<rte_mbuf* const> take_oldest(unsigned most) noexcept;
@@ -62,19 +67,20 @@ class alignas(64) RxBacklog {
 
     // The first slot in use. Marks are read in blocks that may begin before the oldest frame.
     static constexpr std::uint32_t kFront = kBurstMax;
-    // Overload is sustained once this many rings of frames were forwarded while over half a ring
-    // waited, or one ring of frames while a whole ring waited. At 90% load, the backlog of a pause
-    // that filled the ring is halved after five rings.
-    static constexpr std::uint64_t kSustainedRings = 8;
 
-    [[nodiscard]] bool is_overloaded() const noexcept {
-        return pressure_ > kSustainedRings * 2 * half_;
+    [[nodiscard]] bool is_overloaded() const noexcept { return state_.is_overloaded(); }
+
+    [[nodiscard]] bool ring_has_room(std::uint16_t ethdev, std::uint16_t queue) const noexcept;
+    [[nodiscard]] bool may_leave_in_ring() const noexcept;
+
+    // If so many frames wait here and the ring has no room, the ring alone would have overflowed.
+    [[nodiscard]] std::uint32_t overflow_size() const noexcept {
+        return ring_ - watched_offset_ + 2 * kBurstMax;
     }
 
-    [[nodiscard]] std::uint32_t limit() const noexcept {
-        return is_overloaded() ? half_ : 2 * half_;
-    }
-
+    // The frames that may wait here before a class is shed: in general, and for this class.
+    [[nodiscard]] std::uint32_t limit() const noexcept;
+    [[nodiscard]] std::uint32_t limit_for(std::size_t of) const noexcept;
     void classify(const SenderCaps& caps, std::uint32_t now_ms) noexcept;
     void take_newest(ByClass quota, unsigned count, rte_mbuf** taken) noexcept;
 
@@ -83,19 +89,22 @@ class alignas(64) RxBacklog {
         return of_class_[static_cast<std::size_t>(ShedClass::spared)];
     }
 
-    std::uint32_t half_;
-    std::uint64_t look_after_;  // frames without an empty poll
+    std::uint32_t ring_;            // frames
+    std::uint16_t watched_offset_;  // the ring has room while this descriptor is free; 0: unknown
+    std::uint64_t look_after_;      // frames without an empty poll
     std::uint64_t since_empty_ = 0;
-    std::uint64_t pressure_ = 0;  // in frames; see kSustainedRings
+    OverloadState state_;
     // Lower-priority frames shed, less frames forwarded. While this is high, the highest priority
     // piles up here because the queue is read quickly, so it is not shed.
     std::uint32_t lower_shed_ = 0;
     std::uint32_t slots_;
-    unsigned full_poll_ = 0;  // a poll with fewer frames has emptied the queue
+    unsigned full_poll_ = 0;      // a poll with fewer frames has emptied the queue
+    bool is_ring_empty_ = false;  // after the last read_ahead()
     std::uint32_t head_ = kFront;
     std::uint32_t classified_ = kFront;  // frames from head_ up to here have a class
     std::uint32_t tail_ = kFront;
     ByClass of_class_{};  // `kept` is not counted
+    ByClass arrivals_{};  // in proportion to the recent arrivals
     ShedClassifier classifier_;
     std::unique_ptr<rte_mbuf*[]> frames_;
     std::unique_ptr<ShedMark[]> marks_;

@@ -16,6 +16,8 @@ class ShedBudget {
     // Once a flood has used up the saved time, the ring overflows anyway. Shedding then only serves
     // to send error frames.
     static constexpr std::int64_t kShareInLongFlood = 256;
+    static constexpr unsigned kErrorsPerPeriod = 32;  // the burst that exceeds it is completed
+    static constexpr std::uint32_t kErrorPeriodMs = 4;
 
     explicit ShedBudget(std::uint64_t cycles_per_ms, std::int64_t saved_ms = kSavedMs) noexcept
         : most_(static_cast<std::int64_t>(cycles_per_ms) * saved_ms * kShare) {}
@@ -35,12 +37,25 @@ class ShedBudget {
         left_ -= std::min(static_cast<std::int64_t>(tsc - last_tsc_) * share, most_ / 64);
     }
 
+    // An error frame costs as much as several forwarded frames, and `error_rate` alone would allow
+    // a second's worth at the start of an overload.
+    [[nodiscard]] bool allows_errors(std::uint32_t now_ms) const noexcept {
+        return now_ms / kErrorPeriodMs != period_ || errors_ < kErrorsPerPeriod;
+    }
+
+    void spend_errors(std::uint32_t now_ms, unsigned count) noexcept {
+        errors_ = (now_ms / kErrorPeriodMs == period_ ? errors_ : 0) + count;
+        period_ = now_ms / kErrorPeriodMs;
+    }
+
   private:
     // Both in cycles of the worker's whole time.
     std::int64_t most_;
     std::int64_t left_ = 0;
     std::uint64_t last_tsc_ = 0;
     bool in_long_flood_ = false;
+    std::uint32_t errors_ = 0;  // sent in that period
+    std::uint32_t period_ = 0;
 };
 
 }  // namespace posthaste::dataplane

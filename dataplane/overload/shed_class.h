@@ -75,6 +75,11 @@ class ShedClassifier {
         return static_cast<ShedClass>(std::bit_width(recent_ >> 1));
     }
 
+    // The lowest such class; `kept` if there is none.
+    [[nodiscard]] ShedClass lowest() const noexcept {
+        return static_cast<ShedClass>(std::countr_zero(recent_ | bit_of(ShedClass::kept)));
+    }
+
     // Call it when no frame waits. It ends all sparing; highest() stays.
     void restart() noexcept;
 

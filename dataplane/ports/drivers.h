@@ -76,6 +76,9 @@ struct Habits {
     std::uint16_t small_table_queues = 0;
     // Some versions of the device refuse any other number of receive queues.
     bool power_of_two_queues = false;
+    // rte_eth_rx_descriptor_status() reads one descriptor, and never reports room in a full ring,
+    // also with vector receive. dataplane/overload/README.md says why other drivers do not qualify.
+    bool has_descriptor_status = false;
 };
 
 // The most queues of a software device; 0: no limit of its own.

@@ -26,6 +26,7 @@ test(
       'worker_test.cpp',
       optimized ? [] : fast_path_tests,
       # Last in a unity build: rte_ethdev.h declares `struct ip`, and the others call ip().
+      'near_capacity_test.cpp',
       'overload_test.cpp',
     ],
     dependencies: [eal_fixture, gtest_main, pipeline, ring_router],

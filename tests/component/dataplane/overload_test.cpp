@@ -239,6 +239,18 @@ TEST_P(overload, one_sender_that_waits_for_reports_is_spared) {
     EXPECT_EQ(delivered[kNormal], offered);
 }
 
+TEST_P(overload, a_standing_window_loses_nothing_to_one_message_of_higher_priority) {
+    offer(kNormal, kRxRing * 3 / 4, kAcknowledge);
+    for (const unsigned rings : {11U, 14U}) {
+        while (offered < std::uint64_t{rings} * kRxRing) {
+            offer(kNormal, step(), kAcknowledge);
+        }
+        offer_of_stranger(kHigh, 0, 0);
+    }
+    router.turn();
+    EXPECT_EQ(router.drops(kEdge, routing::Drop::shed), 0U);
+}
+
 TEST_P(overload, the_reports_of_a_whole_window_are_spared) {
     keep_ring_full([this] { offer(kNormal, 8, kReport); });
     step_until_idle();

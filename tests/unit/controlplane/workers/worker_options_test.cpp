@@ -27,7 +27,11 @@ Config two_workers_on_two_ports() {
 
 std::vector<DeviceQueues> queues_with_sockets() {
     const std::vector<dataplane::TxAssignment> tx = {{0, nullptr, true}, {1, nullptr, true}};
-    return {{.rx_queues = 3, .rx_ring_frames = 256, .tx = tx, .sockets = {5}},
+    return {{.rx_queues = 3,
+             .rx_ring_frames = 256,
+             .tx = tx,
+             .sockets = {5},
+             .has_descriptor_status = true},
             {.rx_queues = 1, .rx_ring_frames = 512, .tx = tx}};
 }
 
@@ -58,6 +62,7 @@ TEST(worker_options, each_worker_gets_its_queues_and_sleeps_only_if_all_have_soc
     EXPECT_EQ(worker.rx[0].port, 0);
     EXPECT_EQ(worker.rx[0].queue, 1);
     EXPECT_EQ(worker.rx[0].frames, 256);
+    EXPECT_TRUE(worker.rx[0].has_descriptor_status);
     ASSERT_EQ(worker.tx.size(), 2U);
     EXPECT_EQ(worker.tx[1].queue, 1);
     EXPECT_EQ(worker.sockets, std::vector<int>{5});

@@ -38,6 +38,17 @@ TEST(shed_budget, a_surplus_that_takes_less_than_a_sixteenth_is_shed_also_after_
     EXPECT_NEAR(share_of_shedding(budget, now, 160), 1.0 / 17, 0.001);
 }
 
+TEST(shed_budget, errors_are_limited_in_each_period) {
+    ShedBudget budget(1'000);
+    for (const std::uint32_t now_ms : {4U, 8U}) {
+        EXPECT_TRUE(budget.allows_errors(now_ms));
+        budget.spend_errors(now_ms, ShedBudget::kErrorsPerPeriod - 1);
+        EXPECT_TRUE(budget.allows_errors(now_ms));
+        budget.spend_errors(now_ms, 1);
+        EXPECT_FALSE(budget.allows_errors(now_ms + 3));
+    }
+}
+
 TEST(shed_budget, a_pause_of_the_worker_does_not_stop_shedding) {
     ShedBudget budget(1'000);
     ASSERT_TRUE(budget.allows(1'000'000));

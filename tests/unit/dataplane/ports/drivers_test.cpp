@@ -27,6 +27,15 @@ TEST(drivers, a_name_may_lack_net) {
     EXPECT_EQ(traits_of("virtio_user0").prefix, "net_virtio_user");
 }
 
+TEST(drivers, only_those_with_a_cheap_and_reliable_descriptor_status_are_asked) {
+    for (const char* const name : {"e1000_em", "e1000_igb_vf", "i40e", "iavf", "ice", "ixgbe_vf"}) {
+        EXPECT_TRUE(traits_of(name).habits.has_descriptor_status) << name;
+    }
+    for (const char* const name : {"mlx5_pci", "bnxt", "qede", "axgbe", "netvsc", "bonding"}) {
+        EXPECT_FALSE(traits_of(name).habits.has_descriptor_status) << name;
+    }
+}
+
 TEST(drivers, a_card_with_its_own_binding_is_found_by_its_ids) {
     const auto prefix = [](unsigned vendor, unsigned device) {
         const DriverTraits* const row = driver_of_card(vendor, device);

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// OverloadState: whether a receive queue is under sustained overload, and how many of its frames
+// may wait. It counts frames, not time. Owned by one lcore.
+//
+// A worker that classifies its frames is slower, so a backlog that is merely capped would outlast
+// its cause. Under overload, the lowest priority is therefore shed until the backlog is drained.
+// The overload ends there, unless more is shed than the slowdown can explain.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "dataplane/burst/lane_mask.h"
+
+namespace posthaste::dataplane {
+
+class OverloadState {
+  public:
+    // Overload is sustained once this many rings of frames were forwarded while over half a ring
+    // waited, or one ring of frames while a whole ring waited. At 90% load, the backlog of a pause
+    // that filled the ring is halved after five rings.
+    static constexpr std::uint64_t kSustainedRings = 8;
+    // The lowest priority may be too rare to drain the backlog, or the ShedBudget may be used up.
+    // So a flush follows whenever this many rings were forwarded with little shedding.
+    static constexpr std::uint64_t kRingsBetweenFlushes = 64;
+    // The most that a flush sheds: the backlog, a full ring, and what arrives meanwhile.
+    static constexpr std::uint32_t kFlushedRingsMax = 4;
+
+    // `turn_frames`: the most that a worker takes from the queue in one turn.
+    OverloadState(std::uint32_t ring_frames, std::uint32_t turn_frames) noexcept
+        : ring_(ring_frames), turn_(turn_frames) {}
+
+    [[nodiscard]] bool is_overloaded() const noexcept {
+        return pressure_ > kSustainedRings * ring_;
+    }
+
+    // Over a third of the frames have been shed for two rings.
+    [[nodiscard]] bool is_severe() const noexcept {
+        return heavy_frames_ > std::uint64_t{2} * ring_;
+    }
+
+    // An overload has just ended, and the backlog has not been empty since. If the backlog grows,
+    // the overload resumes at once.
+    [[nodiscard]] bool may_resume() const noexcept { return resumable_frames_ != 0; }
+
+    // Priorities up to the median one are drained too, whatever the ShedBudget says.
+    [[nodiscard]] bool is_flushing() const noexcept { return to_flush_ != 0; }
+
+    // Of a drained backlog. One frame stays after a turn, since an empty backlog is given up.
+    [[nodiscard]] std::uint32_t drained_size() const noexcept {
+        return std::min(ring_ / 2, turn_ + 1);
+    }
+
+    // Frames in a long backlog leave the CPU's cache and TLB, which can cost a quarter of the
+    // throughput. A backlog of this size costs little.
+    [[nodiscard]] std::uint32_t short_size() const noexcept {
+        return std::min(ring_ / 2, turn_ + 3 * kBurstMax);
+    }
+
+    void begin_overload() noexcept {
+        pressure_ = kSustainedRings * ring_ + 1;
+        resumable_frames_ = 0;
+    }
+
+    // Before frames are taken from it.
+    struct Backlog {
+        std::uint32_t waiting;  // frames, without spared ones
+        bool is_full;           // with spared ones, it holds a whole ring
+        bool is_ring_empty;
+    };
+
+    void note_forwarded(std::uint32_t frames, const Backlog& backlog) noexcept {
+        resumable_frames_ -= std::min<std::uint64_t>(resumable_frames_, frames);
+        if (is_overloaded()) {
+            follow_overload(frames, backlog);
+        } else if (may_resume() && backlog.waiting > turn_ + 2 * kBurstMax) {
+            begin_overload();
+        } else if (backlog.waiting > ring_ / 2) {
+            pressure_ += frames * (backlog.is_full ? kSustainedRings : 1);
+        }
+    }
+
+    void note_shed(std::uint32_t frames) noexcept {
+        heavy_ = std::min(heavy_ + 2 * frames, 4 * kBurstMax);
+        to_flush_ -= std::min(to_flush_, frames);
+    }
+
+    // Call it when no frame waits, or mostly spared ones.
+    void reset() noexcept { *this = OverloadState(ring_, turn_); }
+
+  private:
+    void follow_overload(std::uint32_t frames, const Backlog& backlog) noexcept {
+        heavy_ -= std::min(heavy_, frames);
+        heavy_frames_ = heavy_ != 0 ? heavy_frames_ + frames : 0;
+        light_frames_ += heavy_ != 0 ? 0 : frames;
+        if (backlog.waiting <= drained_size() && backlog.is_ring_empty &&
+            (heavy_ == 0 || is_flushing())) {
+            reset();
+            resumable_frames_ = kSustainedRings * ring_;
+        } else if (light_frames_ > kRingsBetweenFlushes * ring_) {
+            light_frames_ = 0;
+            to_flush_ = kFlushedRingsMax * ring_;
+        }
+    }
+
+    std::uint32_t ring_;
+    std::uint32_t turn_;
+    std::uint64_t pressure_ = 0;  // in frames; see kSustainedRings
+    // Twice the frames shed, less those forwarded. It stays above 0 while over a third are shed.
+    std::uint32_t heavy_ = 0;
+    std::uint64_t heavy_frames_ = 0;  // forwarded since it was last 0
+    std::uint32_t light_frames_ = 0;  // forwarded while it was 0, since the last flush
+    std::uint32_t to_flush_ = 0;
+    std::uint64_t resumable_frames_ = 0;  // to be forwarded while may_resume()
+};
+
+}  // namespace posthaste::dataplane
