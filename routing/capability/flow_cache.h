@@ -26,6 +26,7 @@
 #include <new>
 #include <utility>
 
+#include "routing/base/agent_id.h"
 #include "routing/base/mix.h"
 #include "routing/base/prefetch.h"
 #include "routing/capability/flow_journal.h"
@@ -60,7 +61,12 @@ class FlowCache {
     static constexpr unsigned kMarks = 32;
     static constexpr std::uint32_t kNumberMax = (1U << 27) - 1;
 
-    // The same in 24 bytes, so that two entries and the tags fill a line.
+    // A few bits of the agent's id. Agents with different marks are different.
+    [[nodiscard]] static std::uint32_t mark_of(const AgentId& agent) noexcept {
+        return agent.bytes.back() % kMarks;
+    }
+
+    // An Entry in 24 bytes, so that two entries and the tags fill a line.
     class PackedEntry {
       public:
         // 0: the entry is empty.
@@ -115,6 +121,12 @@ class FlowCache {
 
     // The provider's agent slot, or kNone.
     [[nodiscard]] std::uint32_t find(std::uint64_t key) noexcept;
+
+    // False: find() would return kNone for the key with this hash.
+    [[nodiscard]] bool may_know(std::uint64_t hash) const noexcept {
+        return place_of(set_of(hash), static_cast<std::uint32_t>(hash)) != kPlaces ||
+               (journal_.size() != 0 && journal_.seems_recent(hash));
+    }
 
     // Whether the conversation uses this provider. Unlike find(), it searches the whole journal.
     [[nodiscard]] bool uses(std::uint64_t key, std::uint32_t agent_slot) noexcept;

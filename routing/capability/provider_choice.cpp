@@ -15,20 +15,8 @@ namespace {
 // first one.
 constexpr std::uint64_t kFromProvider = 0x5bd1e995a3c59ac3;
 
-// Makes the draws of successive routers independent of each other and of ~key. Depends only on the
-// conversation, like all draws, so a router draws the same for every frame of a conversation.
-constexpr std::uint64_t kDrawApart = 0xd6e8feb86659fd93;
-
 // Points of removed providers that one walk passes at most.
 constexpr std::uint32_t kRemovedPointsMax = ProviderSet::kScan * ProviderRing::kPoints;
-
-std::uint64_t draw_of(const Ask& ask) noexcept {
-    return ask.key ^ ask.chosen_before * kDrawApart;
-}
-
-std::uint32_t drawn_index(std::uint64_t draw, std::uint32_t size) noexcept {
-    return scaled(static_cast<std::uint32_t>(mix(draw) >> 32), size);
-}
 
 }  // namespace
 
@@ -74,7 +62,7 @@ std::uint32_t ProviderSet::nearest(std::uint64_t key,
 class ProviderChoice {
   public:
     ProviderChoice(const ProviderSet& set, const Ask& ask, ChoiceContext& context) noexcept
-        : set_(set), ask_(ask), context_(context), draw_(draw_of(ask)) {}
+        : set_(set), ask_(ask), context_(context), draw_(draw_of(ask.key, ask.chosen_before)) {}
 
     [[nodiscard]] const Provider* sticky() noexcept;
     // For all other strategies.
@@ -411,21 +399,31 @@ std::uint32_t ProviderSet::prefetch_choice(std::uint64_t key, bool local_only) c
     return winner;
 }
 
+FirstDraws ProviderSet::first_draws(bool local_only) const noexcept {
+    FirstDraws draws{.running = base_->totals.running(local_only),
+                     .preferred = {},
+                     .weights = base_->columns(local_only)};
+    for (std::size_t i = 0; i < base_->groups.size() && draws.preferred.size() == 0; ++i) {
+        draws.preferred = base_->groups[i];
+        draws.preferred.remote_count = local_only ? 0 : draws.preferred.remote_count;
+    }
+    return draws;
+}
+
 // Only the base is considered, so with a layer the choice may read other rows.
 void ProviderSet::prefetch_draws(const Ask& ask) const noexcept {
     const bool local_only = ask.local_only || (ask.local_first && local_running_ != 0);
-    ProviderPool pool = base_->totals.running(local_only);
-    if (ask.strategy == Strategy::priority && !base_->groups.empty()) {
-        pool = base_->groups.front();
-        pool.remote_count = local_only ? 0 : pool.remote_count;
-    }
+    const ProviderPool pool = ask.strategy == Strategy::priority
+                                  ? first_draws(local_only).preferred
+                                  : base_->totals.running(local_only);
     if (pool.size() == 0) {
         return;
     }
-    const std::uint32_t first = drawn_index(draw_of(ask), pool.size());
+    const std::uint64_t draw = draw_of(ask.key, ask.chosen_before);
+    const std::uint32_t first = drawn_index(draw, pool.size());
     prefetch_line(rows_ + pool.at(first));
     if (ask.strategy == Strategy::least_loaded) {
-        prefetch_line(rows_ + pool.at(drawn_index(~draw_of(ask), pool.size() - 1)));
+        prefetch_line(rows_ + pool.at(drawn_index(~draw, pool.size() - 1)));
     } else if (ask.strategy == Strategy::weighted && base_->columns(local_only) != nullptr) {
         prefetch_line(base_->columns(local_only) + first);
     }

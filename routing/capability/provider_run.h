@@ -43,6 +43,16 @@ struct AliasColumn {
     std::uint32_t other = 0;
 };
 
+// The row of a random member of a pool that is not empty. `weights` null: all are equal.
+[[nodiscard]] inline std::uint32_t draw_row(const ProviderPool& pool,
+                                            const AliasColumn* weights,
+                                            std::uint64_t random) noexcept {
+    const std::uint32_t own = scaled(static_cast<std::uint32_t>(random >> 32), pool.size());
+    const bool stays =
+        weights == nullptr || static_cast<std::uint32_t>(random) < weights[own].threshold;
+    return pool.at(stays ? own : weights[own].other);
+}
+
 // Numbers of providers.
 struct ProviderTotals {
     std::uint32_t count = 0;
@@ -142,12 +152,7 @@ struct alignas(Provider) ProviderRun {
     // The row of a running provider, of which there must be one.
     [[nodiscard]] std::uint32_t draw_by_weight(std::uint64_t random,
                                                bool local_only) const noexcept {
-        const ProviderPool pool = totals.running(local_only);
-        const std::uint32_t own = scaled(static_cast<std::uint32_t>(random >> 32), pool.size());
-        const AliasColumn* const table = columns(local_only);
-        const bool stays =
-            table == nullptr || static_cast<std::uint32_t>(random) < table[own].threshold;
-        return pool.at(stays ? own : table[own].other);
+        return draw_row(totals.running(local_only), columns(local_only), random);
     }
 
     // The rows of the running providers at a router, ascending.

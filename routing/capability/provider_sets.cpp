@@ -49,6 +49,9 @@ std::uint32_t ProviderSets::take_number() {
 
 void ProviderSets::publish(std::uint32_t number, std::unique_ptr<const ProviderSet> next) {
     CHECK(number >= 1 && number <= capacity_);
+    if (before_publishing_) {
+        before_publishing_(number);
+    }
     if (next != nullptr) {
         bytes_ += next->memory_bytes();
         allocated_ += next->allocated_bytes();

@@ -8,7 +8,9 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "routing/base/prefetch.h"
@@ -37,6 +39,11 @@ class ProviderSets {
     void give_back(std::uint32_t number);
     // Replaces the set. Null: no providers.
     void publish(std::uint32_t number, std::unique_ptr<const ProviderSet> next);
+
+    // `notify` gets the number before readers can see its new set or version. Null: nobody.
+    void before_publishing(std::function<void(std::uint32_t)> notify) noexcept {
+        before_publishing_ = std::move(notify);
+    }
 
     // Sets the rest of listeners(). `by_pattern`: the number of a set, or 0. Replace it before it
     // is given back.
@@ -118,6 +125,7 @@ class ProviderSets {
     std::unique_ptr<Slot[]> slots_;
     std::vector<std::uint32_t> free_;
     std::deque<Retired> retired_;
+    std::function<void(std::uint32_t)> before_publishing_;
 };
 
 }  // namespace posthaste::routing

@@ -211,6 +211,8 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
         if (watcher_ != nullptr) {
             watcher_->slot_given(slot);
         }
+    } else if (before_changing_) {
+        before_changing_(number_of(*old));
     }
     if (!owned_index_->put(slot, hash, old != nullptr)) {
         hosts_.release(slot.endpoint, slot.host_place);
@@ -250,6 +252,9 @@ bool Fib::remove(const AgentId& agent) {
         return false;
     }
     const AgentId id = agent;  // a copy, since `agent` may refer to the entry
+    if (before_changing_) {
+        before_changing_(number_of(*old));
+    }
     change_in_cache(id, nullptr);
     owned_index_->remove(id);
     if (next_ != nullptr && next_->find(id) != nullptr) {

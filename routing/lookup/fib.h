@@ -201,6 +201,11 @@ class Fib {
     // Null: nobody.
     void watch_slots(SlotWatcher* watcher) noexcept { watcher_ = watcher; }
 
+    // `notify` gets the number of an entry before that is replaced or removed. Null: nobody.
+    void before_changing(std::function<void(std::uint32_t)> notify) noexcept {
+        before_changing_ = std::move(notify);
+    }
+
     // Frees entries whose grace period is over. Call once per control cycle; set() also does so on
     // need.
     void reclaim();
@@ -477,6 +482,7 @@ class Fib {
     std::uint64_t changed_in_cache_ = 0;
     IndexDisposal dispose_;
     SlotWatcher* watcher_ = nullptr;
+    std::function<void(std::uint32_t)> before_changing_;
 };
 
 }  // namespace posthaste::routing

@@ -62,6 +62,8 @@ test(
       'access/ways_back_test.cpp',
       'limits/rate_limits_test.cpp',
       'pattern/exclusive_names_test.cpp',
+      'capability/sticky_compatibility_test.cpp',
+      'selection/ring_cells_test.cpp',
     ],
     override_options: 'unity_size=40',
     link_with: source_root,
