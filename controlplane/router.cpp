@@ -327,7 +327,9 @@ Router::Result Router::open_devices() {
             return ports.open_devices();
         })
         .and_then([this, &ports] {
-            return get<Workers>().create(ports.queues(), get<AgentsModule>().capabilities().sets());
+            const Capabilities& capabilities = get<AgentsModule>().capabilities();
+            return get<Workers>().create(
+                ports.queues(), capabilities.sets(), capabilities.selections());
         });
 }
 

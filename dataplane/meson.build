@@ -48,6 +48,7 @@ pipeline_lib = static_library(
     'burst/forwarding_state.cpp',
     'burst/path_spread.cpp',
     'burst/prepared_port.cpp',
+    'fast_path/cached_choices.cpp',
     'fast_path/fast_path.cpp',
     'fast_path/heartbeats.cpp',
     'fast_path/providers.cpp',

@@ -129,9 +129,11 @@ Worker::Worker(const WorkerOptions& options,
       not_here_ring_(options.not_here_ring),
       sample_ring_(options.sample_ring),
       cache_sampler_(fib.index().caches_some() ? options.cache_sample_ms : 0, sample_ring_),
-      fast_path_(vector_lanes_of(options), fib, *resolver_, flows_, tx_) {
+      fast_path_(vector_lanes_of(options), fib, *resolver_, flows_, options.selections, tx_) {
     for (const RxQueue& queue : options.rx) {
-        rx_.emplace_back(options.shed ? queue.frames : 0);
+        rx_.emplace_back(options.shed ? queue.frames : 0,
+                         (queue.vlans.empty() ? 1 : kVlanPollsMax) * kBurstMax,
+                         queue.has_descriptor_status);
         sorters_.push_back(queue.vlans.empty() ? nullptr : std::make_unique<Sorters>(queue));
     }
     burst_.worker = options.id;
@@ -406,7 +408,8 @@ void Worker::forward(const ForwardingState& forwarding, StageTimer& timer) noexc
         }
         sampler_.sample(burst_, burst_.messages, fib_, sample_ring_);
         cache_sampler_.sample(burst_, burst_.messages, forwarding);
-        report_polled_subscribers(burst_, burst_.messages, tables, sample_ring_);
+        report_polled_subscribers(
+            burst_, burst_.messages & burst_.subscriber_polls, tables, sample_ring_);
         timer.lap(Stage::fast_path, burst_.received.count());
     }
     if (burst_.fast != burst_.received) {

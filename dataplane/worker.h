@@ -104,6 +104,8 @@ struct WorkerOptions {
     bool fast_path = true;      // false: the stages handle all frames; for tests
     unsigned vector_lanes = 0;  // of the fast path, 8 or 16; 0: widest_vector_lanes()
 
+    const routing::SelectionCache* selections = nullptr;  // of its provider sets; null: none
+
     // For a router from which agents can fail over. run_once() must then get the real TSC.
     bool detects_stalls = false;
 

@@ -74,6 +74,7 @@ Capabilities::Capabilities(routing::Rib& rib,
       local_first_(config.local_first),
       publish_ms_(config.publish_ms),
       sets_(qsbr, set_count(config)),
+      selections_(sets_, fib, qsbr, std::size_t{config.selection_cache_mb} << 20),
       index_(rib.names(), sets_, fib, index_options(config)) {
     index_.merge_by(merges_on(spare_threads));
 }
@@ -146,6 +147,7 @@ void Capabilities::publish(std::uint64_t now_ms) {
     const auto version = static_cast<std::uint32_t>(rib_.version());
     if (std::exchange(cycle_begins_, false)) {
         index_.publish(now_ms, version);
+        selections_.turn(now_ms);
     } else {
         index_.publish_more(now_ms, version);
     }

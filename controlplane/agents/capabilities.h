@@ -26,6 +26,7 @@
 #include "routing/rib/capability_index.h"
 #include "routing/rib/discovery.h"
 #include "routing/rib/rib.h"
+#include "routing/selection/selection_cache.h"
 
 namespace posthaste::controlplane {
 
@@ -108,6 +109,8 @@ class Capabilities final : public Directory, public ProvidersHere {
 
     [[nodiscard]] const routing::ProviderSets& sets() const noexcept { return sets_; }
 
+    [[nodiscard]] const routing::SelectionCache& selections() const noexcept { return selections_; }
+
     [[nodiscard]] routing::CapabilityIndex& index() noexcept { return index_; }
 
     [[nodiscard]] const routing::CapabilityIndex& index() const noexcept { return index_; }
@@ -140,6 +143,7 @@ class Capabilities final : public Directory, public ProvidersHere {
     std::unique_ptr<const routing::AccessRules> access_rules_ =
         std::make_unique<const routing::AccessRules>();
     routing::ProviderSets sets_;
+    routing::SelectionCache selections_;
     routing::CapabilityIndex index_;
 };
 

@@ -60,6 +60,13 @@ Json frames_of(const CapabilityCommands::Parts& parts) {
                 {"names_hashed", total(&Counters::names_hashed)}};
 }
 
+Json selection_cache_of(const routing::SelectionCache& cache) {
+    return Json{{"tables", cache.table_count()},
+                {"built", cache.counts().built},
+                {"invalidated", cache.counts().invalidated},
+                {"evicted", cache.counts().evicted}};
+}
+
 Json matching_of(const Patterns& patterns) {
     const PatternsCounts& counts = patterns.counts();
     const routing::PatternTable& table = patterns.directory().table();
@@ -215,6 +222,7 @@ Outcome CapabilityCommands::show_capabilities(const Page& page) {
                 {"delayed", counts.delayed},
                 {"lag_ms_worst", counts.lag_ms_worst},
                 {"frames", frames_of(parts_)},
+                {"selection_cache", selection_cache_of(parts_.capabilities.selections())},
                 {"matching", matching_of(parts_.patterns)}};
 }
 

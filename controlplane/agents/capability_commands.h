@@ -35,7 +35,8 @@ class CapabilityCommands final : public Module {
     // name)|"compiling"|"ready"|"failed" (the pattern matches nothing)}], next, names,
     // names_max, patterns, patterns_max, providers: sum over all agents, providers_max, sets,
     // sets_max, bytes: of all sets, changes, published, waiting: sets with unpublished changes,
-    // delayed: turns that left work over, lag_ms_worst,
+    // delayed: turns that left work over, lag_ms_worst, selection_cache: {tables, built,
+    // invalidated: by a change of the set or of a route, evicted},
     //
     // frames: {chosen: {STRATEGY: anycast frames}, to_all: multicast frames with a recipient,
     // copies: made for these, no_provider, failovers: the chosen agent was gone and another one

@@ -119,6 +119,7 @@ struct CapabilitiesConfig {  // [capabilities]
     bool local_first = false;
     std::uint16_t fan_out_max = 1'023;
     std::uint32_t conversations = 131'072;  // flow cache entries of each worker
+    std::uint32_t selection_cache_mb = 32;
 
     friend bool operator==(const CapabilitiesConfig&, const CapabilitiesConfig&) = default;
 };

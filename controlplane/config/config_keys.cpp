@@ -335,6 +335,14 @@ constexpr KeyRow kGeneralKeys[] = {
          .help = "Entries in each worker's flow cache, 40 bytes each. An entry stores the agent "
                  "that serves a conversation. Nearly all conversations stay cached if there are "
                  "four entries for each concurrent one."}),
+    field<&CapabilitiesConfig::selection_cache_mb>(
+        {.name = "selection_cache_mb",
+         .min = 0,
+         .max = 1'024,
+         .unit = "MiB",
+         .help = "Heap memory that may be used to speed up load balancing for capabilities with up "
+                 "to 256 providers. A capability that receives requests takes about 270 bytes per "
+                 "provider. 0: no cache."}),
 
     field<&PoliciesConfig::database_mb>(
         {.name = "database_mb",

@@ -112,7 +112,8 @@ const ModuleInterface Workers::kInterface{
     .metrics = kWorkerMetricGroups, .health = judge_workers, .findings = kWorkerFindings};
 
 tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> devices,
-                                                const routing::ProviderSets& providers) {
+                                                const routing::ProviderSets& providers,
+                                                const routing::SelectionCache& selections) {
     Config opened = parts_.config;
     for (std::size_t port = 0; port < devices.size(); ++port) {
         opened.ports[port].queues = devices[port].rx_queues;
@@ -134,6 +135,7 @@ tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> de
         options.detects_stalls = config.cluster.address.has_value() || !config.routers.empty();
         options.policy_inboxes = policy_inboxes;
         options.ingress = ingress;
+        options.selections = config.capabilities.selection_cache_mb != 0 ? &selections : nullptr;
         assign_queues(options, id, config, devices);
         options.clock = parts_.clock.coarse();
         // It copies frames into the pool that fills its first queue, and watches that pool.

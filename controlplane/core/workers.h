@@ -52,7 +52,8 @@ class Workers final : public Module {
 
     // Until then there is no worker. `devices` is indexed like the ports.
     [[nodiscard]] tl::expected<void, std::string> create(std::span<const DeviceQueues> devices,
-                                                         const routing::ProviderSets& providers);
+                                                         const routing::ProviderSets& providers,
+                                                         const routing::SelectionCache& selections);
     // Launches the workers on their lcores.
     void launch();
     // Waits until they have drained.

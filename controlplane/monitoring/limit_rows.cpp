@@ -57,6 +57,11 @@ constexpr LimitKind kConversationsLimit{
     .note = "Per worker.",
     .effect = "an older conversation is evicted, and its provider is selected again",
     .logged = false};
+constexpr LimitKind kSelectionCacheLimit{
+    .name = "bytes of the selection cache",
+    .key = "[capabilities] selection_cache_mb",
+    .effect = "load balancing takes longer for the other capabilities, with the same result",
+    .logged = false};
 constexpr LimitKind kErrorAnswersLimit{
     .name = "error answers per second",
     .key = "[port] error_rate",
@@ -152,6 +157,7 @@ constexpr LimitKind kPatternsForOtherRoutersLimit =
 constexpr LimitKind kLimitKinds[] = {kOpenFilesLimit,
                                      kPuntRingLimit,
                                      kConversationsLimit,
+                                     kSelectionCacheLimit,
                                      kErrorAnswersLimit,
                                      kNotHereReportsLimit,
                                      kKnownHostsLimit,
@@ -230,6 +236,9 @@ void add_worker_limits(const Config& config, const Modules& modules, LimitRows& 
         {.kind = kPuntRingLimit, .used = punted, .capacity = punt_room, .refused = not_punted});
     rows.push_back(
         {.kind = kConversationsLimit, .used = conversations, .capacity = conversations_room});
+    rows.push_back({.kind = kSelectionCacheLimit,
+                    .used = modules.find<AgentsModule>()->capabilities().selections().table_bytes(),
+                    .capacity = std::uint64_t{config.capabilities.selection_cache_mb} << 20});
     rows.push_back(
         {.kind = kErrorAnswersLimit,
          .capacity =

@@ -199,8 +199,9 @@ Json table_rows(const MemoryModule::Parts& parts, std::uint64_t empty_heap) {
     const std::uint64_t claimed =
         claims == nullptr ? 0
                           : claims->table().bytes() + claims->sets().count() * kCapabilityListBytes;
-    const std::uint64_t before =
-        empty_heap + parts.capabilities.sets().allocated_bytes() + patterns + rules + claimed;
+    const std::uint64_t before = empty_heap + parts.capabilities.sets().allocated_bytes() +
+                                 parts.capabilities.selections().table_bytes() + patterns + rules +
+                                 claimed;
     const std::uint64_t grown = heap > before ? heap - before : 0;
     Json rows = Json::array();
     rows.push_back(

@@ -64,26 +64,27 @@ struct BurstLanes {
     LaneMask sent;
     LaneMask punted;
     LaneMask dropped;
-    LaneMask answered;         // subset of dropped
-    LaneMask messages;         // rewritten frames of type message
-    LaneMask answer_refused;   // subset of dropped: no error sent, rate limit or full backlog
-    LaneMask unchecked;        // subset of dropped: a scan failed, or no router could be asked
-    LaneMask to_capability;    // messages addressed to a capability; set by prefetch_lookups
-    LaneMask anycast;          // subset: to one provider; set by prefetch_lookups
-    LaneMask followed;         // subset of anycast: next hop taken from the flow cache
-    LaneMask routed;           // not live, continues at `resolve`; set by the fast path
-    LaneMask multicast;        // subset of to_capability: to all providers; set by capability
-    LaneMask misrouted;        // another router sent it here, but the destination is not here
-    LaneMask unrouted;         // no usable route here: other routers are asked
-    LaneMask traced;           // the fast path leaves them to the stages
-    LaneMask fast;             // the fast path has handled them; the others have a `slow_reason`
-    LaneMask metered;          // the rate limits have decided: see `rate`
-    LaneMask judged;           // check_access has set `access`
-    LaneMask awaits_sender;    // subset: other routers must tell the sender's tenant
-    LaneMask surplus_of;       // lanes that have an entry in `surplus`
-    LaneMask matched;          // a content policy has set `policy_rule`
-    LaneMask with_report;      // subset of dropped: the answer is `report`, not an error
-    LaneMask with_error_tlvs;  // subset of dropped: these follow the fixed header
+    LaneMask answered;          // subset of dropped
+    LaneMask messages;          // rewritten frames of type message
+    LaneMask subscriber_polls;  // have kPollFlags; set by the fast path
+    LaneMask answer_refused;    // subset of dropped: no error sent, rate limit or full backlog
+    LaneMask unchecked;         // subset of dropped: a scan failed, or no router could be asked
+    LaneMask to_capability;     // messages addressed to a capability; set by prefetch_lookups
+    LaneMask anycast;           // subset: to one provider; set by prefetch_lookups
+    LaneMask followed;          // subset of anycast: next hop taken from the flow cache
+    LaneMask routed;            // not live, continues at `resolve`; set by the fast path
+    LaneMask multicast;         // subset of to_capability: to all providers; set by capability
+    LaneMask misrouted;         // another router sent it here, but the destination is not here
+    LaneMask unrouted;          // no usable route here: other routers are asked
+    LaneMask traced;            // the fast path leaves them to the stages
+    LaneMask fast;              // the fast path has handled them; the others have a `slow_reason`
+    LaneMask metered;           // the rate limits have decided: see `rate`
+    LaneMask judged;            // check_access has set `access`
+    LaneMask awaits_sender;     // subset: other routers must tell the sender's tenant
+    LaneMask surplus_of;        // lanes that have an entry in `surplus`
+    LaneMask matched;           // a content policy has set `policy_rule`
+    LaneMask with_report;       // subset of dropped: the answer is `report`, not an error
+    LaneMask with_error_tlvs;   // subset of dropped: these follow the fixed header
 };
 
 struct Burst : BurstLanes {

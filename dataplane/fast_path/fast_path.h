@@ -6,15 +6,21 @@
 // Owned by one lcore.
 #pragma once
 
+#include <memory>
 #include <span>
 
 #include "dataplane/burst/burst.h"
 #include "dataplane/burst/tx_backlog.h"
+#include "dataplane/fast_path/capability_directory.h"
 #include "dataplane/stages/capability_tables.h"
 #include "dataplane/stages/flow_lookup.h"
 #include "routing/base/simd.h"
 #include "routing/identity/tag_batch.h"
 #include "routing/lookup/resolver.h"
+
+namespace posthaste::routing {
+class SelectionCache;
+}
 
 namespace posthaste::dataplane {
 
@@ -29,16 +35,18 @@ struct FastBurst;
 class FastPath {
   public:
     // `lanes`: 8 or 16, which the CPU must have; 0: it leaves all frames to the stages. `tx` is
-    // indexed by port. All arguments belong to the worker, and outlive this.
+    // indexed by port. `selections` may be null. All arguments outlive this.
     FastPath(unsigned lanes,
              routing::Fib& fib,
              routing::Resolver& resolver,
              BurstFlows& flows,
-             std::span<TxBacklog> tx) noexcept
+             const routing::SelectionCache* selections,
+             std::span<TxBacklog> tx)
         : lanes_(lanes),
           fib_(fib),
           resolver_(resolver),
           flows_(flows),
+          selections_(selections),
           tx_(tx),
           tags_(lanes == 16 ? routing::TagBatch::best_isa() : routing::TagBatch::Isa::avx2) {}
 
@@ -54,8 +62,10 @@ class FastPath {
     routing::Fib& fib_;
     routing::Resolver& resolver_;
     BurstFlows& flows_;
+    const routing::SelectionCache* selections_;
     std::span<TxBacklog> tx_;
     routing::TagBatch tags_;
+    std::unique_ptr<CapabilityDirectory> directory_ = std::make_unique<CapabilityDirectory>();
 };
 
 }  // namespace posthaste::dataplane

@@ -17,7 +17,7 @@ namespace posthaste::dataplane {
 
 class PrefetchQueue {
   public:
-    static constexpr unsigned kLinesPerStep = 4;
+    static constexpr unsigned kLinesPerStep = 2;
 
     PrefetchQueue() noexcept = default;
     PrefetchQueue(const PrefetchQueue&) = delete;

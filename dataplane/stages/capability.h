@@ -30,4 +30,10 @@ void count_choices(const CapabilityTables& tables, const Chosen& chosen) noexcep
 // once if patterns are configured, and dropped otherwise. Runs after lookup() and heartbeat().
 void capability(Burst& burst, const BurstFlows& flows, const CapabilityTables& tables) noexcept;
 
+// Ask::chosen_before of a message. `relayed`: it came from another router.
+[[nodiscard]] inline std::uint8_t choices_before(const routing::WireHeader& header,
+                                                 bool relayed) noexcept {
+    return !relayed ? 0 : (header.flags & routing::flag::redirected) != 0 ? 2 : 1;
+}
+
 }  // namespace posthaste::dataplane

@@ -95,7 +95,7 @@ void flow_cache_store(const Burst& burst,
                                           .set_version = set_version,
                                           .entry = number,
                                           .entry_version = entry_version,
-                                          .provider = &entry.agent,
+                                          .mark = routing::FlowCache::mark_of(entry.agent),
                                           .hop = NextHop::of(entry)}));
 }
 

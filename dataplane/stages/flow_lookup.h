@@ -79,11 +79,6 @@ struct BurstFlows {
     bool mostly_new = false;          // the last burst with anycast lanes had more misses than hits
 };
 
-// A few bits of the agent's id. Agents with different marks are different.
-[[nodiscard]] inline std::uint32_t mark_of(const routing::AgentId& agent) noexcept {
-    return agent.bytes.back() % routing::FlowCache::kMarks;
-}
-
 // Computes key and hash of an anycast lane, and prefetches its flow cache lines.
 inline void prefetch_flow(const routing::WireHeader& header,
                           unsigned lane,
@@ -119,7 +114,7 @@ inline void prefetch_flow(const routing::WireHeader& header,
         return false;
     }
     // A message does not go back to its sender.
-    const bool own = mark_of(header.source) == way.mark() &&
+    const bool own = routing::FlowCache::mark_of(header.source) == way.mark() &&
                      tables.fib.entry(way.entry())->agent == header.source;
     return !own;
 }
@@ -143,7 +138,7 @@ struct FlowChoice {
     std::uint32_t set_version = 0;    // read before the provider set
     std::uint32_t entry = 0;          // number of the provider's Fib entry
     std::uint32_t entry_version = 0;  // version_near() the entry, while it was in use
-    const routing::AgentId* provider = nullptr;
+    std::uint32_t mark = 0;           // of the provider
     routing::NextHop hop;
 };
 
@@ -161,7 +156,7 @@ struct FlowChoice {
                                             .set_version = choice.set_version,
                                             .strategy = header.strategy(),
                                             .entry_version = choice.entry_version}),
-        .mark = mark_of(*choice.provider),
+        .mark = choice.mark,
         .to = choice.hop};
 }
 

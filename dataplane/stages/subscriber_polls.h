@@ -12,22 +12,20 @@
 
 namespace posthaste::dataplane {
 
+inline constexpr std::uint16_t kPollFlags = routing::flag::probe | routing::flag::part;
+
 // `lanes`: as for RouteSampler::sample(). Half of the ring stays free for the samples.
 inline void report_polled_subscribers(const Burst& burst,
                                       LaneMask lanes,
                                       const CapabilityTables& tables,
                                       SpscRing<RouteUse>& uses) noexcept {
-    constexpr std::uint16_t kPollFlags = routing::flag::probe | routing::flag::part;
     constexpr std::int32_t kRecentHeartbeatMs = 1'000;
     if (tables.forwarding.heartbeat_ms == 0) [[likely]] {
         return;
     }
     const routing::Fib& fib = tables.fib;
     for (const unsigned lane : lanes) {
-        const routing::WireHeader& header =
-            burst.finished.has(lane)  // saves the call for frames of the fast path
-                ? *reinterpret_cast<const routing::WireHeader*>(burst.message[lane])
-                : sampled_header(burst, lane);
+        const routing::WireHeader& header = sampled_header(burst, lane);
         if ((header.flags & kPollFlags) != kPollFlags) [[likely]] {
             continue;
         }

@@ -88,6 +88,8 @@ RingRouter::RingRouter(const RingRouterOptions& options) : qsbr_(options.workers
         }
     }
     sets_ = std::make_unique<routing::ProviderSets>(qsbr_, options.provider_sets);
+    selections_ = std::make_unique<routing::SelectionCache>(
+        *sets_, *fib_, qsbr_, options.selection_cache_bytes);
     forwarding_ = std::make_unique<routing::Published<ForwardingState>>(
         qsbr_, std::make_unique<ForwardingState>());
     publish(small_world());
@@ -99,6 +101,7 @@ RingRouter::RingRouter(const RingRouterOptions& options) : qsbr_(options.workers
         WorkerOptions worker = options.worker;
         controlplane::assign_queues(worker, id, config, device_queues(options));
         worker.pool = pool_;
+        worker.selections = selections_.get();
         for (RxQueue& rx : worker.rx) {
             if (rx.port == kEdge) {
                 rx.vlans = options.edge_vlans;
@@ -248,6 +251,7 @@ unsigned RingRouter::turn() {
         }
         total += moved;
     } while (moved > 0);
+    fill_selection_cache();
     return total;
 }
 

@@ -10,6 +10,7 @@
 
 #include "controlplane/workers/worker_options.h"
 #include "dataplane/worker.h"
+#include "routing/selection/selection_cache.h"
 #include "tests/support/frame_builder.h"
 #include "tests/support/small_world.h"
 
@@ -35,6 +36,7 @@ struct RingRouterOptions {
     bool table = true;  // these two as in FibOptions
     std::uint32_t cache_lines = 0;
     std::vector<dataplane::VlanPort> edge_vlans{};  // further ports that receive from kEdge's ring
+    std::size_t selection_cache_bytes = 2 << 20;
 };
 
 class RingRouter {
@@ -60,8 +62,13 @@ class RingRouter {
     // The same, only counted and freed.
     unsigned discard(std::uint16_t port);
 
-    // Turns until nothing moves; gives how many frames moved.
+    // Turns until nothing moves, and then fills the selection cache. Gives how many frames moved.
     unsigned turn();
+
+    // As the control thread does in one millisecond.
+    void fill_selection_cache() { selections_->turn(++selection_ms_); }
+
+    [[nodiscard]] const routing::SelectionCache& selections() const { return *selections_; }
 
     // The clock the worker sees.
     void set_ms(std::uint32_t now_ms) noexcept { now_ms_ = now_ms; }
@@ -107,6 +114,8 @@ class RingRouter {
     rte_ring* handoff_ = nullptr;
     std::unique_ptr<routing::Fib> fib_;
     std::unique_ptr<routing::ProviderSets> sets_;
+    std::unique_ptr<routing::SelectionCache> selections_;
+    std::uint64_t selection_ms_ = 0;
     std::unique_ptr<routing::Published<dataplane::ForwardingState>> forwarding_;
     std::vector<std::unique_ptr<dataplane::Worker>> workers_;
 };

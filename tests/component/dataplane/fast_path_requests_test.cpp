@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <numeric>
+#include <random>
 
 #include "routing/frame/outer_layout.h"
 #include "tests/component/dataplane/fast_path_widths.h"
@@ -41,6 +42,33 @@ class RequestRouter : public CapabilityRouter {
             set_, routing::ProviderSet::update(*provider_sets().read(set_), {&one, 1}));
     }
 
+    // One provider moves, dies or changes its offer. The set follows the routes only sometimes.
+    void churn(std::mt19937 random, std::uint32_t providers) {
+        const auto number = static_cast<std::uint32_t>(kFirstProvider + random() % providers);
+        routing::FibEntry entry =
+            random() % 4 == 0 ? *fib().find(agent(kRemote)) : edge_agent(number);
+        entry.agent = agent(number);
+        entry.endpoint.mac = mac(static_cast<std::uint8_t>(random()));
+        entry.state = random() % 4 != 0   ? routing::AgentState::running
+                      : random() % 2 == 0 ? routing::AgentState::draining
+                                          : routing::AgentState::stopped;
+        EXPECT_TRUE(fib().set(entry, 0));
+        routing::ProviderChange one{random() % 8 == 0, provider(number)};
+        one.provider.weight = static_cast<std::uint16_t>(1 + random() % 1'000);
+        one.provider.priority = static_cast<std::uint16_t>(49 + random() % 3);
+        fib().loads().set(one.provider.agent_slot, {static_cast<std::uint16_t>(random() % 3), 0});
+        if (one.remove) {
+            fib().remove(entry.agent);
+        }
+        if (random() % 2 == 0) {
+            provider_sets().publish(
+                set_, routing::ProviderSet::make(provider_sets().read(set_), {&one, 1}));
+        }
+        fib().routers_to_avoid().set_out(kRouterNumber, random() % 4 == 0);
+        fib().reclaim();
+        provider_sets().reclaim();
+    }
+
     // Sends one request in each conversation, and returns the numbers of their providers.
     std::vector<std::uint32_t> ask(std::uint64_t first, std::uint64_t count) {
         std::vector<std::uint32_t> providers;
@@ -69,6 +97,22 @@ class RequestRouter : public CapabilityRouter {
     std::uint32_t set_ = 0;
 };
 
+// Conversations repeat within a burst and in the next one, and some requests come from providers.
+FrameBytes request_of_any_strategy(std::mt19937& random, unsigned round, bool relayed) {
+    const std::uint64_t conversation = std::uint64_t{round} * 60 + random() % 80;
+    FrameSpec spec =
+        to_capability("a", To::any, conversation, static_cast<routing::Strategy>(conversation % 4));
+    spec.source = conversation % 5 == 0 ? agent(kFirstProvider) : spec.source;
+    if (relayed) {
+        static const routing::PortRules rules = small_world().ports[kFabric].rules;
+        spec.destination_mac = rules.mac;
+        spec.destination_ip = rules.ipv4[0];
+        spec.flags =
+            routing::flag::relayed | (conversation % 3 == 0 ? routing::flag::redirected : 0);
+    }
+    return build(spec);
+}
+
 using fast_path_requests = AtEachWidth;
 
 }  // namespace
@@ -77,7 +121,8 @@ TEST_P(fast_path_requests, reach_the_providers_that_the_stages_choose) {
     for (const bool table : {true, false}) {
         RequestRouter fast(GetParam(), {.table = table});
         RequestRouter staged(0);
-        for (const std::uint32_t providers : {1U, 2U, 7U, 9U, 64U, 100U, 512U, kProvidersMax - 1}) {
+        for (const std::uint32_t providers :
+             {1U, 2U, 7U, 9U, 64U, 100U, 256U, 257U, 512U, kProvidersMax - 1}) {
             const std::uint64_t first = providers * std::uint64_t{10'000};
             fast.offer(providers);
             staged.offer(providers);
@@ -91,6 +136,53 @@ TEST_P(fast_path_requests, reach_the_providers_that_the_stages_choose) {
         EXPECT_EQ(fast.worker().counters().fast_path[kEdge].taken.read(),
                   fast.port(kEdge).received.read());
     }
+}
+
+TEST_P(fast_path_requests, of_all_strategies_follow_providers_that_move_drain_and_die) {
+    for (const std::uint32_t providers : {1U, 2U, 5U, 40U}) {
+        RequestRouter fast(GetParam());
+        RequestRouter staged(0);
+        dataplane::ForwardingState state = small_world();
+        state.ports[kEdge].source_check = dataplane::SourceCheck::off;
+        fast.offer(providers);
+        staged.offer(providers);
+        std::mt19937 random(providers);
+        for (unsigned round = 0; round < 200; ++round) {
+            const std::uint16_t ingress = round / 6 % 3 == 2 ? kFabric : kEdge;
+            std::vector<FrameBytes> burst(1 + random() % 40);
+            std::ranges::generate(
+                burst, [&] { return request_of_any_strategy(random, round, ingress == kFabric); });
+            state.local_first = round / 6 % 4 == 3;
+            for (RequestRouter* const router : {&fast, &staged}) {
+                router->publish(state);
+                if (round % 3 == 2) {
+                    router->churn(random, providers);
+                }
+                for (const FrameBytes& frame : burst) {
+                    router->arrive(ingress, frame);
+                }
+                router->turn();
+            }
+            for (const std::uint16_t port : {kEdge, kFabric}) {
+                ASSERT_EQ(fast.leave(port), staged.leave(port))
+                    << providers << " providers, round " << round;
+            }
+        }
+        EXPECT_GT(fast.selections().counts().invalidated, 10U);
+        EXPECT_GT(fast.worker().counters().fast_path[kFabric].taken.read(), 100U);
+    }
+}
+
+TEST_P(fast_path_requests, follow_a_name_that_gets_another_set_or_is_removed) {
+    RequestRouter router(GetParam());
+    for (const std::uint32_t number : {kFirstProvider, kFirstProvider + 1}) {
+        router.provide("a", {number});
+        EXPECT_EQ(router.ask(number * std::uint64_t{1'000}, 200), std::vector(200, number));
+    }
+    router.fib().remove(routing::capability_key(routing::capability_id("a")));
+    router.arrive(kEdge, build(to_capability("a")));
+    router.turn();
+    EXPECT_EQ(router.drops(kEdge, routing::Drop::unknown_capability), 1U);
 }
 
 // The sets of the flow cache would have lost about half of these.

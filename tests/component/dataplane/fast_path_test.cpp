@@ -503,6 +503,7 @@ void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
             << "port " << port;
         EXPECT_EQ(routers.staged.worker().counters().fast_path[port].taken.read(), 0U);
     }
+    EXPECT_GT(routers.fast.selections().counts().invalidated, 0U);
     EXPECT_GT(routers.access[0]->ways().used(), rounds / 30);
     for (CapabilityRouter* router : routers.both()) {
         for (std::uint16_t port = 0; port < kPortCount; ++port) {

@@ -113,6 +113,7 @@ TEST(silence, a_worker_allocates_nothing_after_its_constructor) {
             rte_pktmbuf_free(held.frame);
         }
         by_worker += allocations - before;
+        router.fill_selection_cache();
         router.discard(kEdge);
     }
     EXPECT_EQ(by_worker, 0U);

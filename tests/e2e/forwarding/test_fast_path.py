@@ -66,6 +66,20 @@ def test_frames_of_both_client_libraries_take_it_with_default_settings(hosts):
     assert_fast(hosts.router, ["edge0", "edge1"])
 
 
+def test_the_selection_cache_fills_with_requests_and_empties_with_its_providers(hosts):
+    def tables():
+        return hosts.router.command("show", "capabilities")["selection_cache"]["tables"]
+
+    hosts.start("b", sys.executable, "-c", ECHO, "ROUTER")
+    hosts.await_capability("greet/hello")
+    assert tables() == 0
+    hosts.run("a", sys.executable, "-c", ASK, "ROUTER")
+    wait_until(lambda: tables() == 1, what="a table")
+    provider = hosts.router.command("show", "capability", "greet/hello")["providers"][0]
+    hosts.router.command("agent", "remove", provider["agent"])
+    wait_until(lambda: tables() == 0, what="its withdrawal")
+
+
 def test_batches_to_a_capability_take_it(hosts):
     hosts.run("a", sys.executable, "-c", POST, "ROUTER")
     assert hosts.router.ports()["edge0"]["received"] < 3000, "the messages were batched"

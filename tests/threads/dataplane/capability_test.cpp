@@ -44,7 +44,7 @@ Choices turn_until(CapabilityRouter& router, const std::atomic<bool>& stop) {
     while (!stop.load(std::memory_order_acquire)) {
         for (unsigned i = 0; i < 16; ++i) {
             const FrameSpec spec = to_capability(kName,
-                                                 i % 4 == 0 ? To::all : To::any,
+                                                 i % 8 == 0 ? To::all : To::any,
                                                  conversation++ % 64,
                                                  static_cast<routing::Strategy>(i % 4));
             router.arrive(kEdge, build(spec));
@@ -83,6 +83,8 @@ TEST(capability, is_chosen_from_sets_that_change) {
             changes.push_back({false, router.provider(number)});
         }
         router.provider_sets().publish(set, routing::ProviderSet::make(nullptr, changes));
+        router.selections().request(set, false);
+        router.fill_selection_cache();
         router.fib().loads().set(changes[0].provider.agent_slot,
                                  {static_cast<std::uint16_t>(change % 1'000), 0});
         router.provider_sets().reclaim();
@@ -94,6 +96,7 @@ TEST(capability, is_chosen_from_sets_that_change) {
     }
     stop.store(true, std::memory_order_release);
     lcore.join();
+    EXPECT_GT(router.selections().counts().invalidated, kMemberChanges / 2);
     EXPECT_GT(wire.to_members, 0U);
     EXPECT_EQ(wire.to_others, 0U);
     EXPECT_EQ(router.broken_law(), "");

@@ -278,6 +278,7 @@ tl::expected<std::shared_ptr<Tables>, std::string> Rig::tables_for(const Scenari
     const Population population = population_in(scenario, options_.population);
     const controlplane::Config& config = scenario.config;
     auto made = Tables::create(controlplane::fib_options(config, controlplane::plan_memory(config)),
+                               config.capabilities,
                                population,
                                scenario.layout,
                                qsbr_);
@@ -350,6 +351,7 @@ tl::expected<void, std::string> Rig::add_router(std::size_t index) {
         controlplane::assign_queues(options, id, config, queues);
         options.clock = clock_;
         options.pool = pool_.get();
+        router.tables->selections().attach(options);
         auto worker =
             make_worker(scenario,
                         options,
@@ -392,6 +394,7 @@ void Rig::control_cycle() noexcept {
         }
         selected_->tables->replace_provider();
     }
+    selected_->tables->selections().turn();
     if (selected_->scenario->has_partial_table()) {
         for (const auto& worker : selected_->workers) {
             selected_->tables->admission().turn(

@@ -22,6 +22,7 @@ Tables::Tables(std::unique_ptr<routing::Fib> fib,
 
 tl::expected<std::unique_ptr<Tables>, std::string> Tables::create(
     const routing::FibOptions& options,
+    const controlplane::CapabilitiesConfig& capabilities,
     const Population& population,
     const Layout& layout,
     routing::QsbrDomain& qsbr) {
@@ -35,6 +36,7 @@ tl::expected<std::unique_ptr<Tables>, std::string> Tables::create(
             return tl::unexpected(done.error());
         }
     }
+    tables->selections_.emplace(tables->sets_, *tables->fib_, qsbr, capabilities);
     return tables;
 }
 

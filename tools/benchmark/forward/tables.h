@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <tl/expected.hpp>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "routing/lookup/fib.h"
 #include "tools/benchmark/forward/population.h"
 #include "tools/benchmark/forward/release_calls.h"
+#include "tools/benchmark/forward/selections.h"
 
 namespace posthaste::tools {
 
@@ -22,6 +24,7 @@ class Tables {
   public:
     [[nodiscard]] static tl::expected<std::unique_ptr<Tables>, std::string> create(
         const routing::FibOptions& options,
+        const controlplane::CapabilitiesConfig& capabilities,
         const Population& population,
         const Layout& layout,
         routing::QsbrDomain& qsbr);
@@ -39,6 +42,8 @@ class Tables {
 
     [[nodiscard]] SampledAdmission& admission() noexcept { return admission_; }
 
+    [[nodiscard]] Selections& selections() noexcept { return *selections_; }
+
     [[nodiscard]] const routing::ProviderSets& sets() const noexcept { return sets_; }
 
   private:
@@ -55,6 +60,7 @@ class Tables {
     std::unique_ptr<routing::Fib> fib_;
     SampledAdmission admission_{*fib_};
     routing::ProviderSets sets_;
+    std::optional<Selections> selections_;
     std::vector<std::uint32_t> sender_slots_;
     std::vector<std::uint32_t> set_numbers_;         // by capability
     std::vector<routing::ProviderUpdates> updates_;  // by capability

@@ -36,7 +36,7 @@ std::uint32_t ProviderLookups::routes_for(std::uint32_t providers) noexcept {
 tl::expected<void, std::string> ProviderLookups::fill(std::uint32_t providers) {
     const routing::FibOptions options{.capacity = routes_for(providers),
                                       .key = routing::KeyHash::random_key()};
-    return Tables::create(options, with_providers(providers), {}, qsbr_)
+    return Tables::create(options, {.selection_cache_mb = 0}, with_providers(providers), {}, qsbr_)
         .map([this](std::unique_ptr<Tables> made) {
             tables_ = std::move(made);
             resolver_ = std::make_unique<routing::Resolver>(tables_->fib());
