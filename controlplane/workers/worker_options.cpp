@@ -11,6 +11,7 @@
 #include "controlplane/config/queue_owners.h"
 #include "controlplane/config/ring_sizes.h"
 #include "dataplane/burst/tsc.h"
+#include "dataplane/ports/drivers.h"
 #include "routing/lookup/key_hash.h"
 
 namespace posthaste::controlplane {
@@ -49,11 +50,12 @@ std::vector<dataplane::VlanPort> further_ports(const Config& config, std::size_t
 }  // namespace
 
 DeviceQueues device_queues(const dataplane::Port& port, unsigned workers) {
+    const dataplane::Habits& habits = dataplane::traits_of(port.driver()).habits;
     DeviceQueues queues{.rx_queues = port.rx_queues(),
                         .rx_ring_frames = port.rx_ring_frames(),
                         .sockets = port.sockets(),
                         .queue_sockets = port.queue_sockets(),
-                        .has_descriptor_status = port.has_descriptor_status()};
+                        .has_descriptor_status = habits.has_descriptor_status};
     for (unsigned worker = 0; worker < workers; ++worker) {
         queues.tx.push_back(port.tx_assignment(worker));
     }

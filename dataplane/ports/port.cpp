@@ -351,10 +351,6 @@ std::uint32_t Port::rx_ring_frames() const {
     return is_card || is_socket() ? rx_descriptors_ : receive_ring_frames(device_, rx_descriptors_);
 }
 
-bool Port::has_descriptor_status() const {
-    return traits_of(driver_).habits.has_descriptor_status;
-}
-
 bool Port::link_up() const noexcept {
     if (!started_ || state() != DeviceState::works) {
         return false;
