@@ -100,8 +100,12 @@ std::uint32_t RxBacklog::limit() const noexcept {
 
 void RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
     // It goes on reading when the limit falls, so that a higher priority is still noticed.
-    const std::uint32_t most =
-        pool_is_short ? 0 : std::min(std::max(limit() + spared(), size()), ring_);
+    // If frames of a higher priority exceed the limit, the ring must not overflow behind them.
+    const std::uint32_t usual = limit() + spared();
+    const bool is_piled_up =
+        size() > usual + kBurstMax && classifier_.lowest() != classifier_.highest();
+    const std::uint32_t wanted = is_piled_up ? ring_ : std::max(usual, size());
+    const std::uint32_t most = pool_is_short ? 0 : std::min(wanted, ring_);
     is_ring_empty_ = false;
     while (size() < most + kBurstMax) {
         if (may_leave_in_ring()) {
