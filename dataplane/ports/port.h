@@ -128,8 +128,6 @@ class Port {
 
     // The frames that can wait at one receive queue. 0: none ever waits.
     [[nodiscard]] std::uint32_t rx_ring_frames() const;
-    // Whether workers may ask the driver how full that ring is.
-    [[nodiscard]] bool has_descriptor_status() const;
 
     [[nodiscard]] std::uint16_t tx_descriptors() const noexcept { return tx_descriptors_; }
 
