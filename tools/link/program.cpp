@@ -209,7 +209,8 @@ void Program::deadline_passed() {
         await_router();
     } else if (phase_ == Phase::draining) {
         say("reset " + counted(role_->streams(), "stream") +
-            " at the end of the drain; --drain-timeout gives them more time");
+            " at the end of the drain; --drain-timeout gives them more time; for HTTP keep-alive "
+            "connections, make the server send \"Connection: close\"");
         quit(0);
     } else {
         ev_break(EV_DEFAULT);

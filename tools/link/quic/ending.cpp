@@ -8,7 +8,9 @@ Ending Ending::by_peer(Code code, const std::string& own_id) {
         case Code::done:
             return {code, "it has exited; start it again"};
         case Code::stopped:
-            return {code, "it was stopped with streams open; give it a longer --drain-timeout"};
+            return {code,
+                    "it was stopped with streams open; give it a longer --drain-timeout; for HTTP "
+                    "keep-alive connections, make the server send \"Connection: close\""};
         case Code::not_listed:
             return {code,
                     "it does not allow " + own_id +
