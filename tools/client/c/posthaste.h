@@ -606,6 +606,10 @@ uint64_t ph_core_deadline(const ph_message* request);
 ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now);
 ph_error ph_core_withdraw(ph_core* core, const char* capability, uint64_t now);
 ph_error ph_core_drain(ph_core* core, uint64_t now);
+/* See ph_hand_over(). The event PH_CHANGED follows as for ph_core_drain(). */
+ph_error ph_core_hand_over(ph_core* core, uint64_t now);
+/* See ph_set_slots(). A reply frees a slot, so take the events again after it. */
+void ph_core_set_slots(ph_core* core, unsigned slots);
 ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued);
 /* Returns a ticket like ph_core_request(). The data of the answer are an array of ph_provider. */
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now);

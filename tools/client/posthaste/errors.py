@@ -178,7 +178,9 @@ def timeout_reason(cause: int, code: int) -> str:
     """`cause` is an enum timeout_cause of the core, and `code` the last error of a router."""
     return ("no acknowledgement received", "the provider received the request",
             "its router cannot be reached", f"the last error was {error_name(code)}",
-            "the router does not answer")[cause]
+            "the router does not answer",
+            "the provider received the request, which was still queued",
+            "the provider received the request, which was still running")[cause]
 
 
 def exception_of(error: int, text: str, code: int, cause: int,

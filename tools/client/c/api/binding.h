@@ -76,6 +76,12 @@ enum binding_verb {
     /* As VERB_ALL_SENT, for the messages to all before VERB_FLUSH_FEEDS. 1: a live subscriber has
      * not confirmed them. */
     VERB_PUBLISHED,
+    /* As VERB_DRAIN, with a handover. `number` is 1 if the program starts a request only after it
+     * has replied to the earlier ones of that conversation, and only if it is not cancelled by
+     * then. */
+    VERB_HAND_OVER,
+    VERB_SET_SLOTS, /* to `number`, for a program without `handlers_max` */
+    VERB_PROGRESS,  /* `number` is a ticket; the result is that of request_progress() */
 };
 
 enum {

@@ -123,9 +123,10 @@ static int64_t query(ph_core* core, const struct arguments* given) {
 static int64_t change(ph_core* core, const struct arguments* given) {
     const uint64_t number = core->offers.answers + 1;
     const ph_error error =
-        given->verb == VERB_OFFER      ? ph_core_offer(core, given->target, given->now)
-        : given->verb == VERB_WITHDRAW ? core_withdraw_for_good(core, given->target, given->now)
-                                       : ph_core_drain(core, given->now);
+        given->verb == VERB_OFFER       ? ph_core_offer(core, given->target, given->now)
+        : given->verb == VERB_WITHDRAW  ? core_withdraw_for_good(core, given->target, given->now)
+        : given->verb == VERB_HAND_OVER ? ph_core_hand_over(core, given->now)
+                                        : ph_core_drain(core, given->now);
     if (error == PH_UNKNOWN_CAPABILITY) {
         return 0; /* a router has refused the offer */
     }
@@ -186,6 +187,16 @@ static int64_t obey(struct connection* connection, struct arguments* given) {
         result = query(core, given);
     } else if (given->verb <= VERB_DRAIN) {
         result = change(core, given);
+    } else if (given->verb == VERB_HAND_OVER) {
+        core->handover.is_serial = given->call.context.conversation != 0;
+        result = change(core, given);
+    } else if (given->verb == VERB_SET_SLOTS) {
+        core->slots.count = (size_t)given->call.context.conversation;
+        core->slots.is_stalled = false;
+        return 0;
+    } else if (given->verb == VERB_PROGRESS) {
+        const struct delivery* const request = request_find(core, given->call.context.conversation);
+        return request != NULL ? request_progress(core, request) : NOT_REPORTED;
     } else if (given->verb == VERB_FORGET) {
         ph_core_forget(core, given->call.context.conversation, given->now);
     } else {

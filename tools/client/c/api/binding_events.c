@@ -234,6 +234,7 @@ void* ph_binding_events(struct binding* binding, int what) {
         return binding->make_bytes("", 0);
     }
     const bool takes_events = (what & TAKE_EVENTS) != 0;
+    connection->core->slots.is_stalled = false;
     if (takes_events) {
         connection_attend(connection, (what & READ_SOCKET) != 0);
     } else {

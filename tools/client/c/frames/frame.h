@@ -66,6 +66,11 @@ enum { COMPLETE = 32768 }; /* in an UNSETTLED query reply */
 /* What a report says of a message. */
 enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY, RETURNED };
 
+/* An ACK frame's message id is one of these, or that of the receiver's oldest queued request. */
+enum { QUEUE_NOT_TOLD, NONE_QUEUED };
+
+enum { IS_DRAINING = 512, HANDS_OVER = 4096 }; /* flags of an ACK frame */
+
 enum { REPORT_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 /* microseconds */ };
 
 enum { ASK = 1, CANCEL, PROBE_BYTES = 9 }; /* what a probe wants, and its payload */

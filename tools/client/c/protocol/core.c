@@ -51,6 +51,10 @@ ph_core* ph_core_new_with(const ph_options* options,
     list_clear(&core->searches);
     list_clear(&core->stream_list);
     list_clear(&core->gatherings.list);
+    list_clear(&core->moves.pools);
+    list_clear(&core->moves.recalls);
+    list_clear(&core->slots.occupied);
+    list_clear(&core->handover.capabilities);
     shares_open(&core->shares);
     inbox_open(&core->inbox);
     callers_open(&core->callers);
@@ -74,6 +78,7 @@ ph_core* ph_core_new_with(const ph_options* options,
 void ph_core_delete(ph_core* core) {
     core_ended(core);
     gatherings_close(core);
+    handover_close(core);
     core->closing = true;
     struct stored_list unread = inbox_take_all(core);
     for (ph_message* message; (message = stored_take(&unread)) != NULL;) {
@@ -152,6 +157,7 @@ bool ph_core_event(ph_core* core, ph_event* event) {
          (next = inbox_take(core, FOR_HANDLERS, 1, core->now).first) != NULL;) {
         inbox_settle(core, FOR_HANDLERS);
         if (ph_core_deadline(&next->message) > core->served_at) {
+            slots_occupy(core, next);
             event->message = &next->message;
             return true;
         }
@@ -271,6 +277,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     next = earlier(next, reachability_due(core, now));
     next = earlier(next, arrivals_due(core));
     next = earlier(next, callers_due(core));
+    next = earlier(next, backlog_due(core));
     if (core->shares.contended) {
         tenants_due(core);
     }
@@ -279,6 +286,9 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     }
     next = earlier(next, deliveries_due(core));
     searches_due(core);
+    next = earlier(next, pools_due(core));
+    next = earlier(next, recalls_due(core));
+    next = earlier(next, handover_due(core));
     next = earlier(next, earlier(feeds_due(core), subscriptions_due(core)));
     if (core->queries != NULL) { /* deliveries may have started some */
         next = earlier(next, queries_due(core, now));

@@ -8,6 +8,7 @@
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feeds/feeds.h"
+#include "protocol/pool/pool.h"
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 

@@ -60,7 +60,8 @@ void report_chosen_again(ph_core* core) {
                                     .number = each->key.number,
                                     .flags = EXTENDED,
                                     .priority = each->priority};
-        if (core->now < each->until) {
+        if (core->now < each->until &&
+            !was_recalled(job_find(core, &frame.from, frame.conversation, frame.number))) {
             report(core, &frame, TAKEN, NULL, 0, 0);
         }
     }
@@ -117,7 +118,7 @@ void order_release(ph_core* core, struct order* order) {
     struct arrival arrival, last = {.order = NULL};
     while (order_take(core, order, &arrival)) {
         const ph_error code = inbox_refusal(core, &arrival);
-        if (code != PH_OK && code != OVERLOADED) {
+        if ((code != PH_OK && code != OVERLOADED) || order->is_handed_over) {
             ph_free(arrival.message);
             order_drop(core, order);
         } else if (take_turn(core, &arrival)) {

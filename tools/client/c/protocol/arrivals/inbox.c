@@ -203,6 +203,12 @@ static bool add_job(ph_core* core, struct arrival* request) {
         list_append(&request->sender->unanswered, &job->unanswered);
         job->takes_parts = (request->frame.flags & PART) != 0;
         block_of(request->message)->job = job_hold(job);
+        if (request->order != NULL) {
+            job->is_turn = true;
+            job->turn = request->turn;
+            job->order = request->order;
+            list_append(&job->order->jobs, &job->in_order);
+        }
     }
     return job != NULL;
 }
@@ -219,6 +225,11 @@ static void remember_priority(ph_core* core, const struct arrival* request) {
 
 bool inbox_accept(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
+    if (arrival->order != NULL &&
+        (frame->performative != REQUEST || (frame->flags & PACKED) != 0)) {
+        arrival->order->has_one_way = true;
+        arrival->order->last_one_way = arrival->turn;
+    }
     if ((frame->flags & PACKED) != 0) {
         const bool accepted = accept_packed(core, arrival);
         ph_free(arrival->message);
@@ -239,6 +250,10 @@ bool inbox_accept(ph_core* core, struct arrival* arrival) {
     }
     if (arrival->name[0] != 0 && same_id(&frame->to, &core->id)) {
         arrival->message->to = offers_id_of(core, arrival->name);
+        core->slots.promised -= has_job && core->slots.promised != 0 ? 1 : 0;
+    }
+    if (has_job && arrival->name[0] != 0) {
+        arrival->job->capability = capability_digest(&arrival->message->to);
     }
     if ((frame->flags & PART) != 0 && is_answer(frame->performative)) {
         accept_part(core, arrival);

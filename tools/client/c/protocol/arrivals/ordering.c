@@ -54,6 +54,9 @@ static void delete_oldest(ph_core* core) {
     struct arrivals* const all = &core->arrivals;
     struct order* const order = OWNER(list_take(&all->orders_by_age), struct order, by_age);
     order_drop(core, order);
+    while (!list_is_empty(&order->jobs)) {
+        job_leave_order(OWNER(order->jobs.next, struct job, in_order));
+    }
     table_remove(&all->orders, &order->entry);
     free(order);
 }
@@ -74,6 +77,7 @@ static struct order* find_or_add(ph_core* core, const struct key* key, uint32_t 
     if (order != NULL) {
         *order = (struct order){.key = *key, .next = floor};
         list_clear(&order->early);
+        list_clear(&order->jobs);
         table_add(&all->orders, &order->entry, hash);
     }
     return order;

@@ -5,6 +5,7 @@
 #include "protocol/arrivals/arrivals.h"
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
+#include "protocol/pool/pool.h"
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
@@ -29,10 +30,27 @@ static bool was_returned(ph_core* core, const struct frame* request) {
     return job != NULL && job->returned;
 }
 
+/* A turn that was handed over has kept its ids, and a router may still select this agent for it. */
+static bool was_handed_over(ph_core* core, const struct frame* request) {
+    const struct job* const job =
+        core->handover.is_active
+            ? job_find(core, &request->from, request->conversation, request->number)
+            : NULL;
+    return was_recalled(job) && job->is_turn;
+}
+
 /* --- probes --- */
 
 static void probe(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
+    struct signal signal;
+    if (signal_read(frame, &signal)) {
+        if (signal.kind == RECALL_DONE) { /* its job no longer keeps out a late copy */
+            seen_add(core, hash_key(core, &frame->from, signal.conversation, signal.number));
+        }
+        backlog_probed(core, arrival->sender, frame, &signal);
+        return;
+    }
     if (frame->bytes < PROBE_BYTES) {
         /* The sender looks for a provider, or wants to know whether this agent lives. */
         if (((core->closing || core->leaving) && !same_id(&frame->to, &core->id)) ||
@@ -56,14 +74,18 @@ static void probe(ph_core* core, struct arrival* arrival) {
             path_of(arrival->sender)->troubled_at = core->now;
         }
         if (frame->data[0] == ASK && arrival_is_known(core, &about, hash) &&
-            !was_returned(core, &about)) {
+            !was_returned(core, &about) && !was_handed_over(core, &about)) {
             answer_asked_again(core, &about);
             report(core, &about, TAKEN, NULL, 0, 0);
             return;
         }
         seen_add(core, frame->data[0] == ASK ? fence_of(hash) : hash);
         transfer_end(core, transfer_find(core, &about, hash));
-        job_abandon(core, job_find(core, &about.from, about.conversation, about.number));
+        struct job* const job = job_find(core, &about.from, about.conversation, about.number);
+        if (frame->data[0] == CANCEL && was_recalled(job)) {
+            job_set_stage(core, job, JOB_MOVED);
+        }
+        job_abandon(core, job);
     }
     report(core, frame, TAKEN, NULL, 0, 0);
 }
@@ -105,6 +127,17 @@ static bool find_turn(ph_core* core, struct arrival* arrival) {
     }
     if (precedes(arrival->turn, order->next)) {
         report_taken(core, arrival, 0);
+        return false;
+    }
+    const ph_error code = !core->handover.is_active      ? PH_OK
+                          : was_handed_over(core, frame) ? DRAINING
+                                                         : handover_refusal(core, arrival);
+    if (code != PH_OK) {
+        if (order->is_handed_over) {
+            order_drop(core, order);
+            transfer_end(core, transfer_find(core, frame, arrival->hash));
+        }
+        arrival_refuse(core, frame, code);
         return false;
     }
     if (order_holds(core, order, arrival->turn)) {

@@ -5,6 +5,7 @@
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
+#include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
 static ph_error collect(ph_core* core, struct job* job, const void* data, size_t bytes) {
@@ -54,6 +55,10 @@ ph_error reply_start(ph_core* core,
     }
     answers_make_room(core, bytes); /* it is sent in any case, since its work is done */
     struct job* const job = job_find(core, &request->from, request->conversation, request->number);
+    slots_note_reply(core, job, performative == FAILURE);
+    if (was_recalled(job)) {
+        return PH_OK;
+    }
     if (!is_wanted(job, now)) {
         job_forget(core, job);
         return PH_OK;
@@ -124,6 +129,7 @@ void request_return(ph_core* core,
                                 .flags = EXTENDED,
                                 .priority = job->priority};
     job->returned = core->callers.has_returned = true;
+    job_set_stage(core, job, JOB_DONE);
     list_remove(&job->unanswered);
     report(core, &about, RETURNED, NULL, 0, 0);
 }

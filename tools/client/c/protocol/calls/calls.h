@@ -96,7 +96,8 @@ bool gatherings_due(ph_core* core);
 void gatherings_close(ph_core* core);
 
 /* --- closing.c --- */
-/* Whether all messages have arrived or failed, and the socket has taken all. */
+/* Whether all messages have arrived or failed, the socket has taken all, and no caller is about to
+ * take a request from this draining or closing agent. */
 bool all_sent(const ph_core* core);
 /* From now on the agent takes only answers. */
 void closing_begin(ph_core* core);

@@ -5,6 +5,7 @@
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feeds/feeds.h"
+#include "protocol/pool/pool.h"
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
@@ -19,7 +20,7 @@ size_t ph_core_unreported(const ph_core* core) {
 }
 
 bool all_sent(const ph_core* core) {
-    return ph_core_unreported(core) == 0 && !core->out.blocked;
+    return ph_core_unreported(core) == 0 && !core->out.blocked && backlog_moves_until(core) == 0;
 }
 
 void core_ended(ph_core* core) {
@@ -149,7 +150,7 @@ uint64_t closing_due(ph_core* core) {
         closing_give_up(core, now);
         return now;
     }
-    if (ph_core_unreported(core) == 0) { /* the socket is full */
+    if (ph_core_unreported(core) == 0) { /* the socket is full, or requests are moving */
         return earlier(give_up_at, now + MS);
     }
     if (end->step == DELIVERING && now >= end->begun_at + kSlow) {

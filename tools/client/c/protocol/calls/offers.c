@@ -70,8 +70,17 @@ ph_error ph_core_drain(ph_core* core, uint64_t now) {
     if (error != PH_OK) {
         return error;
     }
-    core->offers.draining = true;
+    core->offers.draining = core->backlog.needs_look = true;
     return register_change(core, now);
+}
+
+ph_error ph_core_hand_over(ph_core* core, uint64_t now) {
+    const ph_error error = ph_core_drain(core, now);
+    if (error == PH_OK && !core->handover.is_active) {
+        core->handover.is_active = true;
+        core->handover.begun_at = now;
+    }
+    return error;
 }
 
 ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued) {

@@ -7,6 +7,7 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feedback/feedback.h"
 #include "protocol/feeds/feeds.h"
+#include "protocol/pool/pool.h"
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
@@ -135,6 +136,8 @@ static void end(ph_core* core, struct query** at, ph_error error) {
         search_noted(core, &query->to.id, &listing);
     } else if (query->purpose == FOR_UNREACHABLE) {
         unreachable_listed(core, &query->unreachable, &query->to.id, &listing);
+    } else if (query->purpose == FOR_HANDOVER) {
+        handover_listed(core, &query->to.id, &listing);
     } else if (query->purpose == FOR_FEED) {
         audience_listed(core, query, error);
     }

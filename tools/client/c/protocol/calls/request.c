@@ -79,6 +79,7 @@ static struct delivery* request_new(ph_core* core,
         request->performative = REQUEST;
         request->priority = priority_in(given);
         request->sequence = sequence;
+        request->is_standalone = !call->has_conversation;
         const unsigned bound = (unsigned)context->repeat / REPEAT_KINDS;
         request->repeats_left = bound != 0 ? bound - 1 : REPEATS_DEFAULT;
         request->repeat = request->repeats_left != 0 ? context->repeat % REPEAT_KINDS : PH_NEVER;

@@ -66,6 +66,18 @@ static inline bool all_handlers_run(const ph_core* core) {
     return core->shares.sums.held[HANDLERS] >= core->inbox.handlers_max;
 }
 
+/* --- job_stages.c --- */
+
+void job_set_stage(ph_core* core, struct job* job, enum job_stage stage);
+/* The caller's oldest queued job, or NULL. */
+const struct job* queue_head(const struct sender* caller, unsigned account);
+/* The message id of an ACK frame to this caller. */
+uint64_t queue_status(const ph_core* core, const struct sender* caller);
+
+static inline uint16_t queue_flags(const ph_core* core) {
+    return (core->offers.draining ? IS_DRAINING : 0) | (core->handover.is_active ? HANDS_OVER : 0);
+}
+
 /* --- turns.c --- */
 
 void inbox_open(struct inbox* inbox);
@@ -80,6 +92,9 @@ bool inbox_has_others(ph_core* core, const struct sender* but);
 /* The next batch. It counts against the limits until the next one, or until inbox_settle(). */
 struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint64_t now);
 void inbox_settle(ph_core* core, unsigned account);
+/* Both are for a queued job. The second frees its message. */
+bool inbox_may_remove(const ph_core* core, const struct job* job);
+void inbox_remove(ph_core* core, struct job* job);
 /* Of an agent that closes. */
 struct stored_list inbox_take_all(ph_core* core);
 
@@ -94,6 +109,8 @@ struct job* job_add(ph_core* core,
 struct job* job_find(ph_core* core, const ph_id* from, uint64_t conversation, uint64_t number);
 void job_cancel(ph_core* core, struct job* job);
 void job_forget(ph_core* core, struct job* job);
+/* Whether the program has freed it, and no reply is expected any more. */
+bool job_is_dropped(const ph_core* core, const struct job* job);
 /* Count the memory of an answer. The job may be NULL. */
 void answer_take(ph_core* core, struct sender* caller, struct job* job, size_t weight);
 void answer_return(ph_core* core, struct sender* caller, struct job* job, size_t weight);

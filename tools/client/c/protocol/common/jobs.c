@@ -64,6 +64,7 @@ void job_block(ph_core* core, struct job* job, bool holds_up) {
 void job_forget(ph_core* core, struct job* job) {
     if (is_listed(&job->by_age)) {
         job_drop_collected(core, job);
+        job_set_stage(core, job, JOB_DONE);
         --job->caller->jobs;
         job->caller = NULL;
         list_remove(&job->unanswered);
@@ -91,6 +92,10 @@ void job_cancel(ph_core* core, struct job* job) {
         list_remove(&job->unanswered);
         job_drop_collected(core, job);
         job_wake(core, job);
+        if (job->stage == JOB_QUEUED && inbox_may_remove(core, job)) {
+            inbox_remove(core, job);
+            job_set_stage(core, job, JOB_DONE);
+        }
     }
 }
 
@@ -101,14 +106,19 @@ static bool is_dispensable(const ph_core* core, const struct job* job, uint64_t 
            now >= job->came_at + PATIENCE_MS * MS;
 }
 
-/* A job that the program still has is kept, so that a late answer is dropped. */
+bool job_is_dropped(const ph_core* core, const struct job* job) {
+    return (!is_wanted(job, core->now) || is_dispensable(core, job, core->now)) &&
+           atomic_load(&job->holders) == 1;
+}
+
+/* A job that the program still has is kept, so that a late answer is dropped. So is a recalled one,
+ * for as long as its caller may ask again. */
 static void tidy(ph_core* core, uint64_t now) {
     struct arrivals* const all = &core->arrivals;
     for (struct link *at = all->jobs_by_age.next, *next; at != &all->jobs_by_age; at = next) {
         struct job* const job = OWNER(at, struct job, by_age);
         next = at->next;
-        if (((!is_wanted(job, now) || is_dispensable(core, job, now)) &&
-             atomic_load(&job->holders) == 1) ||
+        if ((job_is_dropped(core, job) && (!was_recalled(job) || now >= job->deadline)) ||
             all->jobs.count > JOBS_MAX / 2) {
             job_forget(core, job);
         }

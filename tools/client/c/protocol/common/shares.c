@@ -30,6 +30,9 @@ void sender_open(struct shares* all, struct sender* sender) {
     list_clear(&sender->unanswered);
     list_clear(&sender->owed);
     list_clear(&sender->unreported);
+    for (unsigned account = 0; account < ACCOUNTS; ++account) {
+        list_clear(&sender->queue.jobs[account]);
+    }
 }
 
 bool sender_is_idle(const struct sender* sender) {

@@ -92,8 +92,43 @@ void inbox_add(ph_core* core, struct sender* sender, struct stored_list* message
     block->weight = count > 1 ? block->weight / count + 1 : block->weight;
     share_take(core, sender, INBOX_MESSAGES + account, count);
     share_take(core, sender, INBOX_BYTES + account, count * block->weight);
+    if (block->job != NULL) {
+        block->job->account = (uint8_t)account;
+        block->job->predecessor = sender->waiting[account].last;
+        job_set_stage(core, block->job, JOB_QUEUED);
+    }
     stored_append(&sender->waiting[account], messages);
     line_up(core, sender, account);
+}
+
+/* A program without slots that has found ph_fd() readable must still find a message. A handover
+ * removes several at once, and its caller knows that. */
+bool inbox_may_remove(const ph_core* core, const struct job* job) {
+    const struct inbox* const inbox = &core->inbox;
+    return !inbox->is_polled || inbox->handlers_max != SIZE_MAX || core->handover.is_active ||
+           inbox->account[job->account].senders > 1 ||
+           job->caller->waiting[job->account].first->next != NULL;
+}
+
+void inbox_remove(ph_core* core, struct job* job) {
+    struct sender* const sender = job->caller;
+    struct stored_list* const waiting = &sender->waiting[job->account];
+    struct stored** const place =
+        waiting->first->block->job == job ? &waiting->first : &job->predecessor->next;
+    struct stored* const removed = *place;
+    assert(removed->block->job == job);
+    *place = removed->next;
+    if (removed->next == NULL) {
+        waiting->last = job->predecessor;
+    } else if (removed->next->block->job != NULL) {
+        removed->next->block->job->predecessor = job->predecessor;
+    }
+    if (waiting->first == NULL) {
+        step_out(core, sender, job->account);
+    }
+    share_return(core, sender, INBOX_MESSAGES + job->account, 1);
+    share_return(core, sender, INBOX_BYTES + job->account, removed->block->weight);
+    ph_free(&removed->message);
 }
 
 static bool asks_for_parts(const struct stored* stored) {
@@ -183,9 +218,23 @@ static size_t row_from(const struct stored* first) {
     return place < first->block->in_a_row ? first->block->in_a_row - place : 1;
 }
 
+/* Returns whether the request ends the batch. A request cannot move once it is in one, and the
+ * handler of a stream may block, so nothing waits behind a slow handler. */
+static bool start_request(ph_core* core, const struct stored* request, uint64_t now) {
+    struct job* const job = request->block->job;
+    if (job == NULL || job->stage != JOB_QUEUED) {
+        return false;
+    }
+    job_set_stage(core, job, JOB_STARTED);
+    job->started_at = now;
+    ++core->backlog.started;
+    return job->takes_parts || (!core->slots.are_fast && core->inbox.handlers_max == SIZE_MAX);
+}
+
 struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint64_t now) {
     struct account* const all = &core->inbox.account[account];
     struct stored_list batch = {NULL, NULL};
+    core->slots.is_stalled = false;
     inbox_settle(core, account);
     if (is_stopped(core, account)) {
         return batch;
@@ -207,10 +256,10 @@ struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint
             loan.bytes += row * taken.last->block->weight;
             loan.messages += row;
             count += row;
-            /* The handler of a stream may block, so nothing waits behind it. */
-            is_full = count == most || bytes + loan.bytes >= BATCH_BYTES_MAX ||
-                      (taken.last->message.performative == REQUEST &&
-                       (++requests == BATCH_REQUESTS_MAX || asks_for_parts(taken.last)));
+            is_full =
+                (taken.last->message.performative == REQUEST &&
+                 (start_request(core, taken.last, now) || ++requests == BATCH_REQUESTS_MAX)) ||
+                count == most || bytes + loan.bytes >= BATCH_BYTES_MAX;
         } while (loan.messages < turn && !is_full && waiting->first != NULL);
         taken.last->next = NULL;
         stored_append(&batch, &taken);

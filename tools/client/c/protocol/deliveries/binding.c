@@ -127,6 +127,8 @@ void delivery_close(ph_core* core, struct delivery* delivery, bool arrived) {
     struct deliveries* const all = &core->deliveries;
     delivery_unindex(core, delivery);
     delivery_unbind(core, delivery);
+    list_remove(&delivery->mobility.in_pool);
+    delivery_forget_recall(delivery);
     timer_close(&all->timers, &delivery->timer);
     list_append(&all->ended, &delivery->in_core);
     if (delivery->state != IN_HAND) {

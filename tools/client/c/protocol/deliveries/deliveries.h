@@ -176,6 +176,8 @@ bool is_repeatable(const struct delivery* delivery);
  * of a sequence, all its open ones must be picked, in their order. */
 void deliveries_move(
     ph_core* core, struct link* picked, struct path* gone, ph_error code, bool same);
+/* The provider will start neither this accepted request nor the later ones of its conversation. */
+void request_take_back(ph_core* core, struct delivery* request, struct path* peer);
 
 /* --- unreachable.c --- */
 enum { UNREACHABLE_MS = 30000 }; /* then a conversation leaves its provider; the default lease */

@@ -4,8 +4,8 @@
 #include "protocol/deliveries/deliveries.h"
 
 bool is_repeatable(const struct delivery* delivery) {
-    return !may_have_arrived(delivery) || (delivery->repeat != PH_NEVER && has_repeats(delivery) &&
-                                           (delivery->stream == NULL || !delivery->stream->begun));
+    return !may_have_arrived(delivery) ||
+           (delivery->repeat != PH_NEVER && has_repeats(delivery) && !has_parts(delivery));
 }
 
 /* A new run, since the next provider knows nothing of this one. */
@@ -56,4 +56,35 @@ void deliveries_move(
     for (struct delivery* each; (each = take_picked(&failed)) != NULL;) {
         delivery_fail(core, each, code);
     }
+}
+
+void request_take_back(ph_core* core, struct delivery* request, struct path* peer) {
+    const struct sequence* const sequence = request->sequence;
+    if (!is_for_any(request)) {
+        request->copies.open = 0;
+        delivery_fail(core, request, DRAINING);
+        return;
+    }
+    struct link picked;
+    list_clear(&picked);
+    size_t left = sequence != NULL ? sequence->users : 1;
+    for (struct link* at = &request->route.in_path; at != &peer->deliveries && left != 0;
+         at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        left -= each->sequence == sequence ? 1 : 0;
+        if (each->sequence == sequence && each->state == IN_HAND) {
+            list_append(&picked, &each->picked);
+        }
+    }
+    if (sequence != NULL && sequence->direct && same_id(&sequence->receiver, &peer->id)) {
+        pick_open(&picked, sequence);
+    }
+    for (struct link* at = picked.next; at != &picked; at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, picked);
+        if (each->role == A_REQUEST) {
+            each->copies.open = 0;
+            each->returned_by = peer->incarnation;
+        }
+    }
+    deliveries_move(core, &picked, peer, DRAINING, false);
 }

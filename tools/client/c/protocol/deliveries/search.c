@@ -54,8 +54,7 @@ void search_replacement(ph_core* core, struct delivery* request) {
         has_repeats(request)) {
         search_end(core, request->search.running); /* the silent one will not say what it has */
     }
-    if (request->search.running == NULL && has_repeats(request) &&
-        (request->stream == NULL || !request->stream->begun)) {
+    if (request->search.running == NULL && has_repeats(request) && !has_parts(request)) {
         add(core, request, is_direct(request) ? &request->path->id : NULL, 0);
     }
 }

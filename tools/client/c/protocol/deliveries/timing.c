@@ -9,10 +9,10 @@
 static const uint64_t kAfterStall = 1000 * MS; /* until silent agents have had their timeouts */
 
 /* Notes how far it has come by its deadline. */
-static void note_cause(struct delivery* delivery, const struct path* path) {
+static void note_cause(const ph_core* core, struct delivery* delivery, const struct path* path) {
     delivery->retry.refusal = path->code != PH_OK ? (uint8_t)path->code : delivery->retry.refusal;
     if (delivery->state == IN_HAND) {
-        delivery->cause = PROVIDER_HAS_IT;
+        delivery->cause = request_progress(core, delivery);
     } else if (path->code != PH_OK && path->unreachable) {
         delivery->cause = ROUTER_UNREACHABLE;
     } else {
@@ -39,7 +39,7 @@ static void expire(ph_core* core, struct delivery* delivery) {
         delivery_fail(core, delivery, delivery->code);
         return;
     }
-    note_cause(delivery, path);
+    note_cause(core, delivery, path);
     ph_error error = PH_NO_ANSWER;
     if (is_undelivered(delivery) && path->code != PH_OK) {
         error = path->unreachable ? PH_NOT_DELIVERED : path->code;

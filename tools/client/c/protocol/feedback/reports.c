@@ -2,6 +2,7 @@
 /* What the reports of receivers mean for the messages on their way. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feedback/feedback.h"
+#include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
 struct report {
@@ -38,6 +39,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     peer->previous_incarnation = peer->incarnation;
     peer->incarnation = incarnation;
     peer->closed_at = 0;
+    peer->queue = (struct remote_queue){.accepted_at = peer->queue.accepted_at};
     if (peer->previous_incarnation == 0) {
         return true;
     }
@@ -102,6 +104,7 @@ static void conclude(ph_core* core, struct delivery* delivery) {
     }
     if (delivery->role == A_REQUEST) {
         take_in_hand(core, delivery);
+        pool_accepted(core, delivery);
     } else {
         delivery_finish(core, delivery, PH_OK, NULL);
     }
@@ -144,6 +147,9 @@ void reports_answered(ph_core* core,
                       struct delivery* request,
                       struct path* peer,
                       ph_message* answer) {
+    if (request->state == IN_HAND && answer != NULL && answer->performative == INFORM) {
+        pool_replied(core, request);
+    }
     if (request->state != WAITING) {
         request->path->trip.basic = peer->basic;
         heard(core, request, true);
@@ -305,39 +311,6 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
     }
 }
 
-/* A provider that closes gives back a request that it has taken. It has not begun the later ones of
- * that conversation either. */
-static void returned(ph_core* core, struct delivery* request, struct path* peer) {
-    const struct sequence* const sequence = request->sequence;
-    if (!is_for_any(request)) {
-        request->copies.open = 0;
-        delivery_fail(core, request, DRAINING);
-        return;
-    }
-    struct link picked;
-    list_clear(&picked);
-    size_t left = sequence != NULL ? sequence->users : 1;
-    for (struct link* at = &request->route.in_path; at != &peer->deliveries && left != 0;
-         at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
-        left -= each->sequence == sequence ? 1 : 0;
-        if (each->sequence == sequence && each->state == IN_HAND) {
-            list_append(&picked, &each->picked);
-        }
-    }
-    if (sequence != NULL && sequence->direct && same_id(&sequence->receiver, &peer->id)) {
-        pick_open(&picked, sequence);
-    }
-    for (struct link* at = picked.next; at != &picked; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, picked);
-        if (each->role == A_REQUEST) {
-            each->copies.open = 0;
-            each->returned_by = peer->incarnation;
-        }
-    }
-    deliveries_move(core, &picked, peer, DRAINING, false);
-}
-
 static void other(ph_core* core, struct delivery* delivery, const struct report* r) {
     if (r->state == HELD) {
         held(core, delivery, r);
@@ -450,9 +423,8 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
     }
     if (has_it) {
         taken(core, delivery, &r);
-        if (r.state == RETURNED && delivery->state == IN_HAND &&
-            (delivery->stream == NULL || !delivery->stream->begun)) {
-            returned(core, delivery, peer);
+        if (r.state == RETURNED && delivery->state == IN_HAND && !has_parts(delivery)) {
+            request_take_back(core, delivery, peer);
         }
     } else if (delivery->state != IN_HAND) {
         other(core, delivery, &r);
@@ -480,5 +452,8 @@ void reports_frame(ph_core* core, const struct frame* frame, struct path* peer) 
         if (at <= frame->bytes) {
             (is_extended ? extended : basic)(core, peer, report);
         }
+    }
+    if (is_extended) {
+        pool_ack_frame(core, peer, frame);
     }
 }

@@ -85,6 +85,17 @@ bool offers_withdraw(struct offers* offers, const struct offer* offer) {
     return true;
 }
 
+bool offers_hand_over(struct offers* offers, const char* name) {
+    const size_t before = offers->wanted.count;
+    for (size_t i = before; i-- != 0;) {
+        const struct offer offer = offers->wanted.each[i];
+        if (offer_covers(&offer, name) && put_in(&offers->handed_over, &offer)) {
+            offers_withdraw(offers, &offer);
+        }
+    }
+    return offers->wanted.count != before;
+}
+
 bool offers_open(struct offers* offers, const char* const* capabilities) {
     offers->requests = malloc(sizeof *offers->requests);
     if (offers->requests == NULL) {
@@ -104,6 +115,7 @@ void offers_close(struct offers* offers) {
     free(offers->wanted.each);
     free(offers->accepted.each);
     free(offers->withdrawn.each);
+    free(offers->handed_over.each);
     free(offers->asked);
     request_count_release(offers->requests);
 }
@@ -213,7 +225,9 @@ uint8_t* write_load(const ph_core* core, uint8_t* at) {
     if (offers->load_set) {
         return write32(write16(at, offers->load), offers->queued);
     }
-    return write32(write16(at, (uint16_t)(requests < LOAD_MAX ? requests : LOAD_MAX)), requests);
+    /* Handlers that fail at once are always idle, and would attract the requests of all others. */
+    const unsigned penalty = core->now < core->health.penalty_until ? LOAD_MAX / 2 : 0;
+    return write32(write16(at, (uint16_t)earlier(requests + penalty, LOAD_MAX)), requests);
 }
 
 /* --- names --- */
@@ -244,7 +258,10 @@ static const char* name_said(struct offers* offers, const struct frame* frame) {
         return NULL;
     }
     *write_bytes(offers->said, said, length) = 0;
-    return offers_cover(&offers->wanted, offers->said) ? offers->said : NULL;
+    return offers_cover(&offers->wanted, offers->said) ||
+                   offers_cover(&offers->handed_over, offers->said)
+               ? offers->said
+               : NULL;
 }
 
 ph_id offers_id_of(const ph_core* core, const char* name) {

@@ -24,6 +24,9 @@ bool offers_cover(const struct offer_list* list, const char* name);
 void offers_remove(struct offer_list* list, const char* name);
 /* Moves a wanted offer to the withdrawn ones. False: no memory. */
 bool offers_withdraw(struct offers* offers, const struct offer* offer);
+/* Withdraws the offers that cover the name, but still accepts messages for them that are addressed
+ * to the agent's id. False: there was none. */
+bool offers_hand_over(struct offers* offers, const char* name);
 /* Adds the offer, or replaces the one with its name. False: no memory. */
 bool offers_put(struct offers* offers, const struct offer* offer);
 size_t offer_tlv_bytes(const struct offer* offer);
@@ -158,6 +161,7 @@ enum purpose {
     FOR_NOTE,
     FOR_DEPARTURE /* of the agent `to` */,
     FOR_UNREACHABLE,
+    FOR_HANDOVER,
     FOR_FEED
 };
 

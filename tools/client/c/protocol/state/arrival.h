@@ -29,6 +29,12 @@ struct order {
     uint32_t next;
     struct link early;
     uint64_t heard_at;
+
+    /* For a handover. */
+    struct link jobs; /* unanswered ones, in their order */
+    bool has_one_way;
+    uint32_t last_one_way; /* the turn of the last message that is no request */
+    bool is_handed_over;   /* it takes no further message */
 };
 
 static inline bool is_early(const struct arrival* arrival) {

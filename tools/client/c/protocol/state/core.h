@@ -59,6 +59,11 @@ struct ph_core {
     struct shares shares;
     struct callers callers;
     struct inbox inbox;
+    struct moves moves;
+    struct backlog backlog;
+    struct slots slots;
+    struct health health;
+    struct handover handover;
     struct receipts receipts;
     struct gatherings gatherings;
     struct room room;

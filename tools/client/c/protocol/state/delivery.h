@@ -166,6 +166,7 @@ struct delivery {
     enum role role;
     uint8_t performative;
     uint8_t priority;
+    bool is_standalone; /* a request without a named conversation */
     uint16_t flags;
     unsigned records; /* messages in it, if it is packed */
     ph_address to;
@@ -195,6 +196,7 @@ struct delivery {
     struct fragments fragments;
     struct copies copies;
     struct retry retry;
+    struct mobility mobility;
     enum timeout_cause cause;
     ph_error code;  /* of the router, with which it has failed */
     ph_error error; /* in the list of failed ones */
@@ -302,6 +304,22 @@ static inline bool may_have_arrived(const struct delivery* delivery) {
 
 static inline bool is_undelivered(const struct delivery* delivery) {
     return !delivery->copies.maybe_elsewhere && !may_have_arrived(delivery);
+}
+
+static inline bool has_parts(const struct delivery* request) {
+    return request->stream != NULL && request->stream->begun;
+}
+
+/* Whether its provider has accepted it no earlier than its oldest queued request. */
+static inline bool is_behind_head(const struct delivery* request) {
+    const struct remote_queue* const queue = &request->path->queue;
+    return queue->state == QUEUE_OCCUPIED && request->mobility.accepted_at >= queue->head_at;
+}
+
+static inline bool is_being_recalled(const struct delivery* request) {
+    const struct recall* const recall = request->mobility.recall;
+    return recall != NULL && request->state == IN_HAND &&
+           request->path->incarnation == recall->incarnation;
 }
 
 /* Of the first missing one. A report about them is no longer than a fragment. */

@@ -24,7 +24,9 @@ enum timeout_cause {
     PROVIDER_HAS_IT,
     ROUTER_UNREACHABLE,
     WAS_REFUSED,
-    ROUTER_SILENT
+    ROUTER_SILENT,
+    STILL_QUEUED,
+    STILL_RUNNING,
 };
 
 /* What ph_event has no room for. */

@@ -18,6 +18,16 @@ struct taken {
     uint8_t run[RUN_BYTES];
 };
 
+/* It is changed only by job_set_stage(). */
+enum job_stage {
+    JOB_DONE, /* answered, or not tracked */
+    JOB_QUEUED,
+    JOB_STARTED,  /* it has left the inbox */
+    JOB_IN_SLOT,  /* the same, and it counts against ph_set_slots() */
+    JOB_RECALLED, /* it will never start here */
+    JOB_MOVED,    /* the same, and its caller knows that */
+};
+
 /* A request that this agent has taken. */
 struct job {
     struct entry entry;
@@ -43,6 +53,17 @@ struct job {
     bool asks_again;    /* its caller, if the answer is lost */
     uint64_t came_at;
     size_t weight; /* that it holds of ANSWER_BYTES */
+    /* Its place in the queue and in its conversation. */
+    enum job_stage stage;
+    uint32_t capability; /* see capability_digest(); 0: it is for the agent's id */
+    struct link in_stage, in_order;
+    struct stored* predecessor; /* of its message in the inbox, unless that is the first */
+    struct order* order;        /* while it is listed there */
+    uint32_t turn;
+    bool is_turn; /* of a named conversation */
+    uint8_t account;
+    uint64_t started_at;
+
     /* Of its parts. */
     uintptr_t taker; /* for the host: the thread that has received the request */
     bool holds_up;   /* the program takes no message in place of its blocked handler */
@@ -51,6 +72,23 @@ struct job {
     size_t progress; /* since then */
     uint64_t progress_at;
 };
+
+static inline uint32_t capability_digest(const ph_id* capability) {
+    return read32(capability->bytes) | 1U << 31;
+}
+
+static inline bool is_running(const struct job* job) {
+    return job->stage == JOB_STARTED || job->stage == JOB_IN_SLOT;
+}
+
+static inline bool was_recalled(const struct job* job) {
+    return job != NULL && job->stage >= JOB_RECALLED;
+}
+
+static inline void job_leave_order(struct job* job) {
+    list_remove(&job->in_order);
+    job->order = NULL;
+}
 
 static inline bool is_wanted(const struct job* job, uint64_t now) {
     return job == NULL || (!atomic_load(&job->cancelled) && now < job->deadline);

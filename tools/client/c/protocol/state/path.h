@@ -3,6 +3,7 @@
 #pragma once
 
 #include "protocol/base/congestion.h"
+#include "protocol/state/pool.h"
 #include "protocol/state/share.h"
 
 /* Microseconds. A message that follows another one within the first time waits for further ones,
@@ -144,6 +145,8 @@ struct path {
     uint64_t listed_at;
     size_t in_hand; /* requests */
     struct delivery* ping;
+    struct remote_queue queue;      /* of a provider */
+    struct pool* pools[STRATEGIES]; /* of a capability; NULL until a request is accepted */
 
     struct sender sender;
 };

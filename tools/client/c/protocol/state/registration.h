@@ -139,10 +139,11 @@ struct offer_list {
 
 struct offers {
     struct offer_list wanted;
-    struct offer_list accepted;  /* before the changes, while `changing` */
-    struct offer_list withdrawn; /* the last ones; messages for them may still come */
-    bool changing;               /* the router has not answered a change yet */
-    uint64_t answers;            /* events PH_CHANGED so far */
+    struct offer_list accepted;    /* before the changes, while `changing` */
+    struct offer_list withdrawn;   /* the last ones; messages for them may still come */
+    struct offer_list handed_over; /* withdrawn by a handover */
+    bool changing;                 /* the router has not answered a change yet */
+    uint64_t answers;              /* events PH_CHANGED so far */
     bool draining;
     struct asked_name* asked; /* names that came with messages; NULL until there is a pattern */
     char said[NAME_MAX_BYTES + 1]; /* by the last frame to the agent's id */

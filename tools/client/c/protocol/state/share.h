@@ -8,7 +8,7 @@
 enum resource {
     INBOX_MESSAGES,
     INBOX_BYTES = INBOX_MESSAGES + ACCOUNTS,
-    HANDLERS = INBOX_BYTES + ACCOUNTS, /* of a binding, while they run */
+    HANDLERS = INBOX_BYTES + ACCOUNTS, /* while they run; in C, only with ph_set_slots() */
     TRANSFER_BYTES,
     FEED_LONG_BYTES,
     EARLY_BYTES,
@@ -46,6 +46,15 @@ enum { GIVEN_UP_MAX = 64 };
 
 enum { LAST_SEEN = 32 };
 
+/* The jobs of one caller that wait in the inbox. */
+struct caller_queue {
+    struct link jobs[ACCOUNTS];
+    size_t counts[ACCOUNTS];
+    uint64_t sweep_at;    /* for expired ones */
+    uint64_t told_status; /* by the last ACK frame */
+    uint16_t told_flags;
+};
+
 /* A part of each path. */
 struct sender {
     struct tenant* tenant;
@@ -62,6 +71,7 @@ struct sender {
     /* As a caller. */
     size_t jobs;
     struct link calling;
+    struct caller_queue queue;
     struct link unanswered, owed; /* jobs; the second list has those that hold answer bytes */
     struct link unreported;       /* jobs whose answers may still take the place of a report */
     uint64_t confirmed_at;        /* its incarnation has reported a ping of this time */
@@ -100,6 +110,7 @@ struct inbox {
     bool serves_id;                 /* a binding has a handler for the messages to the agent's id */
     size_t messages_max, bytes_max; /* of each account */
     size_t handlers_max;            /* SIZE_MAX: they are not counted */
+    bool is_polled; /* the program may have seen that a message waits, and then block for it */
     struct account account[ACCOUNTS];
 };
 

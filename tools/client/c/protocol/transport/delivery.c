@@ -168,6 +168,45 @@ struct delivery* request_find(ph_core* core, uint64_t ticket) {
     return found != NULL ? OWNER(found, struct delivery, by_ticket) : NULL;
 }
 
+struct delivery* request_in_hand(const ph_core* core, uint64_t ticket, const struct path* peer) {
+    struct entry* const found = table_find_number(&core->deliveries.by_ticket, ticket);
+    struct delivery* const request =
+        found != NULL ? OWNER(found, struct delivery, by_ticket) : NULL;
+    return request != NULL && request->state == IN_HAND && request->path == peer ? request : NULL;
+}
+
+enum timeout_cause request_progress(const ph_core* core, const struct delivery* request) {
+    if (request->state != IN_HAND) {
+        return NOT_REPORTED;
+    }
+    const struct remote_queue* const queue = &request->path->queue;
+    if (has_parts(request)) {
+        return STILL_RUNNING;
+    }
+    if (queue->state == QUEUE_UNKNOWN || !is_responsive(core, request->path)) {
+        return PROVIDER_HAS_IT;
+    }
+    /* The head is for the id only if no older request for a capability is queued. */
+    const bool is_for_id = request->to.capability[0] == 0;
+    if (queue->state == QUEUE_OCCUPIED && is_for_id != queue->head_is_for_id &&
+        (is_for_id || is_behind_head(request))) {
+        return PROVIDER_HAS_IT;
+    }
+    if (is_behind_head(request) || is_being_recalled(request)) {
+        return STILL_QUEUED;
+    }
+    return core->now >= request->mobility.accepted_at + QUEUE_TOLD_MS * MS ? STILL_RUNNING
+                                                                           : PROVIDER_HAS_IT;
+}
+
+void delivery_forget_recall(struct delivery* delivery) {
+    if (delivery->mobility.recall != NULL) {
+        list_remove(&delivery->mobility.recall->link);
+        free(delivery->mobility.recall);
+        delivery->mobility.recall = NULL;
+    }
+}
+
 bool delivery_enter(ph_core* core, struct delivery* delivery) {
     struct deliveries* const all = &core->deliveries;
     assert(delivery->state == WAITING && !is_listed(&delivery->in_core));

@@ -77,6 +77,12 @@ static void path_delete(struct deliveries* all, struct path* path) {
     list_remove(&path->scheduled);
     sender_close(&path->sender);
     timer_close(&all->timers, &path->timer);
+    for (unsigned i = 0; i < STRATEGIES; ++i) {
+        if (path->pools[i] != NULL) {
+            list_remove(&path->pools[i]->link);
+            free(path->pools[i]);
+        }
+    }
     free(path->pack[0].bytes);
     free(path->pack[1].bytes);
     free(path->reports);

@@ -26,6 +26,20 @@ struct reports {
     uint8_t bytes[REPORT_ROOM];
 };
 
+struct frame ack_frame_for(ph_core* core, struct path* peer, uint8_t priority) {
+    struct caller_queue* const queue = &peer->sender.queue;
+    queue->told_status = queue_status(core, &peer->sender);
+    queue->told_flags = queue_flags(core);
+    core->backlog.needs_look |= queue->told_status > NONE_QUEUED;
+    return (struct frame){
+        .to = peer->id,
+        .conversation = core->incarnation,
+        .number = queue->told_status,
+        .flags = REPORT | EXTENDED | queue->told_flags | (peer->flow.has_led ? PACKED : 0),
+        .type = TYPE_MESSAGE,
+        .priority = priority};
+}
+
 static void send_written(ph_core* core, struct path* peer) {
     struct reports* const all = peer->reports;
     for (unsigned i = 0; all->extended && i < all->count; ++i) {
@@ -33,15 +47,14 @@ static void send_written(ph_core* core, struct path* peer) {
                 (uint16_t)earlier((core->now - earlier(core->now, all->at[i])) / DELAY_UNIT,
                                   UINT16_MAX));
     }
-    const uint16_t extended = REPORT | EXTENDED | (peer->flow.has_led ? PACKED : 0);
-    const struct frame frame = {.to = peer->id,
-                                .conversation = all->extended ? core->incarnation : 0,
-                                .flags = all->extended ? extended : REPORT,
-                                .type = TYPE_MESSAGE,
-                                .priority = all->priority,
-                                .data = all->bytes,
-                                .bytes = all->used};
     if (all->count != 0) {
+        struct frame frame = all->extended ? ack_frame_for(core, peer, all->priority)
+                                           : (struct frame){.to = peer->id,
+                                                            .flags = REPORT,
+                                                            .type = TYPE_MESSAGE,
+                                                            .priority = all->priority};
+        frame.data = all->bytes;
+        frame.bytes = all->used;
         output_frame(core, &frame);
     }
     all->used = all->count = 0;

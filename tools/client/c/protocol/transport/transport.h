@@ -14,6 +14,16 @@ void path_schedule(ph_core* core, struct path* path);
 /* Has the messages divided anew whose frames are too long for the path. */
 void path_refit(ph_core* core, struct path* path);
 uint64_t path_timeout(const ph_core* core, const struct path* path);
+
+/* A provider that has requests is pinged twice in this time. */
+static inline uint64_t responsive_until(const ph_core* core, const struct path* peer) {
+    return peer->heard_at + 1100 * MS + path_timeout(core, peer);
+}
+
+static inline bool is_responsive(const ph_core* core, const struct path* peer) {
+    return core->now < responsive_until(core, peer);
+}
+
 void sequence_open(ph_core* core, struct sequence* sequence, const ph_address* to);
 struct sequence* sequence_find(ph_core* core, const ph_id* to, uint64_t conversation);
 struct sequence* sequence_get(ph_core* core, const ph_address* to, uint64_t conversation);
@@ -49,6 +59,8 @@ void report_basic(ph_core* core,
 void report_defer(ph_core* core, struct job* job);
 /* The answer is on its way, which tells as much as the report. */
 void report_withdraw(ph_core* core, const struct delivery* answer);
+/* An extended ACK frame without entries. The caller must send it, since it has the queue status. */
+struct frame ack_frame_for(ph_core* core, struct path* peer, uint8_t priority);
 void reports_send_to(ph_core* core, struct path* peer);
 /* Call it after all datagrams at hand. */
 uint64_t reports_due(ph_core* core);
@@ -82,6 +94,11 @@ void delivery_index(ph_core* core, struct delivery* delivery);
 void delivery_unindex(ph_core* core, struct delivery* delivery);
 /* NULL: it has ended. */
 struct delivery* request_find(ph_core* core, uint64_t ticket);
+/* NULL: this provider does not have it. */
+struct delivery* request_in_hand(const ph_core* core, uint64_t ticket, const struct path* peer);
+/* STILL_QUEUED, STILL_RUNNING, or else PROVIDER_HAS_IT or NOT_REPORTED. */
+enum timeout_cause request_progress(const ph_core* core, const struct delivery* request);
+void delivery_forget_recall(struct delivery* delivery);
 /* Takes over the delivery, but neither sends it nor puts it into its sequence. False: no memory. */
 bool delivery_enter(ph_core* core, struct delivery* delivery);
 void delivery_set_timer(ph_core* core, struct delivery* delivery);

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Tells callers of their queued requests, drops expired ones, and gives back recalled ones. */
+#include "protocol/common/common.h"
+#include "protocol/pool/pool.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+enum { NOTICES_PER_LOOK = 64 }; /* the other callers learn it from the ACKs of their pings */
+
+static const uint64_t kLook = 25 * MS;
+static const uint64_t kSweepPerJob = 5;          /* microseconds between two sweeps of a queue */
+static const uint64_t kLinger = 1000 * MS;       /* a caller repeats its recall sooner */
+static const uint64_t kHandoverStart = 500 * MS; /* for callers to take the queued requests */
+
+/* --- recalls --- */
+
+/* A serial program holds back the turns behind a running one, and skips those that are cancelled.
+ */
+static bool is_unstarted(const ph_core* core, const struct job* job) {
+    if (job->stage == JOB_QUEUED) {
+        return inbox_may_remove(core, job);
+    }
+    if (job->stage != JOB_STARTED || job->order == NULL || !core->handover.is_serial) {
+        return false;
+    }
+    for (const struct link* at = job->order->jobs.next; at != &job->in_order; at = at->next) {
+        if (is_wanted(OWNER(at, struct job, in_order), core->now)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void give_back(ph_core* core, struct job* job) {
+    if (job->stage == JOB_QUEUED) {
+        inbox_remove(core, job);
+    }
+    job_set_stage(core, job, JOB_RECALLED);
+    job_cancel(core, job);
+}
+
+/* Whether the turn can move together with all later ones. */
+static bool can_hand_over(const ph_core* core, const struct job* turn) {
+    const struct order* const order = turn->order;
+    return core->handover.is_active && order != NULL &&
+           (!order->has_one_way || precedes(order->last_one_way, turn->turn));
+}
+
+static bool is_for_capability(ph_core* core, const struct job* job, const char* name) {
+    if (name == NULL || name[0] == 0) {
+        return false;
+    }
+    const ph_id capability = offers_id_of(core, name);
+    return capability_digest(&capability) == job->capability;
+}
+
+/* Returns the response, or 0 if the caller has to ask again. */
+static uint8_t recall(ph_core* core, struct job* job, const struct frame* probe) {
+    if (job == NULL) {
+        return NOT_RECALLED;
+    }
+    if (!was_recalled(job)) {
+        const char* const name = offers_name_of(core, probe);
+        if (job->returned && !job->is_turn) {
+            return RECALLED;
+        }
+        if (!is_unstarted(core, job) || !is_for_capability(core, job, name) ||
+            (job->is_turn && !can_hand_over(core, job))) {
+            return NOT_RECALLED;
+        }
+        if (!job->is_turn) {
+            give_back(core, job);
+        } else if (job->order->is_handed_over || handover_has_successor(core, name, &probe->from)) {
+            job->order->is_handed_over = true;
+            for (struct link* at = &job->in_order;
+                 at != &job->order->jobs && !was_recalled(OWNER(at, struct job, in_order));
+                 at = at->next) {
+                give_back(core, OWNER(at, struct job, in_order));
+            }
+        } else {
+            return 0;
+        }
+    }
+    core->backlog.recalled_at = core->now;
+    return job->order != NULL && handover_must_wait(core, job->caller, job->order, job) ? 0
+                                                                                        : RECALLED;
+}
+
+/* A turn keeps its ids when it moves, so its job stays to refuse it. */
+static void confirm_recall(ph_core* core, struct job* job) {
+    if (!job->is_turn) {
+        job_forget(core, job);
+        return;
+    }
+    while (job->order != NULL && job->in_order.next != &job->order->jobs) {
+        job_set_stage(core, OWNER(job->in_order.next, struct job, in_order), JOB_MOVED);
+    }
+    job_set_stage(core, job, JOB_MOVED);
+}
+
+void backlog_probed(ph_core* core,
+                    struct sender* caller,
+                    const struct frame* probe,
+                    const struct signal* signal) {
+    struct signal response = *signal;
+    if (signal->kind == FIND_SLOT) {
+        slots_probed(core, caller, probe, response);
+        return;
+    }
+    if (signal->value != core->incarnation) {
+        return;
+    }
+    struct job* const job = job_find(core, &probe->from, signal->conversation, signal->number);
+    if (signal->kind == RECALL && (response.kind = recall(core, job, probe)) != 0) {
+        signal_respond(core, caller, probe, &response);
+    } else if (signal->kind == RECALL_DONE && job != NULL && job->stage == JOB_RECALLED) {
+        confirm_recall(core, job);
+    }
+}
+
+uint64_t backlog_moves_until(const ph_core* core) {
+    const struct backlog* const all = &core->backlog;
+    if (core->ended || !(core->closing || core->offers.draining)) {
+        return 0;
+    }
+    const uint64_t until = latest(
+        all->unconfirmed != 0 ? all->recalled_at + kLinger : 0,
+        core->handover.is_active && all->jobs != 0 ? core->handover.begun_at + kHandoverStart : 0);
+    return core->now < until ? until : 0;
+}
+
+/* --- the queues --- */
+
+static void drop_expired(ph_core* core, struct sender* caller) {
+    struct caller_queue* const queue = &caller->queue;
+    uint64_t first = NEVER, pause = 0;
+    for (unsigned account = 0; account < ACCOUNTS; ++account) {
+        const struct link* const jobs = &queue->jobs[account];
+        for (struct link *at = jobs->next, *next; at != jobs; at = next, pause += kSweepPerJob) {
+            struct job* const job = OWNER(at, struct job, in_stage);
+            next = at->next;
+            if (is_wanted(job, core->now)) {
+                first = earlier(first, job->deadline);
+            } else {
+                job_cancel(core, job);
+            }
+        }
+    }
+    queue->sweep_at = latest(first, core->now + pause);
+}
+
+static bool has_news_for(const ph_core* core, const struct sender* caller) {
+    const struct caller_queue* const queue = &caller->queue;
+    return !list_is_empty(&caller->unanswered) &&
+           (latest(queue_status(core, caller), NONE_QUEUED) !=
+                latest(queue->told_status, NONE_QUEUED) ||
+            (queue_flags(core) != queue->told_flags &&
+             (core->handover.is_active || queue->told_status > NONE_QUEUED)));
+}
+
+static void look(ph_core* core) {
+    struct backlog* const all = &core->backlog;
+    const bool has_free_slot = slots_count_free(core) != 0;
+    all->moves_fast = all->started * MS >= core->now - all->looked_at;
+    all->needs_look = false;
+    unsigned notices = 0;
+    for (struct link* at = core->callers.all.next; at != &core->callers.all; at = at->next) {
+        struct sender* const caller = OWNER(at, struct sender, calling);
+        if (core->now >= caller->queue.sweep_at) {
+            drop_expired(core, caller);
+        }
+        const struct job* const head = queue_head(caller, FOR_HANDLERS);
+        if (head != NULL && has_free_slot && all->started == 0 &&
+            core->now >= head->came_at + QUEUED_MS * MS) {
+            core->slots.is_stalled = core->slots.is_stalled || inbox_has_next(core, FOR_HANDLERS);
+        }
+        if (has_news_for(core, caller) && ++notices <= NOTICES_PER_LOOK) {
+            const struct job* const oldest = OWNER(caller->unanswered.next, struct job, unanswered);
+            const struct frame notice = ack_frame_for(core, path_of(caller), oldest->priority);
+            output_frame(core, &notice);
+        }
+        all->needs_look |= notices > NOTICES_PER_LOOK || queue_status(core, caller) > NONE_QUEUED;
+    }
+    all->started = 0;
+    all->looked_at = core->now;
+}
+
+uint64_t backlog_due(ph_core* core) {
+    struct backlog* const all = &core->backlog;
+    const uint64_t moves_until = backlog_moves_until(core);
+    const uint64_t next = moves_until != 0 ? moves_until : NEVER;
+    if ((all->jobs == 0 && !all->needs_look) || core->ended) {
+        return next;
+    }
+    if (core->now >= all->looked_at + kLook) {
+        look(core);
+    }
+    return earlier(next, all->looked_at + kLook);
+}

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Decides when a draining provider gives up a conversation: once another provider is listed, and
+ * the earlier messages of the conversation no longer need this agent. */
+#include <stdlib.h>
+
+#include "protocol/pool/pool.h"
+#include "protocol/registration/registration.h"
+
+enum { CAPABILITIES_MAX = 32 }; /* their queries count against the router's rate of registrations */
+
+/* Providers that are stopped together must not take each other for successors. */
+static const uint64_t kFirstList = 100 * MS;
+static const uint64_t kListAgain = 250 * MS, kListTimeout = 1000 * MS;
+static const uint64_t kUnused = 2000 * MS; /* longer than a caller's backoff */
+
+static struct successors* find(const struct handover* handover, const ph_id* capability) {
+    const struct link* const all = &handover->capabilities;
+    for (struct link* at = all->next; at != all; at = at->next) {
+        if (same_id(&OWNER(at, struct successors, link)->capability.id, capability)) {
+            return OWNER(at, struct successors, link);
+        }
+    }
+    return NULL;
+}
+
+/* NULL: there is no room, so the capability is served here for now. */
+static const struct successors* successors_of(ph_core* core, const char* capability) {
+    struct handover* const handover = &core->handover;
+    const ph_id id = offers_id_of(core, capability);
+    struct successors* found = find(handover, &id);
+    if (found == NULL) {
+        if (handover->capability_count == CAPABILITIES_MAX ||
+            (found = malloc(sizeof *found)) == NULL) {
+            return NULL;
+        }
+        *found = (struct successors){.capability = ph_to_all(capability),
+                                     .list_at = handover->begun_at + kFirstList};
+        list_append(&handover->capabilities, &found->link);
+        ++handover->capability_count;
+    }
+    found->used_at = core->now;
+    return found;
+}
+
+/* A router never selects the sender itself. */
+static bool can_serve(const struct successors* successors, const ph_id* caller) {
+    return successors != NULL && successors->count > (same_id(&successors->first, caller) ? 1 : 0);
+}
+
+bool handover_has_successor(ph_core* core, const char* capability, const ph_id* caller) {
+    return can_serve(successors_of(core, capability), caller);
+}
+
+/* One-way messages cannot move, since their sender has discarded them. The core does not track
+ * them by conversation, so those of the whole caller count. */
+static bool has_unhandled_messages(const ph_core* core, const struct sender* caller) {
+    const size_t running =
+        core->for_binding && !core->handover.is_serial ? caller->held[HANDLERS] : 0;
+    return caller->held[INBOX_MESSAGES + FOR_HANDLERS] >
+           caller->queue.counts[FOR_HANDLERS] + running;
+}
+
+bool handover_must_wait(const ph_core* core,
+                        const struct sender* caller,
+                        const struct order* order,
+                        const struct job* until) {
+    for (const struct link* at = order->jobs.next; at != &order->jobs; at = at->next) {
+        const struct job* const job = OWNER(at, struct job, in_order);
+        if (job == until) {
+            break;
+        }
+        /* A running job may still be in the program's current batch. */
+        const bool precedes_rest = !is_running(job) || core->handover.is_serial ||
+                                   (core->inbox.account[FOR_HANDLERS].loans != 0 &&
+                                    job->started_at == core->inbox.account[FOR_HANDLERS].taken_at);
+        if (job->stage == JOB_RECALLED ? core->now < job->deadline
+                                       : is_wanted(job, core->now) && precedes_rest) {
+            return true;
+        }
+    }
+    return order->has_one_way && !core->closing && has_unhandled_messages(core, caller);
+}
+
+ph_error handover_refusal(ph_core* core, const struct arrival* arrival) {
+    const struct frame* const frame = &arrival->frame;
+    struct order* const order = arrival->order;
+    if (is_answer(frame->performative) || (frame->flags & REPEATED) != 0) {
+        return PH_OK;
+    }
+    if (!order->is_handed_over) {
+        const char* const name =
+            same_id(&frame->to, &core->id) ? offers_name_of(core, frame) : NULL;
+        const struct successors* const successors =
+            name != NULL && name[0] != 0 ? successors_of(core, name) : NULL;
+        if (!can_serve(successors, &frame->from)) {
+            return successors != NULL && !successors->is_known ? OVERLOADED : PH_OK;
+        }
+        order->is_handed_over = true;
+    }
+    return handover_must_wait(core, arrival->sender, order, NULL) ? OVERLOADED : DRAINING;
+}
+
+void handover_listed(ph_core* core, const ph_id* capability, const struct listing* listing) {
+    struct successors* const found = find(&core->handover, capability);
+    if (found == NULL) {
+        return;
+    }
+    found->is_known = true;
+    found->list_at = core->now + kListAgain;
+    found->count = 0;
+    for (size_t i = 0; i < listing->count && !listing->failed; ++i) {
+        const ph_id* const provider = &listing->providers[i].id;
+        if (!same_id(provider, &core->id) && found->count++ == 0) {
+            found->first = *provider;
+        }
+    }
+    /* Routers keep a conversation with a draining provider for as long as that has the offer. */
+    if (found->count != 0 && core->registration.leave_by == 0 && !core->ended &&
+        offers_hand_over(&core->offers, found->capability.capability)) {
+        registration_start(core, core->now);
+    }
+}
+
+uint64_t handover_due(ph_core* core) {
+    const struct link* const all = &core->handover.capabilities;
+    uint64_t first = NEVER;
+    for (struct link *at = all->next, *next; at != all && !core->ended; at = next) {
+        struct successors* const each = OWNER(at, struct successors, link);
+        next = at->next;
+        if (core->now >= each->list_at && core->now >= each->used_at + kUnused) {
+            list_remove(at);
+            free(each);
+            --core->handover.capability_count;
+            continue;
+        }
+        if (core->now >= each->list_at) {
+            each->list_at = core->now + kListTimeout + kListAgain;
+            query_new(core, FOR_HANDOVER, &each->capability, core->now + kListTimeout);
+        }
+        first = earlier(first, each->list_at);
+    }
+    return first;
+}
+
+void handover_close(ph_core* core) {
+    for (struct link* at; (at = list_take(&core->handover.capabilities)) != NULL;) {
+        free(OWNER(at, struct successors, link));
+    }
+}

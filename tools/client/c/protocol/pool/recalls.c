@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Takes a queued request back from its provider, and sends it on once that has confirmed it. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/pool/pool.h"
+#include "protocol/transport/transport.h"
+
+enum { SENDS_PER_TICK = 16, LOOKS_PER_TICK = 256 };
+
+static const uint64_t kTick = 10 * MS;
+static const uint64_t kWaitMax = 250 * MS;     /* between two copies, or one RTO */
+static const uint64_t kTargetLasts = 250 * MS; /* plus one RTO; later the target may have died */
+
+bool recall_was_tried(const struct delivery* request) {
+    return is_being_recalled(request) || request->mobility.kept_by == request->path->incarnation;
+}
+
+static void send_signal(ph_core* core, const struct delivery* request, enum signal_kind kind) {
+    const struct path* const peer = request->path;
+    signal_probe(
+        core,
+        request,
+        &peer->id,
+        &(struct signal){(uint8_t)kind, request->conversation, request->number, peer->incarnation});
+}
+
+static void send_recall(ph_core* core, struct recall* recall) {
+    send_signal(core, recall->request, RECALL);
+    recall->wait =
+        latest(path_timeout(core, recall->request->path), earlier(2 * recall->wait, kWaitMax));
+    recall->send_at = core->now + jitter(core, recall->wait);
+}
+
+void recall_start(ph_core* core, struct delivery* request, const ph_id* target) {
+    delivery_forget_recall(request);
+    struct recall* const recall = request->mobility.recall = malloc(sizeof *recall);
+    if (recall == NULL) {
+        return;
+    }
+    *recall = (struct recall){.request = request, .incarnation = request->path->incarnation};
+    list_append(&core->moves.recalls, &recall->link);
+    if (target != NULL) {
+        recall->target = *target;
+        recall->target_until = core->now + kTargetLasts + path_timeout(core, request->path);
+        request->path->queue.awaits_recall = true;
+        send_recall(core, recall);
+    }
+}
+
+/* The new conversation id numbers the move. No late frame of an earlier copy matches the request,
+ * and to a former provider it is a new one. */
+static void move_standalone(ph_core* core, struct delivery* request, const ph_id* target) {
+    request->copies.open = 0; /* so this is no retry */
+    request->returned_by = 0;
+    delivery_reset(core, request);
+    delivery_unindex(core, request);
+    request->conversation = random_id(core);
+    delivery_index(core, request);
+    delivery_send(core, request, target);
+}
+
+struct delivery* recall_responded(ph_core* core, struct path* peer, const struct signal* response) {
+    struct delivery* const request = request_in_hand(core, response->number, peer);
+    if (request == NULL || request->conversation != response->conversation ||
+        !is_being_recalled(request)) {
+        return NULL;
+    }
+    const struct recall recall = *request->mobility.recall;
+    delivery_forget_recall(request);
+    if (response->kind == NOT_RECALLED || has_parts(request)) {
+        request->mobility.kept_by = peer->incarnation;
+        return request;
+    }
+    send_signal(core, request, RECALL_DONE);
+    if (request->sequence != NULL) {
+        request_take_back(core, request, peer);
+    } else {
+        move_standalone(core, request, core->now < recall.target_until ? &recall.target : NULL);
+    }
+    return request;
+}
+
+uint64_t recalls_due(ph_core* core) {
+    struct moves* const all = &core->moves;
+    if (list_is_empty(&all->recalls)) {
+        return NEVER;
+    }
+    const uint64_t due_at = latest(all->recalls_at, core->deliveries.paused_until);
+    if (core->now < due_at) {
+        return due_at;
+    }
+    const struct link* const last = all->recalls.previous;
+    struct link* at = NULL;
+    for (unsigned looks = 0, sends = 0;
+         at != last && looks < LOOKS_PER_TICK && sends < SENDS_PER_TICK;
+         ++looks) {
+        at = all->recalls.next;
+        list_append(&all->recalls, at);
+        struct recall* const recall = OWNER(at, struct recall, link);
+        /* While the provider is silent, the pings find out when it is back. */
+        if (core->now >= recall->send_at && is_being_recalled(recall->request) &&
+            is_responsive(core, recall->request->path) && !core->out.blocked) {
+            send_recall(core, recall);
+            ++sends;
+        }
+    }
+    return all->recalls_at = core->now + kTick;
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Tells callers whether this provider could start another request now. */
+#include "protocol/common/common.h"
+#include "protocol/pool/pool.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kFast = 20 * MS;        /* slower handlers get their requests one by one */
+static const uint64_t kImmediate = 1000 * MS; /* an earlier failure counts against the health */
+static const uint64_t kPromise = 20 * MS;     /* plus four RTTs to the router */
+static const uint64_t kPenaltyFirst = 4000 * MS, kPenaltyMax = 32000 * MS;
+
+void ph_core_set_slots(ph_core* core, unsigned slots) {
+    core->inbox.serves_id = true; /* a C program has one queue for all messages */
+    core->inbox.handlers_max = slots != 0 ? slots : SIZE_MAX;
+}
+
+void slots_occupy(ph_core* core, const struct stored* messages) {
+    if (core->inbox.handlers_max == SIZE_MAX) {
+        return;
+    }
+    for (const struct stored* each = messages; each != NULL; each = each->next) {
+        const ph_message* const request = &each->message;
+        struct job* job = each->block->job;
+        if (job == NULL && ph_wants_reply(request) &&
+            (job = job_find(core, &request->from, request->conversation, request->number)) ==
+                NULL) {
+            job = job_add(core, path_get(core, &request->from), request, NEVER);
+        }
+        if (job != NULL && job->caller != NULL && job->stage != JOB_IN_SLOT) {
+            job_set_stage(core, job, JOB_IN_SLOT);
+        }
+    }
+}
+
+static void release_dropped(ph_core* core) {
+    const struct link* const occupied = &core->slots.occupied;
+    for (struct link *at = occupied->next, *next; at != occupied; at = next) {
+        struct job* const job = OWNER(at, struct job, in_stage);
+        next = at->next;
+        if (job_is_dropped(core, job)) {
+            job_set_stage(core, job, JOB_DONE);
+        }
+    }
+}
+
+size_t slots_count_free(ph_core* core) {
+    const struct account* const account = &core->inbox.account[FOR_HANDLERS];
+    const size_t limit = core->inbox.handlers_max;
+    release_dropped(core);
+    const size_t slots = limit != SIZE_MAX ? limit : core->slots.count;
+    /* A program that has not finished its batch is busy in a handler that does not yield. */
+    return account->loans != 0 ? 0 : slots - earlier(slots, core->shares.sums.held[HANDLERS]);
+}
+
+/* Two immediate failures in a row mark a capability as failing, and successes clear that. */
+static void update_health(struct health* health, uint8_t bucket, bool failed, uint64_t now) {
+    uint8_t* const score = &health->score[bucket];
+    health->failing -= *score >= FAILING_SCORE ? 1 : 0;
+    *score = (uint8_t)(*score * 3 / 4 + (failed ? 64 : 0));
+    health->failing += *score >= FAILING_SCORE ? 1 : 0;
+    if (health->failing == 0) {
+        health->penalty = health->penalty_until = 0;
+    } else if (failed && *score >= FAILING_SCORE && now >= health->penalty_until) {
+        /* The penalty must end, or the least-loaded strategy would never try this agent again. */
+        health->penalty = earlier(latest(2 * health->penalty, kPenaltyFirst), kPenaltyMax);
+        health->penalty_until = now + health->penalty;
+    }
+}
+
+void slots_note_reply(ph_core* core, struct job* job, bool failed) {
+    if (job == NULL || job->started_at == 0) { /* of a basic caller */
+        core->slots.are_fast = true;
+    } else if (is_running(job)) {
+        core->slots.are_fast = core->now < job->started_at + kFast;
+        if (job->capability != 0 && (!failed || core->now < job->started_at + kImmediate)) {
+            update_health(&core->health, job->capability % HEALTH_BUCKETS, failed, core->now);
+        }
+    }
+    if (job != NULL && is_running(job)) {
+        job_set_stage(core, job, JOB_DONE);
+    }
+}
+
+static bool wants_requests(ph_core* core, const struct sender* caller, const struct frame* probe) {
+    const char* const name = offers_name_of(core, probe);
+    if (core->closing || core->leaving || core->offers.draining || core->slots.is_stalled ||
+        (probe->flags & REPEATED) != 0 || name == NULL ||
+        !offers_cover(&core->offers.wanted, name)) {
+        return false;
+    }
+    const ph_id capability = offers_id_of(core, name);
+    return core->health.score[capability_digest(&capability) % HEALTH_BUCKETS] < FAILING_SCORE &&
+           inbox_admits(core, caller, name, 0) && may_answer(core, caller, true);
+}
+
+void slots_probed(ph_core* core,
+                  struct sender* caller,
+                  const struct frame* probe,
+                  struct signal signal) {
+    struct slots* const slots = &core->slots;
+    if (core->now >= slots->promised_until || slots->promised == 0) {
+        slots->promised = 0;
+        slots->promised_until = core->now + kPromise + 4 * core->registration.pace.round_trip;
+    }
+    const size_t unused = slots_count_free(core);
+    signal.value = (uint32_t)core->inbox.account[FOR_HANDLERS].senders;
+    if (!wants_requests(core, caller, probe)) {
+        signal.kind = SLOTS_CLOSED;
+    } else if (unused <= slots->promised || inbox_has_others(core, caller) ||
+               caller->waiting[FOR_HANDLERS].first != NULL ||
+               !share_admits(core, caller, HANDLERS, 1, core->inbox.handlers_max)) {
+        signal.kind = SLOTS_FULL;
+    } else {
+        signal.kind = SLOT_FREE;
+        signal.value = (uint32_t)earlier(unused - slots->promised++, UINT32_MAX);
+    }
+    signal_respond(core, caller, probe, &signal);
+}

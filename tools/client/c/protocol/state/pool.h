@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The state with which queued requests move between the providers of a capability. */
+#pragma once
+
+#include "protocol/base/containers.h"
+
+enum {
+    QUEUED_MS = 50,     /* a request that has waited this long may move */
+    QUEUE_TOLD_MS = 80, /* by then its provider has told the caller */
+};
+
+/* --- caller --- */
+
+/* What a provider's last ACK frame said about its queue. */
+struct remote_queue {
+    enum { QUEUE_UNKNOWN, QUEUE_EMPTY, QUEUE_OCCUPIED } state;
+
+    uint16_t flags;       /* IS_DRAINING and HANDS_OVER */
+    bool head_is_for_id;  /* requests to an id may have a queue of their own */
+    bool awaits_recall;   /* no ACK frame has arrived since the last recall */
+    uint64_t head_at;     /* `accepted_at` of the oldest queued request */
+    uint64_t accepted_at; /* of the newest request */
+};
+
+enum { STRATEGIES = PH_LEAST_LOADED + 1 };
+
+/* The providers of one capability under one strategy, and the search for a free slot there. */
+struct pool {
+    struct link link;     /* listed while it has requests */
+    struct link requests; /* accepted standalone ones that may be queued, oldest first */
+    uint64_t next_at;     /* of the next probe, or the timeout of the current one */
+    uint64_t probe;       /* the id of the current one, or 0 */
+    uint64_t probed_at;
+    unsigned misses;        /* consecutive probes that found no slot */
+    unsigned holder_misses; /* consecutive probes that reached the request's own provider */
+    bool has_hint;
+    ph_id hint; /* a provider that probably has a free slot */
+};
+
+/* An attempt to take a request back. The provider may have dropped the request already, so the
+ * attempt lasts until that provider responds or the request ends. */
+struct recall {
+    struct link link;
+    struct delivery* request;
+    uint32_t incarnation; /* of the provider */
+    uint64_t send_at, wait;
+    ph_id target;
+    uint64_t target_until; /* later, the router selects the next provider */
+};
+
+/* A part of each request. */
+struct mobility {
+    struct link in_pool;
+    uint64_t accepted_at; /* strictly increasing among the requests at one provider */
+    struct recall* recall;
+    uint32_t kept_by; /* the incarnation that has refused a recall, or 0 */
+};
+
+struct moves {
+    struct link pools, recalls;
+    uint64_t pools_at, recalls_at; /* nothing is due before */
+    uint64_t backlog_until;        /* a provider has recently reported a queued request */
+    size_t searching;              /* pools that are probing */
+};
+
+/* --- provider --- */
+
+enum { HEALTH_BUCKETS = 64, FAILING_SCORE = 100 };
+
+/* Recent immediate failures of the handlers. */
+struct health {
+    uint8_t score[HEALTH_BUCKETS];   /* by capability: their moving average, up to 255 */
+    unsigned failing;                /* buckets at FAILING_SCORE or above */
+    uint64_t penalty, penalty_until; /* for which the reported load is raised */
+};
+
+struct slots {
+    size_t count;         /* if the inbox has no `handlers_max`: threads or waiting receive calls */
+    struct link occupied; /* jobs that count against ph_set_slots() */
+    bool is_stalled;      /* the program does not use its free slots */
+    bool are_fast;        /* the last handler was */
+    size_t promised;      /* to callers that have probed */
+    uint64_t promised_until;
+};
+
+/* The queued requests of all callers. */
+struct backlog {
+    size_t jobs;
+    size_t started;  /* since `looked_at` */
+    bool moves_fast; /* so callers are told of queued requests much later */
+    bool needs_look; /* although no job is queued */
+    uint64_t looked_at;
+    size_t unconfirmed;   /* recalled jobs whose callers may not know it */
+    uint64_t recalled_at; /* of the last recall that arrived */
+};
+
+/* Whether other agents provide a capability whose conversations this agent has. */
+struct successors {
+    struct link link;
+    ph_address capability;
+    bool is_known;
+    size_t count;
+    ph_id first;
+    uint64_t list_at, used_at;
+};
+
+struct handover {
+    bool is_active;
+    bool is_serial; /* the program runs the handlers of a conversation one at a time */
+    uint64_t begun_at;
+    struct link capabilities; /* struct successors */
+    size_t capability_count;
+};
