@@ -10,7 +10,7 @@ STATE = 2  # the kind of an event
 ERRORS = {1: "UnknownAgent", 2: "NoProvider", 3: "NoProvider", 7: "Refused", 100: "NoAnswer",
           101: "Failed", 102: "Closed", 110: "Gone", 111: "NoAnswer"}
 REPEATS = ("if-gone", "never", "if-silent")
-STRATEGIES = ("sticky", "priority", "weighted")
+STRATEGIES = ("sticky", "priority", "weighted", "least-loaded")
 Id = ctypes.c_ubyte * 16
 
 
@@ -43,7 +43,8 @@ PROTOTYPES = {
     "ph_core_deadline": (TIME, P), "ph_core_drain": (c_int, P, TIME),
     "ph_core_set_load": (c_int, P, c_uint, ctypes.c_uint32), "ph_core_end": (None, P, TIME),
     "ph_to_all": (Address, P), "ph_missed": (c_uint64, P), "ph_core_missed": (c_uint64, P),
-    "ph_core_outages": (c_uint64, P),
+    "ph_core_outages": (c_uint64, P), "ph_core_set_slots": (None, P, c_uint),
+    "ph_core_hand_over": (c_int, P, TIME), "ph_core_fail": (c_int, P, P, c_char_p, P, TIME),
     "ph_core_unreported": (SIZE, P), "ph_core_failure": (c_int, P),
     "ph_next_header": (c_bool, P, P), "ph_may_have_arrived": (c_bool, c_int),
     "ph_core_offer": (c_int, P, c_char_p, TIME), "ph_core_withdraw": (c_int, P, c_char_p, TIME),

@@ -265,6 +265,8 @@ static void not_seen(ph_core* core, struct delivery* delivery, const struct repo
 static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     struct link picked;
     list_clear(&picked);
+    /* A conversation that is handed over refuses late copies too. */
+    const bool is_final = is_numbered(delivery) && (delivery->path->queue.flags & HANDS_OVER) != 0;
     ++delivery->retry.bounces;
     if (is_numbered(delivery)) {
         pick_open(&picked, delivery->sequence);
@@ -273,7 +275,7 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     }
     for (struct link* at = picked.next; at != &picked; at = at->next) {
         struct delivery* const each = OWNER(at, struct delivery, picked);
-        each->copies.maybe_elsewhere |= may_have_arrived(each);
+        each->copies.maybe_elsewhere |= may_have_arrived(each) && !is_final;
         each->copies.open = 0;
     }
     deliveries_move(core, &picked, delivery->path, code, false);
@@ -437,6 +439,9 @@ void reports_frame(ph_core* core, const struct frame* frame, struct path* peer) 
     peer->long_kept = 0;
     if (is_extended && !is_current(core, peer, (uint32_t)frame->conversation)) {
         return;
+    }
+    if (is_extended) {
+        pool_ack_flags(core, peer, frame);
     }
     if (is_extended && (frame->flags & PACKED) != 0) {
         peer->flow.packs_of = peer->incarnation;

@@ -23,7 +23,7 @@ static struct successors* find(const struct handover* handover, const ph_id* cap
     return NULL;
 }
 
-/* NULL: there is no room, so the capability is served here for now. */
+/* NULL: there is no room, so the capability is still served here. */
 static const struct successors* successors_of(ph_core* core, const char* capability) {
     struct handover* const handover = &core->handover;
     const ph_id id = offers_id_of(core, capability);

@@ -222,7 +222,7 @@ void pool_replied(ph_core* core, const struct delivery* request) {
     }
 }
 
-static void take_queue_status(ph_core* core, struct path* peer, const struct frame* frame) {
+void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame) {
     struct remote_queue* const queue = &peer->queue;
     if ((frame->flags & ~queue->flags & HANDS_OVER) != 0) {
         for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
@@ -230,6 +230,10 @@ static void take_queue_status(ph_core* core, struct path* peer, const struct fra
         }
     }
     queue->flags = frame->flags & (IS_DRAINING | HANDS_OVER);
+}
+
+static void take_queue_status(ph_core* core, struct path* peer, const struct frame* frame) {
+    struct remote_queue* const queue = &peer->queue;
     queue->awaits_recall = false;
     if (frame->number <= NONE_QUEUED) {
         queue->state = frame->number == NONE_QUEUED ? QUEUE_EMPTY : QUEUE_UNKNOWN;

@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A draining provider gives up its queue, and with a handover also its conversations."""
+import contextlib
+
+import pytest
+
+from sim.clients.calls import Call
+from sim.clients.mixes import HISTORIES, seeds_in_parts
+from sim.pool.replicas import JOB, Pool, providers_of
+
+
+def test_the_queue_of_a_draining_provider_moves_even_to_a_full_one(pool):
+    old = pool.add(slots=4)
+    calls = [pool.ask(12, parts=2, timeout=100, repeat="never") for _ in range(24)]
+    pool.add(slots=4, wait=1)
+    old.leave(handover=False)
+    pool.settle(100)
+    assert {call.outcome for call in calls} == {"ok"}
+    assert len(old.received) == 4
+
+
+@pytest.mark.parametrize("handover, has_successor", [(True, True), (True, False), (False, True)])
+def test_turns_move_only_with_a_handover_and_a_successor(pool, handover, has_successor):
+    old = pool.add()
+    turns = [pool.ask(2, conversation=7, repeat="never") for _ in range(4)]
+    pool.clock.run(0.1)
+    new = pool.add(offer=JOB if has_successor else "other")
+    old.leave(handover)
+    for _ in range(2):
+        turns.append(pool.ask(2, conversation=7, repeat="never"))
+        pool.clock.run(1)
+    pool.settle()
+    stay = 1 if handover and has_successor else 6
+    assert (old.received, new.received) == (turns[:stay], turns[stay:])
+    assert {turn.outcome for turn in turns} == {"ok"}
+
+
+def test_a_successor_that_starts_late_gets_the_remaining_turns(pool):
+    old = pool.add()
+    turns = [pool.ask(3, conversation=7) for _ in range(5)]
+    pool.clock.run(0.1)
+    old.leave(handover=True)
+    pool.clock.run(4)
+    new = pool.add()
+    pool.settle()
+    assert (old.received, new.received) == (turns[:2], turns[2:])
+
+
+def test_providers_that_stop_together_serve_their_own_turns(pool):
+    replicas = pool.add(), pool.add()
+    turns = [pool.ask(0.5, conversation=1 + number % 6) for number in range(18)]
+    pool.clock.run(0.1)
+    for replica in replicas:
+        replica.leave(handover=True)
+        pool.clock.run(0.03)
+    pool.settle()
+    assert {turn.outcome for turn in turns} == {"ok"}
+
+
+def test_no_turn_overtakes_a_one_way_message(pool):
+    old = pool.add()
+    turns = [pool.ask(2, conversation=7, is_request=number != 2) for number in range(5)]
+    pool.clock.run(0.1)
+    new = pool.add()
+    old.leave(handover=True)
+    pool.settle()
+    assert (old.received, new.received) == (turns[:3], turns[3:])
+    assert turns[2].begun[0][0] < turns[3].begun[0][0]
+
+
+def roll_under_load(pool):
+    """Replaces every replica twice, over links that lose and reorder frames."""
+    random, choice = pool.clock.random, pool.clock.random.choice
+    loss, slots, pause = choice((0, 0.02, 0.08)), choice((1, 2, 4)), choice((0.1, 1))
+
+    def spoil(process):
+        for link in (process.up, process.down):
+            link.loss, link.jitter, link.delay = loss, choice((0, 0.03)), choice((0.0001, 0.02))
+        return process
+    replicas = [spoil(pool.add(slots)) for _ in range(2)]
+    for caller in map(spoil, pool.callers):
+        for _ in range(15 * slots):
+            conversation = choice((None, None, 1, 2, 3))
+            call = Call(JOB, choice((8, 8, 5_000)), timeout=60, conversation=conversation,
+                        is_request=conversation != 3 or choice((False, True)))
+            if call.is_request:
+                call.work, call.parts = choice((0, 0.3, 1.5)), choice((0, 0, 3))
+                call.repeat = choice(("if-gone", "never"))
+                if random.random() < 0.1:
+                    pool.clock.after(random.uniform(0, 7), cancel_if_sent, pool, caller, call)
+            pool.clock.after(random.uniform(0, 6), caller.call, call)
+    for _ in range(4):
+        replicas.append(spoil(pool.add(slots, wait=0.8)))
+        # If a frame is lost just as its provider exits, the contract allows a retry or an error.
+        replicas.pop(0).leave(handover=random.random() < 0.8, after=60 if loss else 0.5)
+        pool.clock.run(pause)
+    pool.clock.run(4)
+    pool.settle(70)
+
+
+def cancel_if_sent(pool, caller, call):
+    if call in pool.calls:
+        caller.later(0, caller.cancel, call)
+
+
+@seeds_in_parts(HISTORIES, mixed=False)
+@pytest.mark.slow
+def test_rolling_deploys_on_lossy_links_run_each_call_once_and_in_order(cores, seeds):
+    for seed in seeds:
+        with contextlib.closing(Pool(cores["c"], seed, callers=2, routers=2)) as pool:
+            roll_under_load(pool)
+            last_start = {}
+            for call in pool.calls:
+                assert len(providers_of(call)) <= 1, f"seed {seed}: {call} ran twice"
+                if call.outcome == "cancelled":
+                    continue
+                assert call.outcome == "ok" and call.begun, f"seed {seed}: {call.outcome}: {call}"
+                key, at = (call.process, call.conversation or call), call.begun[0][0]
+                assert last_start.get(key, 0) <= at, f"seed {seed}: {call} has overtaken a turn"
+                last_start[key] = at

@@ -1,0 +1,196 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Queued requests move to providers with free slots."""
+import contextlib
+
+import pytest
+
+from sim.clients.c_core import STRATEGIES
+from sim.clients.calls import Call
+from sim.clients.policies import DIVERTED, SCAN, Policies
+from sim.clients.wire import HEARTBEAT
+from sim.pool.replicas import (
+    FIND_SLOT, FREE, JOB, RECALL, RECALL_DONE, RECALLED, Pool, providers_of, signal_of, wait_of)
+
+TLV_LOAD = 35
+
+
+def queued_behind(pool, seconds, offer=JOB, **options):
+    """The only provider, and a request that waits there."""
+    first = pool.add(offer=offer)
+    pool.ask(seconds)
+    pool.clock.run(0.1)
+    call = pool.ask(1, **options)
+    pool.clock.run(0.2)
+    return first, call
+
+
+@pytest.mark.parametrize("strategy", STRATEGIES)
+def test_a_backlog_spreads_over_new_replicas(pool, strategy):
+    calls = [pool.ask(1, waits=True, strategy=strategy) for _ in range(48)]
+    pool.clock.run(0.5)
+    begin = pool.clock.now
+    replicas = [pool.add(wait=1)] + [pool.add(wait=0) for _ in range(7)]
+    pool.settle()
+    assert pool.clock.now - begin < 10
+    assert {(call.outcome, len(call.begun)) for call in calls} == {("ok", 1)}
+    assert {replica.most_running for replica in replicas} == {1}
+
+
+@pytest.mark.parametrize("options", [
+    {"repeat": "never"}, {"repeats_max": 0}, {"repeat": "if-silent"}, {"parts": 3},
+    {"size": 60_000, "headers": {"user": "ada"}}, {"priority": 8}, {"offer": "j*"}], ids=str)
+def test_each_kind_of_request_moves(pool, options):
+    _, call = queued_behind(pool, 10, **options)
+    second = pool.add(offer=options.get("offer", JOB))
+    pool.settle()
+    assert (call.outcome, providers_of(call)) == ("ok", [second])
+
+
+def test_a_conversation_and_a_request_to_an_id_stay(pool):
+    first, turn = queued_behind(pool, 5, conversation=7)
+    direct, standalone = pool.ask(1, first.id), pool.ask(1)
+    second = pool.add()
+    pool.settle()
+    assert [providers_of(call) for call in (turn, direct, standalone)] == \
+        [[first], [first], [second]]
+
+
+def test_a_standby_gets_nothing(pool):
+    primary, standby = pool.add(offer="job@90"), pool.add(offer="job@10")
+    calls = [pool.ask(1, strategy="priority") for _ in range(5)]
+    pool.settle()
+    assert (primary.received, standby.received) == (calls, [])
+
+
+def test_a_redirected_request_stays(pool):
+    Policies(pool.cluster)
+    _, scanner = pool.add(), pool.add(offer=SCAN)
+    pool.clock.run(1)
+    calls = [pool.ask(1, text=DIVERTED) for _ in range(4)]
+    pool.settle()
+    assert (set(scanner.received), pool.count(FIND_SLOT)) == (set(calls), 0)
+
+
+def test_a_policy_against_binary_data_does_not_stop_a_move(pool):
+    pool.cluster.reload({"policy binary": {"expression": r"[\x00-\x08]", "action": "drop"}})
+    _, call = queued_behind(pool, 10)
+    second = pool.add()
+    pool.settle()
+    assert providers_of(call) == [second]
+
+
+def test_a_former_provider_takes_the_request_again_when_the_next_one_dies(pool):
+    first, call = queued_behind(pool, 5, repeats_max=1)
+    second = pool.add(wait=0)
+    assert pool.clock.run(4, lambda: call.begun)
+    pool.clock.run(0.1)
+    second.kill()
+    pool.settle()
+    assert (call.outcome, providers_of(call)) == ("ok", [second, first])
+
+
+@pytest.mark.parametrize("lost", [FIND_SLOT, FREE, RECALL, RECALLED, RECALL_DONE])
+def test_a_request_runs_once_if_a_signal_is_lost_until_its_provider_is_free(pool, lost):
+    _, call = queued_behind(pool, 4, repeat="never")
+    until = pool.clock.now + 6
+    pool.script.lose = lambda datagram: signal_of(datagram) == lost and pool.clock.now < until
+    pool.add()
+    pool.settle()
+    assert (call.outcome, len(call.begun)) == ("ok", 1)
+    assert pool.count(lost) != 0
+
+
+def test_copies_of_all_earlier_frames_change_nothing(pool):
+    frames = []
+    pool.script.lose = frames.append
+    _, call = queued_behind(pool, 4)
+    second = pool.add(wait=0)
+    assert pool.clock.run(3, lambda: call.begun)
+    senders = {process.id: process for process in pool.processes}
+    for frame in frames:
+        if frame[5] == 0:  # the router would select anew for the others
+            pool.cluster.send(senders[frame[32:48]], 0, frame)
+    pool.clock.run(8)
+    assert (call.outcome, providers_of(call)) == ("ok", [second])
+
+
+def test_a_closing_provider_repeats_a_lost_confirmation(pool):
+    first, call = queued_behind(pool, 20, repeat="never")
+    pool.script.lose = lambda datagram: signal_of(datagram) == RECALLED and \
+        first.sent[RECALLED] < 3
+    second = pool.add(slots=2, wait=0)
+    assert pool.clock.run(5, lambda: first.sent[RECALLED])
+    first.later(0, first.core.finish, 5, pool.clock.now)
+    pool.settle()
+    assert (call.outcome, providers_of(call)) == ("ok", [second])
+
+
+def test_a_stuck_replica_gives_up_its_requests_and_attracts_none(pool):
+    stuck, _ = pool.add(slots=8), pool.add()
+    stuck.reads_at = pool.clock.now + 100
+    calls = [pool.ask(0.5) for _ in range(12)]
+    pool.settle(10)
+    assert {call.outcome for call in calls} == {"ok"}
+    assert stuck.sent[FREE] == 0
+
+
+@pytest.mark.parametrize("strategy", STRATEGIES)
+def test_a_failing_replica_attracts_no_more_than_its_share(pool, strategy):
+    failing, *_ = [pool.add(slots=2) for _ in range(4)]
+    failing.fails = True
+    for number in range(200):
+        pool.clock.after(number / 6, pool.caller.call, Call(JOB, work=1, strategy=strategy))
+    pool.clock.run(34)
+    assert len(failing.received) <= 200 / 3 and failing.sent[FREE] <= 2
+    failing.fails, before = False, len(failing.received)
+    pool.clock.run(35)
+    for _ in range(40):
+        pool.ask(1, strategy=strategy)
+    pool.settle()
+    assert len(failing.received) - before >= 6
+
+
+def test_expired_requests_are_no_load(pool):
+    replica = pool.add()
+    pool.ask(10)
+    for _ in range(50):
+        pool.ask(1, timeout=0.5)
+    pool.clock.run(2)
+    *_, heartbeat = (each for each in pool.cluster.requests
+                     if each.process is replica and each.kind == HEARTBEAT)
+    assert heartbeat.tlvs[TLV_LOAD] == bytes((0, 1, 0, 0, 0, 1))
+
+
+@pytest.mark.parametrize("replicas, callers, per_second", [(1, 1, 4), (4, 1, 13), (2, 60, 60)])
+def test_probes_back_off_while_the_pool_is_full(core, replicas, callers, per_second):
+    with contextlib.closing(Pool(core, callers=callers)) as pool:
+        for _ in range(replicas):
+            pool.add()
+        for number in range(60):
+            pool.callers[number % callers].call(Call(JOB, work=20))
+        pool.clock.run(2)
+        before = pool.count(FIND_SLOT)
+        pool.clock.run(5)
+        assert 0 < pool.count(FIND_SLOT) - before <= 5 * per_second
+
+
+@pytest.mark.parametrize("work, slots", [(0.0005, 1), (2, 300)])
+def test_fast_handlers_and_running_requests_cause_no_probes(pool, work, slots):
+    pool.add(slots)
+    for _ in range(200):
+        pool.ask(work)
+    pool.settle()
+    assert pool.count(FIND_SLOT) == 0
+
+
+def test_a_backlog_of_one_caller_does_not_delay_another(core):
+    with contextlib.closing(Pool(core, callers=2)) as pool:
+        for _ in range(4):
+            pool.add()
+        for _ in range(100):
+            pool.ask(1)
+        modest = [Call(JOB, work=1) for _ in range(8)]
+        for number, call in enumerate(modest):
+            pool.clock.after(0.5 + 2.3 * number, pool.callers[1].call, call)
+        pool.clock.run(20)
+        assert max(map(wait_of, modest)) < 1.1
