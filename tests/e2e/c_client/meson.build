@@ -1,7 +1,7 @@
 # The Python tests run these. They compile some of them again, with other headers or libraries.
 c_client_programs = []
 foreach name : ['agent', 'between', 'calls', 'closing', 'kernel', 'layout', 'leaving', 'names',
-                'offers', 'own_names', 'process', 'system', 'wakeups']
+                'offers', 'own_names', 'process', 'slots', 'system', 'wakeups']
   c_client_programs += executable(
     'c-client-' + name,
     name == 'agent' ? scripted_agent : name + '.c',

@@ -184,8 +184,9 @@ typedef struct ph_identity {
     const char* secret_file;
     /* Gets the cause of PH_IDENTITY, the router's reason when it refuses or ends the registration,
      * why there is no connection to a gate (PH_GATE_REFUSED, or PH_NO_ANSWER if that may pass),
-     * how many messages ph_end() has not delivered, and PH_CONFLICT at most once a second. Any
-     * thread may call it. It must return soon, and must not use the agent.
+     * how many messages ph_end() has not delivered, that ph_leave() has left requests unserved, and
+     * PH_CONFLICT at most once a second. Any thread may call it. It must return soon, and must not
+     * use the agent.
      * A ph_agent makes one call at a time, with no library lock held. ph_open_as(), ph_end(),
      * ph_finish(), ph_close() and a refused change of offers wait for pending calls. The reason for
      * a final state arrives before the state. Beyond 64 pending calls, the oldest are dropped. */
@@ -291,7 +292,9 @@ typedef void ph_serve(void* context, ph_agent* agent, const ph_message* message)
 /* Leaves without failing requests: drains, refuses further messages, calls `serve` for each one
  * that has come, waits until the answers have arrived, and deletes the agent like ph_close().
  * PH_NO_ANSWER: the timeout has passed; requests that were left are treated as by ph_finish().
- * Other errors are those of ph_finish(). The agent is deleted in any case. */
+ * Other errors are those of ph_finish(). The agent is deleted in any case. Queued requests keep
+ * moving to other providers meanwhile, and after ph_hand_over() so do conversations. `serve` gets
+ * one message at a time, regardless of ph_set_slots(). */
 ph_error ph_leave(ph_agent* agent, int timeout_ms, ph_serve* serve, void* context);
 ph_id ph_agent_id(const ph_agent* agent);
 /* The conversation that a name stands for within this agent. No peer can guess it. */
@@ -354,6 +357,19 @@ ph_error ph_next_part(ph_stream* stream, ph_message** part);
 ph_error ph_next_part_within(ph_stream* stream, int timeout_ms, ph_message** part);
 /* Deletes the stream, and cancels its request if that is still open. Call it before ph_close(). */
 void ph_close_stream(ph_stream* stream);
+/* The number of parts that ph_next_part() has returned with PH_OK. */
+size_t ph_stream_parts(const ph_stream* stream);
+
+typedef enum ph_progress {
+    PH_PROGRESS_UNKNOWN, /* not a timeout, or the provider has not reported it */
+    PH_PROGRESS_QUEUED,
+    PH_PROGRESS_RUNNING
+} ph_progress;
+
+/* How far the request had got when this thread's last failed ph_request*() or ph_next_part*() call
+ * timed out or returned PH_PENDING. Like errno, it is unchanged by a successful call. It is the
+ * provider's latest report, so only ph_may_have_arrived() tells whether a retry is safe. */
+ph_progress ph_last_progress(void);
 
 typedef struct ph_gathered {
     ph_id provider;
@@ -389,6 +405,12 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms);
  * its id. Up to 64 MiB of messages wait; after that, those who hold most try again later. Senders
  * take turns. Requests whose callers wait no longer are left out. */
 ph_message* ph_receive(ph_agent* agent, int timeout_ms);
+/* Sets how many requests the program handles at once. A request occupies a slot from ph_receive()
+ * until the reply, or until it is freed and its caller has stopped waiting. While all slots are
+ * occupied, all messages wait, and callers move their queued requests to providers with free slots.
+ * 0, the default: there is no limit, and each waiting ph_receive() call counts as a free slot. A
+ * program that waits on ph_fd() therefore needs this call to get moved requests. */
+ph_error ph_set_slots(ph_agent* agent, unsigned slots);
 /* How many messages to all the agent has missed, also those that no message has followed yet. */
 uint64_t ph_agent_missed(ph_agent* agent);
 /* How often the agent has been unreachable for so long that publishers may have presumed it dead.
@@ -421,7 +443,9 @@ ph_error ph_fail_with(ph_agent* agent,
                       const char* reason,
                       const char* code);
 /* A descriptor that is readable while messages wait. -1 in a child of fork(), or see errno.
- * With edge-triggered polling, call ph_receive(agent, 0) until it returns NULL. */
+ * With edge-triggered polling, call ph_receive(agent, 0) until it returns NULL. After
+ * ph_set_slots() or ph_hand_over(), a request may leave the queue after it has made the descriptor
+ * readable, so always receive with a timeout of 0. */
 int ph_fd(const ph_agent* agent);
 
 /* Adds an offer, written as in ph_options, or changes its priority and weight. Waits until the
@@ -435,6 +459,11 @@ ph_error ph_withdraw(ph_agent* agent, const char* capability, int timeout_ms);
 /* Takes no new conversations. Waits until the router has acknowledged this, and messages on their
  * way have arrived or failed. Running conversations go on: receive and answer them, then close. */
 ph_error ph_drain(ph_agent* agent, int timeout_ms);
+/* Drains, and also hands conversations over: the turns that the program has not received, and later
+ * ones, move to another provider in order. While there is no other provider, they stay. Waits up
+ * to 0.5 s longer than ph_drain(), for callers to take their queued requests. Call ph_leave() next.
+ * Use it unless the program keeps the state of a conversation in its own memory. */
+ph_error ph_hand_over(ph_agent* agent, int timeout_ms);
 /* Sets the load that heartbeats report, for PH_LEAST_LOADED: 0 to 1000, and the length of a queue.
  * Until then both are the number of requests that have arrived and are not freed. */
 ph_error ph_set_load(ph_agent* agent, unsigned per_mille, uint32_t queued);

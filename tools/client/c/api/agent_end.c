@@ -123,6 +123,17 @@ ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered,
     return losses.error;
 }
 
+static void warn(ph_agent* agent, ph_error error, const char* text) {
+    if (agent->notifier.notify != NULL) {
+        pthread_mutex_lock(&agent->lock);
+        identity_notify(&agent->core->identity, error, "%s", text);
+        notifier_flush(agent);
+        pthread_mutex_unlock(&agent->lock);
+    } else {
+        fprintf(stderr, "posthaste: %s\n", text);
+    }
+}
+
 static void say_losses(ph_agent* agent, const struct losses* losses) {
     char text[160];
     snprintf(text,
@@ -131,14 +142,7 @@ static void say_losses(ph_agent* agent, const struct losses* losses) {
              losses->count,
              losses->count == 1 ? "was" : "were",
              ph_error_text(losses->error));
-    if (agent->notifier.notify != NULL) {
-        pthread_mutex_lock(&agent->lock);
-        identity_notify(&agent->core->identity, losses->error, "%s", text);
-        notifier_flush(agent);
-        pthread_mutex_unlock(&agent->lock);
-    } else {
-        fprintf(stderr, "posthaste: %s\n", text);
-    }
+    warn(agent, losses->error, text);
 }
 
 void ph_end(ph_agent* agent) {
@@ -173,6 +177,7 @@ void ph_close(ph_agent* agent) {
 static void refuse_new_messages(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     agent->core->leaving = true;
+    ph_core_set_slots(agent->core, 0); /* no other thread is left that could free a slot */
     agent_note_messages(agent);
     pthread_mutex_unlock(&agent->lock);
 }
@@ -186,12 +191,33 @@ static ph_error serve_all(ph_agent* agent, uint64_t deadline, ph_serve* serve, v
     return agent->is_ready ? PH_NO_ANSWER : PH_OK;
 }
 
+static void suggest_handover(ph_agent* agent) {
+    pthread_mutex_lock(&agent->lock);
+    bool has_requests = agent->core->backlog.jobs != 0;
+    const bool hands_over = agent->core->handover.is_active;
+    pthread_mutex_unlock(&agent->lock);
+    pthread_mutex_lock(&agent->taking);
+    for (const struct stored* each = agent->taken.first; each != NULL; each = each->next) {
+        has_requests |= ph_wants_reply(&each->message);
+    }
+    pthread_mutex_unlock(&agent->taking);
+    if (has_requests && !hands_over) {
+        warn(agent,
+             PH_NO_ANSWER,
+             "ph_leave() timed out with requests still queued; call ph_hand_over() first to move "
+             "conversations to other providers");
+    }
+}
+
 ph_error ph_leave(ph_agent* agent, int timeout_ms, ph_serve* serve, void* context) {
     const uint64_t deadline = deadline_in(timeout_ms);
     ph_error error = ph_drain(agent, ms_until(earlier(deadline, deadline_in(DRAIN_MS))));
     if (error != PH_FORKED && error != PH_INTERRUPTED) {
         refuse_new_messages(agent);
         error = serve_all(agent, deadline, serve, context);
+    }
+    if (error == PH_NO_ANSWER) {
+        suggest_handover(agent);
     }
     const ph_error lost =
         ph_finish(agent, error == PH_INTERRUPTED ? 0 : ms_until(deadline), NULL, NULL);

@@ -117,6 +117,7 @@ static void open_ready(ph_agent* agent) {
         if (agent->is_ready) {
             wakeup_set(&agent->ready);
         }
+        agent->core->inbox.is_polled = true;
         atomic_store(&agent->polled, true);
         end_grace(agent);
     }

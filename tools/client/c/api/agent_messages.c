@@ -86,6 +86,7 @@ static ph_message* take_any(ph_agent* agent) {
         pthread_mutex_lock(&agent->lock);
         if (message == NULL) {
             agent->taken = inbox_take(agent->core, FOR_HANDLERS, TAKEN_MAX, now_us());
+            slots_occupy(agent->core, agent->taken.first);
             message = stored_take(&agent->taken);
         }
         if (agent->taken.first == NULL) {

@@ -44,9 +44,14 @@ static ph_error drain(ph_core* core, const char* capability, uint64_t now) {
     return ph_core_drain(core, now);
 }
 
-ph_error ph_drain(ph_agent* agent, int timeout_ms) {
+static ph_error hand_over(ph_core* core, const char* capability, uint64_t now) {
+    (void)capability;
+    return ph_core_hand_over(core, now);
+}
+
+static ph_error drain_with(ph_agent* agent, change_function* function, int timeout_ms) {
     const uint64_t deadline = deadline_in(timeout_ms);
-    ph_error error = change(agent, drain, NULL, deadline);
+    ph_error error = change(agent, function, NULL, deadline);
     if (error != PH_OK) {
         return error;
     }
@@ -58,6 +63,25 @@ ph_error ph_drain(ph_agent* agent, int timeout_ms) {
     }
     pthread_mutex_unlock(&agent->lock);
     return error;
+}
+
+ph_error ph_drain(ph_agent* agent, int timeout_ms) {
+    return drain_with(agent, drain, timeout_ms);
+}
+
+ph_error ph_hand_over(ph_agent* agent, int timeout_ms) {
+    return drain_with(agent, hand_over, timeout_ms);
+}
+
+ph_error ph_set_slots(ph_agent* agent, unsigned slots) {
+    if (agent->transport.forked) {
+        return PH_FORKED;
+    }
+    pthread_mutex_lock(&agent->lock);
+    ph_core_set_slots(agent->core, slots);
+    agent_work(agent, now_us());
+    pthread_mutex_unlock(&agent->lock);
+    return PH_OK;
 }
 
 ph_error ph_set_load(ph_agent* agent, unsigned per_mille, uint32_t queued) {

@@ -5,6 +5,28 @@
 
 #include "host/agent/agent.h"
 
+/* What is known about a failed request, beyond its error code. */
+struct failure {
+    ph_progress progress;
+};
+
+static _Thread_local struct failure last_failure;
+
+/* Records a failure for the calling thread, and returns `error`. `detail` may be NULL. */
+static ph_error note_result(ph_error error, const struct event_detail* detail) {
+    if (error != PH_OK) {
+        const enum timeout_cause cause = detail != NULL ? detail->cause : NOT_REPORTED;
+        last_failure = (struct failure){.progress = cause == STILL_QUEUED    ? PH_PROGRESS_QUEUED
+                                                    : cause == STILL_RUNNING ? PH_PROGRESS_RUNNING
+                                                                             : PH_PROGRESS_UNKNOWN};
+    }
+    return error;
+}
+
+ph_progress ph_last_progress(void) {
+    return last_failure.progress;
+}
+
 /* Why a request cannot be made. Else it sends the messages that must leave before it. */
 static ph_error prepare_request(ph_agent* agent,
                                 const ph_address* to,
@@ -18,8 +40,13 @@ static ph_error prepare_request(ph_agent* agent,
     return PH_OK;
 }
 
-/* With the lock. The core ends each request in time. The ticket 0 means that memory is short. */
-static ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message** answer) {
+/* With the lock. The core ends each request in time. The ticket 0 means that memory is short.
+ * `detail` may be NULL. */
+static ph_error await_answer(ph_agent* agent,
+                             uint64_t ticket,
+                             uint64_t now,
+                             ph_message** answer,
+                             struct event_detail* detail) {
     if (ticket == 0) {
         return PH_NO_MEMORY;
     }
@@ -38,6 +65,9 @@ static ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_
         return PH_INTERRUPTED;
     }
     *answer = waiter.answer;
+    if (detail != NULL) {
+        *detail = waiter.detail;
+    }
     return waiter.error;
 }
 
@@ -72,16 +102,17 @@ ph_error ph_request_in(ph_agent* agent,
     *answer = NULL;
     ph_error error = prepare_request(agent, &to, bytes, context);
     if (error != PH_OK) {
-        return error;
+        return note_result(error, NULL);
     }
     const uint64_t timeout = timeout_of(timeout_ms);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     const uint64_t ticket =
         ph_core_request_in(agent->core, &to, data, bytes, context, timeout, now);
-    error = await_answer(agent, ticket, now, answer);
+    struct event_detail detail = {.cause = NOT_REPORTED};
+    error = await_answer(agent, ticket, now, answer, &detail);
     pthread_mutex_unlock(&agent->lock);
-    return error;
+    return note_result(error, &detail);
 }
 
 /* --- answers in parts --- */
@@ -90,6 +121,8 @@ struct ph_stream {
     ph_agent* agent;
     uint64_t ticket;
     ph_error error; /* with which it has ended */
+    struct event_detail detail;
+    size_t parts;
 };
 
 ph_error ph_request_stream(ph_agent* agent,
@@ -103,23 +136,44 @@ ph_error ph_request_stream(ph_agent* agent,
     const ph_error error = prepare_request(agent, &to, bytes, context);
     ph_stream* const made = error == PH_OK ? malloc(sizeof *made) : NULL;
     if (made == NULL) {
-        return error != PH_OK ? error : PH_NO_MEMORY;
+        return note_result(error != PH_OK ? error : PH_NO_MEMORY, NULL);
     }
     const uint64_t deadline = deadline_in(timeout_ms);
     pthread_mutex_lock(&agent->lock);
     await_room(agent, &to, deadline); /* if that fails, the request waits in the core */
     const uint64_t now = now_us();
     const uint64_t timeout = deadline != NEVER ? deadline - earlier(deadline, now) : NEVER;
-    *made = (ph_stream){
-        agent, ph_core_stream(agent->core, &to, data, bytes, context, timeout, now), PH_OK};
+    *made =
+        (ph_stream){.agent = agent,
+                    .ticket = ph_core_stream(agent->core, &to, data, bytes, context, timeout, now)};
     agent_work(agent, now);
     pthread_mutex_unlock(&agent->lock);
     if (made->ticket == 0) {
         free(made);
-        return PH_NO_MEMORY;
+        return note_result(PH_NO_MEMORY, NULL);
     }
     *stream = made;
     return PH_OK;
+}
+
+/* With the lock. Like ph_core_next_part(), and also records how far the request is. */
+static ph_error take_part(ph_stream* stream, ph_message** part) {
+    ph_core* const core = stream->agent->core;
+    struct queued taken;
+    if (!stream_take(core, stream->ticket, &taken, now_us())) {
+        const struct delivery* const request = request_find(core, stream->ticket);
+        stream->detail.cause = request != NULL ? request_progress(core, request) : NOT_REPORTED;
+        return PH_PENDING;
+    }
+    *part = taken.event.message;
+    stream->detail = taken.detail;
+    stream->error = taken.event.error;
+    stream->parts += stream->error == PH_OK && *part != NULL ? 1 : 0;
+    return stream->error;
+}
+
+size_t ph_stream_parts(const ph_stream* stream) {
+    return stream->parts;
 }
 
 ph_error ph_next_part(ph_stream* stream, ph_message** part) {
@@ -130,12 +184,13 @@ ph_error ph_next_part_within(ph_stream* stream, int timeout_ms, ph_message** par
     ph_agent* const agent = stream->agent;
     *part = NULL;
     if (agent->transport.forked || stream->error != PH_OK) {
-        return agent->transport.forked ? PH_FORKED : stream->error;
+        return agent->transport.forked ? note_result(PH_FORKED, NULL)
+                                       : note_result(stream->error, &stream->detail);
     }
     const uint64_t deadline = deadline_in(timeout_ms);
     pthread_mutex_lock(&agent->lock);
     ph_error error;
-    while ((error = ph_core_next_part(agent->core, stream->ticket, part, now_us())) == PH_PENDING &&
+    while ((error = take_part(stream, part)) == PH_PENDING &&
            (deadline == NEVER || now_us() < deadline)) {
         struct waiter waiter = {
             .topic = FOR_ANSWER, .ticket = stream->ticket, .deadline = deadline};
@@ -143,13 +198,12 @@ ph_error ph_next_part_within(ph_stream* stream, int timeout_ms, ph_message** par
         if (!waiter_sleep(&waiter)) {
             pthread_mutex_unlock(&agent->lock);
             errno = EINTR;
-            return PH_INTERRUPTED;
+            return note_result(PH_INTERRUPTED, NULL);
         }
     }
     agent_work(agent, now_us());
     pthread_mutex_unlock(&agent->lock);
-    stream->error = error != PH_PENDING ? error : PH_OK;
-    return error;
+    return note_result(error, &stream->detail);
 }
 
 void ph_close_stream(ph_stream* stream) {
@@ -215,7 +269,7 @@ ph_error ph_gather_with_priority(ph_agent* agent,
     const uint64_t ticket = ph_core_gather_with_priority(
         agent->core, capability, data, bytes, context, priority, timeout_of(timeout_ms), now);
     ph_message* no_answer = NULL;
-    if ((error = await_answer(agent, ticket, now, &no_answer)) == PH_OK) {
+    if ((error = await_answer(agent, ticket, now, &no_answer, NULL)) == PH_OK) {
         error = take_results(agent->core, ticket, results, count);
     }
     ph_core_forget(agent->core, ticket, now);
@@ -242,7 +296,7 @@ ph_error ph_providers(ph_agent* agent,
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     const uint64_t ticket = ph_core_providers(agent->core, capability, timeout_of(timeout_ms), now);
-    ph_error error = await_answer(agent, ticket, now, &answer);
+    ph_error error = await_answer(agent, ticket, now, &answer, NULL);
     pthread_mutex_unlock(&agent->lock);
     if (answer != NULL && answer->bytes != 0) {
         *providers = malloc(answer->bytes);
@@ -266,7 +320,7 @@ ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TE
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     const uint64_t ticket = ph_core_tenant_of(agent->core, of, timeout_of(timeout_ms), now);
-    const ph_error error = await_answer(agent, ticket, now, &answer);
+    const ph_error error = await_answer(agent, ticket, now, &answer, NULL);
     pthread_mutex_unlock(&agent->lock);
     if (answer != NULL) { /* a TLV has at most 255 bytes */
         memcpy(name, answer->data, answer->bytes);

@@ -43,6 +43,7 @@ struct waiter {
     struct semaphore woken;
     ph_error error; /* with the ticket */
     ph_message* answer;
+    struct event_detail detail;
 };
 
 /* Messages that the core has not got yet. With them, ph_send() seldom takes the lock that the
@@ -174,11 +175,11 @@ static inline bool allows_grace(const ph_agent* agent) {
 
 /* --- waiters.c: with the lock --- */
 void waiter_add(ph_agent* agent, struct waiter* waiter);
-/* For one that has been added, and will not sleep. */
+/* Called once for each added waiter, whether or not it was woken. */
 void waiter_remove(struct waiter* waiter);
 void waiters_wake(ph_agent* agent, enum topic topic);
 /* Wakes those that wait for an answer or a change. Takes over the event's message. */
-void waiters_answer(ph_agent* agent, const ph_event* event);
+void waiters_answer(ph_agent* agent, const ph_event* event, const struct event_detail* detail);
 /* Wakes those whose deadline has passed. Returns when to do it again. */
 uint64_t waiters_due(ph_agent* agent, uint64_t now);
 

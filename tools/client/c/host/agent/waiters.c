@@ -9,6 +9,10 @@ void waiter_add(ph_agent* agent, struct waiter* waiter) {
     waiter->listed = true;
     waiter->next = agent->waiters;
     agent->waiters = waiter;
+    if (waiter->topic == FOR_MESSAGE) { /* a waiting ph_receive() is a free slot */
+        ++agent->core->slots.count;
+        agent->core->slots.is_stalled = false;
+    }
     /* The alarm stays set when the waiter leaves, so a loop of calls seldom wakes the thread. */
     if (waiter->deadline < agent->alarm_at) {
         agent->alarm_at = waiter->deadline;
@@ -17,6 +21,9 @@ void waiter_add(ph_agent* agent, struct waiter* waiter) {
 }
 
 void waiter_remove(struct waiter* waiter) {
+    if (waiter->topic == FOR_MESSAGE) {
+        --waiter->agent->core->slots.count;
+    }
     if (waiter->listed) {
         struct waiter** at = &waiter->agent->waiters;
         while (*at != waiter) {
@@ -51,7 +58,7 @@ void waiters_wake(ph_agent* agent, enum topic topic) {
     }
 }
 
-void waiters_answer(ph_agent* agent, const ph_event* event) {
+void waiters_answer(ph_agent* agent, const ph_event* event, const struct event_detail* detail) {
     const enum topic topic = event->kind == PH_CHANGED ? FOR_ROUTER : FOR_ANSWER;
     for (struct waiter** at = &agent->waiters; *at != NULL;) {
         if ((*at)->topic != topic || (*at)->ticket != event->ticket) {
@@ -60,6 +67,7 @@ void waiters_answer(ph_agent* agent, const ph_event* event) {
         }
         (*at)->error = event->error;
         (*at)->answer = event->message;
+        (*at)->detail = *detail;
         wake(at);
         if (topic == FOR_ANSWER) {
             return;

@@ -64,7 +64,7 @@ static void take_events(ph_agent* agent) {
         if (event.kind == PH_STATE) {
             take_state(agent, &event);
         } else {
-            waiters_answer(agent, &event);
+            waiters_answer(agent, &event, &queued.detail);
         }
     }
 }
