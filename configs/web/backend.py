@@ -72,4 +72,4 @@ if __name__ == "__main__":
     agent = posthaste.Agent("127.0.0.1", secret_file=FOLDER / "backend.secret",
                             on_state=lambda state, _: print("backend:", state, flush=True))
     agent.serve("app/words", words)
-    asyncio.run(agent.run())
+    asyncio.run(agent.run(handover=True))

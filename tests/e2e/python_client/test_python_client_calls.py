@@ -100,7 +100,8 @@ def test_a_stream_ends_when_a_part_is_late(hosts, blocking):
                     break
         """
     assert with_agent(hosts, blocking, source.replace("async for", "for") if blocking else source) \
-        == ["b'first'", "no part from job in 0.2 s"]
+        == ["b'first'", "no part from job in 0.2 s: the provider received the request, which was "
+            "still running; 1 part had arrived"]
     assert provider.line() == "closed"
 
 

@@ -15,7 +15,7 @@ agent = posthaste.Agent(os.environ.get("ROUTER", "127.0.0.1"))
 async def lifespan(_: object) -> AsyncIterator[None]:
     async with agent:  # once in each worker process
         yield
-        await agent.drain()
+        await agent.drain(handover=True)
 
 
 app = FastAPI()

@@ -11,4 +11,4 @@ agent = posthaste.Agent(sys.argv[1], name="greeter")
 async def hello(message: posthaste.Message) -> bytes:
     return b"hello " + message.data
 
-asyncio.run(agent.run())
+asyncio.run(agent.run(handover=True))

@@ -108,7 +108,7 @@ class Agent(Base):
     if no message follows them. It must return soon. `missed` counts all of them.
     It is also called with an outage notice (see Missed), which `outages` counts.
     handlers_max: async handlers that run at a time; further messages wait, and their senders
-    take turns.
+    take turns. A waiting request moves to another provider that can start it.
     threads: handlers that are plain generators run in up to so many threads, and not in the loop.
     ordered: the handlers of one conversation run one at a time, in the order of its messages.
     Each handler runs in a copy of the context variables with which the agent was opened.
@@ -240,6 +240,9 @@ class Agent(Base):
         self._turn_away([*self._inbox.take_all(), *self._handlers.take_unbegun()])
         self._losses.cancelled += self._handlers.count_unfinished()
 
+    def _is_serial(self) -> bool:
+        return bool(self._ordered)
+
     def _has_unfinished(self) -> bool:
         return bool(self._handlers.tasks) or not self._inbox.is_empty()
 
@@ -248,29 +251,43 @@ class Agent(Base):
         for message in [*self._handlers.tasks.values()]:
             message.give_up(*WAS_CLOSED)
 
-    async def drain(self, timeout: float | None = 30.0) -> None:
-        """Takes no new conversations, and waits until the handlers and their answers are done."""
+    async def drain(self, timeout: float | None = 30.0, *, handover: bool = False) -> None:
+        """Takes no new conversations, and waits until the handlers and their answers are done.
+        Queued requests without a conversation move to other providers.
+
+        handover: the unstarted and later turns of conversations move too, in order. While there
+        is no other provider, this agent serves them."""
         until = deadline(timeout)
         with contextlib.suppress(asyncio.TimeoutError):
-            await self._wait(self._drain, timeout)
-            while time.monotonic() < until and not self._losses.closing:
-                self._serve()
-                if running := self._handlers.others():
-                    await asyncio.wait(running, timeout=left(until))
-                elif self._handlers.news or self._handlers.yielded:
-                    await next_turn()
-                else:
-                    break
+            await self._wait(functools.partial(self._drain, handover), timeout)
+            await self._finish_handlers(until)
             while not self._all_sent((room := self._future())[1]):
                 await asyncio.wait_for(room[0], left(until))
+                if handover:  # a turn that found no other provider may have started meanwhile
+                    await self._finish_handlers(until)
+        if time.monotonic() >= until and self._handlers.others():
+            self._losses.drain_timed_out(timeout, handover)
 
-    async def run(self, drain_timeout: float | None = 30.0) -> None:
+    async def _finish_handlers(self, until: float) -> None:
+        while time.monotonic() < until and not self._losses.closing:
+            self._serve()
+            if running := self._handlers.others():
+                await asyncio.wait(running, timeout=left(until))
+            elif self._handlers.news or self._handlers.yielded:
+                await next_turn()
+            else:
+                break
+
+    async def run(self, drain_timeout: float | None = 30.0, *, handover: bool = False) -> None:
         """Serves until the program is told to end, by SIGINT or SIGTERM; then drains and closes.
-        Another SIGINT interrupts this. Raises Closed if another host has registered the id."""
+        Another SIGINT interrupts this. Raises Closed if another host has registered the id.
+        handover: as for drain()."""
         async with self:
             await self.told_to_end()
             if self.state not in ENDED and not self._losses.closing:
-                await self.drain(drain_timeout)
+                # A subclass may override drain() without the option.
+                await (self.drain(drain_timeout, handover=True) if handover else
+                       self.drain(drain_timeout))
 
     async def told_to_end(self) -> None:
         """Waits for SIGINT or SIGTERM, or until the agent is closed. Raises Closed if another host
@@ -366,7 +383,7 @@ class Agent(Base):
         also the first. Closing the generator cancels the request. After its first part a request
         is not repeated."""
         news = self._future()
-        until, begun = deadline(part_timeout), False
+        until, parts = deadline(part_timeout), 0
         connection, ticket = self._request(
             native.STREAM, destination(to, strategy, False, priority), data, timeout,
             lambda _: news[1](None), conversation, repeat, wait_for_provider, traceparent, headers,
@@ -378,10 +395,10 @@ class Agent(Base):
                 if kind == native.DONE and result is None:
                     return
                 if kind != native.PARTS:
-                    yield self._answer_of(result, to, timeout)
-                    until, begun = deadline(part_timeout), True
+                    yield self._part_of(result, to, timeout, parts)
+                    until, parts = deadline(part_timeout), parts + 1
                 elif time.monotonic() >= until:
-                    raise no_part(to, part_timeout, begun)
+                    raise no_part(connection, ticket, to, part_timeout, parts)
                 elif part_timeout is None:
                     await news[0]
                 else:

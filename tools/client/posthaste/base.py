@@ -23,8 +23,8 @@ from .changes import Changes
 from .closing import CLOSE_SECONDS, Losses, unconfirmed
 from .connection import Connection, Done, Result, as_bytes
 from .errors import (
-    Closed, GateRefused, NoAnswer, NoProvider, PosthasteError, RateLimited, Refused, concerning,
-    failure_code, plain, with_delivery)
+    PROGRESS_BY_CAUSE, Closed, GateRefused, NoAnswer, NoProvider, PosthasteError, RateLimited,
+    Refused, concerning, failure_code, plain, timeout_reason, with_delivery, with_parts)
 from .gates import SEPARATOR, label_of, with_files
 from .headers import Headers
 from .identity import FilePath, Identity, identify
@@ -186,14 +186,17 @@ class Base:
             self._changes.reported(error)
             raise
 
-    def _drain(self, done: Done) -> None:
-        self._change(native.DRAIN, done=done)
+    def _drain(self, handover: bool, done: Done | None = None) -> None:
+        self._change(native.HAND_OVER if handover else native.DRAIN, done=done,
+                     argument=self._is_serial())
+        self._losses.has_drained = True
 
-    def _change(self, verb: int, name: str = "", text: str = "", done: Done | None = None) -> None:
+    def _change(self, verb: int, name: str = "", text: str = "", done: Done | None = None,
+                argument: int | None = None) -> None:
         with self._open_connection().lock:
             if self.state in ENDED:
                 raise self._ended()
-            self._changes.make(verb, name, text, done)
+            self._changes.make(verb, name, text, done, argument)
 
     def _ask_providers(self, capability: str, unavailable: bool, timeout: float | None,
                        done: Done) -> None:
@@ -446,6 +449,13 @@ class Base:
             return result
         raise self._error_of(result, to, timeout)
 
+    def _part_of(self, result: Result, to: uuid.UUID | str, timeout: float | None,
+                 parts: int) -> Message:
+        """As _answer_of(), for a stream that has yielded so many parts."""
+        if isinstance(result, Message):
+            return result
+        raise with_parts(self._error_of(result, to, timeout), parts)
+
     def _error_of(self, error: Any, to: uuid.UUID | str, timeout: float | None) -> Any:
         name = plain(to)
         if isinstance(error, Refused) and name.lower() == str(self._identity.id) or \
@@ -454,6 +464,10 @@ class Base:
         return error_of(error, name, timeout)
 
     # What the two kinds of agent do in their own ways.
+
+    def _is_serial(self) -> bool:
+        """Whether the handlers of a conversation run one at a time."""
+        raise NotImplementedError
 
     def _has_unfinished(self) -> bool:
         """Whether it holds messages that have left the connection."""
@@ -600,5 +614,10 @@ def no_room(result: int, timeout: float | None) -> NoAnswer:
                          NoAnswer(text), False)
 
 
-def no_part(to: uuid.UUID | str, part_timeout: float | None, begun: bool) -> NoAnswer:
-    return with_delivery(NoAnswer(f"no part from {plain(to)} in {part_timeout} s"), begun or None)
+def no_part(connection: Connection, ticket: int, to: uuid.UUID | str, part_timeout: float | None,
+            parts: int) -> NoAnswer:
+    cause = connection.call(native.PROGRESS, number=ticket)
+    reason = f": {timeout_reason(cause, 0)}" if cause in PROGRESS_BY_CAUSE else ""
+    error = NoAnswer(f"no part from {plain(to)} in {part_timeout} s{reason}")
+    error.progress = PROGRESS_BY_CAUSE.get(cause)
+    return with_parts(with_delivery(error, parts > 0 or None), parts)

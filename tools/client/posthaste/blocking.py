@@ -18,7 +18,7 @@ from .connection import Done, Result, as_bytes
 from .errors import Closed, NoAnswer, PosthasteError, concerning
 from .headers import Headers
 from .message import NO_HANDLER, WAS_CLOSED, Message
-from .native import ENDED, HANDLED
+from .native import ENDED, HANDLED, RECEIVERS
 from .polling import GreenletWait, uses_greenlets
 from .queries import Provider, providers_in
 from .signals import SIGNALS
@@ -26,6 +26,7 @@ from .workers import Workers
 
 LEAD_SECONDS = 0.05  # the longest wait for an event: signals and other threads change things too
 FOLLOW_SECONDS = 1.0
+HANDOVER_SECONDS = 0.5  # for callers to take their queued requests
 
 
 class Outcome:
@@ -72,6 +73,7 @@ class Agent(Base):
     one conversation are still handled one after the other."""
 
     _greenlet_wait: GreenletWait | None = None
+    _workers: Workers | None = None
 
     def __enter__(self) -> Agent:
         self.open()
@@ -85,7 +87,7 @@ class Agent(Base):
         if none has an address."""
         self._check_unopened()
         self._begun: set[Message] = set()  # whose handlers run
-        self._workers: Workers | None = None
+        self._workers = None
         self._leader = threading.RLock()  # of the thread that takes the events for all
         self._followers: dict[threading.Event, Callable[[], object]] = {}  # the others that wait
         self._told_to_end = False
@@ -140,6 +142,9 @@ class Agent(Base):
             self._wake_followers()
             self._report_closing(losses, raising and finished)
 
+    def _is_serial(self) -> bool:
+        return self._workers is not None
+
     def _has_unfinished(self) -> bool:
         return bool(self._begun)
 
@@ -184,14 +189,17 @@ class Agent(Base):
         name = self._ask(functools.partial(self._ask_tenant, agent, timeout), agent, timeout)
         return name.decode(errors="replace") or None
 
-    def drain(self, timeout: float | None = 30.0) -> None:
+    def drain(self, timeout: float | None = 30.0, *, handover: bool = False) -> None:
         """Takes no new conversations, and waits until messages on their way have arrived. What has
-        come before is still there for receive()."""
+        come before is still there for receive(), unless it has moved to another provider.
+        handover: as for Agent.drain() for asyncio."""
         until = deadline(timeout)
         with contextlib.suppress(NoAnswer):
-            self._await(self._drain, timeout)
+            self._await(functools.partial(self._drain, handover), timeout)
             while not self._all_sent((room := Outcome(self)).settle):
                 room.result(until - time.monotonic())
+        if time.monotonic() >= until and self._has_messages():
+            self._losses.drain_timed_out(timeout, handover)
 
     # Waiting.
 
@@ -294,13 +302,17 @@ class Agent(Base):
 
     # Handlers.
 
-    def run(self, drain_timeout: float | None = None) -> None:
+    def run(self, drain_timeout: float | None = None, *, handover: bool = False) -> None:
         """Serves until the program is told to end, by SIGINT or SIGTERM; then drains and closes.
         Another SIGINT raises KeyboardInterrupt. The handlers run one after the other in this
         thread, unless the agent has `threads`. None is begun later than `drain_timeout` seconds
-        after draining has begun. Raises Closed if another host has registered the id."""
+        after draining has begun. Raises Closed if another host has registered the id.
+        handover: as for drain()."""
         def end() -> None:
             self._told_to_end = True
+            if handover and self._begun and not self._threads:  # the handler may run for long
+                with contextlib.suppress(Closed):
+                    self._drain(handover)
         with contextlib.ExitStack() as stack, self:  # signals are handled during close(), too
             stack.enter_context(SIGNALS.calling(end))
             workers = Workers(self._threads, self._open_connection(), self._handle)
@@ -316,7 +328,7 @@ class Agent(Base):
                 if self.state in ENDED or self.state == "forked":
                     raise self._ended()
                 self._await_work(workers, lambda: self._told_to_end, None)
-            self._serve_rest(workers, deadline(drain_timeout))
+            self._serve_rest(workers, drain_timeout, handover)
 
     def _await_work(self, workers: Workers, done: Callable[[], object],
                     timeout: float | None) -> None:
@@ -327,18 +339,35 @@ class Agent(Base):
         if workers.error is not None:
             raise workers.error
 
-    def _serve_rest(self, workers: Workers, until: float) -> None:
+    def _serve_rest(self, workers: Workers, timeout: float | None, handover: bool) -> None:
+        until = deadline(timeout)
         with contextlib.suppress(NoAnswer):
-            self._await(self._drain, CLOSE_SECONDS)
+            self._await(functools.partial(self._drain, handover), CLOSE_SECONDS)
+        if handover:
+            self._await_moves(lambda: not workers.can_begin(),
+                              min(HANDOVER_SECONDS, (until - time.monotonic()) / 2))
         while time.monotonic() < until:
             if not workers.can_begin():
                 self._await_work(workers, lambda: not workers.running, until - time.monotonic())
                 self._attend()  # for the messages that have come during the last handler
+            if handover and workers.is_idle():
+                self._await_moves(workers.can_begin, min(CLOSE_SECONDS, until - time.monotonic()))
             if not workers.begin() and (workers.is_idle() or self.state in ENDED):
                 break
+        else:
+            if workers.running or self._has_messages():
+                self._losses.drain_timed_out(timeout, handover)
         with contextlib.suppress(Closed):
             self._turn_away(workers.take_unbegun())
             self.wait(lambda: not workers.running)
+
+    def _await_moves(self, done: Callable[[], object], timeout: float) -> None:
+        """Waits while callers may still take or retry requests, or until done() is true."""
+        until = deadline(timeout)
+        with contextlib.suppress(Closed):
+            while not done() and (left := until - time.monotonic()) > 0 and \
+                    not self._all_sent((room := Outcome(self)).settle):
+                self.wait(lambda: room.done or done(), left)
 
     def _handle(self, message: Message) -> None:
         self._begun.add(message)
@@ -394,7 +423,7 @@ class Agent(Base):
                priority: str = "normal") -> Generator[Message, None, None]:
         """As Agent.stream() for asyncio."""
         news: list[Result] = []
-        until, begun = deadline(part_timeout), False
+        until, parts = deadline(part_timeout), 0
         connection, ticket = self._request(
             native.STREAM, destination(to, strategy, False, priority), data, timeout, news.append,
             conversation, repeat, wait_for_provider, traceparent, headers, repeats_max)
@@ -405,11 +434,11 @@ class Agent(Base):
                 if kind == native.DONE and result is None:
                     return
                 if kind != native.PARTS:
-                    yield self._answer_of(result, to, timeout)
-                    until, begun = deadline(part_timeout), True
+                    yield self._part_of(result, to, timeout, parts)
+                    until, parts = deadline(part_timeout), parts + 1
                 elif not self.wait(lambda: news or self._connection is not connection,
                                    until - time.monotonic()):
-                    raise no_part(to, part_timeout, begun)
+                    raise no_part(connection, ticket, to, part_timeout, parts)
         finally:
             connection.forget(ticket)
 
@@ -482,8 +511,7 @@ class Agent(Base):
         until = deadline(timeout)
         while True:
             message = self._next_message()
-            if message is None and \
-                    self.wait(lambda: self._has_messages() or self.state in ENDED, timeout):
+            if message is None and self._await_message(timeout):
                 if (message := self._next_message()) is None and self.state in ENDED:
                     raise self._ended()
             if message is not None:
@@ -495,6 +523,17 @@ class Agent(Base):
                     return message
             if timeout is not None and (timeout := until - time.monotonic()) <= 0:
                 return None
+
+    def _await_message(self, timeout: float | None) -> bool:
+        """The waiting call is a free slot, unless run() has set the slots."""
+        connection = self._connection if self._workers is None else None
+        if connection is not None:
+            connection.counters[RECEIVERS] += 1
+        try:
+            return self.wait(lambda: self._has_messages() or self.state in ENDED, timeout)
+        finally:
+            if connection is not None:
+                connection.counters[RECEIVERS] -= 1
 
     def __iter__(self) -> Iterator[Message]:
         """All messages until the program closes the agent."""

@@ -28,10 +28,11 @@ class Changes:
         self._open: list[Change] = []
         self._refusal: PosthasteError | None = None  # the first that no flush() has raised
 
-    def make(self, verb: int, name: str = "", text: str = "", done: Done | None = None) -> None:
+    def make(self, verb: int, name: str = "", text: str = "", done: Done | None = None,
+             argument: int | None = None) -> None:
         """Offers, withdraws or drains. Calls done() when the router has answered."""
         with self._connection.lock:
-            if number := self._connection.call(verb, text.encode()):
+            if number := self._connection.call(verb, text.encode(), number=argument):
                 self._open.append(Change(number, verb, name, text, done))
             elif done is not None:
                 done(None)

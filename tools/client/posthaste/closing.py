@@ -27,6 +27,7 @@ class Losses:
         self.warn = callbacks.warn
         self.cancelled = 0  # accepted messages whose handlers did not finish
         self.closing = False
+        self.has_drained = False
         self.lost: list[Unsent] = []  # while closing
         self.lost_answers = 0
 
@@ -53,11 +54,15 @@ class Losses:
         if self.closing or not self.lost:
             self.lost.append(Unsent(capability, b"", with_delivery(error, None)))
 
+    def drain_timed_out(self, timeout: float | None, handover: bool) -> None:
+        self.warn("draining timed out after %s s with unfinished messages%s", timeout,
+                  "" if handover else "; handover=True moves conversations to other providers")
+
     def tell(self, raising: bool) -> None:
         """Raises Undelivered, or logs it."""
         if self.cancelled:
-            self.warn("cancelled the handlers of %d accepted messages; drain() waits for them",
-                      self.cancelled)
+            self.warn("cancelled the handlers of %d accepted messages%s", self.cancelled,
+                      "" if self.has_drained else "; drain() waits for them")
         if self.lost_answers:
             self.warn("closed before %d replies were acknowledged", self.lost_answers)
         if self.lost:

@@ -236,6 +236,8 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
     sub = add(serve)
     sub.add_argument("--parallel", type=number(int, 1, 10_000), default=4,
                      help="maximum number of concurrent commands (default: %(default)s)")
+    sub.add_argument("--handover", action="store_true",
+                     help="at shutdown, move conversations to other providers")
     sub.add_argument("capability", help="NAME, NAME@PRIORITY*WEIGHT, or a pattern")
     sub.add_argument("shell", nargs="+", metavar="COMMAND", help="command and arguments, after --")
     sub = add(bench)
@@ -273,7 +275,7 @@ async def run(options: argparse.Namespace) -> None:
             working.result()
             return
         ended.result()
-        await agent.drain()
+        await agent.drain(handover=options.run is serve and options.handover)
         working.cancel()
         if options.run not in (listen, serve):
             raise PosthasteError("interrupted")

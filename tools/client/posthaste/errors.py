@@ -34,7 +34,14 @@ def with_delivery(error: Error, delivered: bool | None) -> Error:
 
 
 class NoAnswer(PosthasteError, TimeoutError):
-    """Nobody answered in time. The message may have arrived all the same: see `delivered`."""
+    """Nobody answered in time. The message may have arrived all the same: see `delivered`.
+
+    `progress` is "queued" or "running" if the request's provider last reported that, and otherwise
+    None. A queued request may have started since. `parts` counts the parts that a stream has
+    yielded."""
+
+    progress: str | None = None
+    parts = 0
 
 
 class Gone(NoAnswer):
@@ -172,6 +179,7 @@ def concerning(error: Error, subject: object) -> Error:
 
 
 ROUTER_IS_SILENT = 4
+PROGRESS_BY_CAUSE = {5: "queued", 6: "running"}
 
 
 def timeout_reason(cause: int, code: int) -> str:
@@ -181,6 +189,15 @@ def timeout_reason(cause: int, code: int) -> str:
             "the router does not answer",
             "the provider received the request, which was still queued",
             "the provider received the request, which was still running")[cause]
+
+
+def with_parts(error: Error, parts: int) -> Error:
+    """Adds to the timeout of a stream how many parts had arrived."""
+    if isinstance(error, NoAnswer):
+        error.parts = parts
+        if not isinstance(error, Gone):
+            error.args = (f"{error}; {parts} {'part' if parts == 1 else 'parts'} had arrived",)
+    return error
 
 
 def exception_of(error: int, text: str, code: int, cause: int,
@@ -202,6 +219,7 @@ def exception_of(error: int, text: str, code: int, cause: int,
         made.code = code
     elif error in (native.NO_ANSWER, native.NOT_DELIVERED):
         made = NoAnswer(timeout_reason(cause, code))
+        made.progress = PROGRESS_BY_CAUSE.get(cause)
     elif error in (native.CLOSED, native.FORKED):
         made = Closed(text)
     else:

@@ -157,10 +157,14 @@ class Handlers:
         self.tasks[task] = message
         task.add_done_callback(functools.partial(self._ended, answer))
         if (in_parts or isinstance(message.handler, Cancellable)) and message.wants_reply:
+            is_stopped = False
+
             def stop() -> None:
-                """Between two parts a generator is closed instead, which must not be cut short."""
-                if not in_parts or message in self._producing:
-                    self._producing.discard(message)
+                """Between two parts a generator is closed instead. Neither that nor the cleanup
+                after a cancellation may be cut short, since the handler would lose its slot."""
+                nonlocal is_stopped
+                if not is_stopped and (not in_parts or message in self._producing):
+                    is_stopped = True
                     task.cancel()
             self._watch(message, task, stop)
             if (remaining := message.remaining) is not None:
@@ -197,7 +201,7 @@ class Handlers:
     def _as_async(self, parts: Yielded) -> AsyncGenerator[bytes, None]:
         if not isinstance(parts, Generator):
             return parts
-        return in_loop(parts) if self._pool is None else in_threads(parts, self._pool)
+        return in_loop(parts) if self._pool is None else in_threads(parts, self._pool, self._losses)
 
     async def _finish(self, message: Message, answer: Awaitable[Any]) -> None:
         self._unbegun.discard(message)
@@ -242,18 +246,22 @@ async def in_loop(parts: Generator[bytes, None, None]) -> AsyncGenerator[bytes, 
             yield part
 
 
-async def in_threads(parts: Generator[bytes, None, None],
-                     pool: concurrent.futures.Executor) -> AsyncGenerator[bytes, None]:
-    """Each step of the generator runs in a thread. It is closed after the step that runs."""
+async def in_threads(parts: Generator[bytes, None, None], pool: concurrent.futures.Executor,
+                     losses: Losses) -> AsyncGenerator[bytes, None]:
+    """Each step of the generator runs in a thread. It is closed after the step that runs. A thread
+    cannot be cancelled, so the task keeps its slot until then, unless the agent is closing."""
     context, end = contextvars.copy_context(), object()
+    closed: concurrent.futures.Future[object] = concurrent.futures.Future()
+    closed.set_running_or_notify_cancel()
 
     def next_step() -> concurrent.futures.Future[Any]:
         return pool.submit(lambda: context.run(lambda: next(parts, end)))
 
     def close(_: object) -> None:
         try:
-            pool.submit(lambda: context.run(parts.close))
+            pool.submit(lambda: context.run(parts.close)).add_done_callback(closed.set_result)
         except RuntimeError:  # the agent is closed
+            closed.set_result(None)
             context.run(parts.close)
     step = next_step()
     try:
@@ -262,3 +270,5 @@ async def in_threads(parts: Generator[bytes, None, None],
             step = next_step()
     finally:
         step.add_done_callback(close)
+        if not losses.closing and inspect.getgeneratorstate(parts) != inspect.GEN_CLOSED:
+            await asyncio.wrap_future(closed)

@@ -134,6 +134,11 @@ class Message:
             self._held += 2 * len(block) + TEXT_OVERHEAD * block.count(0)
         self._connection.hold(self._key, account, self._held)
 
+    def _leave_queue(self) -> None:
+        """It was held as queued, and now counts as running. At no time does it count as neither."""
+        self._connection.hold(self._key, native.HANDLED, self._held)
+        self._connection.hold(self._key, native.HOLD_QUEUED, -self._held)
+
     def _release(self, account: int) -> None:
         if held := self._held:
             self._held = 0

@@ -30,7 +30,7 @@ REPEAT_KINDS, REPEATS_MAX = 256, 254  # see ph_repeat_up_to()
 (REQUEST, STREAM, GATHER, SEND, POST, SEND_AWAITED, REPLY, FAIL, RETURN, REPLY_PART, PARTS_ROOM,
  WATCH, PROVIDERS, ALL_PROVIDERS, TENANT, OFFER, WITHDRAW, DRAIN, ALL_SENT, SERVE_ID, LEAVE_ID,
  BEGIN_CLOSING, FINISH, FORGET, OPENING_REFUSAL, REGISTERS, FLUSH, CLOSE, ABANDON, FLUSH_FEEDS,
- PUBLISHED) = range(31)
+ PUBLISHED, HAND_OVER, SET_SLOTS, PROGRESS) = range(34)
 HAS_CONVERSATION, WAITS_FOR_PROVIDER, HOLDS_UP = 1, 2, 4
 TAKE_EVENTS, READ_SOCKET, TAKE_MESSAGES = 1, 2, 4
 # struct binding_call. An empty traceparent and an empty list of headers follow it.
@@ -49,7 +49,7 @@ EXTRA = struct.Struct("=QIBB56s2x")
 PROVIDER = struct.Struct("=16sHHH233sB")  # ph_provider
 
 # The counters at the start of struct binding. Each account has one of the first two kinds.
-WAITING, LENT, HELD, COUNTERS = 0, 2, 4, 5
+WAITING, LENT, HELD, RECEIVERS, COUNTERS = 0, 2, 4, 5, 6
 HANDLED, RECEIVED = 0, 1  # the accounts
 HOLD_QUEUED = 2
 

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from .connection import Connection
 from .message import Message
-from .native import HANDLED
+from .native import HANDLED, HOLD_QUEUED, SET_SLOTS
 
 LOOKS_MAX = 128  # at new messages in a row whose conversations are busy
 
@@ -30,6 +30,7 @@ class Workers:
         self._resumes = False  # these and the core take turns
         self._stopped = False
         self._threads: list[threading.Thread] = []
+        connection.call(SET_SLOTS, number=min(count or 1, 2**31))
 
     def is_idle(self) -> bool:
         with self._lock:  # a thread may be between two handlers
@@ -62,13 +63,18 @@ class Workers:
         for _ in range(0 if self._resumes and self._resumable else LOOKS_MAX):
             if (message := self._connection.next_message(HANDLED)) is None:
                 break
-            message._hold(HANDLED)
+            is_busy = (conversation := message._key[:24]) in self._waiting
+            message._hold(HOLD_QUEUED if is_busy else HANDLED)
             self._connection.settle(HANDLED)
-            if (conversation := message._key[:24]) not in self._waiting:
+            if not is_busy:
                 self._waiting[conversation] = collections.deque()
                 return message
             self._waiting[conversation].append(message)
-        return self._waiting[self._resumable.popleft()].popleft() if self._resumable else None
+        if not self._resumable:
+            return None
+        message = self._waiting[self._resumable.popleft()].popleft()
+        message._leave_queue()
+        return message
 
     def _run(self) -> None:
         while (message := self._ready.get()) is not None:

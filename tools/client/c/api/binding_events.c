@@ -218,10 +218,21 @@ static void* end_batch(struct batch* batch, bool has_more) {
     return made;
 }
 
+/* A request in a batch can no longer move, so a thread pool gets only as many as it can start.
+ * Only a queue that moves fast needs the throughput of larger batches. */
+static size_t messages_max(const ph_core* core) {
+    const size_t threads = core->slots.count, running = core->shares.sums.held[HANDLERS];
+    if (threads <= 1 || core->backlog.jobs == 0 || core->backlog.moves_fast || core->closing) {
+        return RECORDS_MAX - 1;
+    }
+    return earlier(running < threads ? threads - running : 1, RECORDS_MAX - 1);
+}
+
 static void take_messages(struct batch* batch, unsigned account) {
     struct binding* const binding = batch->binding;
     struct connection* const connection = &binding->connection;
-    binding->taken = inbox_take(connection->core, account, RECORDS_MAX - 1, batch->now);
+    binding->taken =
+        inbox_take(connection->core, account, messages_max(connection->core), batch->now);
     binding->taken_account = account;
     connection->counters.lent[account] = binding->taken.first != NULL;
     connection_note_messages(connection);

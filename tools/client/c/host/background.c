@@ -73,7 +73,12 @@ static void plan_visit(struct connection* connection, uint64_t now) {
     }
 }
 
-static void settle_batches(struct connection* connection) {
+static void apply_counters(struct connection* connection) {
+    const uint64_t receivers = connection->counters.receivers;
+    if (receivers != connection->receivers) {
+        connection->receivers = receivers;
+        connection->core->slots.count = (size_t)receivers;
+    }
     for (unsigned account = 0; account < ACCOUNTS; ++account) {
         if (connection->counters.lent[account] == 0) {
             inbox_settle(connection->core, account);
@@ -94,7 +99,7 @@ static bool read_datagrams(struct connection* connection, uint64_t* now) {
     struct transport* const transport = &connection->transport;
     const uint64_t before = transport->datagrams;
     const bool expects_ack = connection->core->registration.asked != 0;
-    settle_batches(connection);
+    apply_counters(connection);
     *now = transport_read(transport);
     if (transport->datagrams - before > (expects_ack ? 1 : 0)) {
         connection->traffic_at = *now;
@@ -105,7 +110,7 @@ static bool read_datagrams(struct connection* connection, uint64_t* now) {
 static void work(struct connection* connection, bool has_read, uint64_t now) {
     ph_core* const core = connection->core;
     const bool may_free_room = has_read || now >= connection->due_at || core->out.blocked;
-    settle_batches(connection);
+    apply_counters(connection);
     connection->due_at = transport_work(&connection->transport, now);
     connection->worked_at = now;
     connection_note_messages(connection);

@@ -11,6 +11,7 @@ struct program_counters {
     _Atomic uint64_t lent[ACCOUNTS];    /* it writes 0 when it has done with a batch of messages */
     /* Becomes 1 when datagrams are held back or events wait; 0 again when the events are taken. */
     _Atomic uint64_t held;
+    _Atomic uint64_t receivers; /* waiting receive calls; each is a free slot */
 };
 
 struct connection {
@@ -32,6 +33,7 @@ struct connection {
     uint64_t calls;    /* since the last pause */
     unsigned sleepers; /* in connection_wait() */
     uint64_t sleeps_until;
+    uint64_t receivers; /* the value of that counter that the core knows */
 
     _Atomic uint64_t visit_at; /* when the thread must look at it, apart from its rounds */
     _Atomic uint64_t round_at; /* the first round from then on visits it */
