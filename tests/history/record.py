@@ -7,6 +7,7 @@ Each line begins with its time. A process of an agent writes NAME.NUMBER.agent:
     state TEXT                the library tells of a change
     end TEXT, killed          it has ended by itself, or the check has ended it
     closing, vanished         it starts to close; its host has gone silent
+    handover                  it starts to hand its conversations over
     flushed SECONDS [ERROR]   a flush or close took so long; 0: the next one would return this error
     missed TOTAL              the library's count of missed pub/sub messages has risen
     warned                    the library has given an outage notice
@@ -78,6 +79,7 @@ class Process:
     agent: Agent
     opening: float = math.inf
     opened: float = math.inf
+    handover: float = math.inf
     closing: float = math.inf
     ended: float = math.inf
     has_vanished: bool = False
@@ -219,6 +221,8 @@ class Record:
             process.opening = at
         elif word == "open":
             process.opened = at
+        elif word == "handover":
+            process.handover = at
         elif word == "closing":
             process.closing = at
         elif word == "vanished":

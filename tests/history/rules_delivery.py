@@ -148,7 +148,8 @@ def strayed(record: Record) -> Iterator[Violation]:
             left, came = max(before.arrivals, key=time_of), min(call.arrivals, key=time_of)
             span = Span(before.begin, came.at)
             if (came.process.agent != left.process.agent and len(before.arrivals) == 1
-                    and came.at < min(left.process.closing, left.process.ended)
+                    and came.at < min(left.process.handover, left.process.closing,
+                                      left.process.ended)
                     and not any(map(span.overlaps, failures + revoked))):
                 yield about(call, "strayed", f"went to {came.process.name}, although "
                             f"{left.process.name} had the conversation and was alive")

@@ -169,13 +169,17 @@ Json World::start_router(const Json& command) {
 }
 
 Json World::start_agent(const Json& command) {
+    const Handlers handlers{.forges = command.value("forges", false),
+                            .slots = command.value("slots", 0U),
+                            .duration = span_of(command.value("duration", 0.0))};
     const auto agent = std::make_shared<Agent>(AgentSettings{command.at("id"),
                                                              command.at("routers"),
                                                              command.at("key_file"),
                                                              command.at("secret_file"),
                                                              command.at("capability"),
                                                              span_of(command.value("lease", 0.0)),
-                                                             command.value("forges", false)});
+                                                             handlers,
+                                                             command.value("hands_over", false)});
     const int pid = start(command, [agent] { return agent->run(); }).pid();
     agents_[pid] = agent;
     return pid;
@@ -193,7 +197,9 @@ Json World::add_traffic(const Json& command) {
                       .burst = command.at("burst"),
                       .open_max = command.at("open_max"),
                       .delay = span_of(command.value("delay", 0.0)),
-                      .then = command.value("then", "")});
+                      .then = command.value("then", ""),
+                      .strategy = command.value("strategy", PH_STICKY),
+                      .repeat = command.value("repeats", true) ? PH_IF_GONE : PH_NEVER});
     process_of(command).main_thread().wake();
     return {};
 }

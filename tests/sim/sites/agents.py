@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
@@ -19,6 +20,14 @@ from .simulator import VirtualProcess
 from .virtual_site import VirtualSite, existing
 
 GUEST_HOST = 9
+
+
+class Strategy(enum.IntEnum):
+    """The values of ph_strategy."""
+    STICKY = 0
+    PRIORITY = 1
+    WEIGHTED = 2
+    LEAST_LOADED = 3
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,6 +47,8 @@ class Traffic:
     open_max: int = 1_000  # further calls are left out
     delay: float = 0.0  # before the first turn
     then: str = ""  # after the last turn: "flush", or "close" with the timeout
+    strategy: Strategy = Strategy.STICKY
+    repeats: bool = True  # False: PH_NEVER
 
 
 class VirtualRecord(Record):
@@ -122,6 +133,7 @@ class VirtualProcesses(Processes):
         self.record = record
         self.clock = site.lab.clock
         self.running: dict[str, Running] = {}  # the newest process of each agent
+        self.after_recovery: list[Callable[[], None]] = []  # run once, when all faults are undone
         self._traffic = traffic
 
     def launch(self, name: str, may_fail: bool = False, **settings: object) -> Running:

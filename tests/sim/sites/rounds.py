@@ -73,6 +73,8 @@ class VirtualRounds(Rounds):
 
     def _recover(self) -> None:
         super()._recover()
+        while self._agents.after_recovery:
+            self._agents.after_recovery.pop()()
         self._agents.expect("tables", AGREEMENT_SECONDS, lambda: not any(self._differences()),
                             lambda: f"agreement ({next(self._differences(), 'it came too late')})")
 

@@ -34,14 +34,18 @@ int Agent::run() {
     CHECK(sockets != nullptr);
     ph_core* const core = ph_sockets_core(sockets);
     File& input = file_of(ph_sockets_fd(sockets));
-    Provider provider(core, settings_.forges);
+    Provider provider(core, settings_.handlers);
     while (state_ < PH_REFUSED) {
         ph_sockets_read(sockets);
         take_events(core, provider);
         if (!process.pending_signals().empty()) {
-            caller.close(core, 3 * kSecond);
+            shut_down(core, provider);
         }
+        const bool was_busy = !provider.is_idle();
         Time due = provider.work();
+        if (is_draining_ && was_busy && provider.is_idle()) {
+            due = now();
+        }
         if (is_open_ && state_ < PH_REFUSED) {
             due = std::min(due, caller.work(core));
         }
@@ -54,6 +58,18 @@ int Agent::run() {
     }
     ph_sockets_close(sockets);
     return state_ == PH_ENDED ? 0 : 1;
+}
+
+void Agent::shut_down(ph_core* core, const Provider& provider) {
+    if (settings_.handlers.slots == 0) {
+        caller.close(core, 3 * kSecond);
+    } else if (!std::exchange(is_draining_, true)) {
+        Process::running().say(settings_.hands_over ? "handover" : "state draining");
+        const auto drain = settings_.hands_over ? ph_core_hand_over : ph_core_drain;
+        CHECK(drain(core, now_us()) == PH_OK);
+    } else if (is_drain_acknowledged_ && provider.is_idle()) {
+        caller.close(core, 120 * kSecond);  // its replies outlast any outage
+    }
 }
 
 bool Agent::take_events(ph_core* core, Provider& provider) {
@@ -75,7 +91,9 @@ bool Agent::take_events(ph_core* core, Provider& provider) {
             provider.take(event.message);
         } else if (event.kind == PH_STATE) {
             take_state(event);
-        } else if (event.kind != PH_CHANGED) {
+        } else if (event.kind == PH_CHANGED) {
+            is_drain_acknowledged_ = is_draining_;
+        } else {
             caller.take(core, event, is_undelivered);
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Agent: a program on the C client's core and sockets. It says the lines of
-// tests/history/record.py. SIGTERM makes it leave in order.
+// tests/history/record.py. SIGTERM makes it leave in order. With slots, it first drains and
+// finishes its requests.
 #pragma once
 
 #include "tests/sim/simulator/programs/caller.h"
@@ -15,7 +16,8 @@ struct AgentSettings {
     std::string secret_file;
     std::string capability;  // may be empty
     Time lease = 0;          // 0: the router's default
-    bool forges = false;
+    Handlers handlers;
+    bool hands_over = false;
 };
 
 class Agent {
@@ -32,10 +34,13 @@ class Agent {
     // False: there was none.
     bool take_events(ph_core* core, Provider& provider);
     void take_state(const ph_event& event);
+    void shut_down(ph_core* core, const Provider& provider);
 
     AgentSettings settings_;
     ph_state state_ = PH_NEW;
     bool is_open_ = false;
+    bool is_draining_ = false;
+    bool is_drain_acknowledged_ = false;
     std::uint64_t missed_ = 0;
     std::uint64_t outages_ = 0;
 };

@@ -25,7 +25,10 @@ std::string seconds_of(Time span) {
 void Caller::add(Traffic traffic) {
     Series& added = series_.emplace_back(Series{std::move(traffic)});
     for (const auto& [name, address] : added.to) {
-        added.addresses.push_back((added.kind == "all" ? ph_to_all : ph_to)(address.c_str()));
+        added.addresses.push_back(added.kind == "all" ? ph_to_all(address.c_str())
+                                  : added.strategy == PH_STICKY
+                                      ? ph_to(address.c_str())
+                                      : ph_to_any(address.c_str(), added.strategy));
     }
     added.due = now() + added.delay +
                 (added.turns == 1 || added.kind == "ping" ? 0 : dice().between(0, added.every));
@@ -100,6 +103,7 @@ void Caller::call(ph_core* core, Series& series, std::size_t destination) {
     const ph_address* const to = &series.addresses[destination];
     ph_context context{};
     context.conversation = any_of(series.conversations);
+    context.repeat = series.repeat;
     const std::string label = process.name() + ':' + kind + ':' + series.to[destination].first +
                               ':' + std::to_string(context.conversation) + ':' +
                               std::to_string(next_number_++) + ':' +

@@ -25,6 +25,8 @@ struct Traffic {
     unsigned open_max = 0;
     Time delay = 0;
     std::string then;
+    ph_strategy strategy = PH_STICKY;
+    ph_repeat repeat = PH_IF_GONE;
 };
 
 class Caller {

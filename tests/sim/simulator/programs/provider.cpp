@@ -3,9 +3,16 @@
 
 #include <algorithm>
 
+#include "routing/base/check.h"
 #include "tests/sim/simulator/kernel/process.h"
 
 namespace posthaste::sim {
+
+Provider::Provider(ph_core* core, Handlers handlers) : core_(core), handlers_(handlers) {
+    if (handlers.slots != 0) {
+        ph_core_set_slots(core, handlers.slots);
+    }
+}
 
 void Provider::take(ph_message* message) {
     Process& process = Process::running();
@@ -25,10 +32,13 @@ void Provider::take(ph_message* message) {
         ph_free(message);
         return;
     }
-    if (forges_) {
+    if (handlers_.forges) {
         forge_after(*message);
     }
-    jobs_.push_back({message, label});
+    CHECK(handlers_.slots == 0 || jobs_.size() < handlers_.slots);
+    const Time mean = handlers_.duration;
+    jobs_.push_back(
+        {message, label, mean == 0 ? 0 : now() + dice().between(mean / 2, mean * 3 / 2)});
 }
 
 void Provider::forge_after(ph_message seen) {
@@ -46,6 +56,10 @@ bool Provider::advance(Job& job) {
     if (ph_core_deadline(job.request) <= now_us()) {
         Process::running().say("dropped " + job.label);
         return true;
+    }
+    if (now() < job.ready_at) {
+        job.due = job.ready_at;
+        return false;
     }
     const std::string_view kind = kind_of(job.label);
     const std::string_view data = data_of(*job.request);

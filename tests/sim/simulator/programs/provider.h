@@ -12,20 +12,28 @@
 
 namespace posthaste::sim {
 
+struct Handlers {
+    bool forges = false;  // also answers the requests that its callers might make next
+    unsigned slots = 0;   // 0: no limit
+    Time duration = 0;    // the mean time until a reply or its first part, +/- 50%
+};
+
 class Provider {
   public:
-    // One that forges also answers the requests that its callers might make next.
-    Provider(ph_core* core, bool forges) : core_(core), forges_(forges) {}
+    Provider(ph_core* core, Handlers handlers);
 
     // Takes over the message.
     void take(ph_message* message);
     // Returns when to call it again.
     [[nodiscard]] Time work();
 
+    [[nodiscard]] bool is_idle() const { return jobs_.empty(); }
+
   private:
     struct Job {
         ph_message* request;
         std::string label;
+        Time ready_at;
         std::size_t sent = 0;
         Time due = 0;
     };
@@ -35,7 +43,7 @@ class Provider {
     void forge_after(ph_message seen);
 
     ph_core* core_;
-    bool forges_;
+    Handlers handlers_;
     std::list<Job> jobs_;
 };
 
