@@ -26,7 +26,7 @@ from testing.jobs import COMPILE_JOBS  # noqa: E402
 
 C = HERE.parent / "c"
 # wasm/ precedes the C library, since it replaces one of its headers.
-COMPILER = ["clang", "--target=wasm32-wasi", "--sysroot=/usr", "-O2", "-mbulk-memory"]
+COMPILER = ["clang", "--target=wasm32-wasi", "--sysroot=/usr", "-Os", "-mbulk-memory"]
 COMPILE = ["-std=c11", "-DNDEBUG", "-fvisibility=hidden", "-isystem", "/usr/include/wasm32-wasi",
            f"-I{HERE}/wasm", f"-I{C}"]
 EXPORTS = ("malloc", "free", "pattern_matches", "ph_error_text", "ph_binding_call",
@@ -34,7 +34,7 @@ EXPORTS = ("malloc", "free", "pattern_matches", "ph_error_text", "ph_binding_cal
            "ph_binding_is_cancelled")
 # With the stack first, its overflow is a trap and overwrites nothing.
 LINK = ["-L/usr/lib/wasm32-wasi", "-mexec-model=reactor",
-        "-Wl,--strip-all,--stack-first,-z,stack-size=131072",
+        "-Wl,--strip-all,--compress-relocations,--stack-first,-z,stack-size=131072",
         *(f"-Wl,--export={name}" for name in EXPORTS)]
 # Bundled libraries try to load these, and work without them.
 OPTIONAL_DEPENDENCIES = ("bufferutil", "supports-color", "utf-8-validate")
