@@ -42,6 +42,15 @@ def test_the_calls_of_an_agent(host, way):
     host.passes("calls.mjs", way)
 
 
+@pytest.mark.slow
+@pytest.mark.timed
+@pytest.mark.parametrize("way", ["udp", "gate"])
+def test_slow_workers_share_and_hand_over_their_requests(host, way):
+    host.start_router()
+    host.start_gate()
+    host.passes("pool.mjs", way)
+
+
 def start_router_with_tenant(host):
     secret = host.lab.folder / "secret"
     secret.touch(0o600)

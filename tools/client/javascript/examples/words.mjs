@@ -8,5 +8,5 @@ await agent.serve("text/words", function* (message) {
 });
 console.log("serving text/words");
 for (const signal of ["SIGINT", "SIGTERM"]) {
-  process.once(signal, () => agent.drain().finally(() => agent.close()));
+  process.once(signal, () => agent.drain({ handover: true }).finally(() => agent.close()));
 }

@@ -4,13 +4,13 @@ import { bytesOf, callOf, milliseconds, ROUTER_MS, strategyOf } from "./argument
 import type { Connection, Done, Result } from "./connection.js";
 import { decoder, EMPTY, idText, Kind, Verb, type Call } from "./core.js";
 import {
-  Closed, Code, concerning, Gone, NoAnswer, RateLimited, type PosthasteError,
+  Closed, Code, concerning, Gone, NoAnswer, RateLimited, timeoutOf, withParts, type PosthasteError,
 } from "./errors.js";
 import type { Message } from "./message.js";
 import type { Session } from "./session.js";
 import type {
-  Data, GatherOptions, Handler, MessageOptions, Posted, Provider, RequestOptions, SendOptions,
-  State, StreamOptions, WaitOptions,
+  Data, DrainOptions, GatherOptions, Handler, MessageOptions, Posted, Provider, RequestOptions,
+  SendOptions, State, StreamOptions, WaitOptions,
 } from "./types.js";
 
 const PROVIDER_BYTES = 256; // of a ph_provider
@@ -90,7 +90,7 @@ export class AgentBase {
     AsyncGenerator<Message, void, undefined> {
     const connection = this.#connection, { core } = connection, { signal } = options;
     const call = callOf(core, options), timeout = milliseconds(options.partTimeout, Infinity);
-    let wake = () => {}, begun = false;
+    let wake = () => {}, parts = 0;
     const ticket = connection.call(
       Verb.Stream, core.address(to, strategyOf(options)), bytesOf(data), call, () => wake());
     const forget = () => connection.forget(ticket);
@@ -102,12 +102,16 @@ export class AgentBase {
         const event = core.nextResult(ticket);
         if (event.kind !== Kind.Parts) {
           const part = explained(connection.resultOf(event), to, call.timeout);
-          if (part instanceof Error) throw part;
+          if (part instanceof Error) throw withParts(part, parts);
           if (!part) return;
-          begun = true;
+          ++parts;
           yield part;
         } else if (!await connection.wait((given) => wake = given, { timeout, signal })) {
-          throw new NoAnswer(`no part from ${to} in ${timeout} ms`, begun || undefined);
+          const cause = Number(connection.call(Verb.Progress, EMPTY, EMPTY, { number: ticket }));
+          const error = timeoutOf({ cause }, parts !== 0 || undefined);
+          const reason = error.progress ? `: ${error.message}` : "";
+          error.message = `no part from ${to} in ${timeout} ms${reason}`;
+          throw withParts(error, parts);
         }
       }
     } finally {
@@ -284,9 +288,10 @@ export class AgentBase {
 
   /**
    * Takes no new conversations, and waits until the handlers and their answers are done. false:
-   * the timeout of 30 s has passed first.
+   * the timeout of 30 s has passed first. Queued requests without a conversation move to other
+   * providers; with `handover`, conversations do too.
    */
-  drain(options: WaitOptions = {}): Promise<boolean> {
+  drain(options: DrainOptions = {}): Promise<boolean> {
     return this.#session.drain(options);
   }
 

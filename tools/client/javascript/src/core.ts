@@ -10,7 +10,7 @@ export const enum Verb {
   Request, Stream, Gather, Send, Post, SendAwaited, Reply, Fail, Return, ReplyPart, PartsRoom,
   Watch, Providers, AllProviders, Tenant, Offer, Withdraw, Drain, AllSent, ServeId, LeaveId,
   BeginClosing, Finish, Forget, OpeningRefusal, Registers, Flush, Close, Abandon, FlushFeeds,
-  Published,
+  Published, HandOver, SetSlots, Progress,
 }
 export const enum CallFlag { HasConversation = 1, WaitsForProvider = 2, HoldsUp = 4 }
 export const enum Kind {

@@ -18,7 +18,15 @@ export class PosthasteError extends Error {
 }
 
 /** Nobody answered in time. The message may have arrived all the same: see `delivered`. */
-export class NoAnswer extends PosthasteError {}
+export class NoAnswer extends PosthasteError {
+  /**
+   * The request's state at its provider, as last reported; undefined if it is not known. A queued
+   * request may have started since, so only `delivered` says whether a retry is safe.
+   */
+  progress: "queued" | "running" | undefined = undefined;
+  /** How many parts of a stream had arrived. */
+  parts = 0;
+}
 /** The destination has ended or restarted. An earlier copy may have arrived. */
 export class Gone extends NoAnswer {}
 /** The timeout has passed while a rate limit of the router held this agent back. */
@@ -107,6 +115,30 @@ export interface Detail {
   undelivered?: boolean;
 }
 
+/** By enum timeout_cause. */
+const PROGRESS: Record<number, NoAnswer["progress"]> = { 5: "queued", 6: "running" };
+
+/** @internal The error of a timeout. `text` replaces the description of the cause. */
+export function timeoutOf({ cause = -1, code = 0 }: Detail, delivered?: boolean, text = ""):
+  NoAnswer {
+  const progress = PROGRESS[cause], received = "the provider received the request";
+  const reason = progress ? `${received}, which was still ${progress}` : [
+    "no acknowledgement received", received, "its router cannot be reached",
+    `the last error was ${codeName(code)}`,
+  ][cause] ?? "the router does not answer";
+  return Object.assign(new NoAnswer(text || reason, delivered), { progress });
+}
+
+/** @internal Adds the number of parts that had arrived to the NoAnswer of a stream. */
+export function withParts(error: PosthasteError, parts: number): PosthasteError {
+  if (error instanceof NoAnswer) {
+    error.parts = parts;
+    if (error instanceof Gone) return error;
+    error.message += `; ${parts} ${parts === 1 ? "part" : "parts"} had arrived`;
+  }
+  return error;
+}
+
 /** @internal `text` is the router's reason, or why the agent has ended. */
 export function errorOf(error: Code, text: string, detail: Detail = {}): PosthasteError {
   const delivered = detail.undelivered ? false : undefined;
@@ -126,11 +158,7 @@ export function errorOf(error: Code, text: string, detail: Detail = {}): Posthas
     case Code.GateRefused: return new GateRefused(text, false);
     case Code.NoMemory: return new PosthasteError("out of memory", delivered);
     case Code.NoAnswer:
-    case Code.NotDelivered:
-      return new NoAnswer(text || ([
-        "no acknowledgement received", "the provider received the request",
-        "its router cannot be reached", `the last error was ${last}`,
-      ][detail.cause ?? -1] ?? "the router does not answer"), delivered);
+    case Code.NotDelivered: return timeoutOf(detail, delivered, text);
     default: return error < Code.NoAnswer ? new Refused(error, text) : new Closed(text, delivered);
   }
 }

@@ -2,7 +2,7 @@
 // What an agent serves: its offers, their changes at the router, and the handlers that run.
 import { milliseconds, ROUTER_MS } from "./arguments.js";
 import type { Connection } from "./connection.js";
-import { cText, EMPTY, Flag, Verb, type CoreEvent } from "./core.js";
+import { cText, EMPTY, Flag, Verb, type Call, type CoreEvent } from "./core.js";
 import {
   Closed, concerning, Failed, NoAnswer, RateLimited, Refused, type PosthasteError,
 } from "./errors.js";
@@ -63,7 +63,7 @@ export class Handlers {
     this.offered.set(name, handler);
     this.#withdrawn.delete(name);
     if (!name) return void this.connection.call(Verb.ServeId);
-    return this.change(Verb.Offer, text, options, () => {
+    return this.#change(Verb.Offer, text, options, {}, () => {
       if (this.offered.get(name) === handler) this.withdraw(name, {}).catch(() => {});
     });
   }
@@ -76,14 +76,21 @@ export class Handlers {
     const [oldest = ""] = this.#withdrawn.keys();
     if (this.#withdrawn.size > WITHDRAWN_MAX) this.#withdrawn.delete(oldest);
     if (!name) return void this.connection.call(Verb.LeaveId);
-    return this.change(Verb.Withdraw, name, options);
+    return this.#change(Verb.Withdraw, name, options);
+  }
+
+  /** With `ordered`, a handover cancels the turns in #queued, and #run() skips them. */
+  drain(handover: boolean, options: WaitOptions): Promise<void> {
+    return handover ? this.#change(Verb.HandOver, "", options, { number: BigInt(this.isOrdered) }) :
+      this.#change(Verb.Drain, "", options);
   }
 
   /** Offers, withdraws or drains, and waits until the router has answered. */
-  async change(verb: Verb, text: string, options: WaitOptions, refused?: () => void) {
+  async #change(verb: Verb, text: string, options: WaitOptions, call: Call = {},
+    refused?: () => void) {
     const timeout = milliseconds(options.timeout, ROUTER_MS);
     if (this.connection.hasEnded) throw this.connection.closedError(false);
-    const number = this.connection.call(verb, cText(text));
+    const number = this.connection.call(verb, cText(text), EMPTY, call);
     if (number === 0n) return;
     let failure: PosthasteError | undefined, wake = () => {};
     this.#changes.push({ number, isOffer: verb === Verb.Offer, text, done: (error) => {
@@ -135,7 +142,9 @@ export class Handlers {
     for (let next; !this.connection.hasEnded && (next = queue.shift());) {
       next[0].hold(false, true);
       const running = this.#start(...next);
-      if (running) await running;
+      if (!running) continue;
+      await running;
+      this.#release(next[0]); // only now, or the core would fill the slot before the next turn
     }
     this.#queued.delete(conversation);
     this.connection.plan();
@@ -182,10 +191,15 @@ export class Handlers {
     } catch (error) {
       this.#failed(message, error);
     } finally {
-      this.running.delete(message);
-      message.hold(false);
-      this.connection.plan();
+      if (!this.isOrdered) this.#release(message);
     }
+  }
+
+  /** Frees the slot of an async handler. */
+  #release(message: Message): void {
+    this.running.delete(message);
+    message.hold(false);
+    this.connection.plan();
   }
 
   #failed(message: Message, error: unknown): void {

@@ -10,7 +10,7 @@ import {
 import { Handlers } from "./handlers.js";
 import { Message } from "./message.js";
 import type { Credentials, Platform } from "./platform.js";
-import type { Addresses, OpenOptions, WaitOptions } from "./types.js";
+import type { Addresses, DrainOptions, OpenOptions, WaitOptions } from "./types.js";
 
 /** For the router's answer to a deregister. */
 const DEREGISTER_MS = 1000;
@@ -47,7 +47,7 @@ export class Session implements Listener {
     private readonly options: OpenOptions) {
     this.connection = new Connection(platform, credentials, this);
     this.handlers = new Handlers(this.connection, (text, cause) => this.warn(text, cause),
-      platform.inContext, options.ordered ?? false);
+      platform.inContext, Boolean(options.ordered));
   }
 
   async open(given: Addresses, port = 0): Promise<this> {
@@ -231,19 +231,31 @@ export class Session implements Listener {
 
   // --- the end ---
 
-  async drain({ timeout: given, signal }: WaitOptions): Promise<boolean> {
+  async drain(options: DrainOptions): Promise<boolean> {
+    const isDrained = await this.#drain(options);
+    if (!isDrained && !options.handover && !this.#isIdle()) {
+      this.warn(`drain() timed out with ${this.handlers.running.size} running handlers; ` +
+        "drain({ handover: true }) moves conversations to other providers");
+    }
+    return isDrained;
+  }
+
+  #isIdle(): boolean {
+    return !this.takesMessages() ||
+      (this.handlers.isIdle && !(this.connection.core.exports.news() & News.ForHandlers));
+  }
+
+  async #drain({ timeout: given, signal, handover = false }: DrainOptions): Promise<boolean> {
     const { connection, handlers } = this;
     const timeout = milliseconds(given, MESSAGE_MS), deadline = performance.now() + timeout;
     const rest = () => ({ timeout: Math.max(0, deadline - performance.now()), signal });
     try {
-      await handlers.change(Verb.Drain, "", rest());
+      await handlers.drain(handover, rest());
     } catch (error) {
       if (error instanceof NoAnswer) return false;
       throw error;
     }
-    const isIdle = () => !this.takesMessages() ||
-      (handlers.isIdle && !(connection.core.exports.news() & News.ForHandlers));
-    if (!await connection.until(isIdle, rest())) return false;
+    if (!await connection.until(() => this.#isIdle(), rest())) return false;
     while (!connection.hasEnded && connection.call(Verb.AllSent) !== 0n) {
       if (!await connection.wait((wake) => connection.whenRoom(wake), rest())) return false;
     }

@@ -31,6 +31,14 @@ export interface WaitOptions {
   signal?: AbortSignal | undefined;
 }
 
+export interface DrainOptions extends WaitOptions {
+  /**
+   * Also moves the unstarted and later turns of conversations to other providers, in order. While
+   * there is no other provider, this agent serves them.
+   */
+  handover?: boolean | undefined;
+}
+
 export interface OpenOptions extends WaitOptions {
   /** Handlers by their capabilities, which the first registration offers. See `serve()`. */
   serve?: Record<string, Handler>;
@@ -52,7 +60,10 @@ export interface OpenOptions extends WaitOptions {
   lease?: number;
   /** The longest IP packet of the network, 1280 to 9216. By default 1500. */
   mtu?: number;
-  /** Async handlers that run at a time; 10 000 by default. Further messages wait. */
+  /**
+   * Async handlers that run at a time; 10 000 by default. Further messages wait, and requests
+   * without a conversation move to a provider with a free slot.
+   */
   handlersMax?: number;
   /** The handlers of one conversation run one at a time, in the order of its messages. */
   ordered?: boolean;
