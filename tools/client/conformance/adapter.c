@@ -105,6 +105,10 @@ static void obey_extended(ph_agent* agent, const char* text) {
         show_outcome(ph_offer(agent, name, LONG_MS), "changed");
     } else if (sscanf(text, "withdraw %100s", name) == 1) {
         show_outcome(ph_withdraw(agent, name, LONG_MS), "changed");
+    } else if (strcmp(text, "drain") == 0) {
+        show_outcome(ph_drain(agent, LONG_MS), "drained");
+    } else if (strcmp(text, "hand-over") == 0) {
+        show_outcome(ph_hand_over(agent, LONG_MS), "drained");
     }
 }
 

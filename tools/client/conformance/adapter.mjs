@@ -73,6 +73,8 @@ const extendedOrders = {
   once: (to) => agent.send(to, "once"),
   offer: (name) => agent.serve(name, work).catch(() => {}).then(() => show("changed")),
   withdraw: (name) => agent.withdraw(name).then(() => show("changed")),
+  drain: () => agent.drain().then(() => show("drained")),
+  "hand-over": () => agent.drain({ handover: true }).then(() => show("drained")),
 };
 
 async function obey(source, word, ...rest) {
@@ -101,6 +103,7 @@ async function obey(source, word, ...rest) {
 const agent = await Agent.open(routers, {
   port: Number(port),
   lease: 3000,
+  handlersMax: process.env.ONE_SLOT ? 1 : undefined,
   onWarning() {},
   secretFile: process.env.SECRET_FILE,
   serve: { "conformance/echo": (message) => message.data },

@@ -66,6 +66,9 @@ def obey_extended(agent: posthaste.blocking.Agent, word: str, rest: list[str]) -
     elif word == "withdraw":
         agent.withdraw(rest[0])
         show("changed")
+    elif word in ("drain", "hand-over"):
+        agent.drain(handover=word == "hand-over")
+        show("drained")
 
 
 def work(agent: posthaste.blocking.Agent, request: posthaste.Message) -> None:

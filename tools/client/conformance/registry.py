@@ -10,6 +10,7 @@ from stage import Stage
 SCENARIOS: list[Callable[[Bench], None]] = []
 EXTENDED_SCENARIOS: dict[str, Callable[[Stage], None]] = {}
 WITH_ONE_ROUTER: set[Callable[[Stage], None]] = set()
+WITH_ONE_SLOT: set[Callable[[Stage], None]] = set()
 ALONE: set[Callable[[Stage], None]] = set()
 
 
@@ -29,6 +30,12 @@ def extended(check: Callable[[Stage], None]) -> Callable[[Stage], None]:
 def with_one_router(check: Callable[[Stage], None]) -> Callable[[Stage], None]:
     """The client of this extended scenario knows only the first router."""
     WITH_ONE_ROUTER.add(check)
+    return check
+
+
+def with_one_slot(check: Callable[[Stage], None]) -> Callable[[Stage], None]:
+    """The client of this extended scenario handles one request at a time."""
+    WITH_ONE_SLOT.add(check)
     return check
 
 

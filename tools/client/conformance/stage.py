@@ -52,13 +52,15 @@ class Stage:
         assert self.bench.process.stdout is not None
         self.output = self.bench.process.stdout.fileno()
         self.unfinished = b""  # of a line
-        self.history: list[Frame] = []  # all frames; the next three lists lose what is taken
+        self.history: list[Frame] = []  # all frames; the next four lists lose what is taken
         self.frames: list[Frame] = []
         self.reports: list[Report] = []
+        self.acks: list[Frame] = []  # the frames of the reports, and those without entries
         self.lines: list[str] = []
         self.arrivals: dict[int, tuple[float, int]] = {}  # time and router, by the frame's id()
         self.silent = False  # the routers answer no register and no heartbeat
         self.lease_ms, self.told = 3_000, b""  # in the acks of registers, and of heartbeats
+        self.queues: dict[bytes, tuple[int, int]] = {}  # queue status and flags, by provider
         self.message = 5_000
 
     def start(self) -> None:
@@ -93,6 +95,7 @@ class Stage:
             self.bench.acknowledge(frame, self.lease_ms, self.told)
         if frame.type == MESSAGE and frame.flags & REPORT and not basic:
             self.reports += read_states(frame)
+            self.acks.append(frame)
         else:
             self.frames.append(frame)
 
@@ -251,8 +254,9 @@ class Stage:
     def report(self, frame: Frame, state: int, details: bytes = b"", by: bytes = ANN,
                incarnation: int = INCARNATION) -> None:
         record = RECORD.pack(*frame.ids, state, attempt_of(frame), 0, len(details)) + details
-        self.send(Frame(MESSAGE, 0, 0, EXTENDED | REPORT, frame.source, by, incarnation,
-                        data=record))
+        status, flags = self.queues.get(by, (0, 0))
+        self.send(Frame(MESSAGE, 0, 0, EXTENDED | REPORT | flags, frame.source, by, incarnation,
+                        status, data=record))
 
     def accept(self, frame: Frame, by: bytes = ANN, incarnation: int = INCARNATION) -> None:
         """Reports a message as taken, and so all before it in its run."""

@@ -21,6 +21,9 @@ variable SECRET_FILE names. Check a client that has no key with --skip identity.
 
 The scenarios named "extended ..." check the rules for the flag extended, with the further orders
 in README.md. One of them names only the first router. Check a basic client with --skip extended.
+
+The scenarios named "extended pool ..." check the moves of queued requests. Check a client that does
+not move requests, such as that of release 1.2.0, with --skip pool.
 """
 from __future__ import annotations
 
@@ -42,13 +45,14 @@ from harness import (
     ACK, ACKNOWLEDGE, DEREGISTER, ECHO, FRAGMENT, HEARTBEAT, INFORM, MESSAGE, NAMESPACE, PATIENCE,
     PEER, REGISTER, REPORT, REQUEST, ROUTER, WANT_ERROR, Bench)
 from proofs import ROUTER_PUBLIC, check_proofs, check_tag, session_key
-from registry import ALONE, EXTENDED_SCENARIOS, SCENARIOS, WITH_ONE_ROUTER, scenario
+from registry import ALONE, EXTENDED_SCENARIOS, SCENARIOS, WITH_ONE_ROUTER, WITH_ONE_SLOT, scenario
 from stage import Stage
 
 THREADS = 6  # for the extended scenarios, which mostly wait for the client's timers
 
 for topic in ("sending", "errors", "providers", "calling", "answering", "receiving", "congestion",
-              "waits", "reports", "limits", "routers", "moves", "basic", "packs", "policies"):
+              "waits", "reports", "limits", "routers", "moves", "basic", "packs", "policies",
+              "pool_caller", "pool_provider"):
     importlib.import_module(f"extended_{topic}")
 
 
@@ -442,8 +446,9 @@ def identity_cookie_with_a_bad_key_is_ignored(bench: Bench) -> None:
 def run_extended(command: list[str], cache: str, name: str) -> str:
     """The reason of the failure; empty if the scenario passed."""
     # Without a cache, an adapter in Python spends most of its time on compiling its modules.
-    stage = Stage(command, {"PYTHONPYCACHEPREFIX": cache, "PYTHONDONTWRITEBYTECODE": ""},
-                  1 if EXTENDED_SCENARIOS[name] in WITH_ONE_ROUTER else 2)
+    environment = {"PYTHONPYCACHEPREFIX": cache, "PYTHONDONTWRITEBYTECODE": "",
+                   "ONE_SLOT": "1" if EXTENDED_SCENARIOS[name] in WITH_ONE_SLOT else ""}
+    stage = Stage(command, environment, 1 if EXTENDED_SCENARIOS[name] in WITH_ONE_ROUTER else 2)
     try:
         stage.start()
         EXTENDED_SCENARIOS[name](stage)
@@ -459,7 +464,7 @@ def run_extended(command: list[str], cache: str, name: str) -> str:
 def run(command: list[str], only: str = "", skip: str = "") -> dict[str, str]:
     """Runs the scenarios; the reason of each failure, empty where it passed, by name."""
     def is_chosen(name: str) -> bool:
-        return only in name and not (skip and skip in name)
+        return only in name and not any(word and word in name for word in skip.split(","))
 
     results = {}
     for check in SCENARIOS:
@@ -488,8 +493,8 @@ def main() -> int:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", default="", metavar="WORD",
                         help="scenarios with this in their name")
-    parser.add_argument("--skip", default="", metavar="WORD",
-                        help="leave out scenarios with this in their name")
+    parser.add_argument("--skip", default="", metavar="WORD[,WORD...]",
+                        help="leave out scenarios with any of these in their name")
     parser.add_argument("program", nargs="+", help="the adapter and its arguments")
     options = parser.parse_args()
     results = run(options.program, options.only, options.skip)
