@@ -40,10 +40,14 @@ local tlv_types = {
     [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",
     [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature", [48] = "since",
     [49] = "router-condition", [50] = "heartbeat-ms", [51] = "retry-ms", [52] = "age-ms",
-    [53] = "departure", [54] = "former-providers", [60] = "lead",
+    [53] = "departure", [54] = "former-providers", [60] = "lead", [61] = "signal",
     [64] = "piece", [65] = "pacing", [66] = "status", [67] = "progress", [68] = "void",
     [69] = "subscribers-after", [70] = "subscriber", [71] = "announced-offers",
     [75] = "left out", [255] = "removed",
+}
+local signals = {
+    [1] = "find-slot", [2] = "recall", [3] = "recall-done",
+    [17] = "free", [18] = "full", [19] = "closed", [20] = "recalled", [21] = "not-recalled",
 }
 local states = { [1] = "running", [2] = "draining", [3] = "stopped" }
 
@@ -121,6 +125,11 @@ local f = {
     secret_id = ProtoField.bytes("posthaste.tlv.secret_id", "Secret id"),
     token_tag = ProtoField.bytes("posthaste.tlv.token_tag", "Token tag"),
     signature = ProtoField.bytes("posthaste.tlv.signature", "Signature"),
+    signal = ProtoField.uint8("posthaste.signal.kind", "Signal", base.DEC, signals),
+    signal_conversation = ProtoField.uint64("posthaste.signal.conversation", "Conversation",
+                                            base.HEX),
+    signal_message = ProtoField.uint64("posthaste.signal.message", "Message", base.HEX),
+    signal_value = ProtoField.uint32("posthaste.signal.value", "Value"),
     feed = ProtoField.uint24("posthaste.feed.id", "Pub/sub stream ID", base.HEX),
     feed_number = ProtoField.uint64("posthaste.feed.number", "Sequence number"),
     offset = ProtoField.uint32("posthaste.feed.offset", "Offset"),
@@ -295,6 +304,11 @@ local function add_tlvs(bytes, tree, told)
             elseif kind == 46 and length == 24 then
                 branch:add(f.secret_id, value(0, 8))
                 branch:add(f.token_tag, value(8, 16))
+            elseif kind == 61 and length >= 21 then
+                branch:add(f.signal, value(0, 1))
+                branch:add(f.signal_conversation, value(1, 8))
+                branch:add(f.signal_message, value(9, 8))
+                branch:add(f.signal_value, value(17, 4))
             elseif feed_values[kind] and length >= feed_values[kind][1] then
                 add_feed_value(kind, value, branch)
             elseif whole_values[kind] then

@@ -198,6 +198,17 @@ def test_the_dissector_splits_a_gso_batch(tmp_path):
         *[["100,100,7", "Lengths disagree with UDP"]] * 2]
 
 
+@pytest.mark.slow
+def test_the_dissector_shows_the_signal_of_a_move(tmp_path):
+    frame = struct.pack("!HBB2xB57xBBBQQI9x", 0x5048, 0x16, 1, 0x50, 61, 21, 2, 7, 8, 9)
+    wrpcap(str(tmp_path / "recall.pcap"),
+           Ether(src="02:00:00:00:00:01", dst="02:00:00:00:00:02") / IP(src="10.0.0.9")
+           / UDP(sport=5000, dport=4747) / frame)
+    fields = [f"posthaste.signal.{name}" for name in ("kind", "conversation", "message", "value")]
+    row, = read_fields((tmp_path / "recall.pcap").read_bytes(), fields, (), DISSECTOR)
+    assert [int(value, 0) for value in row] == [2, 7, 8, 9]
+
+
 def test_the_dissector_has_a_name_for_every_tlv_in_the_sources():
     root = HERE.parents[1]
     header = (root / "routing/frame/message.h").read_text()
