@@ -211,6 +211,20 @@ def test_a_sole_provider_serves_its_queue_in_a_handover(hosts: TwoHosts, kind: s
     assert old.lines() == ["hold", "a", "b"]
 
 
+@QUEUEING_KINDS
+@pytest.mark.timed
+def test_a_sole_provider_serves_a_later_turn_in_a_handover(hosts: TwoHosts, kind: str) -> None:
+    old, caller = worker(hosts, kind, "old", "handover=True"), Caller(hosts, "if-gone")
+    caller.call("hold@chat")
+    assert old.line() == "hold"
+    start_draining(hosts, old)
+    caller.call("a@chat")
+    caller.await_load(0)  # a round trip to the router, which lists no draining provider
+    old.go_on()
+    assert take(caller, 2) == ["hold old", "a old"]
+    assert old.lines() == ["a"]
+
+
 @pytest.mark.parametrize("kind", ["asyncio", "thread"])
 @pytest.mark.parametrize("handover", [False, True])
 def test_a_drain_timeout_names_the_option(hosts: TwoHosts, kind: str, handover: bool) -> None:

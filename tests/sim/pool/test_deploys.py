@@ -6,7 +6,7 @@ import pytest
 
 from sim.clients.calls import Call
 from sim.clients.mixes import HISTORIES, seeds_in_parts
-from sim.pool.replicas import JOB, Pool, providers_of
+from sim.pool.replicas import JOB, RECALLED, Pool, providers_of, signal_of
 
 
 def test_the_queue_of_a_draining_provider_moves_even_to_a_full_one(pool):
@@ -66,6 +66,20 @@ def test_no_turn_overtakes_a_one_way_message(pool):
     pool.settle()
     assert (old.received, new.received) == (turns[:3], turns[3:])
     assert turns[2].begun[0][0] < turns[3].begun[0][0]
+
+
+def test_recalled_turns_move_when_their_provider_closes_at_once(pool):
+    old = pool.add()
+    _, *turns = [pool.ask(2, conversation=7, repeat="never") for _ in range(4)]
+    pool.clock.run(0.1)
+    new = pool.add()
+    pool.script.lose = lambda datagram: signal_of(datagram) == RECALLED and \
+        not old.core.has_ended()
+    old.leave(handover=True, after=60)
+    pool.clock.run(1)
+    old.later(0, old.core.finish, 0, pool.clock.now)
+    pool.settle()
+    assert new.received == turns
 
 
 def roll_under_load(pool):

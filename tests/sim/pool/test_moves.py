@@ -55,6 +55,19 @@ def test_a_conversation_and_a_request_to_an_id_stay(pool):
         [[first], [first], [second]]
 
 
+def test_a_request_behind_a_turn_moves_although_the_notice_is_lost(pool):
+    pool.add(offer="other")
+    for _ in range(2):  # so the caller is already searching
+        pool.ask(10, "other")
+    first = pool.add()
+    pool.script.lose = lambda datagram: datagram[32:48] == first.id and len(datagram) == 64
+    for conversation in (7, 7, None):
+        call = pool.ask(5, conversation=conversation)
+        pool.clock.run(0.01)
+    second = pool.add()
+    assert pool.clock.run(3, lambda: providers_of(call) == [second])
+
+
 def test_a_standby_gets_nothing(pool):
     primary, standby = pool.add(offer="job@90"), pool.add(offer="job@10")
     calls = [pool.ask(1, strategy="priority") for _ in range(5)]

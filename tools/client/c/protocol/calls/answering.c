@@ -129,7 +129,7 @@ void request_return(ph_core* core,
                                 .flags = EXTENDED,
                                 .priority = job->priority};
     job->returned = core->callers.has_returned = true;
-    job_set_stage(core, job, JOB_DONE);
+    job_set_stage(core, job, JOB_RECALLED); /* a recall may be on its way */
     list_remove(&job->unanswered);
     report(core, &about, RETURNED, NULL, 0, 0);
 }

@@ -45,6 +45,7 @@ static void tell_waiting_callers(ph_core* core) {
     if (core->ended || !will_deregister(core)) {
         return;
     }
+    backlog_close(core);
     const bool is_provider = core->offers.wanted.count + core->offers.withdrawn.count != 0;
     const struct link* const paths = &core->deliveries.paths_by_age;
     for (struct link *at = paths->previous, *previous; at != paths; at = previous) {

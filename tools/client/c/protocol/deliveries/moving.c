@@ -74,6 +74,7 @@ void request_take_back(ph_core* core, struct delivery* request, struct path* pee
         left -= each->sequence == sequence ? 1 : 0;
         if (each->sequence == sequence && each->state == IN_HAND) {
             list_append(&picked, &each->picked);
+            left = sequence != NULL && each->place.turn + 1 == sequence->next_turn ? 0 : left;
         }
     }
     if (sequence != NULL && sequence->direct && same_id(&sequence->receiver, &peer->id)) {

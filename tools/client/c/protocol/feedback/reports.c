@@ -261,12 +261,16 @@ static void not_seen(ph_core* core, struct delivery* delivery, const struct repo
     }
 }
 
+/* Of a refused message. Its provider then refuses late copies too. */
+static bool is_handed_over(const struct delivery* delivery) {
+    return is_numbered(delivery) && (delivery->path->queue.flags & HANDS_OVER) != 0;
+}
+
 /* The provider has not begun this one or those behind it, and never will. */
 static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     struct link picked;
     list_clear(&picked);
-    /* A conversation that is handed over refuses late copies too. */
-    const bool is_final = is_numbered(delivery) && (delivery->path->queue.flags & HANDS_OVER) != 0;
+    const bool is_final = is_handed_over(delivery);
     ++delivery->retry.bounces;
     if (is_numbered(delivery)) {
         pick_open(&picked, delivery->sequence);
@@ -295,6 +299,8 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
     } else if (code != OVERLOADED && code != DRAINING &&
                !(code == PH_UNKNOWN_CAPABILITY && chosen)) {
         delivery_finish(core, delivery, code, NULL);
+    } else if (code == DRAINING && is_for_offer(&delivery->to) && is_handed_over(delivery)) {
+        delivery_fail(core, delivery, code); /* it names this provider, so it cannot follow */
     } else if (chosen && is_direct(delivery) &&
                (code != OVERLOADED ? is_next
                                    : delivery->sequence == NULL && !may_have_arrived(delivery) &&
@@ -393,6 +399,13 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report) {
     send_more(core, delivery, read16(report + 18), &has);
 }
 
+/* A request that was given back twice knows the earlier provider only by its sequence. */
+static bool is_from_former_provider(const struct delivery* delivery, const struct report* r) {
+    return delivery->returned_by == r->peer->incarnation ||
+           (delivery->returned_by != 0 && delivery->sequence != NULL && r->bytes == RUN_BYTES &&
+            read32(r->details) != delivery->sequence->run);
+}
+
 static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
     const struct report r = {peer,
                              report[16],
@@ -411,7 +424,7 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
         return;
     }
     const bool has_it = r.state == TAKEN || r.state == RETURNED;
-    if (has_it && delivery->returned_by == peer->incarnation) {
+    if (has_it && is_from_former_provider(delivery, &r)) {
         return; /* a late copy */
     }
     heard(core, delivery, r.state != NOT_SEEN);

@@ -61,9 +61,7 @@ static uint8_t recall(ph_core* core, struct job* job, const struct frame* probe)
     }
     if (!was_recalled(job)) {
         const char* const name = offers_name_of(core, probe);
-        if (job->returned && !job->is_turn) {
-            return RECALLED;
-        }
+
         if (!is_unstarted(core, job) || !is_for_capability(core, job, name) ||
             (job->is_turn && !can_hand_over(core, job))) {
             return NOT_RECALLED;
@@ -112,9 +110,25 @@ void backlog_probed(ph_core* core,
     }
     struct job* const job = job_find(core, &probe->from, signal->conversation, signal->number);
     if (signal->kind == RECALL && (response.kind = recall(core, job, probe)) != 0) {
-        signal_respond(core, caller, probe, &response);
+        signal_respond(core, caller, probe->priority, &response);
     } else if (signal->kind == RECALL_DONE && job != NULL && job->stage == JOB_RECALLED) {
         confirm_recall(core, job);
+    }
+}
+
+void backlog_close(ph_core* core) {
+    const struct link* const jobs = &core->arrivals.jobs_by_age;
+    for (struct link* at = jobs->next; core->backlog.unconfirmed != 0 && at != jobs;
+         at = at->next) {
+        struct job* const job = OWNER(at, struct job, by_age);
+        if (job->stage == JOB_RECALLED && !job->returned) {
+            const struct signal response = {
+                RECALLED, job->key.conversation, job->key.number, core->incarnation};
+            signal_respond(core, job->caller, job->priority, &response);
+        }
+        if (job->stage == JOB_RECALLED && job->is_turn) {
+            confirm_recall(core, job); /* the later turns must not move without this one */
+        }
     }
 }
 
@@ -124,7 +138,8 @@ uint64_t backlog_moves_until(const ph_core* core) {
         return 0;
     }
     const uint64_t until = latest(
-        all->unconfirmed != 0 ? all->recalled_at + kLinger : 0,
+        latest(all->unconfirmed != 0 ? all->recalled_at + kLinger : 0,
+               core->closing ? 0 : core->handover.retries_until),
         core->handover.is_active && all->jobs != 0 ? core->handover.begun_at + kHandoverStart : 0);
     return core->now < until ? until : 0;
 }

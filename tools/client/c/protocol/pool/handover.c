@@ -11,6 +11,7 @@ enum { CAPABILITIES_MAX = 32 }; /* their queries count against the router's rate
 /* Providers that are stopped together must not take each other for successors. */
 static const uint64_t kFirstList = 100 * MS;
 static const uint64_t kListAgain = 250 * MS, kListTimeout = 1000 * MS;
+static const uint64_t kRetry = 500 * MS;   /* a briefly refused turn returns sooner */
 static const uint64_t kUnused = 2000 * MS; /* longer than a caller's backoff */
 
 static struct successors* find(const struct handover* handover, const ph_id* capability) {
@@ -60,6 +61,22 @@ static bool has_unhandled_messages(const ph_core* core, const struct sender* cal
            caller->queue.counts[FOR_HANDLERS] + running;
 }
 
+static bool blocks_later_turns(const ph_core* core, const struct job* job) {
+    const struct account* const inbox = &core->inbox.account[FOR_HANDLERS];
+    if (job->stage == JOB_RECALLED) {
+        return core->now < job->deadline;
+    }
+    if (!is_running(job)) {
+        return is_wanted(job, core->now);
+    }
+    if (inbox->loans != 0 && job->started_at == inbox->taken_at) {
+        return true; /* it may still be in the program's current batch */
+    }
+    /* The handler of an expired request may still run. */
+    return core->handover.is_serial &&
+           (is_wanted(job, core->now) || job->caller->held[HANDLERS] != 0);
+}
+
 bool handover_must_wait(const ph_core* core,
                         const struct sender* caller,
                         const struct order* order,
@@ -69,12 +86,7 @@ bool handover_must_wait(const ph_core* core,
         if (job == until) {
             break;
         }
-        /* A running job may still be in the program's current batch. */
-        const bool precedes_rest = !is_running(job) || core->handover.is_serial ||
-                                   (core->inbox.account[FOR_HANDLERS].loans != 0 &&
-                                    job->started_at == core->inbox.account[FOR_HANDLERS].taken_at);
-        if (job->stage == JOB_RECALLED ? core->now < job->deadline
-                                       : is_wanted(job, core->now) && precedes_rest) {
+        if (blocks_later_turns(core, job)) {
             return true;
         }
     }
@@ -92,12 +104,19 @@ ph_error handover_refusal(ph_core* core, const struct arrival* arrival) {
             same_id(&frame->to, &core->id) ? offers_name_of(core, frame) : NULL;
         const struct successors* const successors =
             name != NULL && name[0] != 0 ? successors_of(core, name) : NULL;
-        if (!can_serve(successors, &frame->from)) {
-            return successors != NULL && !successors->is_known ? OVERLOADED : PH_OK;
+        if (successors != NULL && !successors->is_known) {
+            core->handover.retries_until = core->now + kRetry;
+            return OVERLOADED;
         }
-        order->is_handed_over = true;
+        if (!can_serve(successors, &frame->from)) {
+            return PH_OK;
+        }
     }
-    return handover_must_wait(core, arrival->sender, order, NULL) ? OVERLOADED : DRAINING;
+    if (handover_must_wait(core, arrival->sender, order, NULL)) {
+        return OVERLOADED;
+    }
+    order->is_handed_over = true;
+    return DRAINING;
 }
 
 void handover_listed(ph_core* core, const ph_id* capability, const struct listing* listing) {

@@ -36,7 +36,7 @@ void signal_probe(ph_core* core,
                   const struct signal* signal);
 void signal_respond(ph_core* core,
                     struct sender* caller,
-                    const struct frame* probe,
+                    uint8_t priority,
                     const struct signal* signal);
 
 /* --- recalls.c: the caller takes a request back --- */
@@ -99,4 +99,6 @@ void backlog_probed(ph_core* core,
 /* Until when a draining or closing agent waits for callers to take their requests; 0: it need not.
  */
 uint64_t backlog_moves_until(const ph_core* core);
+/* Responds to the recalls that are still open, since the agent deregisters. */
+void backlog_close(ph_core* core);
 uint64_t backlog_due(ph_core* core);

@@ -44,10 +44,10 @@ void signal_probe(ph_core* core,
 
 void signal_respond(ph_core* core,
                     struct sender* caller,
-                    const struct frame* probe,
+                    uint8_t priority,
                     const struct signal* signal) {
     uint8_t tlv[2 + SIGNAL_BYTES];
-    struct frame frame = ack_frame_for(core, path_of(caller), probe->priority);
+    struct frame frame = ack_frame_for(core, path_of(caller), priority);
     frame.tlvs = tlv;
     frame.tlv_bytes = write_signal(signal, tlv);
     output_frame(core, &frame);

@@ -241,6 +241,12 @@ static void take_queue_status(ph_core* core, struct path* peer, const struct fra
     }
     struct delivery* const head = request_in_hand(core, frame->number, peer);
     if (head != NULL) {
+        /* After a lost notice, the requests behind the head may have left their pools too. */
+        for (struct link* at = peer->deliveries.previous;
+             queue->state != QUEUE_OCCUPIED && at != &head->route.in_path;
+             at = at->previous) {
+            enter_pool(core, OWNER(at, struct delivery, route.in_path), true);
+        }
         queue->state = QUEUE_OCCUPIED;
         queue->head_at = head->mobility.accepted_at;
         queue->head_is_for_id = head->to.capability[0] == 0;

@@ -115,5 +115,5 @@ void slots_probed(ph_core* core,
         signal.kind = SLOT_FREE;
         signal.value = (uint32_t)earlier(unused - slots->promised++, UINT32_MAX);
     }
-    signal_respond(core, caller, probe, &signal);
+    signal_respond(core, caller, probe->priority, &signal);
 }

@@ -108,6 +108,7 @@ struct handover {
     bool is_active;
     bool is_serial; /* the program runs the handlers of a conversation one at a time */
     uint64_t begun_at;
+    uint64_t retries_until;   /* of turns that were refused before the providers were listed */
     struct link capabilities; /* struct successors */
     size_t capability_count;
 };
