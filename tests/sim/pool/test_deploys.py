@@ -82,6 +82,29 @@ def test_recalled_turns_move_when_their_provider_closes_at_once(pool):
     assert new.received == turns
 
 
+def test_an_idle_conversation_leaves_a_provider_that_has_drained(pool):
+    old = pool.add()
+    pool.ask(0, conversation=7)
+    pool.settle()
+    new = pool.add()
+    old.leave(handover=True)
+    pool.clock.run(2)
+    pool.script.lose = lambda datagram: datagram[16:32] == old.id
+    turn = pool.ask(0, conversation=7, repeat="never")
+    assert pool.clock.run(1, lambda: new.received == [turn])
+
+
+def test_a_provider_outlasts_the_request_for_which_a_probe_has_selected_it(pool):
+    old = pool.add()
+    pool.caller.up.delay = pool.caller.down.delay = 0.1
+    call = pool.ask(0, repeat="never")
+    pool.clock.run(1, lambda: old.sent)
+    new = pool.add(wait=0.01)
+    old.leave(handover=True, after=0.01)
+    pool.settle()
+    assert (call.outcome, providers_of(call)) == ("ok", [new])
+
+
 def roll_under_load(pool):
     """Replaces every replica twice, over links that lose and reorder frames."""
     random, choice = pool.clock.random, pool.clock.random.choice

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The wait in a pool of slow providers, against one shared queue. `pytest -s` prints the figures."""
+"""The wait in a pool of slow providers, against a shared queue. `pytest -s` prints the figures."""
 import contextlib
 import heapq
 import math

@@ -255,10 +255,12 @@ export class Session implements Listener {
       if (error instanceof NoAnswer) return false;
       throw error;
     }
-    if (!await connection.until(() => this.#isIdle(), rest())) return false;
-    while (!connection.hasEnded && connection.call(Verb.AllSent) !== 0n) {
-      if (!await connection.wait((wake) => connection.whenRoom(wake), rest())) return false;
-    }
+    do { // a turn that a handover has briefly refused may start meanwhile
+      if (!await connection.until(() => this.#isIdle(), rest())) return false;
+      while (!connection.hasEnded && connection.call(Verb.AllSent) !== 0n) {
+        if (!await connection.wait((wake) => connection.whenRoom(wake), rest())) return false;
+      }
+    } while (handover && !connection.hasEnded && !this.#isIdle());
     return !connection.hasEnded;
   }
 

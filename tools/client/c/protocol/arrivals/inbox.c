@@ -225,6 +225,7 @@ static void remember_priority(ph_core* core, const struct arrival* request) {
 
 bool inbox_accept(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
+    arrival->sender->has_conversation |= arrival->order != NULL && arrival->name[0] != 0;
     if (arrival->order != NULL &&
         (frame->performative != REQUEST || (frame->flags & PACKED) != 0)) {
         arrival->order->has_one_way = true;

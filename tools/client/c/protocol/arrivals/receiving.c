@@ -43,6 +43,9 @@ static bool was_handed_over(ph_core* core, const struct frame* request) {
 
 static void probe(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
+    if (!core->offers.draining && !same_id(&frame->to, &core->id)) {
+        core->backlog.selected_at = core->now;
+    }
     struct signal signal;
     if (signal_read(frame, &signal)) {
         if (signal.kind == RECALL_DONE) { /* its job no longer keeps out a late copy */

@@ -40,7 +40,7 @@ static bool will_deregister(const ph_core* core) {
 }
 
 /* Older routers report a deregistration like the end of a lease, after which a caller waits.
- * So would a caller that is searching for a lost message. */
+ * So would a caller that is searching for a lost message, or whose next turn is lost. */
 static void tell_waiting_callers(ph_core* core) {
     if (core->ended || !will_deregister(core)) {
         return;
@@ -57,7 +57,8 @@ static void tell_waiting_callers(ph_core* core) {
                                 peer->troubled_at != 0 &&
                                 core->now < peer->troubled_at + kSearching;
         const bool waits = !list_is_empty(&caller->unanswered) || !list_is_empty(&caller->owed);
-        if ((waits || may_search) && !peer->basic) {
+        const bool may_return = core->offers.draining && caller->has_conversation && !peer->gone;
+        if ((waits || may_search || may_return) && !peer->basic) {
             report(core, &nothing, RETURNED, NULL, 0, 0);
         }
     }

@@ -7,6 +7,7 @@
 
 enum { NOTICES_PER_LOOK = 64 }; /* the other callers learn it from the ACKs of their pings */
 
+static const uint64_t kSelected = 500 * MS; /* for a request to follow its probe */
 static const uint64_t kLook = 25 * MS;
 static const uint64_t kSweepPerJob = 5;          /* microseconds between two sweeps of a queue */
 static const uint64_t kLinger = 1000 * MS;       /* a caller repeats its recall sooner */
@@ -137,6 +138,11 @@ uint64_t backlog_moves_until(const ph_core* core) {
     if (core->ended || !(core->closing || core->offers.draining)) {
         return 0;
     }
+    /* Only this agent's refusal proves that a request on its way has not started. */
+    if (core->closing && core->offers.draining && all->selected_at != 0 &&
+        core->now < all->selected_at + kSelected) {
+        return all->selected_at + kSelected;
+    }
     const uint64_t until = latest(
         latest(all->unconfirmed != 0 ? all->recalled_at + kLinger : 0,
                core->closing ? 0 : core->handover.retries_until),
@@ -204,7 +210,9 @@ uint64_t backlog_due(ph_core* core) {
     struct backlog* const all = &core->backlog;
     const uint64_t moves_until = backlog_moves_until(core);
     const uint64_t next = moves_until != 0 ? moves_until : NEVER;
-    if ((all->jobs == 0 && !all->needs_look) || core->ended) {
+    const bool awaits_slot =
+        core->inbox.account[FOR_HANDLERS].senders != 0 && !list_is_empty(&core->slots.occupied);
+    if ((all->jobs == 0 && !all->needs_look && !awaits_slot) || core->ended) {
         return next;
     }
     if (core->now >= all->looked_at + kLook) {

@@ -113,6 +113,7 @@ void slots_probed(ph_core* core,
         signal.kind = SLOTS_FULL;
     } else {
         signal.kind = SLOT_FREE;
+        core->backlog.selected_at = core->now;
         signal.value = (uint32_t)earlier(unused - slots->promised++, UINT32_MAX);
     }
     signal_respond(core, caller, probe->priority, &signal);

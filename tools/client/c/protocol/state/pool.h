@@ -91,6 +91,7 @@ struct backlog {
     bool needs_look; /* although no job is queued */
     uint64_t looked_at;
     size_t unconfirmed;   /* recalled jobs whose callers may not know it */
+    uint64_t selected_at; /* by a probe, which a request to this agent's id may follow */
     uint64_t recalled_at; /* of the last recall that arrived */
 };
 

@@ -72,6 +72,7 @@ struct sender {
     size_t jobs;
     struct link calling;
     struct caller_queue queue;
+    bool has_conversation;        /* a named one, with a capability of this agent */
     struct link unanswered, owed; /* jobs; the second list has those that hold answer bytes */
     struct link unreported;       /* jobs whose answers may still take the place of a report */
     uint64_t confirmed_at;        /* its incarnation has reported a ping of this time */
