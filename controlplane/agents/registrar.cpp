@@ -487,7 +487,7 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
                     ? write_subscribers(*query, *set, directory_, is_extended, room, now_ms)
                     : write_reply(*query, *set, directory_, room, now_ms);
     }
-    if (set == nullptr && bytes == std::size_t{0} &&
+    if (set == nullptr && bytes == std::size_t{0} && !query->subscribers_after &&
         (query->flags & query_flag::unavailable_only) == 0) {
         return tl::unexpected(Refusal{ErrorCode::unknown_capability, "nobody has " + query->name});
     }
