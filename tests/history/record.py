@@ -8,7 +8,7 @@ Each line begins with its time. A process of an agent writes NAME.NUMBER.agent:
     end TEXT, killed          it has ended by itself, or the check has ended it
     closing, vanished         it starts to close; its host has gone silent
     handover                  it starts to hand its conversations over
-    flushed SECONDS [ERROR]   a flush or close took so long; 0: the next one would return this error
+    flushed SECONDS [ERROR]   a flush or close took so long
     missed TOTAL              the library's count of missed pub/sub messages has risen
     warned                    the library has given an outage notice
     gap LABEL COUNT           this message states that so many before it were missed

@@ -16,7 +16,7 @@ from .rules_delivery import KNOWN_SECONDS, about
 from .violation import Outages, Violation
 
 SETTLE_SECONDS = 10.0  # of connectivity, after which a missing message counts as lost
-REPORT_SECONDS = 45.0  # an error that arises later is not about this message
+REPORT_SECONDS = 45.0  # a later count of missed messages is probably not about this message
 NOTICE_SECONDS = 45.0  # from a repair until an outage notice; routers may have to reconnect first
 LEFT_BEHIND_SECONDS = 2.0  # how long a publisher waits for a subscriber that makes no progress
 
@@ -45,10 +45,9 @@ def coverage(counts: Mapping[Verdict, int]) -> str:
 
 
 def is_reported(call: Call) -> bool:
-    """Whether the first flush or close after the message has failed, or would have failed."""
+    """Whether the first flush or close after the message has failed."""
     for span, error in call.sender.flushes:
-        if error and call.begin <= span.end and (
-                span.seconds > 0 or span.end < call.end + REPORT_SECONDS):
+        if error and call.begin <= span.end:
             return True
         if span.begin >= call.end:
             break

@@ -1,6 +1,8 @@
-# The router's own objects, with main(), and the C client, in a simulated operating system.
+# The router's own objects, with main(), the gate and the C client, in a simulated operating system.
 simulator_wraps = []
 foreach name : [
+  'ev_default_loop',
+  'ev_signal_start',
   'main',
   'rte_eal_cleanup',
   'rte_eal_hotplug_add',
@@ -57,6 +59,12 @@ simulated_system = static_library(
   override_options: usual_optimization,
   pic: false,
 )
+simulated_gate = static_library(
+  'simulated_gate',
+  'programs/gate.cpp',
+  dependencies: gate_parts,
+  override_options: control_optimization,
+)
 simulator = executable(
   'simulator',
   [
@@ -74,7 +82,9 @@ simulator = executable(
   c_args: client_arguments,
   dependencies: [client_internals, compiler.find_library('boost_context'), router],
   export_dynamic: true,  # for the names in the report of a crash
-  link_args: simulator_wraps,
+  # The gate's libraries contain copies of a few sources of the router and the client.
+  link_args: simulator_wraps + '-Wl,--allow-multiple-definition',
   link_whole: simulated_system,
+  link_with: simulated_gate,
   override_options: control_optimization,
 )

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <csignal>
 
+#include "tests/sim/simulator/programs/gate.h"
 #include "tests/sim/simulator/programs/router.h"
 
 namespace posthaste::sim {
@@ -39,6 +40,7 @@ Json World::execute(const Json& command) {
         {"add_filter", &World::add_filter},
         {"remove_filter", &World::remove_filter},
         {"start_router", &World::start_router},
+        {"start_gate", &World::start_gate},
         {"start_agent", &World::start_agent},
         {"add_traffic", &World::add_traffic},
         {"signal", &World::signal},
@@ -68,16 +70,18 @@ Json World::plug(const Json& command) {
     return {};
 }
 
+// Returns the bytes that the port's host has sent, including dropped frames.
 Json World::set_port(const Json& command) {
     Switch::Port& port = switch_.port(command.at("port"));
     take(command, "mtu", port.mtu);
+    take(command, "uplink_bits_per_second", port.uplink.bits_per_second);
     if (command.contains("network")) {
         switch_.move(port, command["network"]);
     }
     if (command.contains("up")) {
         Switch::set_carrier(port, command["up"]);
     }
-    return {};
+    return port.uplink.offered_bytes;
 }
 
 Json World::set_interface(const Json& command) {
@@ -111,6 +115,8 @@ Json World::set_host(const Json& command) {
     }
     take(command, "disk_full", host.disk.is_full);
     take_span(command, "spare_thread_delay", host.spare_thread_delay);
+    host.suspended_time += span_of(command.value("was_suspended_for", 0.0));
+    take_span(command, "poll_delay", host.poll_delay);
     take_span(command, "cpu_period", host.cpu_period);
     take_span(command, "cpu_quota", host.cpu_quota);
     take_span(command, "sync_time", host.disk.sync_time);
@@ -159,12 +165,18 @@ Process& World::start(const Json& command, std::function<int()> main) {
     return processes_.emplace_back(host_of(command), command.at("name"), pid, std::move(main));
 }
 
-// These two return the pid.
+// These three return the pid.
 Json World::start_router(const Json& command) {
     return start(command,
                  [command] {
                      return run_router(command.at("arguments"), span_of(command.at("tick")));
                  })
+        .pid();
+}
+
+Json World::start_gate(const Json& command) {
+    return start(command,
+                 [command] { return run_gate(command.at("listen"), command.at("router")); })
         .pid();
 }
 
@@ -199,7 +211,9 @@ Json World::add_traffic(const Json& command) {
                       .delay = span_of(command.value("delay", 0.0)),
                       .then = command.value("then", ""),
                       .strategy = command.value("strategy", PH_STICKY),
-                      .repeat = command.value("repeats", true) ? PH_IF_GONE : PH_NEVER});
+                      .repeat = command.value("repeats", true) ? PH_IF_GONE : PH_NEVER,
+                      .priority = command.value("priority", PH_MESSAGE_NORMAL),
+                      .round_robin = command.value("round_robin", false)});
     process_of(command).main_thread().wake();
     return {};
 }

@@ -34,6 +34,7 @@ class World {
     Json add_filter(const Json& command);
     Json remove_filter(const Json& command);
     Json start_router(const Json& command);
+    Json start_gate(const Json& command);
     Json start_agent(const Json& command);
     Json add_traffic(const Json& command);
     Json signal(const Json& command);

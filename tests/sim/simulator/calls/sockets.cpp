@@ -112,6 +112,10 @@ int poll(pollfd* watched, nfds_t count, int timeout_ms) {
     asm("" : "+r"(watched));  // glibc 2.36 wrongly declares that poll() does not read the array
     return wait_for_events(timeout_ms, 0, [all = std::span(watched, count)] {
         return static_cast<int>(std::ranges::count_if(all, [](pollfd& each) {
+            if (each.fd == STDERR_FILENO) {
+                each.revents = POLLOUT;
+                return true;
+            }
             File& file = file_of(each.fd);
             file.waiters.join();
             each.revents = static_cast<short>(
@@ -180,6 +184,13 @@ int accept4(int fd, sockaddr* peer, socklen_t* bytes, int flags) {
 
 int getsockname(int fd, sockaddr* own, socklen_t* bytes) noexcept {
     return give_name(file_of<Socket>(fd).own_name(), own, bytes);
+}
+
+// A TCP socket has no events during its handshake.
+int getpeername(int fd, sockaddr* peer, socklen_t* bytes) noexcept {
+    Socket& socket = file_of<Socket>(fd);
+    return socket.events() == 0 ? with_errno(-ENOTCONN)
+                                : give_name(socket.peer_name(), peer, bytes);
 }
 
 int getsockopt(int fd, int level, int name, void* value, socklen_t* bytes) noexcept {

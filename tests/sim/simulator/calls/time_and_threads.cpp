@@ -33,8 +33,15 @@ Time time_of(const timespec& time) {
     return static_cast<Time>(time.tv_sec) * kSecond + static_cast<Time>(time.tv_nsec);
 }
 
-Time wall_error() {
-    return Thread::running == nullptr ? 0 : Process::running().host().wall_error;
+// How far a clock of the running process is ahead of the simulation's time, modulo 2^64.
+Time offset_of(clockid_t clock) {
+    if (Thread::running == nullptr) {
+        return clock == CLOCK_REALTIME ? kWallAhead : 0;
+    }
+    const Host& host = Process::running().host();
+    return clock == CLOCK_REALTIME   ? kWallAhead + host.wall_error
+           : clock == CLOCK_BOOTTIME ? 0
+                                     : -host.suspended_time;
 }
 
 // Those of a condition variable or a futex.
@@ -45,10 +52,7 @@ Waiters& waiters_at(const void* address) {
 
 // Returns 0 or ETIMEDOUT.
 int wait_at(const void* address, clockid_t clock, const timespec* deadline) {
-    const Time until =
-        deadline == nullptr
-            ? kNever
-            : time_of(*deadline) - (clock == CLOCK_REALTIME ? kWallAhead + wall_error() : 0);
+    const Time until = deadline == nullptr ? kNever : time_of(*deadline) - offset_of(clock);
     waiters_at(address).join();
     Thread::running->wait(until);
     waiters_at(address).leave();  // the address may be used again
@@ -83,15 +87,13 @@ extern "C" {
 // --- time: a thread takes no processor time ---
 
 int clock_gettime(clockid_t clock, timespec* time) noexcept {
-    const Time value = clock == CLOCK_THREAD_CPUTIME_ID
-                           ? 0
-                           : now() + (clock == CLOCK_REALTIME ? kWallAhead + wall_error() : 0);
+    const Time value = clock == CLOCK_THREAD_CPUTIME_ID ? 0 : now() + offset_of(clock);
     *time = {static_cast<time_t>(value / kSecond), static_cast<long>(value % kSecond)};
     return 0;
 }
 
 int gettimeofday(timeval* time, void* /*zone*/) noexcept {
-    *time = wall_time_of(now() + wall_error());
+    *time = wall_time_of(now() + offset_of(CLOCK_REALTIME) - kWallAhead);
     return 0;
 }
 

@@ -126,6 +126,9 @@ void Thread::join(Thread& other) {
 }
 
 void Thread::note_poll() {
+    if (this == &process_.main_thread()) {
+        wait_for_whole(process_.host().poll_delay);
+    }
     if (++polls_ >= kPollsInOneTurn) {
         wait_for_whole(200 * kMicrosecond);
     }

@@ -43,6 +43,19 @@ std::uint64_t number_of(const Mac& mac) {
 
 }  // namespace
 
+std::optional<Time> Uplink::enqueue(std::size_t bytes) {
+    offered_bytes += bytes;
+    if (bits_per_second == 0) {
+        return 0;
+    }
+    departures.erase(departures.begin(), std::ranges::upper_bound(departures, now()));
+    if (departures.size() == kQueueFrames) {
+        return std::nullopt;
+    }
+    const Time start = departures.empty() ? now() : departures.back();
+    return departures.emplace_back(start + 8 * bytes * kSecond / bits_per_second) - now();
+}
+
 void Switch::Port::carry(Bytes frame, Time delay) {
     free_at = std::max(free_at, now()) + frame.size() * kTimeOfByte;
     on_cable.emplace(free_at + delay, std::move(frame));
@@ -86,26 +99,26 @@ void Switch::forward(Port& from, Bytes frame) {
     const auto loses = [&](const Filter& filter) {
         return filter.to == "*" && fits(filter, from, frame) && dice().chance(filter.loss);
     };
-    if (!from.is_up || std::ranges::any_of(filters, loses)) {
+    const std::optional<Time> queued = from.uplink.enqueue(frame.size());
+    if (!queued || !from.is_up || std::ranges::any_of(filters, loses)) {
         return;
     }
     Bridge& bridge = *from.bridge;
     bridge.learned[number_of(source_of(frame))] = &from;
     const auto known = bridge.learned.find(number_of(destination_of(frame)));
     if (known != bridge.learned.end()) {
-        pass(from, *known->second, std::move(frame));
+        pass(from, *known->second, std::move(frame), latency + *queued);
         return;
     }
     for (Port* const to : bridge.ports) {
-        pass(from, *to, frame);
+        pass(from, *to, frame, latency + *queued);
     }
 }
 
-void Switch::pass(const Port& from, Port& to, Bytes frame) const {
+void Switch::pass(const Port& from, Port& to, Bytes frame, Time delay) const {
     if (&from == &to || frame.size() - kEthernetBytes > std::min(from.mtu, to.mtu)) {
         return;
     }
-    Time delay = latency;
     Time jitter = 0;
     bool is_copied = false;
     for (const Filter& filter : filters) {

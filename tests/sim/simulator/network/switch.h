@@ -2,9 +2,11 @@
 // Switch: a learning bridge for each network, with filters that lose, copy and delay frames.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <list>
 #include <map>
+#include <optional>
 #include <string>
 #include <unordered_map>
 
@@ -30,6 +32,18 @@ struct Filter {
     Time jitter = 0;  // each frame is up to so much later, so frames overtake each other
 };
 
+// The link from a host to its switch port, with a tail-drop queue.
+struct Uplink {
+    static constexpr std::size_t kQueueFrames = 100;
+
+    std::uint64_t bits_per_second = 0;  // 0: unlimited
+    std::uint64_t offered_bytes = 0;
+    std::deque<Time> departures;
+
+    // Returns the frame's delay, or nullopt if the queue is full.
+    [[nodiscard]] std::optional<Time> enqueue(std::size_t bytes);
+};
+
 class Switch {
   public:
     struct Bridge;
@@ -41,6 +55,7 @@ class Switch {
         bool is_up = true;
         std::size_t mtu = 1'500;
         Time free_at = 0;
+        Uplink uplink{};
         std::multimap<Time, Bytes> on_cable{};
         Timer arrival{[this] { deliver(); }};
 
@@ -75,7 +90,7 @@ class Switch {
 
   private:
     void note(ByteView frame);
-    void pass(const Port& from, Port& to, Bytes frame) const;
+    void pass(const Port& from, Port& to, Bytes frame, Time delay) const;
 
     std::map<std::string, Bridge> bridges_;
     std::map<std::string, std::unique_ptr<Port>> ports_;

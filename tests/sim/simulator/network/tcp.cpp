@@ -35,6 +35,13 @@ class Tcp::TcpSocket final : public Socket {
 
     int connect(const sockaddr& address) override {
         flow_.to = Endpoint::of(address);
+        if (flow_.from.ip == 0) {
+            const Interface* const by = tcp_.host_.route(flow_.to.ip);
+            if (by == nullptr) {
+                return -ENETUNREACH;
+            }
+            flow_.from.ip = by->address;
+        }
         flow_.from.port = Host::free_port([this](std::uint16_t port) {
             return tcp_.connections_.contains({{flow_.from.ip, port}, flow_.to});
         });
@@ -53,7 +60,9 @@ class Tcp::TcpSocket final : public Socket {
         return connection_ != nullptr ? connection_->events() : callers.empty() ? 0U : EPOLLIN;
     }
 
-    ssize_t receive(msghdr& message, int /*flags*/) override { return connection_->read(message); }
+    ssize_t receive(msghdr& message, int flags) override {
+        return connection_->read(message, flags);
+    }
 
     ssize_t send(const msghdr& message) override { return connection_->write(message); }
 

@@ -148,12 +148,17 @@ std::uint32_t TcpConnection::events() const {
            (acknowledged_ > 0 && unacknowledged_.size() < kSendBufferBytes ? EPOLLOUT : 0U);
 }
 
-ssize_t TcpConnection::read(msghdr& message) {
+ssize_t TcpConnection::read(msghdr& message, int flags) {
     if (unread_.empty()) {
         return peer_has_closed_ ? 0 : has_ended_ ? -std::exchange(socket_->error, 0) : -EAGAIN;
     }
-    const ssize_t bytes = scatter(unread_, message);
-    unread_.erase(unread_.begin(), unread_.begin() + bytes);
+    const ssize_t bytes =
+        (flags & MSG_TRUNC) != 0
+            ? static_cast<ssize_t>(std::min(unread_.size(), message.msg_iov->iov_len))
+            : scatter(unread_, message);
+    if ((flags & MSG_PEEK) == 0) {
+        unread_.erase(unread_.begin(), unread_.begin() + bytes);
+    }
     return bytes;
 }
 

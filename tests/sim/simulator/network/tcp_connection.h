@@ -26,7 +26,7 @@ class TcpConnection {
 
     // As those of File.
     [[nodiscard]] std::uint32_t events() const;
-    ssize_t read(msghdr& message);
+    ssize_t read(msghdr& message, int flags);
     ssize_t write(const msghdr& message);
 
     [[nodiscard]] bool has_ended() const noexcept { return has_ended_; }

@@ -49,8 +49,10 @@ int Agent::run() {
         if (is_open_ && state_ < PH_REFUSED) {
             due = std::min(due, caller.work(core));
         }
-        due =
-            std::min(due, std::min(ph_sockets_work(sockets), kNever / kMicrosecond) * kMicrosecond);
+        const Time suspended = process.host().suspended_time;
+        const std::uint64_t due_us =
+            std::min(ph_sockets_work(sockets), (kNever - suspended) / kMicrosecond);
+        due = std::min(due, due_us * kMicrosecond + suspended);
         if (!take_events(core, provider) && input.events() == 0 && state_ < PH_REFUSED) {
             input.waiters.join();
             Thread::running->wait(std::max(due, now() + kMicrosecond));

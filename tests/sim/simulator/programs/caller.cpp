@@ -25,10 +25,12 @@ std::string seconds_of(Time span) {
 void Caller::add(Traffic traffic) {
     Series& added = series_.emplace_back(Series{std::move(traffic)});
     for (const auto& [name, address] : added.to) {
-        added.addresses.push_back(added.kind == "all" ? ph_to_all(address.c_str())
-                                  : added.strategy == PH_STICKY
-                                      ? ph_to(address.c_str())
-                                      : ph_to_any(address.c_str(), added.strategy));
+        const ph_address to = added.kind == "all" ? ph_to_all(address.c_str())
+                              : added.strategy == PH_STICKY
+                                  ? ph_to(address.c_str())
+                                  : ph_to_any(address.c_str(), added.strategy);
+        added.addresses.push_back(
+            added.priority == PH_MESSAGE_NORMAL ? to : ph_with_priority(to, added.priority));
     }
     added.due = now() + added.delay +
                 (added.turns == 1 || added.kind == "ping" ? 0 : dice().between(0, added.every));
@@ -60,7 +62,8 @@ Time Caller::work(ph_core* core) {
 }
 
 void Caller::take_turn(ph_core* core, Series& series) {
-    const std::size_t destination = dice().word() % series.to.size();
+    const std::size_t destination =
+        (series.round_robin ? series.next_destination++ : dice().word()) % series.to.size();
     if (series.kind == "offer") {
         const auto change = series.turns % 2 == 0 ? ph_core_offer : ph_core_withdraw;
         change(core, series.to[destination].second.c_str(), now_us());
@@ -87,14 +90,13 @@ void Caller::close(ph_core* core, Time timeout) {
 }
 
 void Caller::record_result(ph_core* core) {
-    if (flushing_since_ && (is_closing_ ? !has_ended(core) : ph_core_unreported(core) != 0)) {
+    if (!flushing_since_ || (is_closing_ ? !has_ended(core) : ph_core_unreported(core) != 0)) {
         return;
     }
-    if (const ph_error error = ph_core_failure(core); error != PH_OK || flushing_since_) {
-        Process::running().say("flushed " + seconds_of(now() - flushing_since_.value_or(now())) +
-                               ' ' + (error == PH_OK ? "" : ph_error_text(error)));
-        flushing_since_.reset();
-    }
+    const ph_error error = ph_core_failure(core);
+    Process::running().say("flushed " + seconds_of(now() - *flushing_since_) + ' ' +
+                           (error == PH_OK ? "" : ph_error_text(error)));
+    flushing_since_.reset();
 }
 
 void Caller::call(ph_core* core, Series& series, std::size_t destination) {

@@ -27,6 +27,8 @@ struct Traffic {
     std::string then;
     ph_strategy strategy = PH_STICKY;
     ph_repeat repeat = PH_IF_GONE;
+    ph_message_priority priority = PH_MESSAGE_NORMAL;
+    bool round_robin = false;
 };
 
 class Caller {
@@ -38,7 +40,7 @@ class Caller {
     void take(ph_core* core, const ph_event& event, bool is_undelivered);
     // Starts to close the agent, as ph_finish() does. No calls follow.
     void close(ph_core* core, Time timeout);
-    // Records the result of a completed flush or close, or an error that the next one would return.
+    // Records the result of a completed flush or close.
     void record_result(ph_core* core);
 
   private:
@@ -46,6 +48,7 @@ class Caller {
         std::vector<ph_address> addresses{};
         Time due = 0;
         unsigned open = 0;
+        std::size_t next_destination = 0;
     };
 
     struct Call {

@@ -5,14 +5,15 @@
 #include <string>
 #include <string_view>
 
-#include "tests/sim/simulator/kernel/clock.h"
+#include "tests/sim/simulator/kernel/process.h"
+#include "tests/sim/simulator/network/host.h"
 #include "tools/client/c/posthaste.h"
 
 namespace posthaste::sim {
 
-// The time of a ph_core.
+// The time of a ph_core: CLOCK_MONOTONIC of the running process.
 [[nodiscard]] inline std::uint64_t now_us() noexcept {
-    return now() / kMicrosecond;
+    return (now() - Process::running().host().suspended_time) / kMicrosecond;
 }
 
 [[nodiscard]] inline std::string_view data_of(const ph_message& message) {
