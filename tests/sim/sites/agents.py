@@ -30,6 +30,14 @@ class Strategy(enum.IntEnum):
     LEAST_LOADED = 3
 
 
+class Priority(enum.IntEnum):
+    """The values of ph_message_priority."""
+    LOW = 1
+    NORMAL = 5
+    HIGH = 8
+    CRITICAL = 10
+
+
 @dataclasses.dataclass(frozen=True)
 class Traffic:
     """Calls of one kind; simulator/programs/provider.h has those beyond history/record.py.
@@ -49,6 +57,8 @@ class Traffic:
     then: str = ""  # after the last turn: "flush", or "close" with the timeout
     strategy: Strategy = Strategy.STICKY
     repeats: bool = True  # False: PH_NEVER
+    priority: Priority = Priority.NORMAL
+    round_robin: bool = False  # use the destinations in order
 
 
 class VirtualRecord(Record):

@@ -2,6 +2,7 @@
 """Short-lived publishers. No later message can reveal the loss of theirs."""
 from __future__ import annotations
 
+import collections
 import random
 from collections.abc import Sequence
 
@@ -30,8 +31,9 @@ def settle(agents: VirtualProcesses, publishers: Sequence[Running],
         return [each.name for each in publishers if each.runs and not each.recorded.flushes]
     agents.expect("hung", CLOSE_SECONDS + SETTLE_SECONDS, lambda: not waiting(),
                   lambda: f"the flush or close of {', '.join(waiting())}")
-    sent = sum(len(each.calls) for each in publishers)
-    if any(each.runs and len(each.recorded.received) < sent for each in subscribers):
+    sent = collections.Counter(call.to for each in publishers for call in each.calls)
+    if any(each.runs and len(each.recorded.received) < sent[each.recorded.agent.capability]
+           for each in subscribers):
         agents.clock.let_pass(SETTLE_SECONDS + 1.0)
     for each in (*publishers, *subscribers):
         each.kill()

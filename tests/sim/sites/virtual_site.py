@@ -38,6 +38,18 @@ class VirtualFaults(Faults):
             bridges.add_filter(name, **{way: port}, **effects)
         return Fault(partial(bridges.remove_filter, name))
 
+    def narrow_uplink(self, host: int, bits_per_second: int) -> Fault:
+        """Limits what an agent host can send. 0 is unlimited."""
+        self._site.set_port_of(host, uplink_bits_per_second=bits_per_second)
+        return Fault(partial(self._site.set_port_of, host, uplink_bits_per_second=0))
+
+    def slow_control_threads(self, seconds: float) -> Fault:
+        """Each iteration takes this long, so queries can see the state between two iterations."""
+        hosts = [router.namespace for router in self._site.routers.values()]
+        for host in hosts:
+            host.set(poll_delay=seconds)
+        return Fault(*(partial(host.set, poll_delay=0.0) for host in hosts))
+
     def slow_disk(self, number: int, sync_seconds: float) -> Fault:
         host = self._site.routers[number].namespace
         host.set(sync_time=sync_seconds)
@@ -74,6 +86,12 @@ class VirtualSite(Site):
     lab: VirtualLaboratory
     routers: dict[int, Any]
     _extra: Any = None
+
+    def set_port_of(self, host: int, **settings: object) -> Any:
+        return self.lab.clock.do("set_port", port=f"h{host}@{self.switch.space.name}", **settings)
+
+    def bytes_sent_by(self, host: int) -> int:
+        return int(self.set_port_of(host))
 
     @contextlib.contextmanager
     def extra_router(self) -> Iterator[None]:
