@@ -23,7 +23,8 @@ class Host;
 
 class Process {
   public:
-    static constexpr int kFirstDescriptor = 1 << 24;  // real ones are lower
+    // Real ones are lower. libev allocates a table entry for every number up to the highest.
+    static constexpr int kFirstDescriptor = 1 << 16;
 
     // Starts `main`, whose result is the exit status.
     Process(Host& host, std::string name, int pid, std::function<int()> main);
