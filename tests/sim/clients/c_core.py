@@ -59,6 +59,7 @@ PROTOTYPES = {
     "first_train_of": (c_uint, P, SIZE), "has_ended": (c_bool, P),
     "first_shared_train_of": (SIZE, P, SIZE, c_bool, P), "indexed_deliveries_of": (SIZE, P),
     "offer_sharing": (None, P), "siphash_of": (c_uint64, P, c_uint64),
+    "pubsub_entries_of": (SIZE, P),
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
     "connection_step": (c_int, P, P, c_uint, P), "connection_used": (None, P, P, TIME),
     "connection_heard": (None, P), "connection_changed": (None, P, P, c_uint, c_int, TIME),

@@ -30,6 +30,10 @@ size_t leftovers_of(const ph_core* core) {
     return sum;
 }
 
+size_t pubsub_entries_of(const ph_core* core) {
+    return core->feeds.by_id.count + core->subscriptions.table.count + core->deliveries.paths.count;
+}
+
 /* As a host does for the size of its socket buffers. */
 void set_burst_frames(ph_core* core, unsigned frames) {
     core->deliveries.burst_frames = frames;

@@ -79,7 +79,9 @@ void agent_work_without_alarm(ph_agent* agent, uint64_t now) {
         waiters_wake(agent, FOR_CHANGE);
     }
     atomic_store_explicit(
-        &agent->full, on_the_way > ON_THE_WAY_MAX || out->blocked, memory_order_relaxed);
+        &agent->full,
+        on_the_way > ON_THE_WAY_MAX || out->blocked || feeds_are_full(agent->core),
+        memory_order_relaxed);
     if (agent->core->deliveries.has_room || (was_blocked && !out->blocked)) {
         agent->core->deliveries.has_room = false;
         waiters_wake(agent, FOR_ROOM);

@@ -227,6 +227,7 @@ bool query_answer(ph_core* core, const struct frame* frame) {
         unsettled && (frame->type != TYPE_QUERY_REPLY || (frame->flags & COMPLETE) == 0);
     if (frame->type == TYPE_ERROR && frame->performative == PH_TOO_LARGE && !query->small) {
         query->small = true;
+        query->first_page_bytes = 0; /* an older router may need more room for one entry */
         query_send(core, query, QUERY_WAIT_FIRST, now);
     } else if (frame->type == TYPE_ERROR && frame->performative == PH_UNKNOWN_CAPABILITY &&
                !query->asked_again && query->purpose != FOR_FEED &&

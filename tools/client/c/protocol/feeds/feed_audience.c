@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The providers that get a feed: when they are asked, and who is left behind. */
+#include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 
 enum { ASKS_AT_ONCE = 64, ASKS_MAX = 4 };
@@ -20,22 +21,25 @@ struct review {
     struct awaited awaited;
 };
 
-static uint64_t timeout_for(const struct feed* feed, const struct member* member) {
-    return (QUIET_MS + (is_crowd(feed) ? 2 * CROWD_ROUND_MS : 0)) * MS + 2 * member->round_trip +
-           spread_of(audience_size(feed));
-}
-
 /* When a member that lacks frames is asked. Outside of bursts it has time to report unasked. */
-static uint64_t ask_time(const struct feed* feed, const struct member* member) {
+static uint64_t ask_time(const ph_core* core,
+                         const struct feed* feed,
+                         const struct member* member) {
     if (member->must_answer || member->frame < feed->first_frame || member->frame == feed->frames) {
         return member->ask_at;
     }
-    const uint64_t timeout = timeout_for(feed, member);
-    uint64_t at = sent_frame(feed, member->frame)->at + (LAZY_MS - QUIET_MS) * MS + timeout;
+    const uint64_t timeout = response_time(core, feed, member);
+    const struct sent* const frame = sent_frame(feed, member->frame);
+    const uint64_t lazy = (LAZY_MS - QUIET_MS) * MS + timeout;
+    uint64_t at = latest(frame->at, frame->shared_at) + lazy;
+    if (is_congested(core)) {
+        return latest(latest(at, member->moved_at + lazy),
+                      latest(member->ask_at, member->next >= feed->furthest ? feed->poll_at : 0));
+    }
     if (feed->hurried && feed->queued == 0 && !is_crowd(feed)) {
         at = earlier(at, feed->sent_at + MS);
     } else if (feed->run >= FEED_BURST || feed->queued != 0 || feed->hurried) {
-        at = earlier(at, feed->sent_at + timeout);
+        at = earlier(at, latest(feed->sent_at, member->moved_at) + timeout);
     }
     return latest(at, member->ask_at);
 }
@@ -43,19 +47,28 @@ static uint64_t ask_time(const struct feed* feed, const struct member* member) {
 /* False: it is not the time yet. */
 static bool ask_when_due(
     ph_core* core, struct feed* feed, struct member* member, uint64_t at, struct review* review) {
+    at = review->now < at ? at : budget_allows_at(core, FEED_STATUS);
     if (review->now < at || review->asks == ASKS_AT_ONCE ||
         !feed_take_turn(feed, ASKS_AT_ONCE, review->now)) {
         review->next = earlier(review->next, latest(at, review->now + MS));
         return false;
     }
+    if (member->wait != 0 &&
+        !budget_take_poll(core)) { /* the random wait gives each member the same chance */
+        member->ask_at = review->now + MS + share_of(core, kAskMax);
+        review->next = earlier(review->next, member->ask_at);
+        return false;
+    }
+    budget_take(core, FEED_STATUS);
     ++review->asks;
+    feed->poll_at = review->now + response_time(core, feed, member);
     status_ask(core, feed, member, 0);
     const bool is_urgent = member->listed && is_unconfirmed(feed, member)
                                ? feed->unsettled
                                : member->stuck < LEAVE_BEHIND_MS * MS;
     const uint64_t most = is_urgent ? kAskMax : kAskLaggardMax;
     member->wait = latest(earlier(2 * member->wait, most), timeout_for(feed, member));
-    member->ask_at = review->now + member->wait;
+    member->ask_at = review->now + member->wait + queueing_delay(core);
     review->next = earlier(review->next, member->ask_at);
     return true;
 }
@@ -92,6 +105,7 @@ static void review_unheard(ph_core* core,
         return;
     }
     ++feed->unheard;
+    feed->basic += member->extended ? 0 : 1;
     feed->unheard_at = latest(feed->unheard_at, member->since);
     if (member->extended && !may_be_left_out(feed, member)) {
         ask_when_due(core, feed, member, ask_at, review);
@@ -143,9 +157,9 @@ static void review_member(ph_core* core,
         (member->stuck < PATIENCE_MS * MS || (member->listed && is_unconfirmed(feed, member)))) {
         const bool expected = member->stuck < LEAVE_BEHIND_MS * MS && member->absent_at == NEVER;
         review->unsettled |= expected && lacks;
-        if (ask_when_due(core, feed, member, ask_time(feed, member), review) &&
+        if (ask_when_due(core, feed, member, ask_time(core, feed, member), review) &&
             (expected || !may_listen(feed, member)) && member->stuck >= QUIET_MS * MS) {
-            audience_list(core, feed, latest(kCheckList, audience_refresh(feed)));
+            audience_list(core, feed, audience_relist_wait(core, feed, kCheckList));
         }
     }
 }
@@ -158,7 +172,7 @@ void audience_review(ph_core* core, struct feed* feed) {
         .next = NEVER,
         .awaited.from = NEVER};
     feed->debt -= earlier(feed->debt, review.elapsed / 10);
-    feed->unheard = 0;
+    feed->unheard = feed->basic = 0;
     feed->has_laggards = !feed->has_list;
     for (size_t i = 0; i < feed->member_count; ++i) {
         struct member* const member = &feed->members[i];
@@ -168,6 +182,9 @@ void audience_review(ph_core* core, struct feed* feed) {
             review_member(core, feed, member, &review);
         }
         count_awaited(feed, member, &review.awaited);
+    }
+    for (size_t i = 0; i < feed->member_count; ++i) {
+        review.next = earlier(review.next, repairs_due(core, feed, &feed->members[i]));
     }
     review.unsettled |= outcome_review(core, feed, review.awaited, &review.next);
     feed->review_at = earlier(review.next, feed_review_pace(core, feed));

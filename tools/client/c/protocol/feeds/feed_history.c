@@ -237,7 +237,8 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
         pass_message(cursor);
     }
     if (cut->member != NULL) {
-        frame.flags |= (frame.flags & PACKED) != 0 ? 0 : WANT_ERROR | REPEATS_ONE;
+        frame.flags |=
+            (frame.flags & PACKED) != 0 ? 0 : WANT_ERROR | (cut->flags == 0 ? REPEATS_ONE : 0);
         frame.addressing |= cut->via_all ? 0 : TO_PROVIDER;
     } else if (cursor == &feed->unsent &&
                header_length(core, frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <=
@@ -293,7 +294,7 @@ bool history_send(ph_core* core, struct feed* feed, const struct cut* cut) {
         return false;
     }
     const struct cursor start = feed->unsent;
-    *sent_frame(feed, feed->frames++) = (struct sent){start, core->now};
+    *sent_frame(feed, feed->frames++) = (struct sent){.start = start, .at = core->now};
     count_kept(core, feed, sizeof(struct sent), 0);
     history_cut(core, feed, &feed->unsent, cut);
     const size_t end =

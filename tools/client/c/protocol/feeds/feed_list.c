@@ -11,12 +11,16 @@ enum { PAGE_PROVIDERS = 39, SUBSCRIBER_BYTES = 18 };
 
 enum { WITH_PATTERNS = 8 }; /* a flag of queries */
 
-enum { LISTINGS_MAX = 32 }; /* concurrent queries of all feeds */
+/* Concurrent queries of all feeds, and how many more each millisecond to the router allows. */
+enum { LISTINGS_MIN = 32, LISTINGS_PER_MS = 8, MORE_LISTINGS_MAX = 1024 };
+
+enum { SPARE_SUBSCRIBERS = 8 }; /* for which the first page has room, beyond the last list */
 
 static const uint64_t kRefresh = 20 * MS;   /* for each page of the list */
 static const uint64_t kForget = 10000 * MS; /* a member that queries lack */
-static const uint64_t kWatch = 600000 * MS; /* for the return of such a member */
+static const uint64_t kWatch = 600000 * MS; /* for its return, unless it gets a notice */
 static const uint64_t kSilence = 3100 * MS; /* until a router calls an agent silent */
+static const uint64_t kRelistPerFeed = 50 * MS, kRelistMax = 2000 * MS;
 static const uint64_t kAgeUnit = 100 * MS;
 /* The time that a live subscriber needs to reach another router, or its gate again. */
 static const uint64_t kFailover = 3500 * MS, kReconnect = 1500 * MS;
@@ -64,11 +68,35 @@ uint64_t audience_refresh(const struct feed* feed) {
     return kRefresh * (1 + feed->list_length / PAGE_PROVIDERS);
 }
 
+uint64_t audience_relist_wait(const ph_core* core, const struct feed* feed, uint64_t least) {
+    return latest(latest(least, audience_refresh(feed)),
+                  earlier(core->feeds.unsettled * kRelistPerFeed, kRelistMax));
+}
+
+static bool may_start_listing(const struct feeds* all) {
+    return all->listings < LISTINGS_MIN + all->more_listings;
+}
+
+/* Queries have a congestion window: it grows while feeds wait, and shrinks after a loss. */
+static void resize_window(ph_core* core, const struct query* query) {
+    struct feeds* const all = &core->feeds;
+    const uint64_t most =
+        earlier(core->registration.pace.round_trip / MS * LISTINGS_PER_MS, MORE_LISTINGS_MAX);
+    if (query->small) {
+        all->more_listings -= (unsigned)earlier(all->more_listings, 4);
+    } else if (!list_is_empty(&all->to_list) && all->more_listings < most) {
+        ++all->more_listings;
+    }
+}
+
 static void start_listing(ph_core* core, struct feed* feed) {
     struct query* const query = query_new(core, FOR_FEED, &feed->to, core->now + PATIENCE_MS * MS);
     if (query != NULL) {
         query->flags = WITH_PATTERNS;
         query->feed_id = feed->id;
+        query->first_page_bytes =
+            (latest(feed->list_length, feed->member_count) + SPARE_SUBSCRIBERS + 1) *
+            (2 + SUBSCRIBER_BYTES);
         ++core->feeds.listings;
     }
     feed->listing = query != NULL;
@@ -82,7 +110,7 @@ void audience_list(ph_core* core, struct feed* feed, uint64_t age) {
     if (feed->listing || (feed->listed_frames != 0 && core->now < feed->listing_at + age)) {
         return;
     }
-    if (core->feeds.listings < LISTINGS_MAX) {
+    if (may_start_listing(&core->feeds)) {
         start_listing(core, feed);
     } else {
         feed->listing = true;
@@ -92,7 +120,7 @@ void audience_list(ph_core* core, struct feed* feed, uint64_t age) {
 
 void audience_list_waiting(ph_core* core) {
     struct feeds* const all = &core->feeds;
-    while (all->listings < LISTINGS_MAX && !list_is_empty(&all->to_list)) {
+    while (may_start_listing(all) && !list_is_empty(&all->to_list)) {
         struct feed* const feed = OWNER(list_take(&all->to_list), struct feed, to_list);
         start_listing(core, feed);
         feed_review_at(core, feed, core->now);
@@ -128,6 +156,9 @@ ph_error audience_take_page(ph_core* core, struct query* query, const struct fra
         }
     }
     const struct feed* const feed = feed_of_query(core, query);
+    if (feed != NULL && query_message_id(query) == 0) {
+        budget_query_answered(core, core->now - feed->listing_at);
+    }
     if (feed != NULL && feed->unsettled) {
         ++core->deliveries.progress;
     }
@@ -168,13 +199,14 @@ static void take_available(struct feed* feed, struct member* member, uint64_t no
 /* False: there is no room for it. */
 static bool take_subscriber(ph_core* core, struct feed* feed, const struct subscriber* one) {
     const bool extended = (one->flags & LISTED_EXTENDED) != 0;
+    const bool is_notified = (one->flags & LISTED_NOTIFIED) != 0;
     const bool available = (one->flags & LISTED_UNAVAILABLE) == 0;
     if ((one->flags & LISTED_DRAINING) != 0) {
         return true;
     }
     if (!available && (!extended || ((one->flags & LISTED_SILENT) == 0 &&
                                      expected_back_by(feed, one) <= feed->listing_at))) {
-        feed->watch_until = extended ? feed->sent_at + kWatch : feed->watch_until;
+        feed->watch_until = extended && !is_notified ? feed->sent_at + kWatch : feed->watch_until;
         return true;
     }
     struct member* const member = audience_get(core, feed, &one->id, available);
@@ -183,6 +215,7 @@ static bool take_subscriber(ph_core* core, struct feed* feed, const struct subsc
     }
     /* A restarted router does not know the kind of a client until it registers again. */
     member->extended = extended || (member->extended && member->standing != UNHEARD);
+    member->is_notified = is_notified;
     /* A silent subscriber has not changed its offers for a while. */
     member->is_original |=
         (one->flags & LISTED_SILENT) != 0 && one->changed_at < feed->began_at + kSilence;
@@ -202,7 +235,7 @@ static void forget_absent(ph_core* core, struct feed* feed) {
         if (!member->listed && member->since < feed->listing_at) {
             member->absent_at = earlier(member->absent_at, core->now);
         }
-        if (!member->listed && is_unconfirmed(feed, member)) {
+        if (!member->listed && !member->is_notified && is_unconfirmed(feed, member)) {
             feed->watch_until = feed->sent_at + kWatch;
         }
         const bool follows = member->standing == KEEPS_UP || member->standing == LEFT_BEHIND;
@@ -232,6 +265,7 @@ void audience_listed(ph_core* core, const struct query* query, ph_error error) {
     struct feed* const feed = feed_of_query(core, query);
     const uint64_t now = core->now;
     core->feeds.listings -= core->feeds.listings != 0;
+    resize_window(core, query);
     if (feed == NULL) {
         return;
     }

@@ -32,7 +32,7 @@ static uint64_t next_list_at(const ph_core* core, const struct feed* feed, bool 
         return core->now;
     }
     if (is_urgent) {
-        return feed->listing_at + latest(kUrgentList, audience_refresh(feed));
+        return feed->listing_at + audience_relist_wait(core, feed, kUrgentList);
     }
     if (!feed->unconfirmed && !outcome_may_lack_subscribers(feed, core->now)) {
         return NEVER;

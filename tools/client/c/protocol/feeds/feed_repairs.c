@@ -7,6 +7,7 @@
 /* Rounds without progress, in which the member has answered. */
 enum {
     TRIES_SUSPECT = 2, /* then the messages go one by one, and sizes are tried */
+    TRIES_SHARED = 3,  /* then the frame is no longer repeated for all members together */
     TRIES_NARROW = 6,  /* then the size goes down, if no status of that size has arrived */
     TRIES_MAX = 12,    /* then the message is given up for this member */
 };
@@ -15,7 +16,6 @@ enum { CROWD_REPEATS = 128 }; /* at once; more than statuses, so that those leav
 
 static const uint64_t kRoundWait = 5 * MS; /* between such rounds */
 static const uint64_t kNarrow = 100 * MS;  /* after a round in which padded statuses were lost */
-static const uint64_t kShared = 2 * MS;
 static const uint64_t kTripMax = 250 * MS;
 static const uint64_t kRaiseSize = 60000 * MS;
 static const uint64_t kAfterOldRouter = 60000 * MS, kAfterPolicy = 10000 * MS; /* without packs */
@@ -75,36 +75,20 @@ static void try_otherwise(ph_core* core, struct feed* feed, struct member* membe
     }
 }
 
-/* A router of an earlier release would let a frame to an id pass the policies of the capability, so
- * it is made to refuse such frames. One repetition to all serves the members that lack the same.
- * An earlier client would take it for a new message, so then the member must do without. */
+/* One retransmission to the capability serves all members that lack the frame. */
 static void repeat_via_all(ph_core* core,
                            struct feed* feed,
                            struct cursor* cursor,
                            const struct cut* cut) {
-    const bool recent = core->now < feed->shared_at + kShared;
-    if (!has_only_members(feed)) {
+    uint64_t number = history_frame_at(feed, cursor->position);
+    if (feed->basic != 0) { /* it would take the frame for a new message */
         history_void(core, feed, cursor, cut->member);
-    } else if (recent && feed->shared_from <= cursor->position &&
-               cursor->position < feed->shared_until) {
-        *cursor = feed->shared_until < cut->until ? history_seek(feed, feed->shared_until)
-                                                  : (struct cursor){.position = cut->until};
-    } else {
-        if (!recent || cursor->position != feed->shared_until) {
-            feed->shared_from = cursor->position;
-            feed->shared_at = core->now;
-        }
-        history_cut(core, feed, cursor, cut);
-        feed->shared_until = cursor->position;
+        return;
     }
-}
-
-static bool spend(uint64_t* paid_until, uint64_t cost, uint64_t now) {
-    if (*paid_until >= now + kCredit) {
-        return false;
+    history_cut(core, feed, cursor, cut);
+    for (; number < feed->frames && start_of_frame(feed, number) < cursor->position; ++number) {
+        sent_frame(feed, number)->shared_at = core->now;
     }
-    *paid_until = latest(*paid_until, now) + cost;
-    return true;
 }
 
 /* A member gets each frame repeated once for free, which pays for one further repetition. So its
@@ -114,8 +98,8 @@ static bool pay_for_repeat(struct feed* feed,
                            uint64_t position,
                            uint64_t now) {
     const bool is_first = position >= member->repeated;
-    if (!is_first && !spend(&member->paid_until, kOwnCost, now) &&
-        !spend(&feed->paid_until, kCommonCost, now)) {
+    if (!is_first && !spend(&member->paid_until, kOwnCost, kCredit, now) &&
+        !spend(&feed->paid_until, kCommonCost, kCredit, now)) {
         return false;
     }
     if (!feed_take_turn(feed, CROWD_REPEATS, now)) {
@@ -125,18 +109,23 @@ static bool pay_for_repeat(struct feed* feed,
     return true;
 }
 
-/* False: the member has used its share. */
+/* False: the round can take no more now. */
 static bool repeat_gap(ph_core* core,
                        struct feed* feed,
                        struct member* member,
                        const uint8_t* gap) {
     const uint64_t from =
         latest(latest(read64(gap), member->repaired), latest(member->next, floor_of(feed)));
-    const struct cut cut = {.member = &member->id,
-                            .via_all = core->now < feed->old_router_until,
-                            .until = earlier(read64(gap + 8), feed->unsent.position),
-                            .packs = core->now >= feed->packs_at,
-                            .whole = feed->size};
+    /* A router of an earlier release would let a frame to an id pass the policies of the
+     * capability, so it is made to refuse such frames. */
+    const bool via_all =
+        (member->shares_repairs && feed->basic == 0) || core->now < feed->old_router_until;
+    struct cut cut = {
+        .member = &member->id,
+        .via_all = via_all,
+        .until = earlier(read64(gap + 8), feed->unsent.position),
+        .packs = core->now >= feed->packs_at && (!via_all || knows_all(feed, core->now)),
+        .whole = feed->size};
     if (from >= cut.until) {
         return true;
     }
@@ -144,34 +133,100 @@ static bool repeat_gap(ph_core* core,
     if (from >= member->recovery || (has_lost_repeats && member->lead != 0)) {
         member_loses(feed, member);
     }
+    if (sharing_covers(core, feed, member, from)) {
+        return false;
+    }
     struct cursor cursor = history_seek(feed, from);
-    while (cursor.position < cut.until && member->repeats < window_for(feed, member)) {
+    /* Members that cannot share their repairs must at least share the link. */
+    const bool takes_turns = feed->basic != 0 && is_congested(core);
+    const unsigned window =
+        (unsigned)earlier(window_for(feed, member),
+                          takes_turns ? FEED_WINDOW_MIN * 2 / (feed->listed_count + 1) + 1 : NEVER);
+    const uint64_t last = start_of_frame(feed, history_frame_at(feed, cut.until - 1));
+    while (cursor.position < cut.until && member->repeats < window) {
+        if (!budget_take(core, FEED_REPAIR)) {
+            member->repair_at = budget_allows_at(core, FEED_REPAIR);
+            return false;
+        }
         if (!pay_for_repeat(feed, member, cursor.position, core->now)) {
             return false;
         }
-        (cut.via_all ? repeat_via_all : history_cut)(core, feed, &cursor, &cut);
+        /* The other members get no status, but the feed may be waiting for them. */
+        const bool is_last = ++member->repeats == window || cursor.position >= last;
+        cut.flags = via_all && is_last && (feed->queued != 0 || feed->hurried) ? WANTS_REPORT : 0;
+        (via_all ? repeat_via_all : history_cut)(core, feed, &cursor, &cut);
         member->repaired = cursor.position;
         member->repeated = latest(member->repeated, cursor.position);
-        ++member->repeats;
     }
     return true;
 }
 
-/* Returns whether anything was sent. */
-static bool repeat_gaps(ph_core* core,
-                        struct feed* feed,
-                        struct member* member,
-                        const struct reported* reported) {
-    const uint64_t repaired = member->repaired;
-    if (repaired == 0 && member->next >= floor_of(feed) && member->next < feed->unsent.position) {
+/* False: the member waits, for the round of another one or for the rate limit. */
+static bool begin_round(ph_core* core, struct feed* feed, struct member* member) {
+    if (sharing_covers(core, feed, member, member->next)) {
+        if (member->next >= member->recovery) {
+            member_loses(feed, member);
+        }
+        return false;
+    }
+    if (core->now < budget_allows_at(core, FEED_REPAIR)) {
+        member->repair_at = budget_allows_at(core, FEED_REPAIR);
+        return false;
+    }
+    if (member->next >= floor_of(feed) && member->next < feed->unsent.position) {
+        sent_frame(feed, history_frame_at(feed, member->next))->is_unshareable |=
+            member->tries >= TRIES_SHARED;
         try_otherwise(core, feed, member);
     }
-    for (size_t i = 0; i < reported->gap_count; ++i) {
-        if (!repeat_gap(core, feed, member, reported->gaps + i * GAP_BYTES)) {
-            break;
-        }
+    return sharing_decide(core, feed, member);
+}
+
+/* Its response ends the round. */
+static void ask_now(ph_core* core, const struct feed* feed, struct member* member) {
+    member->repaired_stamp = stamp_of(core->now);
+    member->ask_at = core->now + QUIET_MS * MS + 2 * member->round_trip + queueing_delay(core);
+    if (budget_take(core, FEED_STATUS)) {
+        status_ask(core, feed, member, 0);
     }
-    return member->repaired != repaired;
+}
+
+static void repeat_gaps(
+    ph_core* core, struct feed* feed, struct member* member, const uint8_t* gaps, size_t count) {
+    const uint64_t repaired = member->repaired;
+    if (!member->listed || member->room == 0) {
+        return;
+    }
+    bool goes_on = repaired != 0 || begin_round(core, feed, member);
+    if (!goes_on) { /* it reports its gaps unasked */
+        const bool is_awaited = (feed->queued != 0 || feed->hurried) && !is_congested(core);
+        member->ask_at =
+            core->now + response_time(core, feed, member) + (is_awaited ? 0 : LAZY_MS * MS);
+    }
+    for (size_t i = 0; i < count && goes_on; ++i) {
+        goes_on = repeat_gap(core, feed, member, gaps + i * GAP_BYTES);
+    }
+    if (member->repaired != repaired && member->tries >= TRIES_SUSPECT) {
+        member->repaired_stamp = stamp_of(core->now + kRoundWait);
+        member->ask_at = core->now + kRoundWait;
+        member->wait = 0;
+    } else if (member->repaired != repaired && member->repeats == 1 && is_congested(core)) {
+        /* A status would double the cost of this round. */
+        member->repaired_stamp = stamp_of(core->now);
+        member->ask_at = core->now + response_time(core, feed, member) + LAZY_MS * MS;
+    } else if (member->repaired != repaired) {
+        ask_now(core, feed, member);
+    }
+}
+
+uint64_t repairs_due(ph_core* core, struct feed* feed, struct member* member) {
+    if (member->repair_at != 0 && core->now >= member->repair_at) {
+        uint8_t gap[GAP_BYTES];
+        write64(write64(gap, member->next), member->gap_end);
+        member->repair_at = 0;
+        repeat_gaps(core, feed, member, gap, 1);
+        return member->repair_at != 0 ? member->repair_at : member->ask_at;
+    }
+    return member->repair_at != 0 ? member->repair_at : NEVER;
 }
 
 /* --- reports --- */
@@ -202,6 +257,7 @@ static void start_member(struct feed* feed,
         .listed = member->listed,
         .was_listed = member->expected_until != 0,
         .extended = member->extended,
+        .is_notified = member->is_notified,
         .expected_until = member->expected_until,
         .debt = feed->debt, /* or new ids and restarts could hold the feed back for ever */
         .frame = NEVER,
@@ -239,12 +295,13 @@ static void note_trip(struct member* member, uint64_t time) {
         earlier(latest(time, 1), member->round_trip != 0 ? member->round_trip : kTripMax);
 }
 
-/* Frames to all that ignore the member's window can fill its path. A lost repetition then says
- * little about policies or sizes, so only one round in eight counts. */
+/* Frames to all that ignore the member's window can fill its path, and so can congestion. A lost
+ * repetition then says little about policies or sizes, so only one round in eight counts. */
 static bool round_counts(ph_core* core, const struct feed* feed, const struct member* member) {
     const bool is_flooded =
         (member->standing != KEEPS_UP || member->lead != 0) && core->now < feed->sent_at + kTripMax;
-    return !is_flooded || member->tries < TRIES_SUSPECT || share_of(core, 8) == 0;
+    return (!is_congested(core) && (!is_flooded || member->tries < TRIES_SUSPECT)) ||
+           share_of(core, 8) == 0;
 }
 
 static void take_report(ph_core* core,
@@ -264,6 +321,9 @@ static void take_report(ph_core* core,
     if (reported->stamp != 0) {
         const uint32_t trip = stamp_of(core->now) - reported->stamp;
         note_trip(member, trip);
+
+        member->answered_at = core->now + 2 - earlier(core->now, trip); /* stamps are rounded */
+        budget_status_answered(core, trip - earlier(trip, member->round_trip));
         take_response(feed, member, reported, core->now - earlier(core->now, trip));
         if (member->repaired != 0 && !precedes(reported->stamp, member->repaired_stamp)) {
             member->repaired = member->repeats = 0;
@@ -276,11 +336,17 @@ static void take_report(ph_core* core,
     }
     member->longest = (unsigned)latest(member->longest, reported->longest);
     member->room = reported->room;
+    member->heard_at = core->now;
     if (moved) {
         member->restarts = number_at(next) == number_at(member->next) ? member->restarts : 0;
         member->next = next;
         member->stuck = member->wait = member->tries = member->longest = 0;
         member->was_behind = false;
+        member->moved_at = core->now;
+        feed->furthest = latest(feed->furthest, next);
+        if (next >= member->repaired && is_congested(core)) { /* the round needs no status */
+            member->repaired = member->repeats = 0;
+        }
         member->ask_at = core->now + MS;
         feed->progress_at = core->now;
         ++core->deliveries.progress;
@@ -308,7 +374,6 @@ static void answer_report(ph_core* core,
                           struct feed* feed,
                           struct member* member,
                           const struct reported* reported) {
-    const uint64_t now = core->now;
     const bool unplaced = (reported->flags & UNPLACED) != 0;
     member->wants_start = unplaced;
     member->must_answer = unplaced || reported->gap_count != 0;
@@ -316,16 +381,12 @@ static void answer_report(ph_core* core,
         /* Only providers get repetitions. */
         audience_list(core, feed, audience_refresh(feed));
     }
-    const bool repeated = !unplaced && reported->gap_count != 0 && member->listed &&
-                          member->room != 0 && repeat_gaps(core, feed, member, reported);
-    if (repeated && member->tries >= TRIES_SUSPECT) {
-        member->repaired_stamp = stamp_of(now + kRoundWait);
-        member->ask_at = now + kRoundWait;
-        member->wait = 0;
-    } else if (repeated || unplaced) {
-        status_ask(core, feed, member, 0);
-        member->repaired_stamp = stamp_of(now);
-        member->ask_at = now + QUIET_MS * MS + 2 * member->round_trip;
+    member->repair_at = 0;
+    member->gap_end = !unplaced && reported->gap_count != 0 ? read64(reported->gaps + 8) : 0;
+    if (unplaced) {
+        ask_now(core, feed, member);
+    } else if (reported->gap_count != 0) {
+        repeat_gaps(core, feed, member, reported->gaps, reported->gap_count);
     }
 }
 
@@ -351,6 +412,7 @@ void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at) 
     feed_review_at(core, feed, latest(core->now, feed->reviewed_at + feed->member_count / 4));
     if ((reported.flags & LEAVES) != 0) {
         member->standing = HAS_LEFT;
+        member->repair_at = 0;
         member->frame = feed->frames;
         return;
     }
@@ -400,7 +462,9 @@ void repairs_error(ph_core* core, const struct frame* error) {
         feed->first_frame != feed->frames && number_at(position) >= number_at(floor_of(feed));
     const uint64_t kept = latest(position, floor_of(feed));
     const bool is_long = is_kept && history_is_divided(core, feed, kept);
-    if (error->performative == PH_TOO_LARGE && limit != NULL) {
+    if (error->performative == RATE_LIMITED) {
+        budget_refused(core);
+    } else if (error->performative == PH_TOO_LARGE && limit != NULL) {
         lower_size(feed, read16(limit), core->now);
     } else if (error->performative == PH_TOO_LARGE &&
                (has_tlv(error, TLV_LEFT_OUT) ||
@@ -414,5 +478,6 @@ void repairs_error(ph_core* core, const struct frame* error) {
         feed->packs_at = latest(feed->packs_at, core->now + kAfterPolicy);
     } else if (final && is_kept) {
         history_mark(feed, kept, STRUCK);
+        sent_frame(feed, history_frame_at(feed, kept))->is_unshareable = true;
     }
 }

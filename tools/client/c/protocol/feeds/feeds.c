@@ -16,6 +16,7 @@ static const uint64_t kOldList = 5000 * MS;  /* outside of bursts */
 static const uint64_t kPlainList = 250 * MS; /* while nothing is packed */
 static const uint64_t kSlowStep = 4 * MS;    /* for TOKENS frames */
 static const uint64_t kPlainStep = MS / 2;
+static const uint64_t kRelease = 60000 * MS; /* of an idle feed; subscribers keep it longer */
 
 void feeds_open(ph_core* core) {
     list_clear(&core->feeds.by_age);
@@ -140,10 +141,17 @@ ph_error feeds_send(ph_core* core, const struct outgoing* message) {
     return PH_OK;
 }
 
+bool feeds_are_full(const ph_core* core) {
+    const struct feeds* const all = &core->feeds;
+    return all->by_id.count >= UNSETTLED_FEEDS_MAX - FEEDS_MAX / 4 &&
+           OWNER(all->by_age.next, struct feed, by_age)->unsettled;
+}
+
 bool feeds_have_room(const ph_core* core, const ph_address* to) {
     const struct feed* const feed = addressing_in(to) == TO_ALL ? feed_to(core, &to->id) : NULL;
-    return addressing_in(to) != TO_ALL || (core->feeds.queued <= ALL_ON_THE_WAY_MAX &&
-                                           (feed == NULL || feed->queued <= ON_THE_WAY_MAX));
+    return addressing_in(to) != TO_ALL ||
+           (core->feeds.queued <= ALL_ON_THE_WAY_MAX &&
+            (feed == NULL ? !feeds_are_full(core) : feed->queued <= ON_THE_WAY_MAX));
 }
 
 void feeds_hurry(ph_core* core, uint64_t now) {
@@ -162,11 +170,6 @@ void feeds_hurry(ph_core* core, uint64_t now) {
 }
 
 /* --- sending --- */
-
-/* An earlier client that has joined since the last query would get a pack that it cannot read. */
-static bool knows_all(const struct feed* feed, uint64_t now) {
-    return has_only_members(feed) && now < feed->listed_at + 3 * audience_refresh(feed);
-}
 
 /* A clock paces the frames for providers that do not report. It is slow while they may begin to. */
 static bool take_token(struct feed* feed, uint64_t now) {
@@ -200,7 +203,7 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
         cut.flags = WANTS_REPORT;
         feed->unmarked = 0;
     }
-    cut.flags |= may_exceed_old_limit(feed) ? WANT_ERROR : 0;
+    cut.flags |= may_exceed_old_limit(feed) || is_rate_limited(core) ? WANT_ERROR : 0;
     feed->run = pause < kPause ? (unsigned)earlier(feed->run + 1, FEED_BURST) : 1;
     feed->dense += pause < MS && feed->dense < DENSE_FRAMES ? 1 : 0;
     return history_send(core, feed, &cut);
@@ -211,6 +214,9 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
     const uint64_t now = core->now;
     const bool known = knows_all(feed, now), packs = known && now >= feed->packs_at;
     const size_t room = history_pack_room(feed);
+    if (feed->queued != 0 && sharing_holds_back(core, feed)) {
+        return now + kPause;
+    }
     while (feed->queued != 0 && feed->frames < feed->limit) {
         if (feed->frames == TOKENS && feed->listing && !feed->has_list) {
             return NEVER; /* it may have a crowd */
@@ -221,6 +227,9 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
         }
         if ((!known || feed->pacing == 0) && !take_token(feed, now)) {
             return feed->tokens_at;
+        }
+        if (!budget_take(core, FEED_NEW)) {
+            return budget_allows_at(core, FEED_NEW);
         }
         if (!send_next(core, feed, known)) {
             return now + kPause;
@@ -266,7 +275,14 @@ static void serve_feed(ph_core* core, struct feed* feed) {
     core->deliveries.has_room |= (was_full && feed->queued <= ON_THE_WAY_MAX / 2) ||
                                  (were_full && all->queued <= ALL_ON_THE_WAY_MAX / 2);
     const uint64_t next = earlier(earlier(send_at, feed->review_at), history_trim(core, feed));
-    timer_set(&all->timers, &feed->timer, latest(next, now + 1));
+    const bool is_idle = next == NEVER && !feed->unsettled && !feed->unconfirmed &&
+                         !feed->listing && feed->queued == 0;
+    if (is_idle && now >= feed->sent_at + kRelease) {
+        delete_feed(core, feed);
+    } else {
+        timer_set(
+            &all->timers, &feed->timer, is_idle ? feed->sent_at + kRelease : latest(next, now + 1));
+    }
 }
 
 uint64_t feeds_due(ph_core* core) {
@@ -279,10 +295,12 @@ uint64_t feeds_due(ph_core* core) {
     if (core->now < core->deliveries.paused_until) {
         return core->deliveries.paused_until;
     }
+    const bool was_full = feeds_are_full(core);
     audience_list_waiting(core);
     for (struct timer* timer; (timer = timers_take(&all->timers, core->now)) != NULL;) {
         serve_feed(core, OWNER(timer, struct feed, timer));
     }
+    core->deliveries.has_room |= was_full && !feeds_are_full(core);
     return timers_first_at(&all->timers);
 }
 

@@ -11,6 +11,44 @@ struct feed* feed_of(const ph_core* core, uint64_t message_id);
 void feed_review_at(ph_core* core, struct feed* feed, uint64_t at);
 void feed_set_unsettled(ph_core* core, struct feed* feed, bool unsettled);
 
+/* --- feed_budget.c --- */
+
+enum feed_traffic { FEED_REPAIR, FEED_NEW, FEED_STATUS }; /* by precedence */
+
+static inline bool is_rate_limited(const ph_core* core) {
+    return core->now < core->feeds.budget.limited_until;
+}
+
+/* On the publisher's own link. A slow member delays no query, and a busy router no status. */
+static inline uint64_t queueing_delay(const ph_core* core) {
+    const struct feed_budget* const budget = &core->feeds.budget;
+    return core->now < budget->status_delay_at + 5000 * MS
+               ? earlier(budget->query_delay, budget->status_delay)
+               : 0;
+}
+
+static inline bool is_congested(const ph_core* core) {
+    return is_rate_limited(core) || queueing_delay(core) > TOLERATED_MS * MS;
+}
+
+/* After this time, a frame to the member or its response is lost rather than queued. */
+static inline uint64_t response_time(const ph_core* core,
+                                     const struct feed* feed,
+                                     const struct member* member) {
+    return timeout_for(feed, member) + queueing_delay(core);
+}
+
+/* From when on the rate limit allows such a frame. */
+uint64_t budget_allows_at(ph_core* core, enum feed_traffic kind);
+/* Counts the frame, if it is allowed now. */
+bool budget_take(ph_core* core, enum feed_traffic kind);
+/* The router has refused a frame as rate-limited. */
+void budget_refused(ph_core* core);
+/* For a status to a member that is silent. Each response pays for another one. */
+bool budget_take_poll(ph_core* core);
+void budget_status_answered(ph_core* core, uint64_t delay);
+void budget_query_answered(ph_core* core, uint64_t round_trip);
+
 /* --- feed_history.c --- */
 /* How the next frame is made. */
 struct cut {
@@ -88,6 +126,13 @@ ph_error audience_take_page(ph_core* core, struct query* query, const struct fra
 void audience_listed(ph_core* core, const struct query* query, ph_error error);
 /* The time between two queries during a burst. */
 uint64_t audience_refresh(const struct feed* feed);
+/* The same while a subscriber is silent. It grows with the number of feeds that may be waiting. */
+uint64_t audience_relist_wait(const ph_core* core, const struct feed* feed, uint64_t least);
+
+/* An earlier client that has joined since the last query would get a pack that it cannot read. */
+static inline bool knows_all(const struct feed* feed, uint64_t now) {
+    return has_only_members(feed) && now < feed->listed_at + 3 * audience_refresh(feed);
+}
 
 /* --- feed_outcome.c --- */
 /* The live subscribers that are unconfirmed. */
@@ -107,7 +152,23 @@ bool feeds_are_flushing(const ph_core* core);
 /* For the end of a flush: whether a feed is unconfirmed, and the program has not been told. */
 bool feeds_take_failure(ph_core* core);
 
+/* --- feed_sharing.c --- */
+
+/* Whether a retransmission to the capability may still bring the member this position. */
+bool sharing_covers(const ph_core* core,
+                    const struct feed* feed,
+                    const struct member* member,
+                    uint64_t position);
+/* A basic subscriber rules out sharing, so a new frame that repairs displace would cost one further
+ * repair per member. True: new frames wait. */
+bool sharing_holds_back(const ph_core* core, const struct feed* feed);
+/* Sets `shares_repairs` for a new round. False: the decision waits until `repair_at`. */
+bool sharing_decide(const ph_core* core, const struct feed* feed, struct member* member);
+
 /* --- feed_repairs.c --- */
+
+/* Repairs the gap that has waited. Returns when to call it next. */
+uint64_t repairs_due(ph_core* core, struct feed* feed, struct member* member);
 void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at);
 /* Takes a router's error, if it is about a feed. */
 void repairs_error(ph_core* core, const struct frame* error);
@@ -150,6 +211,8 @@ void subscriptions_end(ph_core* core);
 /* --- feeds.c --- */
 void feeds_open(ph_core* core);
 ph_error feeds_send(ph_core* core, const struct outgoing* message);
+/* Whether a further topic would displace one that is still unconfirmed. */
+bool feeds_are_full(const ph_core* core);
 /* Whether the program may add a message without waiting. */
 bool feeds_have_room(const ph_core* core, const ph_address* to);
 /* Asks the providers now, since the program waits until they have all messages. */

@@ -5,6 +5,7 @@
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 #include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
 
 enum { SUBSCRIPTIONS_MAX = 16384 };
 
@@ -18,6 +19,7 @@ static const uint64_t kReordering = MS;
 static const uint64_t kPeriod = 100 * MS;
 static const uint64_t kLookForRoom = 5 * MS;
 static const uint64_t kIdleFeed = 10000 * MS;
+static const uint64_t kRelease = 120000 * MS; /* of a feed; its publisher has ended it by then */
 
 static bool is_offered(const ph_core* core, const char* name) {
     return !core->closing && !core->offers.draining && offers_cover(&core->offers.wanted, name);
@@ -347,12 +349,33 @@ static void serve_subscription(ph_core* core, struct subscription* subscription)
     set_timer(core, subscription);
 }
 
+/* Returns when the next one expires. */
+static uint64_t release_idle(ph_core* core) {
+    struct link* const all = &core->subscriptions.by_age;
+    while (!list_is_empty(all)) {
+        struct subscription* const idlest = OWNER(all->next, struct subscription, by_age);
+        const ph_id publisher = idlest->publisher->id;
+        if (core->now < idlest->heard_at + kRelease) {
+            return idlest->heard_at + kRelease + kIdleFeed; /* then many go at once */
+        }
+        if (idlest->timer.at != NEVER) { /* it waits for the program, or for a repair */
+            idlest->heard_at = core->now;
+            list_append(all, &idlest->by_age);
+        } else {
+            delete_subscription(core, idlest);
+            path_release(core, &publisher);
+        }
+    }
+    return NEVER;
+}
+
 uint64_t subscriptions_due(ph_core* core) {
     struct timers* const timers = &core->subscriptions.timers;
     for (struct timer* timer; (timer = timers_take(timers, core->now)) != NULL;) {
         serve_subscription(core, OWNER(timer, struct subscription, timer));
     }
-    return timers_first_at(timers);
+    const uint64_t release_at = release_idle(core);
+    return earlier(release_at, timers_first_at(timers));
 }
 
 void subscriptions_end(ph_core* core) {

@@ -28,6 +28,14 @@ static uint8_t* write_formers_tlv(const struct query* query, uint8_t* tlv) {
     return write_bytes(begin_tlv(tlv, TLV_FORMERS, bytes), value, bytes);
 }
 
+/* Most topics have few subscribers or none, so their queries start short. */
+static size_t page_bytes(const struct query* query) {
+    const size_t most = query->small ? SMALL_PAGE_BYTES : PAGE_BYTES;
+    return query->first_page_bytes != 0 && query_message_id(query) == 0
+               ? earlier(query->first_page_bytes, most)
+               : most;
+}
+
 void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now) {
     query->small |= wait > QUERY_WAIT_FIRST || query->purpose == FOR_DEPARTURE;
     uint8_t page[PAGE_BYTES] = {0};
@@ -59,10 +67,10 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
                                 .flags = EXTENDED,
                                 .type = TYPE_QUERY,
                                 .data = page,
-                                .bytes = query->small ? SMALL_PAGE_BYTES : PAGE_BYTES};
+                                .bytes = page_bytes(query)};
     output_frame(core, &frame);
     query->wait = wait;
-    query->again_at = now + jitter(core, wait);
+    query->again_at = now + jitter(core, wait) + core->registration.pace.round_trip;
 }
 
 struct query* query_new(ph_core* core,

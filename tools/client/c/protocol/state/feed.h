@@ -82,6 +82,8 @@ struct cursor {
 struct sent {
     struct cursor start;
     uint64_t at;
+    uint64_t shared_at;  /* of its last retransmission to the capability, or 0 */
+    bool is_unshareable; /* that has not helped, so each member needs rounds of its own */
 };
 
 enum {
@@ -91,6 +93,7 @@ enum {
     LISTED_SILENT = 8,
     LISTED_DRAINING = 16,
     LISTED_STOPPED = 32,
+    LISTED_NOTIFIED = 64, /* it gets a notice after each outage */
     LISTED_UNAVAILABLE = LISTED_ROUTER_OUT | LISTED_SILENT | LISTED_DRAINING | LISTED_STOPPED,
 };
 
@@ -117,6 +120,7 @@ struct member {
     bool listed;         /* by the last query, as available */
     bool was_listed;     /* by any query */
     bool extended;       /* the router says so: it answers statuses */
+    bool is_notified;    /* see LISTED_NOTIFIED */
     bool is_original;    /* it was listed as silent, and its offer is older than the feed */
     bool wants_start;    /* its last report was unplaced */
     bool is_placing;     /* its start position awaits the response to a status */
@@ -142,10 +146,18 @@ struct member {
     uint64_t limit, idle_until;
     /* It counts as alive until a query from this time on. 0: the last query has lacked it. */
     uint64_t expected_until;
-    uint64_t known_frames; /* it has answered a status that announced so many */
+    uint64_t known_frames;       /* it has answered a status that announced so many */
+    uint64_t heard_at, moved_at; /* of its last report, and of the last one with progress */
+    uint64_t answered_at;        /* when the last status was sent that it has answered */
+
+    uint64_t gap_end;   /* of the first gap in its last report, or 0 */
+    uint64_t repair_at; /* that gap waits until then; 0: it does not wait */
+    uint64_t gathered;  /* gaps before this position have waited for the reports of others */
+
     /* A round of repetitions lasts until the status behind them is answered. */
     uint64_t repaired; /* position; 0: there is no round */
     uint32_t repaired_stamp;
+    bool shares_repairs;   /* this round goes to the capability */
     unsigned repeats;      /* frames in the round */
     unsigned tries;        /* rounds without progress */
     unsigned longest;      /* status that it has got in them */
@@ -207,12 +219,15 @@ struct feed {
     uint64_t waited;  /* time since the last frame in which only some have held the feed back */
     size_t pacing, holding_back;
     size_t unheard;
+    size_t basic;        /* those of them that would take a retransmission for a new message */
     uint64_t unheard_at; /* when the last one was listed */
     bool has_laggards;   /* someone else may need the history */
     bool unsettled;      /* a provider is still expected to confirm messages */
     uint64_t debt;       /* the highest of late; a new member begins with it */
 
     uint64_t paid_until;     /* like that of a member, for the allowance that all have in common */
+    uint64_t furthest;       /* the highest position that a member has confirmed */
+    uint64_t poll_at;        /* under congestion, for a frame that no member has confirmed */
     uint64_t voided;         /* the end of the last message that was given up for a member */
     uint64_t left_out_below; /* messages before this number are counted, if listeners lack them */
     uint64_t tells_at;       /* when the program may be told of that again */
@@ -225,14 +240,27 @@ struct feed {
     unsigned size; /* of datagrams that reach all members */
     uint64_t raise_at;
     uint64_t packs_at; /* a router has refused a pack, so none is sent before */
-    /* A router of an earlier release is on the way. Repetitions then go to all, and these were the
-     * last ones. */
+    /* A router of an earlier release is on the way. All repetitions then go to the capability. */
     uint64_t old_router_until;
-    uint64_t shared_from, shared_until, shared_at;
+
     bool hurried; /* the program waits until it is settled */
 };
 
+/* See feeds/feed_budget.c. */
+struct feed_budget {
+    uint64_t period;                       /* the number of the current one */
+    uint64_t used, used_before, allowance; /* frames in it, in the one before, and at most */
+    bool was_full;                         /* the one before */
+    uint64_t refused_at, limited_until;
+    uint64_t polls_paid_until;
+    /* By how much the last query and the last status have exceeded their least round trips. */
+    uint64_t query_delay, status_delay, status_delay_at;
+    uint64_t least_query_time; /* at the current router; 0: not measured */
+    unsigned router;
+};
+
 struct feeds {
+    struct feed_budget budget;
     struct table by_capability, by_id;
     struct link by_age;
     struct timers timers;
@@ -241,6 +269,7 @@ struct feeds {
     uint64_t secret[2];                                /* of their ids */
     size_t queued, kept, reserved, members, unsettled; /* of all */
     unsigned listings;                                 /* open queries */
+    unsigned more_listings;                            /* that may be open on a long path */
     struct link to_list;                               /* feeds that wait to start one */
     uint64_t page_at;                                  /* of the last reply */
     bool closing;
@@ -298,6 +327,20 @@ static inline bool is_unconfirmed(const struct feed* feed, const struct member* 
 /* Then the copies take a router so long that the feed could overload it. */
 static inline bool is_crowd(const struct feed* feed) {
     return spread_of(audience_size(feed)) != 0;
+}
+
+static inline uint64_t timeout_for(const struct feed* feed, const struct member* member) {
+    return (QUIET_MS + (is_crowd(feed) ? 2 * CROWD_ROUND_MS : 0)) * MS + 2 * member->round_trip +
+           spread_of(audience_size(feed));
+}
+
+/* A token bucket that holds `credit`. */
+static inline bool spend(uint64_t* paid_until, uint64_t cost, uint64_t credit, uint64_t now) {
+    if (*paid_until >= now + credit) {
+        return false;
+    }
+    *paid_until = latest(*paid_until, now) + cost;
+    return true;
 }
 
 /* The frames that may be on their way to a member. */

@@ -146,14 +146,26 @@ struct sequence* sequence_get(ph_core* core, const ph_address* to, uint64_t conv
     return sequence;
 }
 
+static bool is_in_use(const struct path* path) {
+    return path->users != 0 || path->delivery_count != 0 || path->in_flight != 0 ||
+           is_listed(&path->packing) || is_listed(&path->reporting) ||
+           is_listed(&path->reporting_late) || !sender_is_idle(&path->sender);
+}
+
+void path_release(ph_core* core, const ph_id* publisher) {
+    struct path* const path = path_find(core, publisher);
+    if (path != NULL && path->sender.frame_at == 0 && path->sent_at == 0 && !is_in_use(path)) {
+        list_remove(&path->by_age);
+        path_delete(&core->deliveries, path);
+    }
+}
+
 /* Each of the two loops ends at the first one that is in use. */
 void paths_tidy(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
     while (all->paths.count > PATHS_MAX) {
         struct path* const path = OWNER(list_take(&all->paths_by_age), struct path, by_age);
-        if (path->users != 0 || path->delivery_count != 0 || path->in_flight != 0 ||
-            is_listed(&path->packing) || is_listed(&path->reporting) ||
-            is_listed(&path->reporting_late) || !sender_is_idle(&path->sender)) {
+        if (is_in_use(path)) {
             list_append(&all->paths_by_age, &path->by_age);
             break;
         }

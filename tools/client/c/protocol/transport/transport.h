@@ -29,6 +29,8 @@ struct sequence* sequence_find(ph_core* core, const ph_id* to, uint64_t conversa
 struct sequence* sequence_get(ph_core* core, const ph_address* to, uint64_t conversation);
 /* Forgets a few paths and sequences that are idle, if there are too many. */
 void paths_tidy(ph_core* core);
+/* Forgets an idle agent from which only pub/sub messages have come. */
+void path_release(ph_core* core, const ph_id* publisher);
 void paths_close(ph_core* core);
 
 /* --- reporting.c --- */
@@ -237,4 +239,14 @@ bool throttle_explains(const ph_core* core,
 static inline bool throttle_is_recent(const ph_core* core, uint64_t now) {
     const uint64_t until = core->deliveries.paused_until;
     return until != 0 && now < until + 1000 * MS;
+}
+
+static inline bool uplink_is_queued(const ph_core* core) {
+    return core->now < core->registration.pace.queued_until;
+}
+
+/* All paths share the rate limit and the link to the router. While either is saturated, a late ACK
+ * says nothing about a provider, and optional probes would displace messages. */
+static inline bool uplink_is_saturated(const ph_core* core) {
+    return uplink_is_queued(core) || throttle_is_recent(core, core->now);
 }

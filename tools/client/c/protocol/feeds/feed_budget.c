@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What all feeds of a publisher may send together: under a rate limit, and to silent subscribers.
+ */
+#include "protocol/feeds/feeds.h"
+
+enum { POLLS_PER_SECOND = 50, POLLS_AT_ONCE = 64 }; /* beyond those that get a response */
+
+static const uint64_t kPeriod = 100 * MS, kHeadStart = 10 * MS;
+static const uint64_t kLimited = 2000 * MS; /* after the last refusal, or the last full period */
+static const uint64_t kDelayMax = 1000 * MS;
+static const uint64_t kPollCost = 1000 * MS / POLLS_PER_SECOND;
+
+static void advance(struct feed_budget* budget, uint64_t now) {
+    if (now / kPeriod == budget->period) {
+        return;
+    }
+    budget->used_before = now / kPeriod == budget->period + 1 ? budget->used : 0;
+    budget->was_full = now < budget->limited_until && budget->used >= budget->allowance;
+    if (budget->was_full && now >= budget->refused_at + kPeriod) {
+        /* After a long time without a refusal, the limit has probably been lifted. */
+        budget->allowance += budget->allowance / (now < budget->refused_at + kLimited ? 8 : 1) + 1;
+        budget->limited_until = now + kLimited;
+    }
+    budget->period = now / kPeriod;
+    budget->used = 0;
+}
+
+/* The kinds take turns to go first, so that none starves. */
+static uint64_t start_for(enum feed_traffic kind, uint64_t period) {
+    static const enum feed_traffic kFirst[] = {FEED_REPAIR, FEED_NEW, FEED_REPAIR, FEED_STATUS};
+
+    return period * kPeriod + (kFirst[period % 4] == kind ? 0 : kHeadStart * (1 + kind));
+}
+
+uint64_t budget_allows_at(ph_core* core, enum feed_traffic kind) {
+    struct feed_budget* const budget = &core->feeds.budget;
+    uint64_t at = core->deliveries.paused_until;
+    advance(budget, core->now);
+    if (is_rate_limited(core) && budget->used >= budget->allowance) {
+        at = latest(at, start_for(kind, budget->period + 1));
+    } else if (budget->was_full) {
+        at = latest(at, start_for(kind, budget->period));
+    }
+    return at;
+}
+
+bool budget_take(ph_core* core, enum feed_traffic kind) {
+    const bool allows = core->now >= budget_allows_at(core, kind);
+    core->feeds.budget.used += allows ? 1 : 0;
+    return allows;
+}
+
+void budget_refused(ph_core* core) {
+    struct feed_budget* const budget = &core->feeds.budget;
+    advance(budget, core->now);
+    if (core->now >= budget->refused_at + kPeriod + core->registration.pace.round_trip) {
+        const uint64_t used = latest(budget->used, budget->used_before);
+        budget->allowance =
+            latest(1, earlier(used, is_rate_limited(core) ? budget->allowance : NEVER) * 7 / 10);
+        budget->refused_at = core->now;
+    }
+    budget->limited_until = core->now + kLimited;
+}
+
+bool budget_take_poll(ph_core* core) {
+    return spend(
+        &core->feeds.budget.polls_paid_until, kPollCost, POLLS_AT_ONCE * kPollCost, core->now);
+}
+
+void budget_status_answered(ph_core* core, uint64_t delay) {
+    struct feed_budget* const budget = &core->feeds.budget;
+    budget->polls_paid_until -= earlier(budget->polls_paid_until, kPollCost);
+    budget->status_delay = earlier(delay, kDelayMax);
+    budget->status_delay_at = core->now;
+}
+
+void budget_query_answered(ph_core* core, uint64_t round_trip) {
+    struct feed_budget* const budget = &core->feeds.budget;
+    if (budget->least_query_time == 0 || round_trip < budget->least_query_time ||
+        budget->router != core->registration.joined) {
+        budget->least_query_time =
+            latest(1, earlier(round_trip, core->registration.pace.round_trip));
+        budget->router = core->registration.joined;
+    }
+    budget->query_delay = round_trip - earlier(round_trip, budget->least_query_time);
+}

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Decides whether a retransmission goes to one member or to the capability. A frame that was lost
+ * before the fan-out must cost the publisher one repair, however many subscribers it has. */
+#include "protocol/feeds/feeds.h"
+
+enum { SAMPLE_MAX = 64 }; /* members that are examined for one decision */
+
+static const uint64_t kGather = 3 * MS;    /* for the other members to report the same gap */
+static const uint64_t kRecent = 1000 * MS; /* a member with a gap reports it more often */
+
+struct survey {
+    size_t sampled, have, miss;
+};
+
+static bool has_gap(const struct member* member, uint64_t now) {
+    return member->next < member->gap_end && now < member->heard_at + kRecent;
+}
+
+static struct survey survey_members(const struct feed* feed, uint64_t position, uint64_t now) {
+    struct survey survey = {0};
+    for (size_t i = 0; i < feed->member_count; i += (feed->member_count - 1) / SAMPLE_MAX + 1) {
+        const struct member* const each = &feed->members[i];
+        if (each->listed && (each->standing == KEEPS_UP || each->standing == LEFT_BEHIND)) {
+            ++survey.sampled;
+            survey.have += each->next > position;
+            survey.miss += each->next <= position && position < each->gap_end && has_gap(each, now);
+        }
+    }
+    return survey;
+}
+
+/* NULL: the history has no frame from there on. */
+static const struct sent* frame_with(const struct feed* feed, uint64_t position) {
+    const uint64_t number = history_frame_at(feed, position);
+    return number < feed->frames ? sent_frame(feed, number) : NULL;
+}
+
+bool sharing_covers(const ph_core* core,
+                    const struct feed* feed,
+                    const struct member* member,
+                    uint64_t position) {
+    const struct sent* const frame = frame_with(feed, position);
+    /* A status follows the retransmissions that were sent before it. */
+    return frame != NULL && !frame->is_unshareable && frame->shared_at > member->answered_at &&
+           core->now <
+               latest(frame->shared_at, member->moved_at) + response_time(core, feed, member);
+}
+
+bool sharing_holds_back(const ph_core* core, const struct feed* feed) {
+    if (feed->basic == 0 || !is_congested(core) ||
+        core->now >= feed->progress_at + LEAVE_BEHIND_MS * MS) {
+        return false;
+    }
+    size_t waiting = 0;
+    for (size_t i = 0; i < feed->member_count; ++i) {
+        waiting += feed->members[i].listed && has_gap(&feed->members[i], core->now);
+    }
+    return waiting > 1;
+}
+
+bool sharing_decide(const ph_core* core, const struct feed* feed, struct member* member) {
+    member->shares_repairs = false;
+    const struct sent* const frame = frame_with(feed, member->next);
+    if (feed->basic != 0 || frame == NULL || frame->is_unshareable) {
+        return true;
+    }
+    const struct survey survey = survey_members(feed, member->next, core->now);
+    const bool congested = is_congested(core);
+    /* Under congestion only one member is polled. The others would have confirmed an old frame. */
+    const bool nobody_has_it =
+        survey.have == 0 && survey.sampled > 1 && core->now >= frame->at + LAZY_MS * MS;
+    const size_t quorum = !congested ? 3 + survey.sampled / 8 : nobody_has_it ? 1 : 2;
+    /* The backlog of a few slow members must not burden the fast ones. */
+    const bool is_laggard = (member->lead != 0 || member->standing != KEEPS_UP) && !congested &&
+                            survey.have >= survey.miss &&
+                            feed->frames - member->frame > FEED_WINDOW_MAX / 4;
+    member->shares_repairs = survey.miss >= quorum && !is_laggard;
+    if (survey.miss >= quorum || survey.sampled - survey.have < quorum ||
+        member->next < member->gathered || (feed->queued != 0 && !congested)) {
+        return true;
+    }
+    member->gathered = feed->unsent.position;
+    member->repair_at = core->now + kGather + spread_of(audience_size(feed));
+    return false;
+}
