@@ -124,9 +124,12 @@ std::optional<HttpRefusal> Connection::find_place() {
     }
     const std::optional<link::SocketAddress> router = common_.router.address();
     if (const int error = router ? udp_.open(*router) : EHOSTUNREACH; error != 0) {
+        const std::string cause = error == EADDRINUSE || error == EAGAIN
+                                      ? "no UDP port is free; widen net.ipv4.ip_local_port_range"
+                                      : link::error_text(error);
         return HttpRefusal{Refusal::no_socket,
                            "503 Router Unreachable",
-                           "cannot open a socket to the router: " + link::error_text(error)};
+                           "cannot open a socket to the router: " + cause};
     }
     if (common_.open.is_full()) {
         common_.open.largest().back()->refuse(
@@ -233,6 +236,7 @@ void Connection::follow(FrameBytes response, link::Time now) {
     const routing::Type type = type_of(response);
     const bool was_owned = sources_->owns(id);
     if (sources_->follow(response, now)) {
+        udp_.note_registered(id, now);
         link::say("agent " + id.to_text() + " is at " + client_ +
                   (subject_.empty() ? "" : ", with the certificate " + subject_) +
                   "; the router sees " + source());
@@ -354,7 +358,10 @@ void Connection::close(close_code code, const std::string& reason) {
     timer_.stop();
     age_limit_.stop();
     udp_readable_.stop();
-    udp_.close(sources_ && sources_->has_registered());
+    if (sources_ && sources_->has_registered()) {
+        udp_.quarantine(sources_->requested());
+    }
+    udp_.close();
     sources_.reset();
     place_.emplace(common_.handshakes, holder_, *this);
     socket_.close(common_.handshakes.is_full() ? 0s : kCloseMax);

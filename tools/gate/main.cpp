@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // posthaste-gate: lets agents reach a router by WebSocket and TLS. It needs no DPDK.
+#include <fstream>
+
 #include "tools/daemon/log.h"
 #include "tools/daemon/process.h"
 #include "tools/gate/gate.h"
@@ -20,6 +22,30 @@ void fit_descriptors(Options& options) {
         link::say("the limit of open files allows only " +
                   link::counted(options.connections_max, "connection") + "; raise it to " +
                   std::to_string(wanted));
+    }
+}
+
+// A connection to a remote router needs one port, and leaves one in quarantine when it expires.
+void report_port_limit(const Options& options) {
+    std::size_t first = 0;
+    std::size_t last = 0;
+    if (options.router.host.starts_with("127.") || options.router.host == "localhost" ||
+        !(std::ifstream("/proc/sys/net/ipv4/ip_local_port_range") >> first >> last)) {
+        return;
+    }
+    const auto limit = [&](std::chrono::duration<double> quarantine) {
+        const link::Duration age = options.connection_age_max * 9 / 10;
+        const double ports_each = 1 + (age != link::Duration::zero() ? quarantine / age : 0);
+        return static_cast<std::size_t>(static_cast<double>(last - first + 1) / ports_each);
+    };
+    const std::size_t staying = limit(PortQuarantine::kInFlight);
+    const std::size_t moving = limit(PortQuarantine::kFull);
+    if (moving < options.connections_max) {
+        link::say("the UDP port range allows at most " + link::counted(staying, "connection") +
+                  (moving != staying
+                       ? ", or " + std::to_string(moving) + " if clients reconnect to other gates"
+                       : "") +
+                  "; to raise the limit, widen net.ipv4.ip_local_port_range");
     }
 }
 
@@ -44,6 +70,7 @@ int run(Options options) {
         return 0;
     }
     fit_descriptors(options);
+    report_port_limit(options);
     const auto done = Gate(options, std::move(certificates)).run();
     return done ? 0 : fail(done.error(), 1);
 }

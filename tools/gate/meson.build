@@ -20,6 +20,7 @@ gate_parts = declare_dependency(
         'frames.cpp',
         'gate.cpp',
         'monitor.cpp',
+        'port_quarantine.cpp',
         'registrations.cpp',
         'reports.cpp',
         'router_socket.cpp',

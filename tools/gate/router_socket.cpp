@@ -7,17 +7,15 @@
 
 #include "routing/frame/client_flags.h"
 #include "routing/frame/shared_datagram.h"
+#include "tools/gate/addresses.h"
 #include "tools/gate/frames.h"
 
 namespace posthaste::gate {
 
 namespace {
 
-using namespace std::chrono_literals;
-
 constexpr std::uint32_t kOwnNetwork = 0x7f40'0000;  // 127.64.0.0/10
 constexpr std::uint32_t kOwnHosts = 0x3f'ffff;
-constexpr link::Duration kPortRests = 120s;  // four default leases
 constexpr int kPortTries = 32;
 constexpr int kSocketBytes = 4 << 20;
 constexpr std::size_t kTrainDatagrams = 64;  // UDP_MAX_SEGMENTS of Linux before 6.9
@@ -93,24 +91,27 @@ int RouterSocket::connect_to(const link::SocketAddress& router, bool has_own_add
 }
 
 int RouterSocket::open(const link::SocketAddress& router) {
+    router_ = ip_of(router).to_text();
     sends_trains_ = router.is_loopback();
     shares_address_ = !router.is_loopback() || router.any.sa_family != AF_INET;
     for (int tries = 0; tries < kPortTries; ++tries) {
         const int error = connect_to(router, !shares_address_);
-        const auto left = addresses_.ports_left_at_.find(port_of(own_));
-        if (error != 0 || !shares_address_ || left == addresses_.ports_left_at_.end() ||
-            link::Clock::now() > left->second + kPortRests) {
+        if (error != 0 || !shares_address_ ||
+            !addresses_.quarantine_.contains(port_of(own_), link::Clock::now())) {
             return error;
         }
     }
     return EADDRINUSE;
 }
 
-void RouterSocket::close(bool had_agents) {
-    if (had_agents && shares_address_ && socket_.is_open()) {
-        addresses_.ports_left_at_[port_of(own_)] = link::Clock::now();
+void RouterSocket::quarantine(std::vector<routing::AgentId> agents) {
+    if (shares_address_ && socket_.is_open()) {
+        addresses_.quarantine_.add(port_of(own_), router_, std::move(agents), link::Clock::now());
     }
-    socket_.reset();
+}
+
+void RouterSocket::note_registered(const routing::AgentId& agent, link::Time now) {
+    addresses_.quarantine_.note_moved(agent, router_, now);
 }
 
 // The first error may be about an earlier datagram.

@@ -4,13 +4,13 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <span>
 
 #include "controlplane/files/descriptor.h"
 #include "tools/daemon/address.h"
 #include "tools/daemon/events.h"
 #include "tools/gate/counters.h"
+#include "tools/gate/port_quarantine.h"
 
 namespace posthaste::gate {
 
@@ -28,8 +28,7 @@ class RouterSocket {
         friend class RouterSocket;
 
         std::uint32_t next_;
-        // The router may still send there the messages of an agent that has left.
-        std::map<std::uint16_t, link::Time> ports_left_at_;
+        PortQuarantine quarantine_;
     };
 
     RouterSocket(Addresses& addresses, Counters& counters)
@@ -37,8 +36,12 @@ class RouterSocket {
 
     // Returns 0 or an errno.
     [[nodiscard]] int open(const link::SocketAddress& router);
-    // `had_agents`: no other connection may get its port soon.
-    void close(bool had_agents);
+    // Keeps its port from other connections while the router may send there for these agents.
+    void quarantine(std::vector<routing::AgentId> agents);
+    // The router now sends the agent's frames to this socket.
+    void note_registered(const routing::AgentId& agent, link::Time now);
+
+    void close() { socket_.reset(); }
 
     [[nodiscard]] int descriptor() const { return socket_.get(); }
 
@@ -60,6 +63,7 @@ class RouterSocket {
     Counters& counters_;
     controlplane::Descriptor socket_;
     link::SocketAddress own_;
+    std::string router_;
     bool shares_address_ = false;
     // Some ways lose trains without an error. Loopback and a socket port that shares do not.
     bool sends_trains_ = false;

@@ -23,6 +23,14 @@ std::vector<routing::AgentId> Sources::owned() const {
     return ids;
 }
 
+std::vector<routing::AgentId> Sources::requested() const {
+    std::vector<routing::AgentId> ids;
+    for (const auto& [id, source] : sources_) {
+        ids.push_back(id);
+    }
+    return ids;
+}
+
 // A router gives the id of an agent without a key to any program of its host. With a key, the
 // router judges, so that an agent can replace its own dead connection.
 bool Sources::allows_register(std::span<const std::uint8_t> frame, link::Time now) {

@@ -42,6 +42,8 @@ class Sources {
     [[nodiscard]] bool has_registered() const { return has_registered_; }
 
     [[nodiscard]] std::vector<routing::AgentId> owned() const;
+    // Also the ids whose register the router may have accepted without an ACK so far.
+    [[nodiscard]] std::vector<routing::AgentId> requested() const;
 
   private:
     struct Source {
