@@ -213,7 +213,8 @@ tl::expected<void, std::string> AgentsModule::configure(const Config& config,
 
 // The store has restored its agents by now. They were acknowledged, so no tenant's share refuses
 // them.
-tl::expected<void, std::string> AgentsModule::start(std::uint64_t /*now_ms*/) {
+tl::expected<void, std::string> AgentsModule::start(std::uint64_t now_ms) {
+    registrar_.set_start_time(now_ms);
     has_started_ = true;
     rib_.share_among(sharing_tenants(parts_.config));
     return {};
@@ -489,7 +490,11 @@ bool AgentsModule::expire_leases(std::uint64_t now_ms) {
     if (rib_.next_deadline_ms().value_or(now_ms + 1) > now_ms) {
         return false;
     }
-    const std::size_t gone = rib_.expire(now_ms, parts_.tables.last_heard(), kLeaseChecksPerCycle);
+    const std::size_t gone =
+        rib_.expire(now_ms,
+                    parts_.tables.last_heard(),
+                    kLeaseChecksPerCycle,
+                    [&](const routing::AgentId& agent) { registrar_.note_gone(agent, now_ms); });
     if (gone > 0) {
         log_at(LogLevel::info, "lease", std::to_string(gone) + " agents removed: lease expired");
     }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <tl/expected.hpp>
 #include <vector>
 
@@ -11,6 +12,14 @@
 #include "routing/rib/rib.h"
 
 namespace posthaste::controlplane {
+
+// What a session or a claim says about a subscriber. The capability index may lag behind it.
+struct SubscriberStatus {
+    routing::AgentState state = routing::AgentState::running;
+    bool is_silent = false;
+    bool is_extended = false;
+    bool reports_outages = false;
+};
 
 class ClusterAdmission {
   public:
@@ -20,8 +29,14 @@ class ClusterAdmission {
     [[nodiscard]] virtual tl::expected<void, routing::RibError> may_attach(
         const routing::Registration& wanted, std::uint64_t now_ms) = 0;
 
-    // Whether the agent's newest claim is that of an extended client.
-    [[nodiscard]] virtual bool is_extended(const routing::AgentId& /*agent*/) const {
+    // By the claim of the router with this index in the RouterTable.
+    [[nodiscard]] virtual std::optional<SubscriberStatus> subscriber_status(
+        const routing::AgentId& /*agent*/, std::uint16_t /*router*/) const {
+        return std::nullopt;
+    }
+
+    // Whether another router claims the agent's newest session, and has not stopped it.
+    [[nodiscard]] virtual bool runs_elsewhere(const routing::AgentId& /*agent*/) const {
         return false;
     }
 

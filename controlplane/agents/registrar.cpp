@@ -58,6 +58,18 @@ void note_gate_close(routing::Rib& rib, const ControlRequest& request) {
     }
 }
 
+void keep_all_announced(const routing::Rib& rib,
+                        const ClusterAdmission& cluster,
+                        const AgentId& agent,
+                        RegisterRequest& asked) {
+    if (!asked.announced.empty()) {
+        keep_announced(cluster.claimed_offers(agent), asked);
+        if (const routing::AgentRecord* const held = rib.find_agent(agent)) {
+            keep_announced(rib.offers_of(held->offers), asked);
+        }
+    }
+}
+
 std::size_t answer_with(const ControlRequest& request,
                         Type type,
                         routing::ByteView tlvs = {},
@@ -108,18 +120,38 @@ routing::ShareUser share_user_of(routing::Rib& rib,
                : routing::ShareUser::stranger(from.ip, from.udp_port);
 }
 
+// Empty in a register. In its ack: routing::Registration::unknown_until_ms.
+constexpr std::uint8_t kTlvOutages = 55;
+
+bool reports_outages(const ControlRequest& request, const routing::AgentRecord* adds_to) {
+    if (adds_to != nullptr) {
+        return adds_to->registration.reports_outages;
+    }
+    for (routing::TlvReader tlvs(request.payload()); tlvs.next();) {
+        if (tlvs.type() == kTlvOutages) {
+            return (request.header.flags & routing::flag::extended) != 0;
+        }
+    }
+    return false;
+}
+
 std::size_t acknowledge_registration(const ControlRequest& request,
-                                     std::uint32_t lease_ms,
+                                     const routing::Registration& held,
                                      bool adds) {
-    std::array<std::uint8_t, 3 * routing::kTlvHeadBytes + sizeof lease_ms> buffer{};
+    std::array<std::uint8_t, 4 * routing::kTlvHeadBytes + 2 * sizeof(std::uint32_t)> buffer{};
     routing::TlvWriter tlvs(buffer);
-    tlvs.put_u32(Tlv::lease_ms, lease_ms);
+    tlvs.put_u32(Tlv::lease_ms, held.lease_ms);
     if (adds) {
         tlvs.put(Tlv::adds, std::string_view());
     }
     if ((request.header.flags & routing::flag::extended) != 0 &&
         tlvs.size() + routing::kTlvHeadBytes <= answer_room(request.view)) {
         tlvs.put(static_cast<Tlv>(kTlvDeparture), std::string_view());
+    }
+    if (held.is_extended && held.unknown_until_ms != 0 &&
+        tlvs.size() + routing::kTlvHeadBytes + sizeof held.unknown_until_ms <=
+            answer_room(request.view)) {
+        tlvs.put_u32(static_cast<Tlv>(kTlvOutages), held.unknown_until_ms);
     }
     return answer_with(request, Type::ack, std::span(buffer).first(tlvs.size()));
 }
@@ -359,12 +391,7 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
                                       .detail = "register here first, then add",
                                       .cause = routing::RefusalCause::not_registered});
     }
-    if (!asked->announced.empty()) {
-        keep_announced(admission_->claimed_offers(agent), *asked);
-        if (const routing::AgentRecord* const held = rib_.find_agent(agent)) {
-            keep_announced(rib_.offers_of(held->offers), *asked);
-        }
-    }
+    keep_all_announced(rib_, *admission_, agent, *asked);
     routing::Registration wanted{
         .agent = agent,
         .endpoint = request.from,
@@ -374,8 +401,10 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
         .ip_hop_limit = routing::outer_source(request.frame.data(), request.view).hop_limit,
         .is_extended = (request.header.flags & routing::flag::extended) != 0,
         .has_gate = (request.header.flags & routing::flag::through_gate) != 0,
+        .reports_outages = reports_outages(request, asked->adds ? rib_.find_agent(agent) : nullptr),
         .epoch = asked->epoch,
         .lease_ms = asked->lease_ms,
+        .unknown_until_ms = unknown_until_ms(agent, now_ms),
         .name = std::move(asked->name),
         .offers = std::move(asked->offers),
         .credentials = {.process = request.header.conversation}};
@@ -396,9 +425,9 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
     patterns_.supersede(agent, nullptr, kept_ == nullptr ? PatternValidator::kAll : kept_->number);
     admission_->note_registered(agent, now_ms);
     ++counters_.accepted[static_cast<std::size_t>(*outcome)];
-    const std::uint32_t lease_ms = rib_.find_agent(agent)->registration.lease_ms;
+    const routing::Registration& held = rib_.find_agent(agent)->registration;
     return ControlOutcome{.drop = Drop::none,
-                          .answer_bytes = acknowledge_registration(request, lease_ms, asked->adds),
+                          .answer_bytes = acknowledge_registration(request, held, asked->adds),
                           .registered = request.from,
                           .moved_from = moved_from,
                           .agent = agent,
@@ -473,18 +502,15 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     query->asker_here_ms = now_ms - std::min(now_ms, asker->registered_at_ms);
     const routing::ProviderSet* const set = providers_for(*query, directory_, now_ms);
     std::vector<std::uint8_t> room(answer_room(request.view));
-    const auto is_extended = [this](const routing::Provider& provider) {
-        const routing::AgentRecord* const held =
-            provider.local() ? rib_.find_agent(provider.agent) : nullptr;
-        return held != nullptr ? held->registration.is_extended
-                               : admission_->is_extended(provider.agent);
+    const auto status_of = [this](const routing::Provider& provider) {
+        return subscriber_status(provider, rib_, *admission_);
     };
     std::optional<std::size_t> bytes = 0;
     if (query->wants_formers) {
         bytes = SearchPage{*query, set, directory_, *admission_, now_ms}.write(room);
     } else if (set != nullptr) {
         bytes = query->subscribers_after
-                    ? write_subscribers(*query, *set, directory_, is_extended, room, now_ms)
+                    ? write_subscribers(*query, *set, directory_, status_of, room, now_ms)
                     : write_reply(*query, *set, directory_, room, now_ms);
     }
     if (set == nullptr && bytes == std::size_t{0} && !query->subscribers_after &&
@@ -568,6 +594,16 @@ std::size_t Registrar::answer_dropped(std::uint16_t ingress,
     const std::uint16_t reasons = (unreachable ? answer_flag::unreachable : 0) |
                                   (routing::is_about_destination(code) ? unsettled_flag() : 0);
     return routing::answer_in_place(first, view, Type::error, code, {}, reasons);
+}
+
+std::uint32_t Registrar::unknown_until_ms(const AgentId& agent, std::uint64_t now_ms) const {
+    if (rib_.find_agent(agent) != nullptr || admission_->runs_elsewhere(agent)) {
+        return 0;
+    }
+    // The top bit stays set, so a long uptime neither looks short nor stops changing.
+    constexpr std::uint32_t kTopBit = 1U << 31U;
+    const std::uint64_t uptime_ms = now_ms - std::min(now_ms, started_ms_);
+    return static_cast<std::uint32_t>(uptime_ms) | (uptime_ms >= kTopBit ? kTopBit : 0);
 }
 
 std::uint16_t Registrar::unsettled_flag() const noexcept {

@@ -120,6 +120,13 @@ class Registrar {
     // While the tables may be incomplete, errors and query replies say so.
     void set_unsettled(bool unsettled) noexcept { unsettled_ = unsettled; }
 
+    void set_start_time(std::uint64_t now_ms) noexcept { started_ms_ = now_ms; }
+
+    // The agent's session is about to end, and counts as deregistered.
+    void note_gone(const routing::AgentId& agent, std::uint64_t now_ms) {
+        admission_->note_deregistered(agent, now_ms);
+    }
+
     // While `why` is not empty, requests that would change the Rib are refused as overloaded,
     // with this text. Refreshes are accepted. The text is not copied.
     void refuse_changes(std::string_view why) noexcept { no_changes_ = why; }
@@ -187,6 +194,9 @@ class Registrar {
                                         std::uint64_t now_ms);
     // The answer flag `unsettled`, or 0.
     [[nodiscard]] std::uint16_t unsettled_flag() const noexcept;
+    // See routing::Registration.
+    [[nodiscard]] std::uint32_t unknown_until_ms(const routing::AgentId& agent,
+                                                 std::uint64_t now_ms) const;
 
     routing::Rib& rib_;
     Directory& directory_;
@@ -209,6 +219,7 @@ class Registrar {
     TenantOf tenant_of_;
     bool draining_ = false;
     bool unsettled_ = false;
+    std::uint64_t started_ms_ = 0;
     routing::RouterCondition condition_ = routing::RouterCondition::well;
     const KeptRequest* kept_ = nullptr;  // the kept request being served; null: a new one
     RegistrarCounters counters_;

@@ -16,7 +16,8 @@ constexpr std::uint64_t kSilenceRoundMs = 1'500;  // in which it looks at each a
 constexpr std::uint64_t kLateAfterMs = 1'250;     // since the last heartbeat
 constexpr std::uint64_t kSilentAfterMs = 3'100;
 constexpr std::uint64_t kAskAgainMs = 500;
-constexpr std::uint64_t kStoodStillMs = 500;  // between two turns, or two loops of a worker
+constexpr std::uint64_t kBriefSilenceMs = 1'000;  // publishers wait 1.5 s for a reconnection
+constexpr std::uint64_t kStoodStillMs = 500;      // between two turns, or two loops of a worker
 // For a provider that is asked, and for all after the router was behind.
 constexpr std::uint64_t kTimeToAnswerMs = kSilentAfterMs - kLateAfterMs;
 constexpr std::uint8_t kPromptLooks = 2;
@@ -177,7 +178,9 @@ void SilenceModule::look_at(const routing::AgentRecord& agent) {
 
 SilenceModule::Watch& SilenceModule::watch(const routing::AgentRecord& provider) {
     const std::uint64_t last_ms = heard_ms(provider);
-    const Watch fresh{last_ms, is_crowded() ? now_ms_ + kTimeToAnswerMs : last_ms + kSilentAfterMs};
+    const Watch fresh{last_ms,
+                      is_crowded() ? now_ms_ + kTimeToAnswerMs : last_ms + kSilentAfterMs,
+                      provider.registration.credentials.process};
     return watched_.try_emplace(provider.registration.agent, fresh).first->second;
 }
 
@@ -193,11 +196,11 @@ bool SilenceModule::follow(const routing::AgentId& id, Watch& watch) {
         if (watch.load && loads.get(route->agent_slot) == routing::kSilentLoad) {
             loads.set(route->agent_slot, *watch.load);
         }
+        if (watch.load && heard_ms(*agent) > watch.heard_ms) {
+            report_return(*agent, watch);
+        }
         if (agent->silent) {
             rib_.set_silent(id, false);
-        }
-        if (watch.load && is_crowded()) {  // an idle agent may not have noticed the outage
-            outage_notices_.notify(*agent, now_ms_);
         }
         agent->prompt_looks = 0;
         return false;
@@ -215,6 +218,7 @@ bool SilenceModule::follow(const routing::AgentId& id, Watch& watch) {
     // A sole provider keeps getting work. Its load tells publishers not to wait for it.
     if ((is_due || diverts) && !watch.load) {
         watch.load = loads.get(route->agent_slot);
+        watch.brief_until_ms = is_due ? 0 : now_ms_ + kBriefSilenceMs;
         loads.set(route->agent_slot, routing::kSilentLoad);
     }
     if (diverts) {
@@ -227,6 +231,18 @@ bool SilenceModule::follow(const routing::AgentId& id, Watch& watch) {
                    (is_due ? missed : watch.absence));
     }
     return true;
+}
+
+void SilenceModule::report_return(const routing::AgentRecord& agent, const Watch& watch) {
+    if (watch.process != 0 && watch.process != agent.registration.credentials.process) {
+        return;  // a new process has missed nothing
+    }
+    const bool has_registered = !agent.silent;
+    if (has_registered && now_ms_ < watch.brief_until_ms) {
+        outage_notices_.note_reconnection(agent, now_ms_);
+    } else {
+        outage_notices_.notify(agent, now_ms_);
+    }
 }
 
 // Clients answer this error with a heartbeat.

@@ -47,6 +47,8 @@ class SilenceModule final : public Module {
     struct Watch {
         std::uint64_t heard_ms = 0;
         std::uint64_t silent_at_ms = 0;
+        std::uint64_t process = 0;         // 0: not known
+        std::uint64_t brief_until_ms = 0;  // a silence that ends before this is no outage
         std::uint64_t ask_at_ms = 0;
         bool is_restored = false;             // and not heard since the start
         const char* absence = nullptr;        // why it counts as silent at once
@@ -63,6 +65,7 @@ class SilenceModule final : public Module {
     Watch& watch(const routing::AgentRecord& provider);
     // False: the watch has ended.
     [[nodiscard]] bool follow(const routing::AgentId& id, Watch& watch);
+    void report_return(const routing::AgentRecord& agent, const Watch& watch);
     void ask(const routing::Registration& provider);
 
     Parts parts_;

@@ -73,9 +73,13 @@ class ProvidersById {
     std::vector<routing::ProviderList> runs_;  // a heap
 };
 
-// Why messages do not reach the subscriber, as flags. 0: they do.
-unsigned unavailability_of(const routing::Provider& provider, const Directory& directory) {
-    unsigned flags = 0;
+// A silent subscriber has the state "draining" in the index. Its load is updated separately, so
+// only `status` can tell that it really drains.
+unsigned subscriber_flags(const routing::Provider& provider,
+                          const SubscriberStatus& status,
+                          const Directory& directory) {
+    unsigned flags = (status.is_extended ? subscriber_flag::extended : 0U) |
+                     (status.reports_outages ? subscriber_flag::reports_outages : 0U);
     if (directory.routers().out(provider.router)) {
         flags |= subscriber_flag::router_out;
         flags |= directory.is_live_member(provider.router) ? subscriber_flag::router_alive : 0U;
@@ -85,7 +89,8 @@ unsigned unavailability_of(const routing::Provider& provider, const Directory& d
     } else if (directory.load(provider) == routing::kSilentLoad) {
         flags |= subscriber_flag::silent;
     } else if (provider.state == routing::AgentState::draining) {
-        flags |= subscriber_flag::draining;
+        const bool drains = status.state == routing::AgentState::draining && !status.is_silent;
+        flags |= drains ? subscriber_flag::draining : subscriber_flag::silent;
     }
     return flags;
 }
@@ -102,11 +107,24 @@ routing::AgentId id_between(routing::AgentId last, const routing::AgentId& next)
 
 }  // namespace
 
+SubscriberStatus subscriber_status(const routing::Provider& provider,
+                                   const routing::Rib& rib,
+                                   const ClusterAdmission& cluster) {
+    if (const auto* const held = provider.local() ? rib.find_agent(provider.agent) : nullptr) {
+        return {held->state(),
+                held->silent,
+                held->registration.is_extended,
+                held->registration.reports_outages};
+    }
+    return cluster.subscriber_status(provider.agent, provider.router)
+        .value_or(SubscriberStatus{provider.state});
+}
+
 std::optional<std::size_t> write_subscribers(
     const Query& query,
     const routing::ProviderSet& set,
     const Directory& directory,
-    const std::function<bool(const routing::Provider&)>& is_extended,
+    const std::function<SubscriberStatus(const routing::Provider&)>& status_of,
     std::span<std::uint8_t> room,
     std::uint64_t now_ms) {
     if (room.size() < kQueryRoom) {
@@ -130,11 +148,12 @@ std::optional<std::size_t> write_subscribers(
         }
         std::array<std::uint8_t, kSubscriberBytes> value{};
         std::ranges::copy(last.bytes, value.begin());
-        value[16] =
-            static_cast<std::uint8_t>(unavailability_of(provider, directory) |
-                                      (is_extended(provider) ? subscriber_flag::extended : 0U));
-        value[17] = static_cast<std::uint8_t>(std::min<std::uint64_t>(
-            directory.unchanged_for_ms(provider, now_ms) / kSubscriberAgeUnitMs, UINT8_MAX));
+        const SubscriberStatus status = status_of(provider);
+        const std::uint64_t age_ms =
+            status.state == provider.state ? directory.unchanged_for_ms(provider, now_ms) : 0;
+        value[16] = static_cast<std::uint8_t>(subscriber_flags(provider, status, directory));
+        value[17] = static_cast<std::uint8_t>(
+            std::min<std::uint64_t>(age_ms / kSubscriberAgeUnitMs, UINT8_MAX));
         tlvs.put(static_cast<routing::Tlv>(kTlvSubscriber), std::span<const std::uint8_t>(value));
     }
     if (!providers.empty()) {

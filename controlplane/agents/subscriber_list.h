@@ -9,6 +9,7 @@
 #include <optional>
 #include <span>
 
+#include "controlplane/agents/cluster_admission.h"
 #include "controlplane/agents/query.h"
 
 namespace posthaste::controlplane {
@@ -23,7 +24,12 @@ inline constexpr std::uint8_t router_alive = 4;  // out of service here, but a l
 inline constexpr std::uint8_t silent = 8;
 inline constexpr std::uint8_t draining = 16;
 inline constexpr std::uint8_t stopped = 32;
+inline constexpr std::uint8_t reports_outages = 64;
 }  // namespace subscriber_flag
+
+[[nodiscard]] SubscriberStatus subscriber_status(const routing::Provider& provider,
+                                                 const routing::Rib& rib,
+                                                 const ClusterAdmission& cluster);
 
 // Lists the subscribers whose ids are above `query.subscribers_after`. Returns the bytes written,
 // or nullopt if `room` is smaller than kQueryRoom.
@@ -31,7 +37,7 @@ inline constexpr std::uint8_t stopped = 32;
     const Query& query,
     const routing::ProviderSet& set,
     const Directory& directory,
-    const std::function<bool(const routing::Provider&)>& is_extended,
+    const std::function<SubscriberStatus(const routing::Provider&)>& status_of,
     std::span<std::uint8_t> room,
     std::uint64_t now_ms);
 

@@ -38,6 +38,11 @@ class ClusterDepartures {
                 std::uint64_t now_ms);
     [[nodiscard]] Departure departure_of(const routing::AgentId& agent) const;
 
+    // The start of the agent's newest session on record; 0: none.
+    [[nodiscard]] std::uint64_t newest_since(const routing::AgentId& agent) const {
+        return departures_.find(agent).since();
+    }
+
   private:
     Parts parts_;
     Departures departures_;

@@ -370,6 +370,11 @@ bool ClusterModule::poll(Phase phase, std::uint64_t now_ms) {
             if (partitions_.update(cluster_->routers(), cluster_->routes())) {
                 parts_.outage_notices.notify_all();
             }
+            parts_.outage_notices.set_all_routers_list_silence(
+                std::ranges::all_of(cluster_->routers(), [](const RouterMember& router) {
+                    return router.lists_silence ||
+                           router.membership != gossip::claims::Membership::alive;
+                }));
             watch_address();
             return false;
         default:

@@ -128,7 +128,9 @@ class ClusterRoutes final : public ClusterAdmission,
         const routing::Registration& wanted, std::uint64_t now_ms) override;
     void note_deregistered(const routing::AgentId& agent, std::uint64_t now_ms) override;
     [[nodiscard]] Departure departure_of(const routing::AgentId& agent) const override;
-    [[nodiscard]] bool is_extended(const routing::AgentId& agent) const override;
+    [[nodiscard]] std::optional<SubscriberStatus> subscriber_status(
+        const routing::AgentId& agent, std::uint16_t router) const override;
+    [[nodiscard]] bool runs_elsewhere(const routing::AgentId& agent) const override;
     [[nodiscard]] std::vector<routing::Offer> claimed_offers(
         const routing::AgentId& agent) const override;
 

@@ -51,7 +51,8 @@ claims::Attachment attachment_of(const AgentRecord& session, const routing::Rib&
             .offers = rib.offers_of(session.offers),
             .owner = registration.credentials.owner,
             .tenant = registration.credentials.tenant,
-            .extended = registration.is_extended};
+            .extended = registration.is_extended,
+            .reports_outages = registration.reports_outages};
 }
 
 // Includes the claims of dead routers, whose agents may be about to move.
@@ -61,6 +62,39 @@ std::optional<claims::Winner> newest_claim(const claims::ClaimStore& store, cons
     const auto newest = std::ranges::max_element(
         found, {}, [](const claims::Winner& claim) { return claim.body.since; });
     return newest == found.end() ? std::nullopt : std::optional(*newest);
+}
+
+std::optional<SubscriberStatus> claimed_status(const claims::ClaimStore& store,
+                                               const AgentId& agent,
+                                               std::optional<claims::RouterId> router) {
+    std::vector<claims::Winner> found;
+    store.find_claims(agent, found);
+    if (found.empty()) {
+        return std::nullopt;
+    }
+    // After a move, the index may still name the previous router.
+    const claims::Winner claim = std::ranges::max(found, {}, [&](const claims::Winner& each) {
+        return std::pair(each.router == router, each.body.since);
+    });
+    return SubscriberStatus{
+        claim.body.state, claim.silent, claim.body.extended, claim.body.reports_outages};
+}
+
+bool has_remote_session(const claims::ClaimStore& store,
+                        const AgentId& agent,
+                        std::uint64_t since) {
+    const auto newest = newest_claim(store, agent);
+    return newest && newest->router != store.self() &&
+           newest->body.state != routing::AgentState::stopped && newest->body.since >= since;
+}
+
+std::vector<routing::Offer> newest_offers(const claims::ClaimStore& store, const AgentId& agent) {
+    std::vector<routing::Offer> offers;
+    const auto newest = newest_claim(store, agent);
+    if (newest && newest->set != claims::CapabilitySets::kNone) {
+        claims::read_offers(store.sets().text(newest->set), offers);
+    }
+    return offers;
 }
 
 }  // namespace
@@ -181,18 +215,17 @@ Departure ClusterRoutes::departure_of(const AgentId& agent) const {
     return departures_.departure_of(agent);
 }
 
-bool ClusterRoutes::is_extended(const AgentId& agent) const {
-    const auto newest = newest_claim(parts_.plane.store(), agent);
-    return newest && newest->body.extended;
+std::optional<SubscriberStatus> ClusterRoutes::subscriber_status(const AgentId& agent,
+                                                                 std::uint16_t router) const {
+    return claimed_status(parts_.plane.store(), agent, router_at(router));
+}
+
+bool ClusterRoutes::runs_elsewhere(const AgentId& agent) const {
+    return has_remote_session(parts_.plane.store(), agent, departures_.newest_since(agent));
 }
 
 std::vector<routing::Offer> ClusterRoutes::claimed_offers(const AgentId& agent) const {
-    std::vector<routing::Offer> offers;
-    const auto newest = newest_claim(parts_.plane.store(), agent);
-    if (newest && newest->set != claims::CapabilitySets::kNone) {
-        claims::read_offers(parts_.plane.store().sets().text(newest->set), offers);
-    }
-    return offers;
+    return newest_offers(parts_.plane.store(), agent);
 }
 
 }  // namespace posthaste::controlplane

@@ -46,6 +46,7 @@ struct RouterMember {
     bool answers_peer_questions = false;
     bool judges_heartbeats = false;
     bool enforces_access = false;
+    bool lists_silence = false;  // it never lists a silent subscriber as draining
     gossip::claims::Membership membership = gossip::claims::Membership::alive;
     bool leaving = false;    // it will leave, but still forwards
     bool connected = false;  // its route connection over TCP is up

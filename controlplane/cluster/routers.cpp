@@ -28,6 +28,13 @@ std::optional<Number> number_of(std::string_view text, int base) {
     return parsed.ec == std::errc{} && parsed.ptr == end ? std::optional(number) : std::nullopt;
 }
 
+std::pair<unsigned, unsigned> major_and_minor(std::string_view release) {
+    const auto first = [](std::string_view text) {
+        return number_of<unsigned>(text.substr(0, text.find('.')), 10).value_or(0);
+    };
+    return {first(release), first(release.substr(release.find('.') + 1))};
+}
+
 std::string_view tag(const Tags& tags, const char* name) {
     const auto found = tags.find(name);
     return found == tags.end() ? std::string_view() : std::string_view(found->second);
@@ -118,6 +125,7 @@ tl::expected<std::optional<RouterMember>, MemberRefusal> router_of(const MemberV
         .answers_peer_questions = !tag(member.tags, kPeerQuestionsTag).empty(),
         .judges_heartbeats = !tag(member.tags, "hb").empty(),
         .enforces_access = !tag(member.tags, "ar").empty(),
+        .lists_silence = major_and_minor(tag(member.tags, kVersionTag)) >= std::pair(1U, 3U),
         .membership = membership_of(member.status),
         .leaving = member.status == MemberStatus::leaving,
         .failed = member.status == MemberStatus::failed};

@@ -64,6 +64,9 @@ struct Winner {
     bool stale = false;
     bool provisional = false;
     bool eligible = true;  // its router is alive
+    // The claim says "draining" because heartbeats were missing. Unlike the load, which marks such
+    // a claim on the wire, this changes only together with the state.
+    bool silent = false;
 };
 
 // A withdrawn claim that is not forgotten yet.

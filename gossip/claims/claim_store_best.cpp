@@ -51,7 +51,8 @@ Winner ClaimStore::winner_of(const Slot& slot) const {
             .set = slot.set,
             .at = {keyspace.at.generation, slot.version},
             .stale = keyspace.role == KeyspaceRole::stale,
-            .eligible = origins_[keyspace.origin].eligible};
+            .eligible = origins_[keyspace.origin].eligible,
+            .silent = slot.silent != 0};
 }
 
 std::optional<Winner> ClaimStore::best(const routing::AgentId& agent) const {

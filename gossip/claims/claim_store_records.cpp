@@ -108,6 +108,10 @@ void ClaimStore::fill(Slot& slot, Keyspace& keyspace, const Entry& entry) {
         slot.owner = body.owner;
         slot.tenant = body.tenant;
         slot.extended = body.extended ? 1 : 0;
+        slot.reports_outages = body.reports_outages ? 1 : 0;
+        slot.silent =
+            body.state == routing::AgentState::draining && entry.load == routing::kSilentLoad ? 1
+                                                                                              : 0;
         slot.mobility = body.mobility;
         slot.state = static_cast<std::uint8_t>(body.state) & 3U;
         slot.sticky = body.sticky ? 1 : 0;
@@ -300,7 +304,8 @@ ClaimBody ClaimStore::body_of(const Slot& slot) const {
             .capabilities = sets_.hash(slot.set),
             .owner = slot.owner,
             .tenant = slot.tenant,
-            .extended = slot.extended != 0};
+            .extended = slot.extended != 0,
+            .reports_outages = slot.reports_outages != 0};
 }
 
 Entry ClaimStore::entry_of(const Slot& slot) const {

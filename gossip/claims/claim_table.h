@@ -41,6 +41,8 @@ struct Slot {
     std::uint8_t multi : 1 = 0;
     std::uint8_t gone : 1 = 0;
     std::uint8_t extended : 1 = 0;
+    std::uint8_t reports_outages : 1 = 0;
+    std::uint8_t silent : 1 = 0;  // see Winner
     routing::Fingerprint owner{};
     std::uint64_t tenant = 0;
 };

@@ -222,7 +222,7 @@ struct Owners {
 
 // The tenant of each claim of the next message but `Owners`: a push, a chunk, or the answer to a
 // question. It is a message of its own for the same reason. Further words, which earlier releases
-// ignore, have one bit for each claim: whether its agent is an extended client.
+// ignore, are two bitmaps with one bit for each claim: `extended`, then `reports_outages`.
 struct ClaimTenants {
     std::vector<std::uint64_t> tenants;
 };

@@ -149,7 +149,8 @@ tl::expected<ClaimBody, Refusal> OwnClaims::make_body(const routing::AgentId& ag
                    .epoch = attachment.epoch,
                    .owner = attachment.owner,
                    .tenant = attachment.tenant,
-                   .extended = attachment.extended};
+                   .extended = attachment.extended,
+                   .reports_outages = attachment.reports_outages};
     // Each process counts its epochs from 0, and its key has shown that it may have the id. So the
     // session of an agent with a key is not outranked by the epoch of an earlier one.
     const auto keep_up_with = [&body](const ClaimBody& earlier) {

@@ -55,6 +55,7 @@ struct Attachment {
     routing::Fingerprint owner{};
     std::uint64_t tenant = 0;
     bool extended = false;
+    bool reports_outages = false;
 };
 
 enum class AttachOutcome : std::uint8_t { attached, refreshed, changed };

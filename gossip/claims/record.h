@@ -35,8 +35,9 @@ struct ClaimBody {
     // The agent's key. Earlier releases do not know it, so the keyspace's fingerprint leaves it
     // out.
     routing::Fingerprint owner{};
-    std::uint64_t tenant = 0;  // as in routing::Credentials; left out like the owner
-    bool extended = false;     // the agent is an extended client; also left out
+    std::uint64_t tenant = 0;      // as in routing::Credentials; left out like the owner
+    bool extended = false;         // the agent is an extended client; also left out
+    bool reports_outages = false;  // as in routing::Registration; also left out
 
     friend bool operator==(const ClaimBody&, const ClaimBody&) = default;
 };

@@ -102,7 +102,8 @@ void RoutePlane::on_timer(std::uint64_t now_ms) {
             found->second->on_timer(now_ms);
         }
     }
-    if (now_ms >= next_push_ms_) {
+    // A load must not overtake its claim, which tells publishers since when a subscriber is silent.
+    if (now_ms >= std::min(next_push_ms_, next_load_ms_)) {
         next_push_ms_ = now_ms + state_.options.push_ms;
         push_all();
     }

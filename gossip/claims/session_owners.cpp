@@ -77,10 +77,17 @@ std::vector<std::uint8_t> Session::tenants_frame(const Message& message) const {
     });
     const std::size_t count = told.tenants.size();
     std::size_t next = 0;
+    const auto set_bit = [&](std::size_t bitmap) {
+        const std::size_t at = bitmap + next / 64;
+        told.tenants.resize(std::max(told.tenants.size(), at + 1));
+        told.tenants[at] |= std::uint64_t{1} << next % 64;
+    };
     for_each_body(message, [&](const ClaimBody& body, std::uint64_t /*word*/) {
         if (body.extended) {
-            told.tenants.resize(count + next / 64 + 1);
-            told.tenants.back() |= std::uint64_t{1} << next % 64;
+            set_bit(count);
+        }
+        if (body.reports_outages) {
+            set_bit(count + (count + 63) / 64);
         }
         ++next;
     });
@@ -107,9 +114,13 @@ void Session::add_tenants(Message& message) {
     for_each_body(message,
                   [&count](const ClaimBody& /*body*/, std::uint64_t /*word*/) { ++count; });
     const auto word = [&](std::size_t at) { return at < tenants.size() ? tenants[at] : 0; };
+    const auto bit = [&](std::size_t bitmap) {
+        return (word(bitmap + next / 64) >> next % 64 & 1U) != 0;
+    };
     for_each_body(message, [&](ClaimBody& body, std::uint64_t& value) {
         value = word(next);
-        body.extended = (word(count + next / 64) >> next % 64 & 1U) != 0;
+        body.extended = bit(count);
+        body.reports_outages = bit(count + (count + 63) / 64);
         ++next;
     });
 }

@@ -11,10 +11,15 @@ namespace {
 // control thread.
 constexpr std::uint32_t kAheadMaxMs = 60'000;
 
+// A gate's client without offers cannot be stopped during its lease. Its session stays for this
+// much longer, so that its peers find it stopped: they keep their replies for an unknown agent.
+constexpr std::uint64_t kStoppedAfterLeaseMs = 10'000;
+
 }  // namespace
 
 void Leases::start(AgentRecord& record, std::uint32_t lease_ms, std::uint64_t now_ms) {
     record.heard_ms = now_ms;
+    record.disconnected = false;
     if (record.registration.origin != Origin::registered) {
         record.registration.lease_ms = 0;
         record.deadline_ms = 0;
@@ -44,6 +49,7 @@ void Leases::read_heartbeat(AgentRecord& record,
     const std::uint64_t heard_ms = ahead ? now_ms : now_ms - std::min<std::uint64_t>(age, now_ms);
     if (heard_ms > record.heard_ms) {
         record.heard_ms = heard_ms;
+        record.disconnected = false;
         record.deadline_ms = heard_ms + record.registration.lease_ms;
     }
 }
@@ -53,6 +59,7 @@ void Leases::note_heard(AgentRecord& session, std::uint32_t slot_ms) noexcept {
     if (slot_ms != session.slot_ms && static_cast<std::int32_t>(later) > 0 &&
         session.registration.origin == Origin::registered) {
         session.heard_ms += later;
+        session.disconnected = false;
         session.deadline_ms = session.heard_ms + session.registration.lease_ms;
     }
     session.slot_ms = slot_ms;
@@ -74,6 +81,9 @@ bool Leases::renew(AgentRecord& record,
     const std::uint64_t held_ms = port < held_until_ms_.size() ? held_until_ms_[port] : 0;
     record.deadline_ms = std::clamp(held_ms, record.heard_ms, record.heard_ms + kHeldMaxMs) +
                          record.registration.lease_ms;
+    if (record.disconnected && record.offers.empty() && !record.silent) {
+        record.deadline_ms += kStoppedAfterLeaseMs;
+    }
     if (record.deadline_ms > now_ms) {
         wheel_.set(record, record.deadline_ms);
     }

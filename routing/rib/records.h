@@ -43,13 +43,16 @@ struct Registration {
     std::uint8_t ip_hop_limit = 0;  // that its register had on arrival; 0: not known
     bool is_extended = false;  // its register had that flag, so it sends a heartbeat each second
     bool has_gate = false;     // its socket is closed whenever it loses its connection
-    std::uint32_t epoch = 0;   // session number chosen by the agent; 0: none
+    bool reports_outages = false;  // its client reports every outage to the application
+    std::uint32_t epoch = 0;       // session number chosen by the agent; 0: none
     // How often it has moved between routers, and when this session began, as its claim says. 0: it
     // has had no claim.
     std::uint32_t moves = 0;
     std::uint64_t since = 0;
     // 0: the default. Clamped to the limits; for registered agents only
     std::uint32_t lease_ms = 0;
+    // The router's uptime when the session began, if no router had the agent then; otherwise 0.
+    std::uint32_t unknown_until_ms = 0;
     std::string name;             // may be empty
     std::vector<Offer> offers{};  // no duplicates; empty in an AgentRecord, which has its own
     Credentials credentials{};
@@ -73,9 +76,10 @@ struct AgentRecord {
     Stability stability = Stability::normal;
     OfferList offers{};
     ClaimUpdate update = ClaimUpdate::none;
-    bool refused = false;      // the claim could not be brought up to date
-    bool unreachable = false;  // its host reports the UDP port as closed; see set_unreachable()
-    bool silent = false;       // a provider whose heartbeats are missing
+    bool refused = false;       // the claim could not be brought up to date
+    bool unreachable = false;   // its host reports the UDP port as closed; see set_unreachable()
+    bool silent = false;        // a provider whose heartbeats are missing
+    bool disconnected = false;  // its gate has reported a closed port since it was last heard
     std::uint16_t left_udp_port = 0;  // UDP port on the same host before the last move; 0: none
     mutable std::uint8_t prompt_looks = 0;  // in a row, at which its last heartbeat was recent
     // Private to the Rib and the FibWriter.

@@ -31,6 +31,18 @@ bool is_described_alike(const Registration& held, const Registration& wanted) {
            held.credentials.has_owner_of(wanted.credentials);
 }
 
+void note_move(AgentRecord& record, const Endpoint& left, std::uint64_t now_ms) {
+    ++record.moves;
+    record.rate.note_move(now_ms);
+    record.left_udp_port = same_host(left, record.registration.endpoint) ? left.udp_port : 0;
+}
+
+std::uint32_t granted_lease_ms(const RibLimits& limits, const Registration& registration) {
+    const std::uint32_t wanted =
+        registration.lease_ms == 0 ? limits.lease_default_ms : registration.lease_ms;
+    return std::max(limits.lease_min_ms, std::min(wanted, limits.lease_max_ms));
+}
+
 }  // namespace
 
 Rib::Rib(const RibLimits& limits, const KeyHash::Key& key)
@@ -94,7 +106,7 @@ Rib::Outcome Rib::add(Registration&& registration, std::uint64_t now_ms) {
     tenants_.add(user.tenant);
     count_token(record.registration, 1);
     endpoints_.add(record);
-    leases_.start(record, granted_lease_ms(record.registration), now_ms);
+    leases_.start(record, granted_lease_ms(limits_, record.registration), now_ms);
     static_cast<void>(judge(record, now_ms));
     look_again(record.registration.agent);
     touch(record.registration.agent, record.registration.origin, record.registration.origin);
@@ -134,8 +146,9 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     }
     const bool reoffered = *offers != record.offers;
     const bool recast = restated || reoffered || !is_described_alike(held, wanted);
-    const bool changed =
-        recast || held.epoch != wanted.epoch || held.is_extended != wanted.is_extended;
+    const bool changed = recast || held.epoch != wanted.epoch ||
+                         held.is_extended != wanted.is_extended ||
+                         held.reports_outages != wanted.reports_outages;
     const bool rekeyed = held.credentials.session != wanted.credentials.session;
     if (left.port != wanted.endpoint.port) {
         if (auto full = check_port(wanted)) {
@@ -150,7 +163,7 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     tenants_.remove(old_user.tenant);
     tenants_.add(user.tenant);
     put_offers(record.offers, old_user, std::move(*offers), user);
-    leases_.start(record, granted_lease_ms(record.registration), now_ms);
+    leases_.start(record, granted_lease_ms(limits_, record.registration), now_ms);
     if (moved) {
         note_move(record, left, now_ms);
     }
@@ -178,6 +191,7 @@ void Rib::replace_registration(AgentRecord& record, Registration&& wanted) {
     count_token(held, -1);
     wanted.moves = held.moves;
     wanted.since = held.since;
+    wanted.unknown_until_ms = held.unknown_until_ms;
     endpoints_.remove(record);
     held = std::move(wanted);
     endpoints_.add(record);
@@ -191,12 +205,6 @@ void Rib::replace_registration(AgentRecord& record, Registration&& wanted) {
 void Rib::count_token(const Registration& agent, int change) {
     tokens_.count(
         agent.credentials, agent.endpoint.port, agent.origin == Origin::registered, change);
-}
-
-void Rib::note_move(AgentRecord& record, const Endpoint& left, std::uint64_t now_ms) {
-    ++record.moves;
-    record.rate.note_move(now_ms);
-    record.left_udp_port = same_host(left, record.registration.endpoint) ? left.udp_port : 0;
 }
 
 // If the agent has a route already, it needs no additional room.
@@ -268,13 +276,10 @@ tl::expected<void, RibError> Rib::set_state(const AgentId& agent, AgentState sta
     return {};
 }
 
-std::uint32_t Rib::granted_lease_ms(const Registration& registration) const {
-    const std::uint32_t wanted =
-        registration.lease_ms == 0 ? limits_.lease_default_ms : registration.lease_ms;
-    return std::max(limits_.lease_min_ms, std::min(wanted, limits_.lease_max_ms));
-}
-
-std::size_t Rib::expire(std::uint64_t now_ms, const LastHeard& last_heard, std::size_t budget) {
+std::size_t Rib::expire(std::uint64_t now_ms,
+                        const LastHeard& last_heard,
+                        std::size_t budget,
+                        const std::function<void(const AgentId&)>& on_gone) {
     std::size_t gone = 0;
     std::size_t judged = 0;
     std::size_t moves = budget * kWheelMovesPerCheck;
@@ -284,6 +289,9 @@ std::size_t Rib::expire(std::uint64_t now_ms, const LastHeard& last_heard, std::
             break;
         }
         if (!leases_.renew(*record, now_ms, last_heard(record->registration.agent))) {
+            if (record->disconnected && on_gone) {
+                on_gone(record->registration.agent);
+            }
             withdraw(record->registration.agent);
             ++gone;
             continue;
@@ -354,7 +362,7 @@ bool Rib::holds_in_any_epoch(const Registration& wanted) const {
         return true;  // refreshed or refused
     }
     return held.endpoint == wanted.endpoint && held.origin == wanted.origin &&
-           held.state == wanted.state && held.lease_ms == granted_lease_ms(wanted) &&
+           held.state == wanted.state && held.lease_ms == granted_lease_ms(limits_, wanted) &&
            held.multi == wanted.multi && held.name == wanted.name &&
            held.credentials.has_owner_of(wanted.credentials) &&
            is_list_of(record->offers, wanted.offers);

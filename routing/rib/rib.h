@@ -118,7 +118,11 @@ class Rib {
     // Removes agents whose lease has expired, longest overdue first. Checks at most `budget` agents
     // per call. A heartbeat extends the lease. Returns the number of removed agents. Agents that
     // stay get their stability class updated, at most kJudgedPerCall of them per call.
-    std::size_t expire(std::uint64_t now_ms, const LastHeard& last_heard, std::size_t budget);
+    // `on_gone` gets each removed agent that lost its gate connection and did not reconnect.
+    std::size_t expire(std::uint64_t now_ms,
+                       const LastHeard& last_heard,
+                       std::size_t budget,
+                       const std::function<void(const AgentId&)>& on_gone = {});
 
     // Whether the last expire() has used up its budget.
     [[nodiscard]] bool is_behind_with_leases() const noexcept { return behind_with_leases_; }
@@ -336,8 +340,6 @@ class Rib {
     [[nodiscard]] std::optional<RibError> check_port(const Registration& wanted) const;
     // Null: the table is not one of offers.
     [[nodiscard]] const SharedTable* offer_table(Shared table) const;
-    [[nodiscard]] std::uint32_t granted_lease_ms(const Registration& registration) const;
-    static void note_move(AgentRecord& record, const Endpoint& left, std::uint64_t now_ms);
     [[nodiscard]] bool judge(AgentRecord& record, std::uint64_t now_ms) const;
     void set_reachable(AgentRecord& record, bool reachable);
     void touch(const AgentId& agent, Origin before, Origin now, bool minor = false);

@@ -59,6 +59,7 @@ std::size_t Rib::set_unreachable(const Endpoint& at,
         }
         // Heartbeats from before the refused message must not revive the agent.
         Leases::read_heartbeat(*record, now_ms, last_heard(record->registration.agent));
+        record->disconnected = record->registration.has_gate;
         if (!is_doubtful(*record, ip_hop_limit, heartbeat_ms(), now_ms)) {
             unreachable_.insert(record->registration.agent);
             set_reachable(*record, false);
