@@ -20,6 +20,15 @@ static const uint64_t kFullSocket = 1 * MS; /* until it is tried again */
 static atomic_uint buffer_users;
 static struct link open_transports = {&open_transports, &open_transports}; /* see lock_lists() */
 
+/* Without CLOCK_BOOTTIME, as on macOS, CLOCK_MONOTONIC itself counts suspended time. */
+static int64_t suspended_us(void) {
+#ifdef CLOCK_BOOTTIME
+    return (int64_t)clock_us(CLOCK_BOOTTIME) - (int64_t)now_us();
+#else
+    return 0;
+#endif
+}
+
 void process_buffers_hold(void) {
     ++buffer_users;
 }
@@ -249,6 +258,7 @@ bool transport_open(struct transport* transport,
         core->deliveries.datagram_bytes = core->deliveries.datagram_max += IPV4_SAVES;
     }
     core->out.offers_sharing = true;
+    core->registration.reachability.suspended_us = suspended_us;
     core->out.drain = send_early;
     core->out.context = transport;
     lock_lists();

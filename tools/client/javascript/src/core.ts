@@ -129,6 +129,8 @@ export class Core {
     };
     return {
       now: () => performance.now(),
+      // Only the wall clock counts suspended time on all platforms.
+      suspended: () => Date.now() - performance.now(),
       random: (_: 0, to: number, bytes: number) =>
         write(to, () => crypto.getRandomValues(new Uint8Array(bytes))),
       sha256: (_: 0, at: number, bytes: number, to: number) =>

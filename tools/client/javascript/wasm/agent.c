@@ -53,6 +53,7 @@ const ph_id* agent_open(const char* routers,
     core->inbox.handlers_max = handlers_max;
     core->room = (struct room){.destination_bytes = SIZE_MAX, .receipts = POSTS_MAX};
     the_agent.connection.core = core;
+    core->registration.reachability.suspended_us = suspended_us;
     the_agent.make_bytes = host_result;
     return network_open(routers, port) ? &core->id : NULL;
 }

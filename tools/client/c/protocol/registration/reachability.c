@@ -14,6 +14,7 @@ static void note_outage(ph_core* core, uint64_t now) {
     struct reachability* const state = &core->registration.reachability;
     if (core->offers.wanted.count != 0) {
         state->notify_at = now + kNoticeDelay;
+        state->repeats_until = now + kNoticeRepeats; /* the router may report the same outage */
     }
 }
 
@@ -29,14 +30,34 @@ static uint64_t gap_limit(const struct registration* r, const struct frame* ack,
     return is_busy ? NEVER : kHeartbeatGap;
 }
 
+/* The time since the previous ACK that the core's clock has not counted. */
+static uint64_t take_suspended_time(struct reachability* state) {
+    const int64_t before = state->suspended_at_ack;
+    state->suspended_at_ack = state->suspended_us != NULL ? state->suspended_us() : 0;
+    return state->suspended_at_ack > before ? (uint64_t)(state->suspended_at_ack - before) : 0;
+}
+
+/* Whether a router has lost the agent without a restart, after which publishers would have waited.
+ * Each ACK of a session repeats the value, because the first one may be lost. */
+static bool take_removal(struct reachability* state, const struct frame* ack, uint64_t gap) {
+    const uint8_t* const uptime = payload_tlv(ack, TLV_OUTAGES, 4);
+    if (uptime == NULL || read32(uptime) == state->unknown_until_ms) {
+        return false;
+    }
+    state->unknown_until_ms = read32(uptime);
+    return (uint64_t)state->unknown_until_ms * MS >= gap;
+}
+
 void reachability_take_ack(ph_core* core, const struct frame* ack, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     struct reachability* const state = &r->reachability;
+    const uint64_t gap =
+        now - earlier(now, r->pace.renewed_at + r->pace.round_trip) + take_suspended_time(state);
+    const bool was_removed = take_removal(state, ack, gap);
     if (r->state == PH_NEW) {
         return;
     }
-    const uint64_t gap = now - earlier(now, r->pace.renewed_at + r->pace.round_trip);
-    if (gap >= gap_limit(r, ack, asked)) {
+    if (was_removed || gap >= gap_limit(r, ack, asked)) {
         note_outage(core, now);
     }
     if (asked == TYPE_HEARTBEAT) {
@@ -57,7 +78,6 @@ bool reachability_take_notice(ph_core* core, const struct frame* error, uint64_t
         return false;
     }
     if (now >= state->repeats_until) {
-        state->repeats_until = now + kNoticeRepeats;
         note_outage(core, now);
     }
     return true;

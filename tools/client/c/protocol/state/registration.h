@@ -8,7 +8,8 @@
 enum {
     TRIES = 4, /* datagrams without an answer until another router is tried */
     TRY_MS = 250,
-    REFUSED_MS = 500, /* until a request is repeated that was refused for a while */
+    QUEUE_DELAY_MS = 50, /* above the base RTT, from which a link counts as congested */
+    REFUSED_MS = 500,    /* until a request is repeated that was refused for a while */
 };
 
 struct pace {
@@ -27,6 +28,8 @@ struct pace {
     uint64_t repeated_at;    /* of the latest retransmission of a request */
     bool is_estimate;        /* the only RTT sample is from a retransmitted request */
     uint64_t round_trip, last_round_trip; /* to the router; the lesser of the last two */
+    uint64_t base_round_trip;             /* without queueing; 0: not known */
+    uint64_t queued_until;                /* the link to the router counts as congested */
     uint64_t conflict_heartbeat_at, conflict_notice_at; /* not before */
 };
 
@@ -46,6 +49,10 @@ struct reachability {
     uint64_t repeats_until; /* further notices of the router are copies */
     uint64_t notify_at;     /* 0: no notice is pending */
     uint64_t outages;
+    uint32_t unknown_until_ms; /* the last TLV_OUTAGES of an ACK */
+    /* Reads a clock that advances only while the machine is suspended. May be NULL. */
+    int64_t (*suspended_us)(void);
+    int64_t suspended_at_ack;
 };
 
 /* The time that a full router has named for a register. */
@@ -153,4 +160,4 @@ struct offers {
     uint32_t queued;
 };
 
-enum { TLV_LEASE = 33, TLV_STATE = 34, TLV_HEARTBEAT = 50, STATE_DRAINING = 2 };
+enum { TLV_LEASE = 33, TLV_STATE = 34, TLV_HEARTBEAT = 50, TLV_OUTAGES = 55, STATE_DRAINING = 2 };

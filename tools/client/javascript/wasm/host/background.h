@@ -38,6 +38,11 @@ struct connection {
 };
 
 IMPORT(now) double host_now_ms(void);
+IMPORT(suspended) double host_suspended_ms(void);
+
+static inline int64_t suspended_us(void) {
+    return (int64_t)(host_suspended_ms() * 1000);
+}
 
 static inline uint64_t now_us(void) {
     return (uint64_t)(host_now_ms() * 1000) + 1000 * MS; /* the core takes 0 for "never" */
