@@ -343,3 +343,16 @@ test("close() and process.exit() report what they drop", async (t) => {
     process.exit();`], { encoding: "utf8" });
   assert.match(stderr, /exiting without close\(\): 1 pending calls/);
 });
+
+test("a refusal keeps the working offer and its handler", async (t) => {
+  const { name, caller, provider } = await pair(t, () => "first");
+  await provider.serve(name, () => "old", PATIENT);
+  const texts = [name, `${name}@50*7`, ...Array.from({ length: 64 }, newName)];
+  await Promise.all(texts.map((text) =>
+    assert.rejects(provider.serve(text, () => "new", PATIENT), /at most 64/)));
+  await assert.rejects(provider.serve(name, () => "new", { timeout: "soon" }));
+  await provider.serve(newName(), echo, PATIENT);
+  assert.equal((await caller.request(name, "", PATIENT)).text(), "old");
+  assert.equal((await caller.providers(name, PATIENT))[0].weight, 100);
+  await assert.rejects(provider.withdraw(texts.at(-1)), /is not offered/);
+});

@@ -147,3 +147,14 @@ def test_a_withdrawn_offer_that_a_pattern_covers_is_taken(wire):
     wire.call(wire.c.ph_core_offer, b"*")
     wire.withdraw("a")
     assert wire.report_on("a") == (TAKEN,)
+
+
+@pytest.mark.parametrize("refusals", [1, 3])
+def test_a_refused_weight_is_restored_even_if_the_old_offers_are_refused_too(wire, refusals):
+    assert wire.call(wire.c.ph_core_offer, b"a@50*7") == 0
+    for number in range(refusals):
+        wire.answer(wire.sent(REGISTER)[-1], ERROR, UNAUTHORISED)
+        wire.now += 3 * number
+    register, offers = wire.offers_in_register()
+    assert offers == {"a", "b", "c"}
+    assert (36, struct.pack("!HH", 50, 100) + b"a") in read_tlvs(register[64:])

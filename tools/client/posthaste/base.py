@@ -128,7 +128,8 @@ class Base:
         Message and returns the answer as bytes. If it raises an exception, the other side gets its
         text. A generator yields the answer in parts; it is closed when its caller waits no longer.
         cancellable: the task of an async handler is cancelled then, too.
-        On an open agent, flush() waits until the router has applied the offer.
+        On an open agent, flush() waits until the router has applied the offer. If the router
+        refuses it, a name that was already served keeps its previous offer and handler.
         Raises ValueError for an invalid name."""
         name = self._name_in(capability)
         if handler is None:
@@ -137,10 +138,16 @@ class Base:
         if not name:
             self._serve_id(served)
             return handler
-        self._offers.add(name, Offer(plain(capability), served))
-        if self._connection is not None:
-            self._change(native.OFFER, name, plain(capability))
+        with self._offers_lock():
+            self._offers.add(name, Offer(plain(capability), served))
+            if self._connection is not None:
+                self._change(native.OFFER, name, plain(capability))
         return handler
+
+    def _offers_lock(self) -> contextlib.AbstractContextManager[Any]:
+        """Keeps the handlers in step with the core while another thread handles a refusal."""
+        connection = self._connection
+        return contextlib.nullcontext() if connection is None else connection.lock
 
     def _name_in(self, capability: str | uuid.UUID) -> str:
         """Empty: the agent's id."""
@@ -164,11 +171,12 @@ class Base:
         if not (name := self._name_in(capability)):
             self._serve_id(None)
         else:
-            self._offers.withdraw(name)
-        if name and self._connection is not None:
-            self._change(native.WITHDRAW, name, name, done)
-        else:
-            done(None)
+            with self._offers_lock():
+                self._offers.withdraw(name)
+                if self._connection is not None:
+                    self._change(native.WITHDRAW, name, name, done)
+                    return
+        done(None)
 
     def _when_offers_applied(self, done: Done) -> None:
         connection = self._open_connection()

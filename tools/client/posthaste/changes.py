@@ -2,14 +2,13 @@
 """Changes of an open agent's offers, until its router has answered them."""
 from __future__ import annotations
 
-import contextlib
 import logging
 from typing import NamedTuple
 
 from . import native
 from .connection import Connection, Done
 from .errors import Closed, PosthasteError, concerning
-from .offers import Offers
+from .offers import Offer, Offers
 
 log = logging.getLogger("posthaste")
 
@@ -20,12 +19,14 @@ class Change(NamedTuple):
     name: str
     text: str
     done: Done | None
+    offer: Offer | None = None
 
 
 class Changes:
     def __init__(self, connection: Connection, offers: Offers) -> None:
         self._connection, self._offers = connection, offers
         self._open: list[Change] = []
+        self._accepted = dict(offers.offered)  # what the core returns to after a refusal
         self._refusal: PosthasteError | None = None  # the first that no flush() has raised
 
     def make(self, verb: int, name: str = "", text: str = "", done: Done | None = None,
@@ -33,7 +34,8 @@ class Changes:
         """Offers, withdraws or drains. Calls done() when the router has answered."""
         with self._connection.lock:
             if number := self._connection.call(verb, text.encode(), number=argument):
-                self._open.append(Change(number, verb, name, text, done))
+                offer = self._offers.offered.get(name)
+                self._open.append(Change(number, verb, name, text, done, offer))
             elif done is not None:
                 done(None)
 
@@ -50,17 +52,18 @@ class Changes:
             self._refusal = None
 
     def answered(self, number: int, error: PosthasteError | None) -> bool:
-        """A refusal takes back the new offers, and the other changes stay. True: it has."""
+        """A refusal undoes the answered offers, but no withdrawal. True: it has undone one."""
         answered = [change for change in self._open if change.number <= number]
         self._open = self._open[len(answered):]
         refused = [] if error is None or isinstance(error, Closed) else \
             [change for change in answered if change.verb == native.OFFER]
-        for change in refused:
-            offer = self._offers.offered.get(change.name)
-            if offer is not None and offer.text == change.text:
-                self._offers.withdraw(change.name)
-                with contextlib.suppress(Closed):  # the core may have it with other numbers
-                    self.make(native.WITHDRAW, change.name, change.name)
+        for change in answered:
+            if change.verb == native.WITHDRAW:
+                self._accepted.pop(change.name, None)
+            elif change.offer is not None and refused:
+                self._undo(change.name, change.offer)
+            elif change.offer is not None:
+                self._accepted[change.name] = change.offer
         if refused and error is not None:
             names = ", ".join(sorted({change.text for change in refused}))
             self._connection.callbacks.call(log.error, "the router refuses %s: %s", names,
@@ -72,3 +75,11 @@ class Changes:
                 change.done(self._refusal or error if change.verb == native.FLUSH else
                             None if refused else error)
         return bool(refused)
+
+    def _undo(self, name: str, offer: Offer) -> None:
+        if self._offers.offered.get(name) is not offer:
+            return  # a later change has replaced it
+        if name in self._accepted:
+            self._offers.add(name, self._accepted[name])
+        else:
+            self._offers.withdraw(name)

@@ -47,6 +47,8 @@ export class Handlers {
   /** For messages that are still on their way. */
   readonly #withdrawn = new Map<string, Handler>();
   #changes: Change[] = [];
+  /** By name: the number of unanswered offers, and the handler that a refusal restores. */
+  readonly #pending = new Map<string, { count: number; accepted: Handler | undefined }>();
   /** With `ordered`: by conversation whose handler runs, the messages behind it. */
   readonly #queued = new Map<string, [Message, Handler][]>();
 
@@ -60,23 +62,36 @@ export class Handlers {
   // --- offers ---
 
   async offer(name: string, text: string, handler: Handler, options: WaitOptions): Promise<void> {
+    const accepted = this.offered.get(name);
     this.offered.set(name, handler);
     this.#withdrawn.delete(name);
     if (!name) return void this.connection.call(Verb.ServeId);
-    return this.#change(Verb.Offer, text, options, {}, () => {
-      if (this.offered.get(name) === handler) this.withdraw(name, {}).catch(() => {});
+    const pending = this.#pending.get(name) ?? { count: 0, accepted };
+    this.#pending.set(name, pending);
+    ++pending.count;
+    return this.#change(Verb.Offer, text, options, {}, (isRefused) => {
+      if (!isRefused) pending.accepted = handler;
+      if (--pending.count !== 0 || this.#pending.get(name) !== pending) return;
+      this.#pending.delete(name);
+      if (pending.accepted) this.offered.set(name, pending.accepted);
+      else this.#retire(name, handler);
     });
   }
 
   async withdraw(name: string, options: WaitOptions): Promise<void> {
     const handler = this.offered.get(name);
     if (!handler) throw new TypeError(`"${name}" is not offered`);
+    this.#pending.delete(name);
+    this.#retire(name, handler);
+    if (!name) return void this.connection.call(Verb.LeaveId);
+    return this.#change(Verb.Withdraw, name, options);
+  }
+
+  #retire(name: string, handler: Handler): void {
     this.offered.delete(name);
     this.#withdrawn.set(name, handler);
     const [oldest = ""] = this.#withdrawn.keys();
     if (this.#withdrawn.size > WITHDRAWN_MAX) this.#withdrawn.delete(oldest);
-    if (!name) return void this.connection.call(Verb.LeaveId);
-    return this.#change(Verb.Withdraw, name, options);
   }
 
   /** With `ordered`, a handover cancels the turns in #queued, and #run() skips them. */
@@ -87,14 +102,21 @@ export class Handlers {
 
   /** Offers, withdraws or drains, and waits until the router has answered. */
   async #change(verb: Verb, text: string, options: WaitOptions, call: Call = {},
-    refused?: () => void) {
-    const timeout = milliseconds(options.timeout, ROUTER_MS);
-    if (this.connection.hasEnded) throw this.connection.closedError(false);
-    const number = this.connection.call(verb, cText(text), EMPTY, call);
+    settled?: (isRefused: boolean) => void) {
+    let timeout: number, number: bigint;
+    try {
+      timeout = milliseconds(options.timeout, ROUTER_MS);
+      if (this.connection.hasEnded) throw this.connection.closedError(false);
+      number = this.connection.call(verb, cText(text), EMPTY, call);
+    } catch (error) {
+      settled?.(true);
+      throw error;
+    }
     if (number === 0n) return;
     let failure: PosthasteError | undefined, wake = () => {};
     this.#changes.push({ number, isOffer: verb === Verb.Offer, text, done: (error) => {
-      if ((failure = error) && !(error instanceof Closed)) refused?.();
+      failure = error;
+      settled?.(error !== undefined && !(error instanceof Closed));
       wake();
     } });
     if (!await this.connection.wait((given) => wake = given, { ...options, timeout })) {
@@ -103,7 +125,7 @@ export class Handlers {
     if (failure) throw failure;
   }
 
-  /** A refusal takes back the new offers, and the other changes stay. */
+  /** A refusal undoes the answered offers, but no withdrawal. */
   changesAnswered({ ticket, error, extra }: CoreEvent): void {
     const answered = this.#changes.filter((change) => change.number <= ticket);
     this.#changes = this.#changes.slice(answered.length);
