@@ -3,8 +3,9 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kWatch = 500 * MS;    /* between two pings while requests are in hand */
-static const uint64_t kPing = 3000 * MS;    /* for how long one is repeated */
+static const uint64_t kWatch = 500 * MS; /* between two pings while requests are in hand */
+static const uint64_t kWatchSaturated = 3000 * MS; /* of silence, until a ping at a full uplink */
+static const uint64_t kPing = 3000 * MS;           /* for how long one is repeated */
 static const uint64_t kRelease = 2000 * MS; /* then a receiver takes the room back by itself */
 
 void keep_provider(const struct delivery* delivery, const struct path* peer) {
@@ -109,7 +110,8 @@ void caller_ping(ph_core* core, struct path* peer) {
 void provider_watch_due(ph_core* core, struct path* peer) {
     if (core->now >= peer->watch_at) {
         peer->watch_at = peer->in_hand != 0 ? core->now + kWatch : NEVER;
-        if (peer->in_hand != 0) {
+        if (peer->in_hand != 0 &&
+            (!uplink_is_saturated(core) || core->now >= peer->heard_at + kWatchSaturated)) {
             provider_ping(core, peer);
         }
     }

@@ -111,7 +111,7 @@ static size_t survey(ph_core* core, struct delivery* delivery) {
 /* A provider that was asked announces its deregistration, which covers the remaining messages. */
 static void survey_all(ph_core* core, const struct path* path) {
     if (path->listed_count < 2 || core->now < path->outage.basic_until ||
-        throttle_is_recent(core, core->now)) {
+        uplink_is_saturated(core)) {
         return;
     }
     size_t questions = 0;

@@ -17,6 +17,7 @@ static const uint64_t kTry = TRY_MS * MS, kTryMax = 1000 * MS;
 static const uint64_t kRestart = 10000 * MS, kRestartTry = 100 * MS;
 /* At least, between two conflicts that get a heartbeat, and two that the program is told of. */
 static const uint64_t kConflictHeartbeat = 100 * MS, kConflictNotice = 1000 * MS;
+static const uint64_t kQueueMemory = 5000 * MS;
 static const uint64_t kAnswerSlack = 20 * MS; /* by which a busy host may delay an answer */
 
 void pace_open(struct pace* pace) {
@@ -150,6 +151,15 @@ uint64_t pace_plan_refused(ph_core* core, uint64_t now) {
 
 /* A sample counts from the first copy, so it is an upper bound. If it includes an outage or a loss
  * and is taken for the RTT, it delays the retransmissions and the failover that follow. */
+/* The base drifts upwards, so that a longer route does not count as a queue for ever. */
+static void detect_queue(struct pace* pace, uint64_t now) {
+    const uint64_t base = pace->base_round_trip, rtt = latest(pace->round_trip, 1);
+    pace->base_round_trip = base == 0 || rtt < base ? rtt : base + (rtt - base) / 128;
+    if (rtt > pace->base_round_trip + QUEUE_DELAY_MS * MS) {
+        pace->queued_until = now + kQueueMemory;
+    }
+}
+
 bool pace_answered(struct pace* pace, bool held, uint64_t now) {
     const uint64_t asked_at = pace->asked_at;
     pace->silent = 0;
@@ -169,6 +179,7 @@ bool pace_answered(struct pace* pace, bool held, uint64_t now) {
     pace->round_trip = earlier(sample, was_lost ? pace->round_trip : pace->last_round_trip);
     pace->last_round_trip = sample;
     pace->is_estimate = is_first && was_repeated;
+    detect_queue(pace, now);
     return was_lost;
 }
 

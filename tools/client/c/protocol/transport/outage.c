@@ -58,12 +58,13 @@ void outage_note_loss(const ph_core* core, struct delivery* delivery) {
     }
 }
 
-/* The probe of a named conversation waits for a silent provider, which PH_IF_SILENT must not. */
+/* The probe of a named conversation waits for a silent provider, which PH_IF_SILENT must not.
+ * A probe counts towards a rate limit, but the search for a lost message costs far more. */
 bool outage_allows_probe(const ph_core* core, const struct delivery* delivery) {
     const struct outage* const outage = &delivery->path->outage;
     const struct sequence* const sequence = delivery->sequence;
     return is_load_balanced(delivery) && delivery->fragments.sent == 0 &&
            delivery->copies.open == 0 && outage->has_extended && core->now >= outage->basic_until &&
-           !throttle_is_recent(core, core->now) &&
+           (!throttle_is_recent(core, core->now) || outage->overdue != 0) &&
            (sequence == NULL || !(sequence->basic || delivery->repeat == PH_IF_SILENT));
 }

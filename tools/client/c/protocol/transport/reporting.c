@@ -204,6 +204,10 @@ static uint8_t* add(
     if (peer == NULL) {
         return NULL;
     }
+    /* A longer RTT spreads a stream's parts, and an ACK for each would keep the uplink full. */
+    if (wait == 0 && (frame->flags & (PART | FRAGMENT | PROBE)) == PART && uplink_is_queued(core)) {
+        wait = REPORT_SOON;
+    }
     if (wait != REPORT_LATE && peer->reports != NULL &&
         peer->reports->count + 1 >= REPORTS_URGENT) {
         wait = 0;

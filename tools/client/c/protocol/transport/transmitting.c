@@ -61,6 +61,18 @@ static bool may_repeat(const struct delivery* delivery) {
 
 /* --- the window --- */
 
+/* Each lost message to a capability costs a search, which may ask every provider. On a saturated
+ * uplink that causes further losses, unless new messages make room. */
+static bool is_recovering(const ph_core* core, const struct path* path) {
+    return core->now < path->outage.suspected_until && uplink_is_saturated(core);
+}
+
+/* One frame may always leave, so that a dead provider does not block the others. */
+static bool is_window_full(const ph_core* core, const struct path* path) {
+    const bool counts_lost = path->in_flight != 0 && is_recovering(core, path);
+    return path->in_flight + (counts_lost ? path->outage.overdue : 0) >= path->window.size;
+}
+
 static uint64_t backed_off(const ph_core* core, const struct path* path) {
     const uint64_t first = path_timeout(core, path);
     /* Many frames may have overflowed a buffer, so they wait no longer on a busy host. */
@@ -127,10 +139,9 @@ void transmit_first(ph_core* core, struct delivery* delivery) {
         delivery_enqueue(core, delivery, true);
         return;
     }
-    if (!list_is_empty(&path->ready) || path->retried != NULL ||
-        path->in_flight >= path->window.size || path->trip.smoothed > kBurst ||
-        now < core->deliveries.paused_until || fills_buffers(core, delivery) ||
-        needs_probe(core, delivery)) {
+    if (!list_is_empty(&path->ready) || path->retried != NULL || is_window_full(core, path) ||
+        path->trip.smoothed > kBurst || now < core->deliveries.paused_until ||
+        fills_buffers(core, delivery) || needs_probe(core, delivery)) {
         delivery_enqueue(core, delivery, false);
         return;
     }
@@ -191,7 +202,7 @@ struct delivery* path_send_ready(ph_core* core, struct path* path) {
         if (paced) {
             timer_set(&core->deliveries.timers, &path->timer, (uint64_t)path->paced_until + kPace);
         }
-        if (paced || path->in_flight >= path->window.size) {
+        if (paced || is_window_full(core, path)) {
             path->window.limited = true;
             break;
         }
@@ -262,6 +273,9 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
                 &path->trip, (double)(news->now - delivery->copies.first_at), news->now);
         }
         return;
+    }
+    if (is_recovering(core, path) && path->trip.latest > path->trip.least + QUEUE_DELAY_MS * MS) {
+        path->window.limited = path->window.was_limited = false; /* so it does not grow */
     }
     window_arrived(&path->window, fragment->number, path->next_number, &path->trip);
     if (fragment->number > path->largest_arrived) {
@@ -369,7 +383,11 @@ void fragment_lost(ph_core* core, struct fragment* fragment) {
     struct path* const path = fragment->path;
     if (!is_bound(delivery)) {
         /* One provider may be slow and the others well. This is a loss only if a provider says that
-         * it has not seen the message. */
+         * it has not seen the message, or if the uplink is congested. */
+        if (uplink_is_queued(core)) {
+            window_lost(&path->window, fragment->number, path->next_number, &path->trip);
+            outage_check(core, delivery);
+        }
         delivery_repeat(core, delivery, REPEATING, true);
         return;
     }
