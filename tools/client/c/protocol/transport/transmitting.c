@@ -21,6 +21,7 @@ static const uint64_t kPace = 1 * MS;        /* the shortest pause */
 static const uint64_t kIdle = 10000 * MS;    /* then a window is as small as at first (RFC 7661) */
 static const uint64_t kTimeoutMax = 1000 * MS; /* unless the round trip is longer */
 static const uint64_t kHeld = 200 * MS; /* beyond the timeout: a router may have held the frame */
+static const uint64_t kWindowHold = 25000 * MS;
 static const uint64_t kBackOffFirst = 10 * MS, kBackOffMax = 500 * MS;
 
 static void flight_remove(struct fragment* fragment) {
@@ -65,6 +66,13 @@ static bool may_repeat(const struct delivery* delivery) {
  * uplink that causes further losses, unless new messages make room. */
 static bool is_recovering(const ph_core* core, const struct path* path) {
     return core->now < path->outage.suspected_until && uplink_is_saturated(core);
+}
+
+/* A window that grew until the next loss would spend the spare capacity on searches and probes. */
+static bool holds_window(const ph_core* core, const struct path* path) {
+    const uint64_t until = path->outage.suspected_until;
+    return until != 0 && core->now < until + kWindowHold && uplink_is_saturated(core) &&
+           path->trip.latest > path->trip.least + QUEUE_DELAY_MS * MS;
 }
 
 /* One frame may always leave, so that a dead provider does not block the others. */
@@ -274,8 +282,8 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
         }
         return;
     }
-    if (is_recovering(core, path) && path->trip.latest > path->trip.least + QUEUE_DELAY_MS * MS) {
-        path->window.limited = path->window.was_limited = false; /* so it does not grow */
+    if (holds_window(core, path)) {
+        path->window.limited = path->window.was_limited = false;
     }
     window_arrived(&path->window, fragment->number, path->next_number, &path->trip);
     if (fragment->number > path->largest_arrived) {
