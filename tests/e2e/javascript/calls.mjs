@@ -356,3 +356,11 @@ test("a refusal keeps the working offer and its handler", async (t) => {
   assert.equal((await caller.providers(name, PATIENT))[0].weight, 100);
   await assert.rejects(provider.withdraw(texts.at(-1)), /is not offered/);
 });
+
+test("a subscriber counts suspended time as an outage", async (t) => {
+  const notice = event(), { now } = Date;
+  const agent = await open(t, { serve: { [newName()]: echo }, onMissed: notice.resolve });
+  t.mock.method(Date, "now", () => now() + 10_000);
+  await notice;
+  assert.equal(agent.outages, 1);
+});

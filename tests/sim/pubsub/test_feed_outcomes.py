@@ -3,9 +3,10 @@
 import pytest
 
 from sim.clients.feeds import NAME, Audience
-from sim.clients.wire import REGISTER, REPORT, TO_ALL, payload_of
+from sim.clients.wire import (
+    QUERY, QUERY_REPLY, REGISTER, REPORT, TO_ALL, payload_of, tlvs_of, with_tlvs)
 
-NO_ANSWER = 100
+NO_ANSWER, TLV_SUBSCRIBER, NOTIFIED = 100, 70, 64
 MANY_OFFERS = [f"{'x' * 90}/{number}" for number in range(40)]
 
 
@@ -38,6 +39,13 @@ def subscriber_at(world, router, offers=(NAME,)):
     world.clock.run(6)
     assert world.cluster.sessions[subscriber.id].router == router
     return subscriber
+
+
+def without_the_promise_of_notices(_, answer):
+    """The list of one subscriber, as a router of release 1.2.0 gives it."""
+    entry = tlvs_of(answer).get(TLV_SUBSCRIBER) if answer[3] == QUERY_REPLY else None
+    return answer if entry is None else \
+        with_tlvs(answer, {TLV_SUBSCRIBER: entry[:16] + bytes([entry[16] & ~NOTIFIED, entry[17]])})
 
 
 def lose_published_frames(world):
@@ -83,6 +91,7 @@ def test_a_registration_in_several_frames_keeps_the_subscription(world):
 @pytest.mark.parametrize("is_known", [False, True])
 @pytest.mark.sampled
 def test_a_subscriber_learns_of_the_last_message_after_an_outage(world, is_known, seconds):
+    world.script.change = without_the_promise_of_notices
     subscriber = subscriber_at(world, 0)
     world.sender.send([8] * is_known)
     world.clock.run(1)
@@ -92,6 +101,17 @@ def test_a_subscriber_learns_of_the_last_message_after_an_outage(world, is_known
     assert subscriber.accounts_for_all(world.sender)
     assert seconds > 1 or subscriber.has_all(world.sender)
     assert close(world, 0.1) == 0
+
+
+def test_a_publisher_does_not_watch_for_a_subscriber_that_gets_a_notice(world):
+    subscriber = subscriber_at(world, 0)
+    cut_off(world, subscriber, 60)
+    world.sender.send([8])
+    world.clock.run(10)
+    before = len(world.cluster.requests)
+    world.clock.run(55)
+    assert not [each for each in world.cluster.requests[before:] if each.kind == QUERY]
+    assert subscriber.core.outages() == 1
 
 
 @pytest.mark.parametrize("seconds", [0.5, 2.4, 3.2, 4, 6, 40])

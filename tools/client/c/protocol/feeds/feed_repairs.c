@@ -7,7 +7,6 @@
 /* Rounds without progress, in which the member has answered. */
 enum {
     TRIES_SUSPECT = 2, /* then the messages go one by one, and sizes are tried */
-    TRIES_SHARED = 3,  /* then the frame is no longer repeated for all members together */
     TRIES_NARROW = 6,  /* then the size goes down, if no status of that size has arrived */
     TRIES_MAX = 12,    /* then the message is given up for this member */
 };
@@ -174,8 +173,6 @@ static bool begin_round(ph_core* core, struct feed* feed, struct member* member)
         return false;
     }
     if (member->next >= floor_of(feed) && member->next < feed->unsent.position) {
-        sent_frame(feed, history_frame_at(feed, member->next))->is_unshareable |=
-            member->tries >= TRIES_SHARED;
         try_otherwise(core, feed, member);
     }
     return sharing_decide(core, feed, member);
@@ -197,6 +194,9 @@ static void repeat_gaps(
         return;
     }
     bool goes_on = repaired != 0 || begin_round(core, feed, member);
+    if (!goes_on || (repaired == 0 && member->shares_repairs)) {
+        member->stuck = 0; /* the delay is not its own */
+    }
     if (!goes_on) { /* it reports its gaps unasked */
         const bool is_awaited = (feed->queued != 0 || feed->hurried) && !is_congested(core);
         member->ask_at =

@@ -5,6 +5,8 @@
 
 enum { SAMPLE_MAX = 64 }; /* members that are examined for one decision */
 
+enum { SHARED_ROUNDS_MAX = 3 }; /* then a policy, a route or the size is the likelier cause */
+
 static const uint64_t kGather = 3 * MS;    /* for the other members to report the same gap */
 static const uint64_t kRecent = 1000 * MS; /* a member with a gap reports it more often */
 
@@ -30,7 +32,7 @@ static struct survey survey_members(const struct feed* feed, uint64_t position, 
 }
 
 /* NULL: the history has no frame from there on. */
-static const struct sent* frame_with(const struct feed* feed, uint64_t position) {
+static struct sent* frame_with(const struct feed* feed, uint64_t position) {
     const uint64_t number = history_frame_at(feed, position);
     return number < feed->frames ? sent_frame(feed, number) : NULL;
 }
@@ -60,7 +62,10 @@ bool sharing_holds_back(const ph_core* core, const struct feed* feed) {
 
 bool sharing_decide(const ph_core* core, const struct feed* feed, struct member* member) {
     member->shares_repairs = false;
-    const struct sent* const frame = frame_with(feed, member->next);
+    struct sent* const frame = frame_with(feed, member->next);
+    if (frame != NULL && frame->shared_rounds >= (is_congested(core) ? 2 : 1) * SHARED_ROUNDS_MAX) {
+        frame->is_unshareable = true;
+    }
     if (feed->basic != 0 || frame == NULL || frame->is_unshareable) {
         return true;
     }
@@ -75,6 +80,7 @@ bool sharing_decide(const ph_core* core, const struct feed* feed, struct member*
                             survey.have >= survey.miss &&
                             feed->frames - member->frame > FEED_WINDOW_MAX / 4;
     member->shares_repairs = survey.miss >= quorum && !is_laggard;
+    frame->shared_rounds += member->shares_repairs || core->now < feed->old_router_until;
     if (survey.miss >= quorum || survey.sampled - survey.have < quorum ||
         member->next < member->gathered || (feed->queued != 0 && !congested)) {
         return true;

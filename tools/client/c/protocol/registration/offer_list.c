@@ -201,6 +201,9 @@ uint8_t* write_settings(const ph_core* core, uint8_t* at) {
         const size_t length = text_length(r->name, 255);
         at = write_bytes(begin_tlv(at, TLV_AGENT_NAME, length), r->name, length);
     }
+    if (core->offers.wanted.count != 0) {
+        at = begin_tlv(at, TLV_OUTAGES, 0);
+    }
     if (r->lease_ms != 0) {
         at = write32(begin_tlv(at, TLV_LEASE, 4), r->lease_ms);
     }

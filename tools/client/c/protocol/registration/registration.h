@@ -186,7 +186,7 @@ struct query {
     bool small;           /* its pages */
     /* For a feed. Only routers of earlier releases use `cursor` for it. */
     uint32_t feed_id, pages;
-size_t first_page_bytes; /* 0: as many as the others */
+    size_t first_page_bytes; /* 0: as many as the others */
     ph_id after;
     struct subscriber* subscribers;
 };

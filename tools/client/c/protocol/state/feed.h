@@ -82,8 +82,9 @@ struct cursor {
 struct sent {
     struct cursor start;
     uint64_t at;
-    uint64_t shared_at;  /* of its last retransmission to the capability, or 0 */
-    bool is_unshareable; /* that has not helped, so each member needs rounds of its own */
+    uint64_t shared_at;    /* of its last retransmission to the capability, or 0 */
+    uint8_t shared_rounds; /* that have begun with it */
+    bool is_unshareable;   /* that has not helped, so each member needs rounds of its own */
 };
 
 enum {
