@@ -32,9 +32,11 @@ void warn_of_wider_trust(SSL_CTX* context, const std::string& file) {
     bool has_issuer = false;
     for (int issuer = 0; issuer < sk_X509_num(all); ++issuer) {
         for (int issued = 0; issued < sk_X509_num(all); ++issued) {
-            has_issuer |=
-                issuer != issued && X509_check_issued(sk_X509_value(all, issuer),
-                                                      sk_X509_value(all, issued)) == X509_V_OK;
+            X509* const upper = sk_X509_value(all, issuer);
+            X509* const lower = sk_X509_value(all, issued);
+            // A renewed root has the name of its predecessor.
+            has_issuer |= X509_subject_name_cmp(upper, lower) != 0 &&
+                          X509_check_issued(upper, lower) == X509_V_OK;
         }
     }
     sk_X509_pop_free(all, X509_free);
@@ -92,6 +94,85 @@ void count_key_updates(
     }
 }
 
+// RFC 2253, in printable ASCII.
+std::string name_text(const X509_NAME* name) {
+    const std::unique_ptr<BIO, decltype(&BIO_free)> out(BIO_new(BIO_s_mem()), BIO_free);
+    const int bytes = std::max(0, X509_NAME_print_ex(out.get(), name, 0, XN_FLAG_RFC2253));
+    std::string text(static_cast<std::size_t>(bytes), 0);
+    text.resize(static_cast<std::size_t>(std::max(0, BIO_read(out.get(), text.data(), bytes))));
+    return text;
+}
+
+// A CRL may omit its nextUpdate.
+std::time_t unix_time(const ASN1_TIME* time) {
+    if (time == nullptr) {
+        return Validity::kNever;
+    }
+    std::tm fields{};
+    ASN1_TIME_to_tm(time, &fields);
+    return std::max<std::time_t>(0, ::timegm(&fields));
+}
+
+Validity validity_of(Validity::Kind kind, const X509* certificate) {
+    return {kind,
+            name_text(X509_get_subject_name(certificate)),
+            unix_time(X509_get0_notBefore(certificate)),
+            unix_time(X509_get0_notAfter(certificate))};
+}
+
+Validities validities_of(SSL_CTX* context, bool checks_crls) {
+    Validities all = {validity_of(Validity::Kind::server, SSL_CTX_get0_certificate(context))};
+    STACK_OF(X509)* chain = nullptr;
+    SSL_CTX_get0_chain_certs(context, &chain);
+    for (int i = 0; i < sk_X509_num(chain); ++i) {
+        all.push_back(validity_of(Validity::Kind::server_chain, sk_X509_value(chain, i)));
+    }
+    const auto* const stored = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+    for (int i = 0; i < sk_X509_OBJECT_num(stored); ++i) {
+        const X509_OBJECT* const object = sk_X509_OBJECT_value(stored, i);
+        const X509_CRL* const crl = X509_OBJECT_get0_X509_CRL(object);
+        if (const X509* const ca = X509_OBJECT_get0_X509(object)) {
+            all.push_back(validity_of(Validity::Kind::client_ca, ca));
+        } else if (crl != nullptr && checks_crls) {
+            all.push_back({Validity::Kind::client_crl,
+                           name_text(X509_CRL_get_issuer(crl)),
+                           unix_time(X509_CRL_get0_lastUpdate(crl)),
+                           unix_time(X509_CRL_get0_nextUpdate(crl))});
+        }
+    }
+    return all;
+}
+
+std::string date_warning(const Validity& item, const Options& options, std::time_t now) {
+    const char* const state = now < item.starts_at ? " is not valid yet" : " has expired";
+    switch (item.kind) {
+        case Validity::Kind::server:
+            return "the certificate in " + options.cert_file + state + ", so clients refuse it";
+        case Validity::Kind::server_chain:
+            return "the CA " + item.name + " in " + options.cert_file + state +
+                   ", so clients may refuse the chain";
+        case Validity::Kind::client_ca:
+            return "the CA " + item.name + " in " + options.client_ca_file + state +
+                   ", so its clients are refused";
+        case Validity::Kind::client_crl:
+            return "the CRL of " + item.name + " in " + options.client_crl_file + state +
+                   ", so that CA's clients are refused";
+    }
+    return "";
+}
+
+void warn_of_dates(const Validities& all, const Options& options) {
+    const std::time_t now = std::time(nullptr);
+    for (const Validity& each : in_effect(all, now)) {
+        if (!each.covers(now)) {
+            link::say(date_warning(each, options, now) + "; replace it, and send SIGHUP");
+        }
+    }
+    if (const std::string reason = lockout_reason(all, now); !reason.empty()) {
+        link::say("no client can connect: " + reason);
+    }
+}
+
 }  // namespace
 
 tl::expected<Certificates, std::string> Certificates::read(const Options& options) {
@@ -109,7 +190,6 @@ tl::expected<Certificates, std::string> Certificates::read(const Options& option
     if (SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) != 1) {
         return file_failure(options.cert_file, "the gate's certificate in PEM, before its chain");
     }
-    const X509* const own = SSL_CTX_get0_certificate(context);
     if (SSL_CTX_use_PrivateKey_file(context, options.key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
         SSL_CTX_check_private_key(context) != 1) {
         return file_failure(options.key_file,
@@ -122,15 +202,8 @@ tl::expected<Certificates, std::string> Certificates::read(const Options& option
     if (!options.client_crl_file.empty() && !check_revocations(context, options.client_crl_file)) {
         return file_failure(options.client_crl_file, "certificate revocation lists, in PEM");
     }
-    std::tm end{};
-    ASN1_TIME_to_tm(X509_get0_notAfter(own), &end);
-    made.expires_at_ = ::timegm(&end);
-    const bool is_early = X509_cmp_current_time(X509_get0_notBefore(own)) > 0;
-    if (is_early || made.expires_at_ < std::time(nullptr)) {
-        link::say("the certificate in " + options.cert_file +
-                  (is_early ? " is not valid yet" : " has expired") +
-                  ", so clients refuse it; replace it, and send SIGHUP");
-    }
+    made.validities_ = validities_of(context, !options.client_crl_file.empty());
+    warn_of_dates(made.validities_, options);
     return made;
 }
 
@@ -147,12 +220,7 @@ std::string subject_of(const SSL* session) {
     if (shown == nullptr) {
         return "";
     }
-    const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new(BIO_s_mem()), BIO_free);
-    std::string subject(kSubjectBytesMax, 0);
-    X509_NAME_print_ex(text.get(), X509_get_subject_name(shown), 0, XN_FLAG_RFC2253);
-    subject.resize(static_cast<std::size_t>(
-        std::max(0, BIO_read(text.get(), subject.data(), kSubjectBytesMax))));
-    return subject;
+    return name_text(X509_get_subject_name(shown)).substr(0, kSubjectBytesMax);
 }
 
 }  // namespace posthaste::gate

@@ -4,28 +4,28 @@
 
 #include <openssl/types.h>
 
-#include <ctime>
 #include <memory>
 #include <string>
 #include <tl/expected.hpp>
 
 #include "tools/gate/options.h"
+#include "tools/gate/validity.h"
 
 namespace posthaste::gate {
 
 class Certificates {
   public:
-    // It warns of a certificate that clients will refuse for its dates.
+    // Logs a warning for each certificate or CRL that is outside its validity period.
     [[nodiscard]] static tl::expected<Certificates, std::string> read(const Options& options);
 
     // For one connection, which may outlive this object. Null: no memory.
     [[nodiscard]] SSL* new_session() const;
 
-    [[nodiscard]] std::time_t expires_at() const { return expires_at_; }
+    [[nodiscard]] const Validities& validities() const { return validities_; }
 
   private:
     std::shared_ptr<SSL_CTX> context_;
-    std::time_t expires_at_ = 0;
+    Validities validities_;
 };
 
 // Of the client's certificate, as in RFC 2253. Empty: it has shown none.

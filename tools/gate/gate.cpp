@@ -98,13 +98,16 @@ void Gate::accept(controlplane::Descriptor accepted) {
 }
 
 std::string Gate::respond(std::string_view path) {
-    const bool is_ready = router_.status() == CHOICE_READY && !drain_ends_at_;
+    const std::time_t now = std::time(nullptr);
+    const Validities validities =
+        certificates_ ? in_effect(certificates_->validities(), now) : Validities{};
+    const std::string lockout = lockout_reason(validities, now);
+    const bool is_ready = router_.status() == CHOICE_READY && !drain_ends_at_ && lockout.empty();
     if (path == "/metrics") {
         common_.registrations.expire(link::Clock::now());
-        return http_response(
-            "200 OK",
-            metrics_text(common_, is_ready, certificates_ ? certificates_->expires_at() : 0),
-            "text/plain; version=0.0.4; charset=utf-8");
+        return http_response("200 OK",
+                             metrics_text(common_, is_ready, validities),
+                             "text/plain; version=0.0.4; charset=utf-8");
     }
     if (path == "/connections") {
         std::string list;
@@ -120,7 +123,8 @@ std::string Gate::respond(std::string_view path) {
     }
     if (path == "/readyz") {
         return http_response("503 Service Unavailable",
-                             drain_ends_at_ ? "the gate is draining\n"
+                             drain_ends_at_     ? "the gate is draining\n"
+                             : !lockout.empty() ? lockout + '\n'
                              : router_.status() == CHOICE_DRAINING
                                  ? "the router is shutting down\n"
                                  : "the router does not answer\n");

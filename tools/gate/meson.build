@@ -27,6 +27,7 @@ gate_parts = declare_dependency(
         'router_watch.cpp',
         'sources.cpp',
         'upgrade.cpp',
+        'validity.cpp',
       ],
       include_directories: [root, client_folder],
       dependencies: gate_needs,

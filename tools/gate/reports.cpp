@@ -69,18 +69,46 @@ std::string quoted(const std::string& text) {
     return json + '"';
 }
 
+std::string validity_metrics(const Validities& validities) {
+    constexpr std::array kKindNames = {"server", "server_chain", "client_ca", "client_crl"};
+    if (validities.empty()) {
+        return "";
+    }
+    Samples server;
+    Samples starts;
+    Samples expiries;
+    for (const Validity& each : validities) {
+        const std::string kind = kKindNames[static_cast<std::size_t>(each.kind)];
+        const std::string labels = "kind=" + quoted(kind) + ",name=" + quoted(each.name);
+        starts.emplace_back(labels, each.starts_at);
+        if (each.expires_at != Validity::kNever) {
+            expiries.emplace_back(labels, each.expires_at);
+        }
+        if (each.kind == Validity::Kind::server) {
+            server.emplace_back("", each.expires_at);
+        }
+    }
+    return family("certificate_expiry_timestamp_seconds", "Certificate expiry time.", server) +
+           family("tls_start_timestamp_seconds",
+                  "Start of the validity period of each certificate and CRL.",
+                  starts) +
+           family("tls_expiry_timestamp_seconds",
+                  "Expiry time of each certificate and CRL.",
+                  expiries);
+}
+
 }  // namespace
 
-std::string metrics_text(const Common& common, bool is_ready, std::time_t expires_at) {
+std::string metrics_text(const Common& common, bool is_ready, const Validities& validities) {
     Samples refused;
     for (std::size_t i = 0; i < kRefusalNames.size(); ++i) {
         refused.emplace_back("reason=\"" + std::string(kRefusalNames[i]) + '"',
                              common.counters.refused[i]);
     }
-    const std::string expiry = single("certificate_expiry_timestamp_seconds",
-                                      "Certificate expiry time.",
-                                      static_cast<std::uint64_t>(expires_at));
-    return single("ready", "1 if the router responds and the gate is not draining.", is_ready) +
+    return single("ready",
+                  "1 if the router responds, the gate is not draining, and its certificates and "
+                  "CRLs let clients connect.",
+                  is_ready) +
            single("router_cut_off",
                   "1 if the router in use is cut off from its cluster.",
                   common.router.is_cut_off()) +
@@ -102,7 +130,7 @@ std::string metrics_text(const Common& common, bool is_ready, std::time_t expire
            single("failed_reloads_total",
                   "Failed reloads; the previous certificates remained in use.",
                   common.counters.failed_reloads) +
-           (expires_at != 0 ? expiry : "") + registration_metrics(common) +
+           validity_metrics(validities) + registration_metrics(common) +
            frame_metrics(common.counters);
 }
 
