@@ -2,10 +2,10 @@
 #include "tools/gate/options.h"
 
 #include <CLI/CLI.hpp>
-#include <cmath>
 
 #include "controlplane/process/help_formatter.h"
 #include "controlplane/process/version.h"
+#include "tools/daemon/duration_option.h"
 #include "tools/daemon/log.h"
 #include "tools/gate/addresses.h"
 #include "tools/gate/upgrade.h"
@@ -111,14 +111,14 @@ void declare_limits(CLI::App& app, Line& line) {
         ->check(CLI::Range(1, 100'000).description(""));
     add("--max-connection-age",
         line.connection_age_s,
-        "SECONDS",
+        "DURATION",
         "Make clients reconnect and authenticate again within this time (default: no limit)")
-        ->check(CLI::Range(1.0, 1e8).description(""));
+        ->transform(link::as_seconds(1, 100'000'000));
     add("--drain-timeout",
         line.drain_timeout_s,
-        "SECONDS",
-        "Maximum time to wait for traffic to stop after SIGTERM (default: 5)")
-        ->check(CLI::Range(0.0, 1e6).description(""));
+        "DURATION",
+        "Maximum time to wait for traffic to stop after SIGTERM (default: 5s)")
+        ->transform(link::as_seconds(0, 1'000'000));
 }
 
 // Unlike for the link, :PORT means all addresses.
@@ -183,9 +183,6 @@ tl::expected<Options, std::string> complete(Line line) {
             "your proxy with --behind-proxy");
     }
     options.key_file = options.key_file.empty() ? options.cert_file : options.key_file;
-    if (std::isnan(line.connection_age_s) || std::isnan(line.drain_timeout_s)) {
-        return tl::unexpected<std::string>("a time must be a number of seconds");
-    }
     options.connection_age_max =
         duration_cast<link::Duration>(std::chrono::duration<double>(line.connection_age_s));
     options.drain_timeout =
@@ -203,11 +200,13 @@ tl::expected<Options, int> parse_options(int count, char** words) {
     app.set_version_flag("-V,--version",
                          "posthaste-gate " + std::string(controlplane::version()),
                          "Print the version");
-    app.footer(kFooter);
+    app.footer(std::string(kFooter) + '\n' + link::kDurationHelp);
     declare_endpoints(app, line);
     declare_limits(app, line);
     app.add_flag(
-        "--check", line.options.only_checks, "Validate the options and certificates, then exit");
+        "--check",
+        line.options.only_checks,
+        "Validate the options and files, warn of expired certificates and CRLs, then exit");
     try {
         app.parse(count, words);
     } catch (const CLI::Success& request) {

@@ -4,12 +4,12 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <filesystem>
 #include <memory>
 
 #include "controlplane/process/help_formatter.h"
 #include "controlplane/process/version.h"
+#include "tools/daemon/duration_option.h"
 #include "tools/daemon/log.h"
 
 namespace posthaste::link {
@@ -20,6 +20,7 @@ constexpr int kWrongUsage = 2;
 constexpr std::size_t kStreamsDefault = 1000;
 constexpr std::size_t kProcessesDefault = 64;
 constexpr std::size_t kAgentNameMax = 63;
+constexpr int kSecondsMax = 1'000'000;
 
 constexpr const char* kFooter =
     "Examples:\n"
@@ -60,13 +61,6 @@ struct Line {
 
 const CLI::Validator kNotEmpty(
     [](const std::string& text) { return text.empty() ? "it is empty" : ""; }, "");
-
-const CLI::Validator kSeconds(
-    [](const std::string& text) {
-        const double seconds = std::strtod(text.c_str(), nullptr);
-        return seconds >= 0 && seconds <= 1e6 ? "" : "give 0 to 1000000 seconds";
-    },
-    "");
 
 const CLI::Validator kVariable(
     [](const std::string& text) {
@@ -125,18 +119,18 @@ void declare_limits(CLI::App& verb,
     verb.add_option("--drain-timeout",
                     line.drain_timeout_s,
                     "Maximum time to wait for open streams after SIGTERM (default: " + drain + ")")
-        ->type_name("SECONDS")
-        ->check(kSeconds);
+        ->type_name("DURATION")
+        ->transform(as_seconds(0, kSecondsMax));
     verb.add_option("--silence-timeout",
                     line.silence_timeout_s,
-                    "How long streams survive a network outage; set it on both ends (default: 600)")
-        ->type_name("SECONDS")
-        ->check(kSeconds);
+                    "How long streams survive a network outage; set it on both ends (default: 10m)")
+        ->type_name("DURATION")
+        ->transform(as_seconds(1, kSecondsMax));
 }
 
 void declare_expose(CLI::App& app, Line& line) {
     CLI::App& verb = *app.add_subcommand("expose", "Expose a server or command as a capability");
-    verb.footer(kExposeFooter);
+    verb.footer(std::string(kExposeFooter) + '\n' + kDurationHelp);
     verb.add_option("NAME", line.options.name, "Capability name to offer")
         ->required()
         ->type_name("");
@@ -160,15 +154,15 @@ void declare_expose(CLI::App& app, Line& line) {
                     line.probe_interval_s,
                     "Interval between health checks of an idle server, using an empty connection "
                     "(default: off)")
-        ->type_name("SECONDS")
-        ->check(kSeconds);
-    declare_limits(verb, line, "1000; 64 with a command", "30");
+        ->type_name("DURATION")
+        ->transform(as_seconds(0, kSecondsMax));
+    declare_limits(verb, line, "1000; 64 with a command", "30s");
 }
 
 void declare_connect(CLI::App& app, Line& line) {
     CLI::App& verb = *app.add_subcommand(
         "connect", "Tunnel standard input and output, or TCP connections, to a capability");
-    verb.footer(kConnectFooter);
+    verb.footer(std::string(kConnectFooter) + '\n' + kDurationHelp);
     verb.add_option("NAME", line.options.name, "Capability name to connect to")
         ->required()
         ->type_name("");
@@ -187,10 +181,10 @@ void declare_connect(CLI::App& app, Line& line) {
                   "Load-balance connections across providers; for stateless servers");
     verb.add_option("--timeout",
                     line.timeout_s,
-                    "How long a stream waits for a provider to become available (default: 5)")
-        ->type_name("SECONDS")
-        ->check(kSeconds);
-    declare_limits(verb, line, "1000", "30; 1 without --listen");
+                    "How long a stream waits for a provider to become available (default: 5s)")
+        ->type_name("DURATION")
+        ->transform(as_seconds(0, kSecondsMax));
+    declare_limits(verb, line, "1000", "30s; 1s without --listen");
 }
 
 // The library alone knows how an offer is written.
@@ -219,9 +213,6 @@ std::string fault_of(const Line& line) {
     if (!options.agent.tls_files().empty() &&
         options.agent.router_list().find("wss://") == std::string::npos) {
         return "certificates are for a gate; write its address as --router wss://HOST:PORT";
-    }
-    if (line.silence_timeout_s < 1) {
-        return "--silence-timeout is too short; give 1 to 1000000 seconds";
     }
     if (exposes && options.list_file.empty() && !line.anyone) {
         return "expose opens the server to other agents; list their ids with --allow FILE, or pass "
