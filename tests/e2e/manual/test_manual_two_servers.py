@@ -42,6 +42,7 @@ def test_eight_workers_share_the_recorded_load(lab):
     assert done.returncode == 0, done.stderr
     assert "frames.pcap exists" in forward(lab.build, *words).stderr
     ini = folder / "router.ini"
+    assert "shed = no" in ini.read_text()
     router.run(f"posthaste --check {ini} --elsewhere")
     ini.write_text(replaced(ini.read_text(), {
         **devices, "cores = 1-2": "hugepages = no\nshare_cores = yes", "= auto": f"= {WORKERS}",
@@ -50,9 +51,12 @@ def test_eight_workers_share_the_recorded_load(lab):
 
     shutil.copy(folder / "frames.pcap", sender.home)
     sender.run("timeout 120 " + replaced(replay.strip(), {
-        **{f"-a {address}": f"--vdev {device}" for address, device in devices.items()},
-        "-l 1-3": f"--lcores '(0-2)@{CPUS[-1]}' --no-pci --no-huge --no-shconf -m 256",
-        "820000": "8192 --no-mlockall"}) + " &", ready="Port statistics")
+        **{f"-a {address}": f"--vdev {device},qpairs=3" for address, device in devices.items()},
+        "-l 1-7": f"--lcores '(0-6)@{CPUS[-1]}' --no-pci --no-huge --no-shconf -m 256",
+        "2460000": "24576 --no-mlockall"}) + " &", ready="Port statistics")
+    cores = sender.log.read_text().split("Logical Core")[1:]
+    assert sum("RX P=2/" in streams and "RX P=1/" not in streams for streams in cores) == 3, \
+        "three cores replay the capture, and others receive"
 
     def shown(line):
         output = router.run(line.replace("posthastectl", "posthastectl --json"))
@@ -67,4 +71,4 @@ def test_eight_workers_share_the_recorded_load(lab):
     sender.run("kill $! && wait $!", status=None)
     assert re.search("PORTS.*missed.*WORKERS.*transmitted.*dropped", router.type(show), re.S | re.I)
     reasons = {row["reason"] for row in shown("posthastectl show drops")["drops"]}
-    assert reasons <= {"shed", "tx_full"}, "only overload may drop frames"
+    assert reasons <= {"tx_full"}, "only overload may drop frames"

@@ -18,7 +18,8 @@ FILES = ("frames.pcap", "agents.db", "router.ini")
 def router_settings(folder: pathlib.Path, recorded: dict[str, Any], cores: str,
                     devices: list[str]) -> Settings:
     return {"eal": {"cores": cores},
-            "dataplane": {"workers": "auto"},
+            # As in the benchmark's measurement of the peak: the NIC drops the excess, at no cost.
+            "dataplane": {"workers": "auto", "shed": False},
             "agents": {"agents_max": max(recorded["agents"] * 13 // 10, 100_000)},
             "store": {"path": folder.resolve() / "agents.db"},
             **{name: {**keys, "queues": "auto"} for name, keys in recorded_ports(devices).items()}}
