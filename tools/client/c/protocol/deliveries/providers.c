@@ -4,7 +4,8 @@
 #include "protocol/transport/transport.h"
 
 static const uint64_t kWatch = 500 * MS; /* between two pings while requests are in hand */
-static const uint64_t kWatchSaturated = 3000 * MS; /* of silence, until a ping at a full uplink */
+static const uint64_t kWatchSaturated = 3000 * MS; /* the same at a saturated uplink */
+static const uint64_t kProviderPing = 750 * MS;    /* see needs_ping() */
 static const uint64_t kPing = 3000 * MS;           /* for how long one is repeated */
 static const uint64_t kRelease = 2000 * MS; /* then a receiver takes the room back by itself */
 
@@ -110,8 +111,13 @@ void caller_ping(ph_core* core, struct path* peer) {
 void provider_watch_due(ph_core* core, struct path* peer) {
     if (core->now >= peer->watch_at) {
         peer->watch_at = peer->in_hand != 0 ? core->now + kWatch : NEVER;
-        if (peer->in_hand != 0 &&
-            (!uplink_is_saturated(core) || core->now >= peer->heard_at + kWatchSaturated)) {
+        /* A live provider pings a silent caller, so a saturated one can wait for that. */
+        const uint64_t silent_at =
+            earlier(peer->sender.frame_at + kProviderPing + core->registration.pace.round_trip,
+                    peer->heard_at + kWatchSaturated);
+        if (peer->in_hand != 0 && uplink_is_saturated(core) && core->now < silent_at) {
+            peer->watch_at = earlier(peer->watch_at, silent_at);
+        } else if (peer->in_hand != 0) {
             provider_ping(core, peer);
         }
     }

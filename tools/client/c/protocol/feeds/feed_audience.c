@@ -54,7 +54,12 @@ static bool ask_when_due(
         return false;
     }
     if (member->wait != 0 &&
-        !budget_take_poll(core)) { /* the random wait gives each member the same chance */
+        !budget_take_poll(
+            core,
+            member->wait >= kAskMax &&
+                review->now >
+                    member->heard_at +
+                        kAskLaggardMax)) { /* the random wait gives each member the same chance */
         member->ask_at = review->now + MS + share_of(core, kAskMax);
         review->next = earlier(review->next, member->ask_at);
         return false;

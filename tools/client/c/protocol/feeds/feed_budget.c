@@ -62,9 +62,12 @@ void budget_refused(ph_core* core) {
     budget->limited_until = core->now + kLimited;
 }
 
-bool budget_take_poll(ph_core* core) {
-    return spend(
-        &core->feeds.budget.polls_paid_until, kPollCost, POLLS_AT_ONCE * kPollCost, core->now);
+/* Half of the credit is reserved for members that have only lost a poll or two. */
+bool budget_take_poll(ph_core* core, bool is_long_silent) {
+    return spend(&core->feeds.budget.polls_paid_until,
+                 kPollCost,
+                 POLLS_AT_ONCE * kPollCost / (is_long_silent ? 2 : 1),
+                 core->now);
 }
 
 void budget_status_answered(ph_core* core, uint64_t delay) {

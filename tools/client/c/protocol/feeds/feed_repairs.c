@@ -122,7 +122,8 @@ static bool repeat_gap(ph_core* core,
     struct cut cut = {
         .member = &member->id,
         .via_all = via_all,
-        .until = earlier(read64(gap + 8), feed->unsent.position),
+        .until = earlier(read64(gap + 8),
+                         member->shares_repairs ? feed->covered : feed->unsent.position),
         .packs = core->now >= feed->packs_at && (!via_all || knows_all(feed, core->now)),
         .whole = feed->size};
     if (from >= cut.until) {
@@ -143,13 +144,14 @@ static bool repeat_gap(ph_core* core,
                           takes_turns ? FEED_WINDOW_MIN * 2 / (feed->listed_count + 1) + 1 : NEVER);
     const uint64_t last = start_of_frame(feed, history_frame_at(feed, cut.until - 1));
     while (cursor.position < cut.until && member->repeats < window) {
-        if (!budget_take(core, FEED_REPAIR)) {
+        if (core->now < budget_allows_at(core, FEED_REPAIR)) {
             member->repair_at = budget_allows_at(core, FEED_REPAIR);
             return false;
         }
         if (!pay_for_repeat(feed, member, cursor.position, core->now)) {
             return false;
         }
+        budget_take(core, FEED_REPAIR);
         /* The other members get no status, but the feed may be waiting for them. */
         const bool is_last = ++member->repeats == window || cursor.position >= last;
         cut.flags = via_all && is_last && (feed->queued != 0 || feed->hurried) ? WANTS_REPORT : 0;
@@ -209,7 +211,8 @@ static void repeat_gaps(
         member->repaired_stamp = stamp_of(core->now + kRoundWait);
         member->ask_at = core->now + kRoundWait;
         member->wait = 0;
-    } else if (member->repaired != repaired && member->repeats == 1 && is_congested(core)) {
+    } else if (member->repaired != repaired && member->repeats == 1 && is_congested(core) &&
+               !sharing_is_retry(feed, member)) {
         /* A status would double the cost of this round. */
         member->repaired_stamp = stamp_of(core->now);
         member->ask_at = core->now + response_time(core, feed, member) + LAZY_MS * MS;
@@ -323,7 +326,9 @@ static void take_report(ph_core* core,
         note_trip(member, trip);
 
         member->answered_at = core->now + 2 - earlier(core->now, trip); /* stamps are rounded */
-        budget_status_answered(core, trip - earlier(trip, member->round_trip));
+        if (member->listed) {
+            budget_status_answered(core, trip - earlier(trip, member->round_trip));
+        }
         take_response(feed, member, reported, core->now - earlier(core->now, trip));
         if (member->repaired != 0 && !precedes(reported->stamp, member->repaired_stamp)) {
             member->repaired = member->repeats = 0;

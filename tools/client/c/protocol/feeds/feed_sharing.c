@@ -5,9 +5,12 @@
 
 enum { SAMPLE_MAX = 64 }; /* members that are examined for one decision */
 
-enum { SHARED_ROUNDS_MAX = 3 }; /* then a policy, a route or the size is the likelier cause */
+enum { BACKOFF_STEPS = 5 };
 
-static const uint64_t kGather = 3 * MS;    /* for the other members to report the same gap */
+enum { FAILED_ROUNDS_MAX = 3 }; /* then a policy, a route or the size is the likelier cause */
+
+static const uint64_t kGather = 3 * MS; /* for the other members to report the same gap */
+static const uint64_t kBehind = 8 * MS, kListWait = 2000 * MS, kHoldMax = 15000 * MS;
 static const uint64_t kRecent = 1000 * MS; /* a member with a gap reports it more often */
 
 struct survey {
@@ -43,30 +46,58 @@ bool sharing_covers(const ph_core* core,
                     uint64_t position) {
     const struct sent* const frame = frame_with(feed, position);
     /* A status follows the retransmissions that were sent before it. */
-    return frame != NULL && !frame->is_unshareable && frame->shared_at > member->answered_at &&
-           core->now <
-               latest(frame->shared_at, member->moved_at) + response_time(core, feed, member);
+    if (frame == NULL || frame->is_unshareable || frame->shared_at <= member->answered_at) {
+        return false;
+    }
+    const uint64_t backoff = (QUIET_MS * MS << frame->shared_rounds) / 2 - QUIET_MS * MS / 2;
+    return core->now <
+           latest(frame->shared_at, member->moved_at) + response_time(core, feed, member) + backoff;
 }
 
 bool sharing_holds_back(const ph_core* core, const struct feed* feed) {
     if (feed->basic == 0 || !is_congested(core) ||
-        core->now >= feed->progress_at + LEAVE_BEHIND_MS * MS) {
+        core->now >= earlier(feed->progress_at + LEAVE_BEHIND_MS * MS, feed->sent_at + kHoldMax)) {
         return false;
     }
     size_t waiting = 0;
     for (size_t i = 0; i < feed->member_count; ++i) {
-        waiting += feed->members[i].listed && has_gap(&feed->members[i], core->now);
+        const struct member* const each = &feed->members[i];
+        waiting += each->listed && each->room != 0 && has_gap(each, core->now);
     }
-    return waiting > 1;
+    return waiting > 1 + feed->listed_count / 8;
 }
 
-bool sharing_decide(const ph_core* core, const struct feed* feed, struct member* member) {
-    member->shares_repairs = false;
-    struct sent* const frame = frame_with(feed, member->next);
-    if (frame != NULL && frame->shared_rounds >= (is_congested(core) ? 2 : 1) * SHARED_ROUNDS_MAX) {
-        frame->is_unshareable = true;
+/* A round has failed if the status right behind it has arrived. Congestion tends to drop both. */
+static void count_failed_round(const ph_core* core,
+                               struct sent* frame,
+                               const struct member* member) {
+    if (frame->shared_at != 0 && member->answered_at >= frame->shared_at &&
+        member->answered_at < frame->shared_at + kBehind) {
+        frame->shared_at = 0;
+        frame->is_unshareable |=
+            ++frame->failed_rounds >= (is_congested(core) ? 2 : 1) * FAILED_ROUNDS_MAX;
     }
-    if (feed->basic != 0 || frame == NULL || frame->is_unshareable) {
+}
+
+/* Only a list that is newer than the frame shows that no basic subscriber has got it. False: the
+ * router does not respond. */
+static bool await_list(ph_core* core, struct feed* feed, struct member* member) {
+    audience_list(core, feed, 0);
+    if (core->now >= latest(feed->listing_at, core->feeds.page_at) + kListWait) {
+        return false;
+    }
+    member->repair_at = core->now + MS + earlier((core->now - feed->listing_at) / 8, QUIET_MS * MS);
+    return true;
+}
+
+bool sharing_decide(ph_core* core, struct feed* feed, struct member* member) {
+    struct sent* const frame = frame_with(feed, member->next);
+    member->shares_repairs = false;
+    if (feed->basic != 0 || frame == NULL) {
+        return true;
+    }
+    count_failed_round(core, frame, member);
+    if (frame->is_unshareable) {
         return true;
     }
     const struct survey survey = survey_members(feed, member->next, core->now);
@@ -79,13 +110,22 @@ bool sharing_decide(const ph_core* core, const struct feed* feed, struct member*
     const bool is_laggard = (member->lead != 0 || member->standing != KEEPS_UP) && !congested &&
                             survey.have >= survey.miss &&
                             feed->frames - member->frame > FEED_WINDOW_MAX / 4;
-    member->shares_repairs = survey.miss >= quorum && !is_laggard;
-    frame->shared_rounds += member->shares_repairs || core->now < feed->old_router_until;
-    if (survey.miss >= quorum || survey.sampled - survey.have < quorum ||
-        member->next < member->gathered || (feed->queued != 0 && !congested)) {
-        return true;
+    if (survey.miss >= quorum && !is_laggard) {
+        if (feed->covered <= member->next) {
+            return !await_list(core, feed, member);
+        }
+        member->shares_repairs = true;
+        frame->shared_rounds += frame->shared_rounds < BACKOFF_STEPS ? 1 : 0;
+    } else if (survey.sampled - survey.have >= quorum && member->next >= member->gathered &&
+               (feed->queued == 0 || congested)) {
+        member->gathered = feed->unsent.position;
+        member->repair_at = core->now + kGather + spread_of(audience_size(feed));
+        return false;
     }
-    member->gathered = feed->unsent.position;
-    member->repair_at = core->now + kGather + spread_of(audience_size(feed));
-    return false;
+    return true;
+}
+
+bool sharing_is_retry(const struct feed* feed, const struct member* member) {
+    const struct sent* const frame = frame_with(feed, member->next);
+    return frame != NULL && frame->shared_rounds > 1;
 }

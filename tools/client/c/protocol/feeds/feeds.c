@@ -295,12 +295,13 @@ uint64_t feeds_due(ph_core* core) {
     if (core->now < core->deliveries.paused_until) {
         return core->deliveries.paused_until;
     }
-    const bool was_full = feeds_are_full(core);
+
     audience_list_waiting(core);
     for (struct timer* timer; (timer = timers_take(&all->timers, core->now)) != NULL;) {
         serve_feed(core, OWNER(timer, struct feed, timer));
     }
-    core->deliveries.has_room |= was_full && !feeds_are_full(core);
+    core->deliveries.has_room |= all->were_full && !feeds_are_full(core);
+    all->were_full = feeds_are_full(core);
     return timers_first_at(&all->timers);
 }
 

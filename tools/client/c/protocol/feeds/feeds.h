@@ -45,7 +45,7 @@ bool budget_take(ph_core* core, enum feed_traffic kind);
 /* The router has refused a frame as rate-limited. */
 void budget_refused(ph_core* core);
 /* For a status to a member that is silent. Each response pays for another one. */
-bool budget_take_poll(ph_core* core);
+bool budget_take_poll(ph_core* core, bool is_long_silent);
 void budget_status_answered(ph_core* core, uint64_t delay);
 void budget_query_answered(ph_core* core, uint64_t round_trip);
 
@@ -163,7 +163,10 @@ bool sharing_covers(const ph_core* core,
  * repair per member. True: new frames wait. */
 bool sharing_holds_back(const ph_core* core, const struct feed* feed);
 /* Sets `shares_repairs` for a new round. False: the decision waits until `repair_at`. */
-bool sharing_decide(const ph_core* core, const struct feed* feed, struct member* member);
+bool sharing_decide(ph_core* core, struct feed* feed, struct member* member);
+
+/* Whether an earlier shared round has begun with the member's first missing frame. */
+bool sharing_is_retry(const struct feed* feed, const struct member* member);
 
 /* --- feed_repairs.c --- */
 

@@ -19,7 +19,7 @@ static const uint64_t kReordering = MS;
 static const uint64_t kPeriod = 100 * MS;
 static const uint64_t kLookForRoom = 5 * MS;
 static const uint64_t kIdleFeed = 10000 * MS;
-static const uint64_t kRelease = 120000 * MS; /* of a feed; its publisher has ended it by then */
+static const uint64_t kRelease = 120000 * MS; /* of an idle feed, if this agent was reachable */
 
 static bool is_offered(const ph_core* core, const char* name) {
     return !core->closing && !core->offers.draining && offers_cover(&core->offers.wanted, name);
@@ -352,11 +352,16 @@ static void serve_subscription(ph_core* core, struct subscription* subscription)
 /* Returns when the next one expires. */
 static uint64_t release_idle(ph_core* core) {
     struct link* const all = &core->subscriptions.by_age;
+    if (core->registration.state != PH_REGISTERED || core->registration.reachability.is_cut_off) {
+        core->subscriptions.isolated_at = core->now;
+    }
     while (!list_is_empty(all)) {
         struct subscription* const idlest = OWNER(all->next, struct subscription, by_age);
         const ph_id publisher = idlest->publisher->id;
-        if (core->now < idlest->heard_at + kRelease) {
-            return idlest->heard_at + kRelease + kIdleFeed; /* then many go at once */
+        const uint64_t release_at =
+            latest(idlest->heard_at, core->subscriptions.isolated_at) + kRelease;
+        if (core->now < release_at) {
+            return release_at + kIdleFeed; /* then many go at once */
         }
         if (idlest->timer.at != NEVER) { /* it waits for the program, or for a repair */
             idlest->heard_at = core->now;

@@ -82,9 +82,9 @@ struct cursor {
 struct sent {
     struct cursor start;
     uint64_t at;
-    uint64_t shared_at;    /* of its last retransmission to the capability, or 0 */
-    uint8_t shared_rounds; /* that have begun with it */
-    bool is_unshareable;   /* that has not helped, so each member needs rounds of its own */
+    uint64_t shared_at;                   /* of its last retransmission to the capability, or 0 */
+    uint8_t shared_rounds, failed_rounds; /* that have begun with it */
+    bool is_unshareable; /* that has not helped, so each member needs rounds of its own */
 };
 
 enum {
@@ -273,6 +273,7 @@ struct feeds {
     unsigned more_listings;                            /* that may be open on a long path */
     struct link to_list;                               /* feeds that wait to start one */
     uint64_t page_at;                                  /* of the last reply */
+    bool were_full;                                    /* see feeds_are_full() */
     bool closing;
     uint64_t closing_at;
 };
@@ -472,4 +473,5 @@ struct subscriptions {
     uint64_t missed;
     unsigned events; /* about missed messages, since the program had taken all events */
     struct bursts senders;
+    uint64_t isolated_at; /* the agent last had no router, or one that was cut off */
 };
