@@ -345,6 +345,8 @@ router_lib = static_library(
     'rules/message_trial.cpp',
     'rules/rules_module.cpp',
     'service/service_module.cpp',
+    'service/stall_policy.cpp',
+    'service/stall_recovery.cpp',
     'shared_address/shared_address_module.cpp',
     'site_address/kernel_module.cpp',
     'site_address/kernel_relay.cpp',

@@ -385,7 +385,8 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                         get<PathsModule>().path_tests(),
                         agents,
                         get<SettlingModule>().settling(),
-                        cluster == nullptr ? nullptr : &cluster->cluster()});
+                        cluster == nullptr ? nullptr : &cluster->cluster(),
+                        {get<Ports>(), workers, get<FrameIo>(), get<PathsModule>()}});
     add<SiteAddressModule>({config_,
                             clock_,
                             *publisher_,

@@ -247,7 +247,8 @@ struct PortConfig {  // [port NAME]
     RateLines rate_lines{};
     bool regex_patterns = false;         // agents may register regular expressions
     std::uint32_t link_wait_ms = 2'000;  // longest wait for a link at start
-    bool reconnect = true;  // memif, virtio_user: restart the port when the peer returns
+    bool reconnect = true;       // memif, virtio_user: restart the port when the peer returns
+    bool reset_on_stall = true;  // reset a NIC whose transmit queue hangs
     std::uint32_t path_timeout_ms = 700;  // a silent router is out after this time; 0: no tests
     std::optional<routing::IpAddress> shared_address;   // IPv4; shared with other routers by VRRP
     std::optional<routing::IpAddress> shared_address6;  // IPv6; also of the key shared_address

@@ -147,7 +147,8 @@ class DeviceChecker {
                                  "link_speed",
                                  "fec",
                                  "link_wait_ms",
-                                 "reconnect"}) {
+                                 "reconnect",
+                                 "reset_on_stall"}) {
             const KeyRow& key = *find_key(SectionKind::port, name);
             if (key.write(&port) != key.initial() && key.write(&port) != key.write(&*parent)) {
                 fail(port,

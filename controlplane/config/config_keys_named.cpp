@@ -186,6 +186,10 @@ constexpr KeyRow kNamedSectionKeys[] = {
     field<&PortConfig::reconnect>(
         {.name = "reconnect",
          .help = "For memif and virtio-user: restart the port when its peer returns."}),
+    field<&PortConfig::reset_on_stall>(
+        {.name = "reset_on_stall",
+         .reloadable = true,
+         .help = "Reset the NIC, or a bond member, when one of its transmit queues hangs."}),
     shared_addresses_row(
         {.name = "shared_address",
          .max = 2,

@@ -26,7 +26,7 @@ const char* reason_to_pause(DeviceState state) {
             return "the driver is recovering the device from an error; no frames pass until it is "
                    "done";
         case DeviceState::needs_reset:
-            return "the driver asks for a reset of the device; no frames pass until it is done";
+            return "the device needs a reset; no frames pass until it is done";
         case DeviceState::replaced:
             return "its interface was deleted and recreated; reopening it";
         case DeviceState::gone:

@@ -37,7 +37,10 @@ unsigned PathSet::rank_of(const RouterPath& path) const noexcept {
     if (path.facts.is_silent && (is_other_prompt || !path.in_use())) {
         return 1;
     }
-    return path.facts.working_port != 0 ? 2 : 3;
+    if (path.facts.is_port_degraded) {
+        return path.facts.working_port != 0 ? 2 : 3;
+    }
+    return path.facts.working_port != 0 ? 4 : 5;
 }
 
 bool PathSet::choose(std::span<const PathFacts> facts, std::uint32_t generation) {

@@ -2,8 +2,9 @@
 // PathSet: the paths to one router, and the choice of those that carry messages. Control thread
 // only; pure.
 //
-// Messages take all paths that are up, with two exceptions:
+// Messages take all paths that are up, with three exceptions:
 // - a path that has been silent for a while, if another one answers meanwhile;
+// - a path whose port has a hung transmit queue, if a path on a healthy port answers;
 // - a partial path (port_sweep.h), if another one is whole.
 // While no path is up, they take the main path.
 //

@@ -67,6 +67,7 @@ struct PathFacts {
     bool is_silent = false;          // Silence::lasting
     bool is_prompt = false;          // it is up, and at most its last test is unanswered
     std::uint16_t working_port = 0;  // see PortSweep
+    bool is_port_degraded = false;   // a transmit queue of its port hangs
 };
 
 class PathTests {

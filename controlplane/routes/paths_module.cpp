@@ -324,7 +324,7 @@ bool PathsModule::choose_paths(std::uint32_t ports_up, std::uint64_t now_ms) {
          detours_.advance(table.router_paths(path_tests_, ports_up, now_ms), now_ms)) {
         ask(question);
     }
-    if (!table.choose_paths(path_tests_, detours_, ports_up, now_ms)) {
+    if (!table.choose_paths(path_tests_, detours_, ports_up, now_ms, ports_degraded_)) {
         return false;
     }
     for (const RouterSlot& slot : table.routers()) {

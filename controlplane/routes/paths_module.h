@@ -82,6 +82,13 @@ class PathsModule final : public Module {
     // ICMP has reported a smaller MTU towards this address. Probes decide whether that is true.
     void check_mtu(std::uint16_t port, const routing::IpAddress& ip);
 
+    // A bit for each port whose paths are used only if there are no others.
+    void set_degraded_ports(std::uint32_t ports) noexcept { ports_degraded_ = ports; }
+
+    [[nodiscard]] bool has_silent_queue(std::size_t port) const {
+        return port < queue_tests_.size() && !queue_tests_[port].failed().empty();
+    }
+
     [[nodiscard]] const PathTests& path_tests() const noexcept { return path_tests_; }
 
     [[nodiscard]] const MtuProbes& mtu_probes() const noexcept { return mtu_probes_; }
@@ -136,6 +143,7 @@ class PathsModule final : public Module {
     MtuProbes mtu_probes_;
     std::vector<QueueTests> queue_tests_;      // by port
     std::vector<std::uint64_t> worker_loops_;  // at the last round of these tests
+    std::uint32_t ports_degraded_ = 0;
     Rebalancing rebalancing_;
     std::optional<PathBasis> path_basis_;  // nullopt: the list must be made anew
     std::uint64_t choose_at_ms_ = 0;

@@ -142,7 +142,8 @@ class RouterTable {
     bool choose_paths(const PathTests& tests,
                       const Detours& detours,
                       std::uint32_t ports_up,
-                      std::uint64_t now_ms);
+                      std::uint64_t now_ms,
+                      std::uint32_t ports_degraded = 0);
 
     // Incremented when a router may have been masked or unmasked, or may have moved.
     [[nodiscard]] std::uint64_t changes() const noexcept { return changes_; }

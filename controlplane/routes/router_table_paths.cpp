@@ -56,7 +56,8 @@ std::vector<RouterPaths> RouterTable::router_paths(const PathTests& tests,
 bool RouterTable::choose_paths(const PathTests& tests,
                                const Detours& detours,
                                std::uint32_t ports_up,
-                               std::uint64_t now_ms) {
+                               std::uint64_t now_ms,
+                               std::uint32_t ports_degraded) {
     bool changed = false;
     std::vector<PathFacts> facts;
     for (std::size_t i = 0; i < routers_.size(); ++i) {
@@ -69,6 +70,7 @@ bool RouterTable::choose_paths(const PathTests& tests,
             facts.push_back((ports_up >> path.to.port & 1) != 0
                                 ? tests.facts_of(path.adjacency, now_ms)
                                 : PathFacts{.state = PathState::down, .has_link = false});
+            facts.back().is_port_degraded = (ports_degraded >> path.to.port & 1) != 0;
         }
         changed |= slot.paths.choose(facts, generation_ + 1);
         const auto router = static_cast<std::uint16_t>(i);

@@ -30,6 +30,12 @@ ServiceState ServiceJudge::judge(const ServiceFacts& facts, std::uint64_t now_ms
     if (std::exchange(path_tests_, facts.path_tests) != facts.path_tests) {
         tested_ms_ = now_ms;
     }
+    // After a PAUSE storm, routers recover at different times. That must not start a failover.
+    yields_for_stall_ = facts.is_impaired && now_ms < healthy_until_ms_ &&
+                        (yields_for_stall_ || facts.has_hung_queue);
+    if (yields_for_stall_) {
+        return {RouterCondition::cut_off, Fitness::yields, true};
+    }
     const bool is_tested = is_valid(tested_ms_, now_ms);
     const bool in_cluster =
         facts.in_cluster || (facts.may_be_first && (facts.reaches_other || !is_tested));

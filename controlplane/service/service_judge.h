@@ -8,6 +8,9 @@
 // - it answers on the management network that it reaches a third router;
 // - it serves a shared address with its full priority;
 // - it tests its path to this router, which has not joined the cluster.
+//
+// A router with a hung transmit queue that it can neither repair nor avoid still delivers some
+// messages. It counts as cut off only while another router reports that it is healthy.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +29,8 @@ struct ServiceFacts {
     bool lacks_sessions = false;     // there are members, but it exchanges claims with none
     bool hears_able_master = false;  // of a shared address
     std::uint64_t path_tests = 0;    // that it has answered since the start
+    bool is_impaired = false;        // messages must pass a port that resets have not repaired
+    bool has_hung_queue = false;     // in the last second
 };
 
 struct ServiceState {
@@ -46,10 +51,18 @@ class ServiceJudge {
     // A router has so long to join. By then, a master that is cut off has lowered its priority,
     // too.
     static constexpr std::uint64_t kPatienceMs = 1'000;
+    static constexpr std::uint64_t kHealthyMs = 2'000;  // for which such an answer counts
 
     // Another router's answer to the question whether it reaches a third one.
     void take_answer(bool is_able, std::uint64_t now_ms) noexcept;
     [[nodiscard]] ServiceState judge(const ServiceFacts& facts, std::uint64_t now_ms) noexcept;
+
+    // Another router accepts agents and has no stalled queue in their way.
+    void note_healthy_router(std::uint64_t now_ms) noexcept {
+        healthy_until_ms_ = now_ms + kHealthyMs;
+    }
+
+    [[nodiscard]] bool yields_for_stall() const noexcept { return yields_for_stall_; }
 
   private:
     struct Answers {
@@ -62,6 +75,8 @@ class ServiceJudge {
     Answers answers_;
     std::uint64_t path_tests_ = 0;
     std::optional<std::uint64_t> tested_ms_;
+    std::uint64_t healthy_until_ms_ = 0;
+    bool yields_for_stall_ = false;
 };
 
 }  // namespace posthaste::controlplane

@@ -24,6 +24,8 @@ constexpr std::string_view kAble = "Sy";
 constexpr std::string_view kUnable = "Sn";
 constexpr std::string_view kDoYouTakeAgents = "SA?";
 constexpr std::string_view kTakesAgents = "SAy";
+constexpr std::string_view kAreYouHealthy = "SH?";
+constexpr std::string_view kHealthy = "SHy";
 constexpr std::uint64_t kRefusingMs = 500;  // a busy store refuses for less
 constexpr std::uint64_t kTakerMs = 2'000;   // for which an answer counts
 
@@ -39,7 +41,11 @@ constexpr FindingKind kRefusesAgents{
     "The router is rejecting all new agents while another member accepts them."};
 constexpr FindingKind kServiceFindings[] = {kCutOff, kRefusesAgents};
 
-std::string cut_off_text(bool in_cluster) {
+std::string cut_off_text(bool in_cluster, bool has_hung_queue) {
+    if (has_hung_queue) {
+        return "a transmit queue hangs, so this router is failing its agents over to a healthy "
+               "router; check the NIC and flow control";
+    }
     return std::string(in_cluster ? "this router reaches no other router on the fabric"
                                   : "this router is not in its cluster") +
            ", and sends its agents to a router that can deliver; check " +
@@ -49,7 +55,9 @@ std::string cut_off_text(bool in_cluster) {
 void judge_service(const Json& snapshot, HealthFindings& found) {
     if (const auto service = snapshot.find("service");
         service != snapshot.end() && service->at("gives_agents_away") == true) {
-        found.add(kCutOff, cut_off_text(service->at("in_cluster") == true));
+        found.add(
+            kCutOff,
+            cut_off_text(service->at("in_cluster") == true, service->contains("has_hung_queue")));
     }
     if (const std::string text =
             snapshot.value("service", Json::object()).value("refuses_agents", "");
@@ -63,14 +71,21 @@ void judge_service(const Json& snapshot, HealthFindings& found) {
 const ModuleInterface ServiceModule::kInterface{.health = judge_service,
                                                 .findings = kServiceFindings};
 
-bool ServiceModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
+bool ServiceModule::poll(Phase phase, std::uint64_t now_ms) {
+    if (phase == Phase::every_second) {
+        stalls_.poll();
+        return false;
+    }
     if (parts_.cluster != nullptr) {
         take_messages(now_ms);
         if (now_ms >= next_members_ms_) {
             next_members_ms_ = now_ms + kMembersMs;
             look_at_members();
-            if (state_.condition == RouterCondition::cut_off) {
+            if (state_.condition == RouterCondition::cut_off && !judge_.yields_for_stall()) {
                 ask(kAreYouAble);
+            }
+            if (depends_on(stalls_.ports().unrepaired)) {
+                ask(kAreYouHealthy);
             }
             watch_refusals(now_ms);
         }
@@ -91,6 +106,9 @@ void ServiceModule::contribute(dataplane::ForwardingState& state) const {
 void ServiceModule::report(Json& snapshot) {
     snapshot["service"] = {{"gives_agents_away", state_.gives_agents_away},
                            {"in_cluster", is_in_cluster()}};
+    if (judge_.yields_for_stall()) {
+        snapshot["service"]["has_hung_queue"] = true;
+    }
     if (const std::string why(parts_.agents.refusal_of_newcomers());
         !why.empty() && !taker_.empty()) {
         snapshot["service"]["refuses_agents"] =
@@ -107,6 +125,11 @@ void ServiceModule::take_messages(std::uint64_t now_ms) {
             judge_.take_answer(text == kAble, now_ms);
         } else if (text == kDoYouTakeAgents && takes_agents()) {
             parts_.cluster->membership().send_direct(router, kTakesAgents);
+        } else if (text == kAreYouHealthy && takes_agents() &&
+                   !depends_on(stalls_.ports().suspect)) {
+            parts_.cluster->membership().send_direct(router, kHealthy);
+        } else if (text == kHealthy) {
+            judge_.note_healthy_router(now_ms);
         } else if (text == kTakesAgents) {
             taker_ = router;
             taker_until_ms_ = now_ms + kTakerMs;
@@ -145,6 +168,31 @@ void ServiceModule::watch_refusals(std::uint64_t now_ms) {
     }
 }
 
+bool ServiceModule::depends_on(std::uint32_t ports) const {
+    if (ports == 0) {
+        return false;
+    }
+    for (std::size_t port = 0; port < parts_.config.ports.size(); ++port) {
+        if ((ports >> port & 1) != 0 && parts_.config.ports[port].role != dataplane::Role::fabric) {
+            return true;
+        }
+    }
+    const auto is_affected = [ports](const RouterPath& path) {
+        return path.in_use() && (ports >> path.to.port & 1) != 0;
+    };
+    // The main path of an unreachable router stays in use. It counts only if there is no other way.
+    bool reaches_any = false;
+    for (const RouterSlot& router : parts_.router_table.routers()) {
+        if (is_reached(router) && !router.detour) {
+            reaches_any = true;
+            if (std::ranges::any_of(router.paths.all(), is_affected)) {
+                return true;
+            }
+        }
+    }
+    return !reaches_any;
+}
+
 bool ServiceModule::takes_agents() const {
     return !draining_ && state_.condition == RouterCondition::well &&
            parts_.agents.refusal_of_newcomers().empty();
@@ -171,7 +219,7 @@ void ServiceModule::judge(std::uint64_t now_ms) {
         next_members_ms_ = now_ms;  // asks at once
     }
     if (state_.gives_agents_away && !before.gives_agents_away) {
-        log_warning(cut_off_text(seen.in_cluster));
+        log_warning(cut_off_text(seen.in_cluster, judge_.yields_for_stall()));
     } else if (before.gives_agents_away && !state_.gives_agents_away) {
         log_notice("this router no longer sends its agents to other routers");
     }
@@ -199,7 +247,9 @@ ServiceFacts ServiceModule::facts() const {
         .may_be_first = parts_.cluster != nullptr && !parts_.cluster->has_seeds() && !has_left(),
         .others_expected = members_.any_expected,
         .lacks_sessions = members_.any_expected && !members_.any_session,
-        .hears_able_master = parts_.shared_addresses.hears_able_master()};
+        .hears_able_master = parts_.shared_addresses.hears_able_master(),
+        .is_impaired = depends_on(stalls_.ports().unrepaired),
+        .has_hung_queue = stalls_.ports().hung != 0};
     for (const RouterSlot& router : parts_.router_table.routers()) {
         seen.others_expected |= router.used && router.configured && !router.member;
         if (is_reached(router) && !has_left()) {

@@ -16,6 +16,7 @@
 #include "controlplane/routes/router_table.h"
 #include "controlplane/routes/settling.h"
 #include "controlplane/service/service_judge.h"
+#include "controlplane/service/stall_recovery.h"
 #include "controlplane/shared_address/shared_address_module.h"
 
 namespace posthaste::controlplane {
@@ -32,10 +33,11 @@ class ServiceModule final : public Module {
         const AgentsModule& agents;
         Settling& settling;
         Cluster* cluster;  // null: this router is in none
+        StallRecovery::Parts stalls;
     };
 
     static const ModuleInterface kInterface;
-    static constexpr std::array kPhases{Phase::admit};
+    static constexpr std::array kPhases{Phase::admit, Phase::every_second};
 
     explicit ServiceModule(const Parts& parts) : parts_(parts) {}
 
@@ -60,6 +62,8 @@ class ServiceModule final : public Module {
     void look_at_members();
     void ask(std::string_view question);
     void watch_refusals(std::uint64_t now_ms);
+    // Whether messages must pass one of these ports, given as bits.
+    [[nodiscard]] bool depends_on(std::uint32_t ports) const;
     [[nodiscard]] bool takes_agents() const;
     void judge(std::uint64_t now_ms);
     void tell_agents(bool reaches_other, std::uint64_t now_ms);
@@ -71,6 +75,7 @@ class ServiceModule final : public Module {
 
     Parts parts_;
     ServiceJudge judge_;
+    StallRecovery stalls_{parts_.stalls};
     ServiceState state_;
     routing::RouterCondition told_ = routing::RouterCondition::well;  // to agents
     std::uint64_t well_ms_ = 0;                                       // when it was well last

@@ -269,6 +269,12 @@ void Bond::run_timers() const noexcept {
     }
 }
 
+void Bond::request_reset(std::size_t member) noexcept {
+    if (const Member& one = *members_[member]; !one.busy && !one.gone) {
+        change_device_state(one.port->ethdev(), DeviceState::works, DeviceState::needs_reset);
+    }
+}
+
 // Leaving comes first, since frames are lost until then.
 std::optional<MemberStep> Bond::next_step(std::uint64_t now_ms) const noexcept {
     std::optional<MemberStep> step;

@@ -94,6 +94,8 @@ class Bond {
 
     void set_groups(std::vector<routing::Mac> groups);
     void run_timers() const noexcept;
+    // The member leaves the bond, is reset and joins again. Ignored during one of its steps.
+    void request_reset(std::size_t member) noexcept;
 
     [[nodiscard]] std::optional<MemberStep> next_step(std::uint64_t now_ms) const noexcept;
     // An active-backup bond without members still polls its last one.

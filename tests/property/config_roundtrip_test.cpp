@@ -159,6 +159,7 @@ void draw_device(Draw& draw, const Config& config, PortConfig& port) {
         port.fec = first.fec;
         port.link_wait_ms = first.link_wait_ms;
         port.reconnect = first.reconnect;
+        port.reset_on_stall = first.reset_on_stall;
     }
 }
 

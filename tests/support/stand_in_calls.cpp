@@ -56,6 +56,16 @@ constexpr auto receive_functions(std::index_sequence<Ethdev...> /*all*/) {
         }...};
 }
 
+template <std::size_t... Ethdev>
+constexpr auto transmit_functions(std::index_sequence<Ethdev...> /*all*/) {
+    return std::array<eth_tx_burst_t, sizeof...(Ethdev)>{
+        [](void* queue, rte_mbuf** frames, std::uint16_t count) {
+            const StandInCard& card = *cards_by_ethdev[Ethdev];
+            const bool hangs = card.queue_hangs && queue == rte_eth_fp_ops[Ethdev].txq.data[0];
+            return hangs || card.paused ? std::uint16_t{0} : card.transmit(queue, frames, count);
+        }...};
+}
+
 // Runs on EAL's interrupt thread, as the events of real drivers do.
 void follow_orders(void* path) {
     static unsigned obeyed = 0;
@@ -121,8 +131,8 @@ bool waited_for_host(StandInCard& card) {
     return true;
 }
 
-constexpr std::array<rte_eth_xstat_name, 3> kCardXstats = {
-    {{"rx_q0_errors"}, {"rx_q1_errors"}, {"rx_crc_errors"}}};
+constexpr std::array<rte_eth_xstat_name, 4> kCardXstats = {
+    {{"rx_q0_errors"}, {"rx_q1_errors"}, {"rx_crc_errors"}, {"rx_xoff_packets"}}};
 
 }  // namespace
 
@@ -239,6 +249,8 @@ const rte_eth_rxtx_callback* rte_eth_add_rx_callback(std::uint16_t ethdev,
 }
 
 int rte_eth_dev_start(std::uint16_t ethdev) {
+    static constexpr auto kTransmit =
+        transmit_functions(std::make_index_sequence<RTE_MAX_ETHPORTS>());
     static constexpr auto kReceive =
         receive_functions(std::make_index_sequence<RTE_MAX_ETHPORTS>());
     const int rc = DPDK_OWN(rte_eth_dev_start)(ethdev);
@@ -246,6 +258,7 @@ int rte_eth_dev_start(std::uint16_t ethdev) {
     if (card != nullptr && rte_eth_fp_ops[ethdev].rx_pkt_burst != kReceive[ethdev]) {
         const std::lock_guard guard(card->lock);
         card->poll = std::exchange(rte_eth_fp_ops[ethdev].rx_pkt_burst, kReceive[ethdev]);
+        card->transmit = std::exchange(rte_eth_fp_ops[ethdev].tx_pkt_burst, kTransmit[ethdev]);
         card->started = true;
         card->fec = 0;
         card->used_descriptors.clear();
@@ -282,6 +295,7 @@ int rte_eth_dev_reset(std::uint16_t ethdev) {
     card->vlans.clear();
     card->lost = 0;
     card->crc_errors = 0;
+    card->queue_hangs = false;
     card->link_speeds = 0;
     card->half_reset = card->resets_fail;
     return card->half_reset ? -EAGAIN : 0;
@@ -439,6 +453,8 @@ int rte_eth_xstats_get(std::uint16_t ethdev, rte_eth_xstat* xstats, unsigned siz
         xstats[0] = {0, 0};
         xstats[1] = {1, card->lost};
         xstats[2] = {2, card->crc_errors};
+        card->pause_frames += card->paused ? 1 : 0;
+        xstats[3] = {3, card->pause_frames};
     }
     return static_cast<int>(kCardXstats.size());
 }

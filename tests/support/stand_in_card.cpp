@@ -86,6 +86,10 @@ void StandInCard::obey(std::string_view order) {
         crc_errors += std::stoull(std::string(order.substr(order.find(' '))));
     } else if (order == "switch-needs-rs") {
         switch_needs_rs = true;
+    } else if (order == "queue-hangs") {
+        queue_hangs = true;
+    } else if (order == "pause" || order == "resume") {
+        paused = order == "pause";
     } else if (order == "recovering") {
         recovering = true;
         event = RTE_ETH_EVENT_ERR_RECOVERING;

@@ -55,6 +55,8 @@ struct StandInCard {
     // "resets-fail", "resets-work", "host-hangs", "host-answers": what later calls do.
     // "corrupt N": N frames had a CRC error. "switch-needs-rs": no link without Reed-Solomon FEC.
     // After "host-hangs", the xstats of every model hang.
+    // "queue-hangs": transmit queue 0 accepts nothing until a reset.
+    // "pause", "resume": in between, no queue accepts frames, and rx_xoff_packets rises.
     // Takes the lock itself.
     void obey(std::string_view order);
 
@@ -93,6 +95,11 @@ struct StandInCard {
     std::uint32_t fec = 0;          // as given to rte_eth_fec_set
     bool switch_needs_rs = false;
     std::vector<std::pair<rte_eth_event_type, std::pair<rte_eth_dev_cb_fn, void*>>> listeners;
+
+    eth_tx_burst_t transmit = nullptr;  // of the software device
+    std::atomic<bool> queue_hangs{false};
+    std::atomic<bool> paused{false};
+    std::uint64_t pause_frames = 0;
 
     std::atomic<bool> host_hangs{false};
     std::atomic<unsigned> waiting_for_host{0};  // threads

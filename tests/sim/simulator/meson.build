@@ -16,6 +16,8 @@ foreach name : [
   'rte_eth_link_get_nowait',
   'rte_eth_rx_queue_setup',
   'rte_eth_stats_get',
+  'rte_eth_xstats_get',
+  'rte_eth_xstats_get_names',
   'rte_free',
   'rte_get_tsc_hz',
   'rte_hash_create',

@@ -95,6 +95,10 @@ Json World::set_interface(const Json& command) {
     take(command, "buffer_failures", interface.card_faults.buffer_failures);
     take(command, "cannot_transmit", interface.card_faults.cannot_transmit);
     take(command, "driver_hangs", interface.card_faults.driver_hangs);
+    take(command, "hung_queue", interface.stall.hung_queue);
+    take(command, "survives_reset", interface.stall.survives_reset);
+    take(command, "paused", interface.stall.paused);
+    take(command, "counts_pauses", interface.stall.counts_pauses);
     if (command.contains("mac")) {
         interface.mac = command["mac"];
     }

@@ -50,6 +50,20 @@ class VirtualFaults(Faults):
             host.set(poll_delay=seconds)
         return Fault(*(partial(host.set, poll_delay=0.0) for host in hosts))
 
+    def hang_queue(self, number: int, interface: str, queue: int,
+                   survives_reset: bool = False) -> Fault:
+        """A transmit queue of a router's NIC fills its ring, and then accepts nothing."""
+        change = partial(self._site.routers[number].namespace.set_interface, interface)
+        change(hung_queue=queue, survives_reset=survives_reset)
+        return Fault(partial(change, hung_queue=-1))
+
+    def pause_storm(self, interface: str, *numbers: int, counted: bool = True) -> Fault:
+        """The switch pauses these routers. `counted`: their driver has a pause counter."""
+        hosts = [self._site.routers[number].namespace for number in numbers]
+        for host in hosts:
+            host.set_interface(interface, paused=True, counts_pauses=counted)
+        return Fault(*(partial(host.set_interface, interface, paused=False) for host in hosts))
+
     def slow_disk(self, number: int, sync_seconds: float) -> Fault:
         host = self._site.routers[number].namespace
         host.set(sync_time=sync_seconds)

@@ -37,6 +37,8 @@ decltype(rte_eth_dev_start) __real_rte_eth_dev_start;
 decltype(rte_eth_dev_stop) __real_rte_eth_dev_stop;
 decltype(rte_eth_link_get_nowait) __real_rte_eth_link_get_nowait;
 decltype(rte_eth_stats_get) __real_rte_eth_stats_get;
+decltype(rte_eth_xstats_get) __real_rte_eth_xstats_get;
+decltype(rte_eth_xstats_get_names) __real_rte_eth_xstats_get_names;
 }
 
 namespace {
@@ -228,6 +230,31 @@ int __wrap_rte_eth_stats_get(std::uint16_t ethdev, rte_eth_stats* stats) {
         stats->imissed = card->faults().missed_frames;
     }
     return result;
+}
+
+// These two append a pause counter to the null device's xstats.
+int __wrap_rte_eth_xstats_get_names(std::uint16_t ethdev,
+                                    rte_eth_xstat_name* names,
+                                    unsigned size) {
+    const int count = __real_rte_eth_xstats_get_names(ethdev, names, size);
+    if (count < 0 || devices[ethdev].card == nullptr) {
+        return count;
+    }
+    if (static_cast<unsigned>(count) < size) {
+        names[count] = rte_eth_xstat_name{"rx_xoff_packets"};
+    }
+    return count + 1;
+}
+
+int __wrap_rte_eth_xstats_get(std::uint16_t ethdev, rte_eth_xstat* xstats, unsigned size) {
+    const int count = __real_rte_eth_xstats_get(ethdev, xstats, size);
+    if (count < 0 || devices[ethdev].card == nullptr) {
+        return count;
+    }
+    if (const auto index = static_cast<unsigned>(count); index < size) {
+        xstats[index] = {index, devices[ethdev].card->pause_frames()};
+    }
+    return count + 1;
 }
 
 }  // extern "C"

@@ -34,7 +34,7 @@ std::uint16_t receive_burst(std::uint16_t ethdev,
 
 // The null device frees the frames afterwards.
 std::uint16_t transmit_burst(std::uint16_t /*ethdev*/,
-                             std::uint16_t /*queue*/,
+                             std::uint16_t queue,
                              rte_mbuf** frames,
                              std::uint16_t count,
                              void* interface) {
@@ -42,8 +42,16 @@ std::uint16_t transmit_burst(std::uint16_t /*ethdev*/,
     while (faults.driver_hangs) {
         Thread::running->wait_for_whole(kSecond);
     }
-    if (faults.cannot_transmit) {
+    TransmitStall& stall = static_cast<Interface*>(interface)->stall;
+    stall.pause_frames += stall.paused && stall.counts_pauses ? 1 : 0;
+    if (faults.cannot_transmit || stall.paused) {
         return 0;
+    }
+    if (queue == stall.hung_queue) {
+        constexpr unsigned kRingFrames = 512;
+        const unsigned taken = std::min<unsigned>(count, kRingFrames - stall.ring_used);
+        stall.ring_used += taken;
+        return static_cast<std::uint16_t>(taken);
     }
     for (const rte_mbuf* part : std::span(frames, count)) {
         Bytes frame;
@@ -69,6 +77,10 @@ Card::Card(std::uint16_t ethdev, Interface& interface, std::vector<Queue> queues
         CHECK(callbacks_.on_transmit(ethdev, queue, transmit_burst, &interface));
     }
     interface.card_faults = {};
+    interface.stall.ring_used = 0;
+    if (!interface.stall.survives_reset) {
+        interface.stall.hung_queue = -1;
+    }
     interface.driver = [this](Bytes frame) { take(std::move(frame)); };
 }
 

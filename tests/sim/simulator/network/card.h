@@ -28,6 +28,10 @@ class Card {
 
     [[nodiscard]] const CardFaults& faults() const noexcept { return interface_.card_faults; }
 
+    [[nodiscard]] std::uint64_t pause_frames() const noexcept {
+        return interface_.stall.pause_frames;
+    }
+
   private:
     void take(Bytes frame);
 

@@ -20,6 +20,16 @@ struct CardFaults {
     bool driver_hangs = false;  // when it transmits
 };
 
+// Unlike CardFaults, these can outlast a restart of the device.
+struct TransmitStall {
+    int hung_queue = -1;  // it fills its ring, and then accepts nothing
+    bool survives_reset = false;
+    unsigned ring_used = 0;
+    bool paused = false;  // by the switch: no queue accepts frames
+    bool counts_pauses = true;
+    std::uint64_t pause_frames = 0;
+};
+
 class Interface {
   public:
     using Receiver = std::function<void(Interface&, const Packet&)>;
@@ -48,6 +58,7 @@ class Interface {
     bool is_behind_nat = false;         // the hosts of this link
     std::function<void(Bytes)> driver;  // takes the frames in place of the host
     CardFaults card_faults;
+    TransmitStall stall;
 
   private:
     struct Neighbour {
