@@ -322,6 +322,7 @@ router_lib = static_library(
     'ports/capture_files.cpp',
     'ports/port_commands.cpp',
     'ports/port_xstats.cpp',
+    'ports/port_driver_report.cpp',
     'ports/port_metrics.cpp',
     'ports/port_slot.cpp',
     'ports/ports.cpp',

@@ -156,6 +156,8 @@ ports_lib = static_library(
     'sockets/udp_socket.cpp',
     'trains/packet_ring.cpp',
     'trains/train.cpp',
+    'ports/burst_modes.cpp',
+    'ports/device_setup.cpp',
   ],
   # rte_eth_fec_set() is experimental.
   cpp_args: [dataplane_args, keep_assertions, steering, '-DALLOW_EXPERIMENTAL_API'],
@@ -176,8 +178,7 @@ bonds = declare_dependency(
   link_with: static_library(
     'bonds',
     ['bonds/bond.cpp', 'bonds/bond_device.cpp', 'bonds/queue_hooks.cpp'],
-    # rte_eth_dev_conf_get() is experimental.
-    cpp_args: [dataplane_args, keep_assertions, '-DALLOW_EXPERIMENTAL_API'],
+    cpp_args: [dataplane_args, keep_assertions],
     dependencies: bonds_needs,
     override_options: usual_optimization,
   ),

@@ -11,6 +11,7 @@
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/ports/bond_options.h"
+#include "controlplane/ports/port_driver_report.h"
 #include "controlplane/ports/port_metrics.h"
 #include "controlplane/ports/port_xstats.h"
 #include "controlplane/process/eal.h"
@@ -214,6 +215,7 @@ void PortCommands::report(Json& snapshot) {
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
         Json& port = snapshot["ports"].emplace_back(port_row(i, since_start));
         report_queue_problems(parts_.ports[i], parts_.ports.queues()[i], port);
+        report_link_mismatches(parts_.ports[i], port);
         port["agents"] = parts_.rib.agents_on_port(static_cast<std::uint16_t>(i));
         port["drops"] = counts_by_name(routing::kDropNames, totals.ports[i].drops);
         const FastPathTotals fast = fast_path_totals(i, since_start);
@@ -283,6 +285,7 @@ Outcome PortCommands::show_ports() {
     Json rows = Json::array();
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
         rows.push_back(port_row(i, cleared_));
+        report_burst_modes(parts_.ports[i], rows.back());
         rows.back()["xstats"] = xstats_rows(parts_.ports[i], cleared_.xstats[i]);
     }
     return rows;

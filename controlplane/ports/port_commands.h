@@ -52,6 +52,9 @@ class PortCommands final : public Module {
     // tx_errors, tx_stuck: those for vanished or slow hosts of a socket port, stuck_host: the last
     // such host|null, reconnects}]
     //
+    // rx_burst_mode and tx_burst_mode name the driver's receive and transmit functions, or are
+    // null.
+    //
     // tx_refused and tx_flushed are parts of tx_discarded. peer_queues is the number of queues on
     // which a vhost or memif peer sends, and otherwise null.
     //

@@ -89,6 +89,19 @@ constexpr FindingKind kQueuesUnread{
     Severity::critical,
     Fails::check_only,
     "A vhost peer sends on more queues than the port's device string allows."};
+constexpr FindingKind kLinkMismatch{
+    "link_mismatch",
+    Severity::warning,
+    Fails::check_only,
+    "A link's speed or FEC mode differs from the configured one, or its driver cannot set fec."};
+
+void check_link_settings(const Json& port, HealthFindings& found) {
+    for (const Json& text : port.value("link_mismatches", Json::array())) {
+        found.add(kLinkMismatch,
+                  "port " + port.at("name").get<std::string>() + ": " + text.get<std::string>() +
+                      "; configure the link on the switch or with ethtool, or remove the key");
+    }
+}
 
 void judge_queues(const Json& port, HealthFindings& found) {
     const std::string named = "port " + port.at("name").get<std::string>();
@@ -160,18 +173,20 @@ void judge_overload(const Json& rates, HealthFindings& found) {
 
 constexpr std::array<MetricGroup, 1> kPortMetricGroups = {{{50, kPortMetrics}}};
 
-constexpr std::array<FindingKind, 8> kPortFindings = {kPortDown,
+constexpr std::array<FindingKind, 9> kPortFindings = {kPortDown,
                                                       kNoPortUp,
                                                       kOverloaded,
                                                       kFramesMissed,
                                                       kHostStuck,
                                                       kTxStalled,
                                                       kFramesRefused,
+                                                      kLinkMismatch,
                                                       kQueuesUnread};
 
 void judge_ports(const Json& snapshot, HealthFindings& found) {
     bool any_up = false;
     for (const Json& port : snapshot.at("ports")) {
+        check_link_settings(port, found);
         judge_hosts(port, snapshot.at("rates"), found);
         if (port.at("up") == true) {
             any_up = true;

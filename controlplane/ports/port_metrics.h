@@ -9,7 +9,7 @@
 namespace posthaste::controlplane {
 
 extern const std::array<MetricGroup, 1> kPortMetricGroups;
-extern const std::array<FindingKind, 8> kPortFindings;
+extern const std::array<FindingKind, 9> kPortFindings;
 
 void judge_ports(const Json& snapshot, HealthFindings& found);
 

@@ -7,6 +7,7 @@
 #include "controlplane/config/port_devices.h"
 #include "controlplane/ports/bond_keeper.h"
 #include "controlplane/ports/bond_options.h"
+#include "controlplane/ports/port_driver_report.h"
 #include "controlplane/ports/port_options.h"
 #include "controlplane/process/log.h"
 #include "controlplane/workers/port_views.h"
@@ -110,6 +111,7 @@ tl::expected<void, std::string> Ports::open_device(std::size_t index) {
     } else if (!slot.up) {
         log_warning(named + "no link yet; the port is used as soon as it has one");
     }
+    log_lowered_limits(slot);
     const unsigned filled = slot.device->filled_queues();
     if (filled != 0 && filled < slot.device->rx_queues()) {
         log_warning(named + "the NIC distributes frames over " + std::to_string(filled) +

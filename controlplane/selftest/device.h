@@ -57,6 +57,11 @@ class Device {
     // Of a bond: its first member, which has its driver and queues.
     [[nodiscard]] const dataplane::Port& port() const { return *port_; }
 
+    // The single device, or all members of the bond.
+    [[nodiscard]] std::vector<const dataplane::Port*> ports() const {
+        return bond_ ? bond_->devices() : std::vector{&port()};
+    }
+
   private:
     Device() = default;
 

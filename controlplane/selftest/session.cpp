@@ -17,6 +17,7 @@
 #include "controlplane/selftest/checks.h"
 #include "controlplane/selftest/device_cable.h"
 #include "controlplane/selftest/report.h"
+#include "dataplane/ports/burst_modes.h"
 
 namespace posthaste::controlplane::selftest {
 namespace {
@@ -59,6 +60,13 @@ Json driver_facts(Device& device) {
     facts["tx_queues"] = port.tx_queues();
     facts["rx_descriptors"] = port.rx_descriptors();
     facts["tx_descriptors"] = port.tx_descriptors();
+    const dataplane::BurstModes modes = dataplane::burst_modes_of(device.ports());
+    if (!modes.rx.empty()) {
+        facts["rx_burst_mode"] = modes.rx;
+    }
+    if (!modes.tx.empty()) {
+        facts["tx_burst_mode"] = modes.tx;
+    }
     facts["rss"] = port.offers_rss();
     facts["checksum_offload"] = port.offers_rx_checksum();
     facts["promiscuous"] = rte_eth_promiscuous_get(ethdev) == 1;

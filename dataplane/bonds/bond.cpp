@@ -49,14 +49,6 @@ void discard_received(const Port& port) {
 
 }  // namespace
 
-std::optional<std::uint32_t> link_mbps_of(const Port& device) noexcept {
-    rte_eth_link link{};
-    const bool known = device.link_up() && rte_eth_link_get_nowait(device.ethdev(), &link) == 0 &&
-                       link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN &&
-                       link.link_speed != RTE_ETH_SPEED_NUM_NONE;
-    return known ? std::optional(link.link_speed) : std::nullopt;
-}
-
 Bond::Bond(const PortOptions& port, const BondOptions& options)
     : options_(port),
       preferred_(DeviceString(options.preferred).name()),
@@ -77,6 +69,9 @@ tl::expected<std::unique_ptr<Bond>, std::string> Bond::open(const PortOptions& p
         if (auto opened = bond->open_member(take_from_eal(device)); !opened) {
             return tl::unexpected(std::move(opened).error());
         }
+    }
+    if (auto equal = bond->equalize_members(); !equal) {
+        return tl::unexpected(std::move(equal).error());
     }
     if (auto started = bond->start(); !started) {
         return tl::unexpected("port " + port.name + ": " + started.error());
@@ -107,15 +102,40 @@ Bond::Done Bond::open_member(const std::string& device) {
         model_ = member.port;
         options_.mac = model_->mac();
         options_.rx_queues = model_->rx_queues();
-        options_.fit_rx_queues = false;
-    }
-    if (member.port->tx_queues() != model_->tx_queues()) {
-        return tl::unexpected("port " + options_.name + ": " + member.shown.name + " has " +
-                              std::to_string(member.port->tx_queues()) + " transmit queues, and " +
-                              members_.front()->shown.name + " has " +
-                              std::to_string(model_->tx_queues()) + "; bond devices of one kind");
     }
     return {};
+}
+
+// The bonding driver gives all members the same queue counts and link settings.
+Bond::Done Bond::equalize_members() {
+    DeviceLimits common;
+    for (const auto& member : members_) {
+        const DeviceLimits own = member->port->accepted();
+        common = {.rx_queues = std::min(common.rx_queues, own.rx_queues),
+                  .tx_queues = std::min(common.tx_queues, own.tx_queues),
+                  .fixed_speed = common.fixed_speed && own.fixed_speed};
+    }
+    for (const auto& member : members_) {
+        Port& port = *member->port;
+        if (auto done = port.accepted() == common ? Done{} : port.restrict_to(common); !done) {
+            return done;
+        }
+        if (port.accepted() != common) {
+            return tl::unexpected(
+                "port " + options_.name + ": " + member->shown.name +
+                " cannot use the same queue counts as the other members; bond devices of one kind");
+        }
+    }
+    return {};
+}
+
+std::vector<const Port*> Bond::devices() const {
+    std::vector<const Port*> ports;
+    ports.reserve(members_.size());
+    for (const auto& member : members_) {
+        ports.push_back(member->busy ? nullptr : member->port.get());
+    }
+    return ports;
 }
 
 Bond::Done Bond::start() {

@@ -48,9 +48,6 @@ struct MemberStep {
     std::size_t member = 0;
 };
 
-// nullopt: the device has no link, or does not tell its speed.
-[[nodiscard]] std::optional<std::uint32_t> link_mbps_of(const Port& device) noexcept;
-
 class Bond {
   public:
     using Done = tl::expected<void, std::string>;
@@ -83,6 +80,9 @@ class Bond {
     [[nodiscard]] const BondMember& operator[](std::size_t member) const {
         return members_[member]->shown;
     }
+
+    // By member. Null during a step of that member.
+    [[nodiscard]] std::vector<const Port*> devices() const;
 
     // During a step, those from before it.
     [[nodiscard]] PortStats stats(std::size_t member) noexcept;
@@ -120,6 +120,7 @@ class Bond {
 
     Bond(const PortOptions& port, const BondOptions& options);
     [[nodiscard]] Done open_member(const std::string& device);
+    [[nodiscard]] Done equalize_members();
     [[nodiscard]] Done start();
     [[nodiscard]] Done hand_to_driver(Member& member);
     [[nodiscard]] Done take_from_driver(Member& member) const;

@@ -11,6 +11,7 @@
 #include <array>
 #include <bit>
 
+#include "dataplane/ports/device_setup.h"
 #include "dataplane/ports/port_text.h"
 
 namespace posthaste::dataplane {
@@ -114,32 +115,28 @@ BondDevice::Done BondDevice::set_up_lacp() const {
 }
 
 BondDevice::Done BondDevice::configure(const PortOptions& options, const Port& model) const {
-    rte_eth_conf conf{};
     rte_eth_dev_info info{};
     std::uint16_t mtu = 0;
-    int rc = rte_eth_dev_conf_get(model.ethdev(), &conf);
-    rc = rc != 0 ? rc : rte_eth_dev_get_mtu(model.ethdev(), &mtu);
+    int rc = rte_eth_dev_get_mtu(model.ethdev(), &mtu);
     rc = rc != 0 ? rc : rte_eth_dev_info_get(ethdev_, &info);
+    if (rc != 0) {
+        return refused("configure the bond", rc);
+    }
+    DeviceSetup setup = model.setup();
+    setup.members = members_.load(std::memory_order_relaxed);
+    rte_eth_conf& conf = setup.conf;
     conf.intr_conf = {};
     conf.rxmode.mtu = std::min(mtu, options.mtu);  // af_packet reports 1500 whatever it carries
     conf.rxmode.offloads &= info.rx_offload_capa;
     conf.txmode.offloads &= info.tx_offload_capa;
     conf.rx_adv_conf.rss_conf.rss_hf &= info.flow_type_rss_offloads;
-    rc = rc != 0 ? rc : rte_eth_dev_configure(ethdev_, model.rx_queues(), model.tx_queues(), &conf);
-    std::uint16_t rx_descriptors = model.rx_descriptors();
-    std::uint16_t tx_descriptors = model.tx_descriptors();
-    rc = rc != 0 ? rc : rte_eth_dev_adjust_nb_rx_tx_desc(ethdev_, &rx_descriptors, &tx_descriptors);
-    rte_eth_rxconf receive = info.default_rxconf;
-    receive.rx_drop_en = model.rx_queues() > 1 ? 1 : receive.rx_drop_en;  // as for a single card
-    const auto any_node = static_cast<unsigned>(SOCKET_ID_ANY);  // a member's rings lie on its node
-    for (std::uint16_t queue = 0; rc == 0 && queue < model.rx_queues(); ++queue) {
-        rc = rte_eth_rx_queue_setup(
-            ethdev_, queue, rx_descriptors, any_node, &receive, options.pool);
+    Done done = set_up_device(ethdev_, setup);
+    if (!done && (conf.link_speeds & RTE_ETH_LINK_SPEED_FIXED) != 0) {
+        // The bonding driver refuses a fixed speed that its members accept but do not advertise.
+        conf.link_speeds &= ~RTE_ETH_LINK_SPEED_FIXED;
+        done = set_up_device(ethdev_, setup);
     }
-    for (std::uint16_t queue = 0; rc == 0 && queue < model.tx_queues(); ++queue) {
-        rc = rte_eth_tx_queue_setup(ethdev_, queue, tx_descriptors, any_node, nullptr);
-    }
-    return rc == 0 ? Done{} : refused("configure the bond", rc);
+    return done;
 }
 
 BondDevice::Done BondDevice::start(const PortOptions& options, const Port& model) {

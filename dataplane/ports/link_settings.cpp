@@ -3,90 +3,109 @@
 
 #include <rte_ethdev.h>
 
-#include <algorithm>
 #include <cerrno>
 
-#include "dataplane/ports/drivers.h"
+#include "dataplane/ports/port.h"
 #include "dataplane/ports/port_text.h"
 
 namespace posthaste::dataplane {
 
 namespace {
 
-// 0 if this DPDK release does not know the speed. `speed` is an index of kNicSpeedNames.
-std::uint32_t link_speed_flag(std::size_t speed) {
-    constexpr std::array<std::uint32_t, kNicSpeedNames.size()> kMbps = {
-        0, 1'000, 2'500, 5'000, 10'000, 25'000, 40'000, 50'000, 100'000, 200'000, 400'000};
-    return rte_eth_speed_bitflag(kMbps[speed], RTE_ETH_LINK_FULL_DUPLEX);
+constexpr std::array<std::uint32_t, kNicSpeedNames.size()> kNicSpeedMbps = {
+    0, 1'000, 2'500, 5'000, 10'000, 25'000, 40'000, 50'000, 100'000, 200'000, 400'000};
+
+constexpr std::array<std::uint32_t, kFecNames.size()> kFecMasks = {
+    0,
+    RTE_ETH_FEC_MODE_CAPA_MASK(AUTO),
+    RTE_ETH_FEC_MODE_CAPA_MASK(NOFEC),
+    RTE_ETH_FEC_MODE_CAPA_MASK(BASER),
+    RTE_ETH_FEC_MODE_CAPA_MASK(RS)};
+
+std::string speed_setting(NicSpeed speed) {
+    return "link_speed = " + std::string(kNicSpeedNames[static_cast<std::size_t>(speed)]);
 }
 
-// Many other drivers list speeds in speed_capa, but silently ignore link_speeds.
-bool applies_link_speed(const DriverTraits& traits) {
-    constexpr std::array<std::string_view, 6> kPrefixes = {
-        "net_bnxt", "net_e1000", "net_i40e", "net_ice", "net_igc", "net_ixgbe"};
-    return std::ranges::count(kPrefixes, traits.prefix) > 0;
+std::string fec_name(Fec fec) {
+    return std::string(kFecNames[static_cast<std::size_t>(fec)]);
 }
 
-std::string fec_setting(Fec fec) {
-    return "fec = " + std::string(kFecNames[static_cast<std::size_t>(fec)]);
+// Without a link, drivers report the configured modes instead of the active one.
+std::optional<Fec> active_fec(const Port& device) {
+    std::uint32_t mask = 0;
+    if (device.link_up() && rte_eth_fec_get(device.ethdev(), &mask) == 0) {
+        for (const Fec fec : {Fec::off, Fec::baser, Fec::rs}) {
+            if (mask == kFecMasks[static_cast<std::size_t>(fec)]) {
+                return fec;
+            }
+        }
+    }
+    return std::nullopt;
+}
+
+std::string speed_mismatch(const Port& device, NicSpeed speed) {
+    const auto mbps = speed == NicSpeed::automatic ? std::nullopt : link_mbps_of(device);
+    if (!mbps || *mbps == kNicSpeedMbps[static_cast<std::size_t>(speed)]) {
+        return {};
+    }
+    return speed_setting(speed) + ", but the link runs at " + std::to_string(*mbps) + " Mbit/s";
+}
+
+std::string fec_mismatch(const Port& device, Fec fec) {
+    const bool is_specific = fec != Fec::unchanged && fec != Fec::automatic;
+    const auto active = is_specific ? active_fec(device) : std::nullopt;
+    const int error = device.fec_error();
+    if (active ? *active == fec : error == 0) {
+        return {};
+    }
+    std::string text = "fec = " + fec_name(fec);
+    if (error != 0) {
+        text += error == -ENOTSUP ? " is not supported by the driver in this DPDK release"
+                                  : " is refused by the NIC (" + why(error) + ")";
+    }
+    if (active) {
+        text += (error != 0 ? ", and" : ", but") + (" the link's FEC is " + fec_name(*active));
+    }
+    return text;
 }
 
 }  // namespace
 
-tl::expected<std::uint32_t, std::string> link_speeds_for(const rte_eth_dev_info& info,
-                                                         NicSpeed speed,
-                                                         Fec fec) {
-    const DriverTraits& traits = traits_of(info.driver_name);
-    const bool kernel_owns_link =
-        traits.cards.binding == Binding::kernel_driver || traits.has_packet_sockets;
-    const std::string unsupported =
-        std::string(" is not supported with the driver ") + info.driver_name + "; remove the key" +
-        (kernel_owns_link ? ", and configure the interface with ethtool" : "");
-    if (fec != Fec::unchanged && (kernel_owns_link || traits.needs_address)) {
-        return tl::unexpected(fec_setting(fec) + unsupported);
-    }
+tl::expected<std::uint32_t, std::string> link_speeds_for(NicSpeed speed, bool fixed) {
     if (speed == NicSpeed::automatic) {
         return std::uint32_t{RTE_ETH_LINK_SPEED_AUTONEG};
     }
-    const auto index = static_cast<std::size_t>(speed);
-    const std::string setting = "link_speed = " + std::string(kNicSpeedNames[index]);
-    if (!applies_link_speed(traits)) {
-        return tl::unexpected(setting + unsupported);
-    }
-    if ((info.speed_capa & link_speed_flag(index)) == 0) {
-        std::string allowed = "auto";
-        for (std::size_t other = 1; other < kNicSpeedNames.size(); ++other) {
-            if ((info.speed_capa & link_speed_flag(other)) != 0) {
-                allowed.append(", ").append(kNicSpeedNames[other]);
-            }
-        }
-        return tl::unexpected(setting + " is not supported by the NIC; allowed: " + allowed);
+    const std::uint32_t flag = rte_eth_speed_bitflag(kNicSpeedMbps[static_cast<std::size_t>(speed)],
+                                                     RTE_ETH_LINK_FULL_DUPLEX);
+    if (flag == 0) {
+        return tl::unexpected(speed_setting(speed) + " is not supported by this DPDK release");
     }
     // Slower links are usually BASE-T, which must negotiate. They advertise only this speed.
-    return link_speed_flag(index) | (speed >= NicSpeed::g10 ? RTE_ETH_LINK_SPEED_FIXED : 0U);
+    return flag | (fixed && speed >= NicSpeed::g10 ? RTE_ETH_LINK_SPEED_FIXED : 0U);
 }
 
-tl::expected<void, std::string> set_fec(std::uint16_t ethdev, Fec fec) {
-    if (fec == Fec::unchanged) {
-        return {};
-    }
-    constexpr std::array<std::uint32_t, kFecNames.size()> kMasks = {
-        0,
-        RTE_ETH_FEC_MODE_CAPA_MASK(AUTO),
-        RTE_ETH_FEC_MODE_CAPA_MASK(NOFEC),
-        RTE_ETH_FEC_MODE_CAPA_MASK(BASER),
-        RTE_ETH_FEC_MODE_CAPA_MASK(RS)};
-    const int rc = rte_eth_fec_set(ethdev, kMasks[static_cast<std::size_t>(fec)]);
-    if (rc == -ENOTSUP) {
-        return tl::unexpected(
-            fec_setting(fec) +
-            " is not supported by the driver in this DPDK release; remove the key");
-    }
-    if (rc != 0) {
-        return tl::unexpected(fec_setting(fec) + " is refused by the NIC: " + why(rc) +
-                              "; choose a mode that it supports at this link speed");
-    }
-    return {};
+std::string with_link_speed(NicSpeed speed) {
+    return speed == NicSpeed::automatic ? "" : " with " + speed_setting(speed);
+}
+
+int set_fec(std::uint16_t ethdev, Fec fec) {
+    return fec == Fec::unchanged
+               ? 0
+               : rte_eth_fec_set(ethdev, kFecMasks[static_cast<std::size_t>(fec)]);
+}
+
+std::optional<std::uint32_t> link_mbps_of(const Port& device) noexcept {
+    rte_eth_link link{};
+    const bool known = device.link_up() && rte_eth_link_get_nowait(device.ethdev(), &link) == 0 &&
+                       link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN &&
+                       link.link_speed != RTE_ETH_SPEED_NUM_NONE;
+    return known ? std::optional(link.link_speed) : std::nullopt;
+}
+
+std::string link_mismatch(const Port& device, NicSpeed speed, Fec fec) {
+    const std::string of_speed = speed_mismatch(device, speed);
+    const std::string of_fec = fec_mismatch(device, fec);
+    return of_speed + (of_speed.empty() || of_fec.empty() ? "" : "; ") + of_fec;
 }
 
 }  // namespace posthaste::dataplane

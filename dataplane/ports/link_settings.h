@@ -4,11 +4,10 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
-
-struct rte_eth_dev_info;
 
 namespace posthaste::dataplane {
 
@@ -32,12 +31,22 @@ enum class Fec : std::uint8_t { unchanged, automatic, off, baser, rs };
 inline constexpr std::array<std::string_view, 5> kFecNames = {
     "default", "auto", "off", "baser", "rs"};
 
-// The value for rte_eth_conf::link_speeds, or why the device cannot have these settings.
-[[nodiscard]] tl::expected<std::uint32_t, std::string> link_speeds_for(const rte_eth_dev_info& info,
-                                                                       NicSpeed speed,
-                                                                       Fec fec);
+// The value for rte_eth_conf::link_speeds. `fixed`: see DeviceLimits.
+[[nodiscard]] tl::expected<std::uint32_t, std::string> link_speeds_for(NicSpeed speed, bool fixed);
 
-// Call it after every start, since a start restores the default mode (ice_phy_conf_link).
-[[nodiscard]] tl::expected<void, std::string> set_fec(std::uint16_t ethdev, Fec fec);
+// For error messages: " with link_speed = 25g". Empty for an automatic speed.
+[[nodiscard]] std::string with_link_speed(NicSpeed speed);
+
+// Returns the driver's error, or 0. Call it after every start, since a start restores the default
+// mode (ice_phy_conf_link).
+[[nodiscard]] int set_fec(std::uint16_t ethdev, Fec fec);
+
+class Port;
+
+// nullopt: the device has no link, or does not tell its speed.
+[[nodiscard]] std::optional<std::uint32_t> link_mbps_of(const Port& device) noexcept;
+
+// Describes how the link differs from these settings. Empty if no difference is known.
+[[nodiscard]] std::string link_mismatch(const Port& device, NicSpeed speed, Fec fec);
 
 }  // namespace posthaste::dataplane

@@ -14,7 +14,6 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <chrono>
 #include <cstring>
 
@@ -130,8 +129,12 @@ tl::expected<std::unique_ptr<Port>, std::string> Port::open(const PortOptions& o
     if (auto made = port->make(); !made) {
         return tl::unexpected(std::move(made).error());
     }
-    if (auto started = port->start(); !started && !patient) {
-        return tl::unexpected(std::move(started).error());
+    auto started = port->start();
+    while (!started && port->lower_limits(started.error())) {
+        started = port->configure().and_then([&port] { return port->start(); });
+    }
+    if (auto ready = started || patient ? port->create_handoff() : started; !ready) {
+        return tl::unexpected(std::move(ready).error());
     }
     // If the peer is present, link comes up soon, so wait for it. A listener without a peer would
     // wait in vain. A card without link is used once it has link: copper takes up to 9 s, and a
@@ -187,8 +190,8 @@ tl::expected<void, std::string> Port::make() {
         return done;
     }
     auto done = configure();
-    if (done) {
-        done = set_up_queues();
+    while (!done && lower_limits(done.error())) {
+        done = configure();
     }
     if (done) {
         done = set_addresses();
@@ -198,9 +201,6 @@ tl::expected<void, std::string> Port::make() {
     } else if (done) {
         const auto with_name = [this](const std::string& text) { return named(text); };
         done = sockets_.open(ethdev_, device_, options_.pool).map_error(with_name);
-    }
-    if (done && handoff_.empty()) {
-        done = create_handoff();
     }
     return done;
 }
@@ -245,51 +245,6 @@ tl::expected<void, std::string> Port::probe() {
     watch_device(ethdev_);
     if (is_vhost()) {
         vhost_ = std::make_unique<VhostQueues>(ethdev_, rx_queues_, device_rx_queues());
-    }
-    return {};
-}
-
-tl::expected<void, std::string> Port::set_up_queues() {
-    // Drivers allow different ring sizes, so use the nearest allowed one. It is a power of two,
-    // since some drivers need that without saying so (ena, ixgbe).
-    constexpr std::uint16_t kMost = 32'768;
-    const std::uint16_t least = habits_->descriptors_min;
-    rx_descriptors_ = std::bit_ceil(std::clamp(options_.rx_descriptors, least, kMost));
-    tx_descriptors_ = std::bit_ceil(std::clamp(options_.tx_descriptors, least, kMost));
-    if (const int rc =
-            rte_eth_dev_adjust_nb_rx_tx_desc(ethdev_, &rx_descriptors_, &tx_descriptors_);
-        rc != 0) {
-        return tl::unexpected(named("the device's descriptor limits cannot be met: " + why(rc)));
-    }
-    rte_eth_dev_info info{};
-    if (const int rc = rte_eth_dev_info_get(ethdev_, &info); rc != 0) {
-        return tl::unexpected(named("cannot read the device information: " + why(rc)));
-    }
-    rte_eth_rxconf receive = info.default_rxconf;
-    // With several queues, drop frames for a full queue. Otherwise such a frame blocks those for
-    // other queues (ixgbe, igb).
-    receive.rx_drop_en = rx_queues_ > 1 ? 1 : receive.rx_drop_en;
-    const int socket = rte_eth_dev_socket_id(ethdev_);
-    const auto numa = static_cast<unsigned>(socket);  // SOCKET_ID_ANY is -1 as well
-    for (std::uint16_t queue = 0; queue < device_rx_queues(); ++queue) {
-        if (const int rc = rte_eth_rx_queue_setup(
-                ethdev_, queue, rx_descriptors_, numa, &receive, options_.pool);
-            rc != 0) {
-            return tl::unexpected(named("receive queue " + std::to_string(queue) + " with " +
-                                        count_of(rx_descriptors_, "descriptor") +
-                                        " is refused: " + why(rc)));
-        }
-    }
-    for (std::uint16_t queue = 0; queue < tx_queues_; ++queue) {
-        if (const int rc = rte_eth_tx_queue_setup(ethdev_, queue, tx_descriptors_, numa, nullptr);
-            rc != 0) {
-            return tl::unexpected(named("transmit queue " + std::to_string(queue) + " with " +
-                                        count_of(tx_descriptors_, "descriptor") +
-                                        " is refused: " + why(rc)));
-        }
-    }
-    if (has_spare_queues_ && !vhost_->attach()) {
-        return tl::unexpected(named("cannot add a receive callback: " + why(rte_errno)));
     }
     return {};
 }
@@ -407,7 +362,8 @@ tl::expected<void, std::string> Port::start() {
         }
     }
     if (const int rc = call_device(rte_eth_dev_start); rc != 0) {
-        return tl::unexpected(named("cannot start the device: " + why(rc)));
+        return tl::unexpected(named("cannot start the device" +
+                                    with_link_speed(options_.link_speed) + ": " + why(rc)));
     }
     started_ = true;
     if (is_tap() && !force_tap_mtu(ethdev_, options_.mtu)) {
@@ -415,8 +371,8 @@ tl::expected<void, std::string> Port::start() {
         return tl::unexpected(named("mtu = " + std::to_string(options_.mtu) +
                                     " is more than tap supports in this DPDK version"));
     }
-    if (auto done = set_fec(ethdev_, options_.fec).and_then([this] { return filters().set(); });
-        !done) {
+    fec_error_ = set_fec(ethdev_, options_.fec);
+    if (auto done = filters().set(); !done) {
         stop();
         return tl::unexpected(named(done.error()));
     }

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "dataplane/ports/device_counters.h"
+#include "dataplane/ports/device_limits.h"
 #include "dataplane/ports/device_state.h"
 #include "dataplane/ports/interface_watch.h"
 #include "dataplane/ports/learned_mtu.h"
@@ -34,6 +35,7 @@ struct rte_ring;
 namespace posthaste::dataplane {
 
 class SocketDevice;
+struct DeviceSetup;
 
 inline constexpr std::uint16_t kNoEthdev = 0xffff;
 inline constexpr unsigned kHandoffFrames = 1024;  // capacity of one handoff ring
@@ -43,7 +45,7 @@ struct PortOptions {
     std::string system_name;  // generated MAC addresses depend on it
     std::string device;       // PCI address, or "driver0,arguments"
     std::uint16_t rx_queues = 1;
-    bool fit_rx_queues = false;   // take fewer if the device cannot fill so many
+    bool fit_rx_queues = false;   // take fewer if the device refuses or cannot fill so many
     std::uint16_t tx_queues = 1;  // one per worker, or as many as the device has
     std::uint16_t mtu = 1500;
     std::uint16_t vlan = 0;
@@ -59,6 +61,7 @@ struct PortOptions {
     bool rx_checksum = true;                 // let the device verify checksums if it can
     NicSpeed link_speed = NicSpeed::automatic;
     Fec fec = Fec::unchanged;
+    DeviceLimits limits;
     std::uint32_t link_wait_ms = 2'000;
     bool reconnect = true;  // an absent peer of memif, vhost or virtio_user is no error
     bool bond_member = false;
@@ -115,6 +118,22 @@ class Port {
     [[nodiscard]] std::uint16_t filled_queues() const noexcept { return filled_queues_; }
 
     [[nodiscard]] std::uint16_t tx_queues() const noexcept { return tx_queues_; }
+
+    // The settings last requested from the driver. Only for a port that has its device.
+    [[nodiscard]] const DeviceSetup& setup() const noexcept { return *setup_; }
+
+    [[nodiscard]] DeviceLimits accepted() const noexcept {
+        return {rx_queues_, tx_queues_, options_.limits.fixed_speed};
+    }
+
+    // Restarts the device with lower limits. Call it before workers are assigned their queues.
+    [[nodiscard]] tl::expected<void, std::string> restrict_to(const DeviceLimits& limits);
+
+    // The first error that made open() lower the limits. Empty if there was none.
+    [[nodiscard]] const std::string& refusal() const noexcept { return refusal_; }
+
+    // The result of set_fec() at the last start.
+    [[nodiscard]] int fec_error() const noexcept { return fec_error_; }
 
     // rx_queues(), and the spare queues of a vhost device.
     [[nodiscard]] std::uint16_t device_rx_queues() const noexcept {
@@ -194,7 +213,10 @@ class Port {
     [[nodiscard]] tl::expected<void, std::string> configure();
     [[nodiscard]] tl::expected<void, std::string> set_spreading(const rte_eth_dev_info& info,
                                                                 rte_eth_conf& conf);
-    [[nodiscard]] tl::expected<void, std::string> set_up_queues();
+    [[nodiscard]] tl::expected<void, std::string> set_up(const rte_eth_dev_info& info,
+                                                         const rte_eth_conf& conf);
+    // Chooses the limits to try after `error`. False if there are none.
+    [[nodiscard]] bool lower_limits(const std::string& error);
     [[nodiscard]] tl::expected<void, std::string> set_addresses();
 
     [[nodiscard]] ReceiveFilters filters() const noexcept {
@@ -228,6 +250,9 @@ class Port {
     std::uint16_t tx_queues_ = 1;
     std::uint16_t rx_descriptors_ = 0;
     std::uint16_t tx_descriptors_ = 0;
+    std::shared_ptr<DeviceSetup> setup_;
+    std::string refusal_;
+    int fec_error_ = 0;
     bool rss_ = false;
     bool rx_checksum_ = false;
     bool started_ = false;

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Port: configures queues, RSS, offloads and MTU as far as the device supports them.
 #include <net/if.h>
+#include <rte_errno.h>
 #include <rte_ethdev.h>
 #include <rte_ether.h>
+#include <rte_ring.h>
 
 #include <algorithm>
 #include <array>
 #include <bit>
 #include <utility>
 
+#include "dataplane/ports/device_setup.h"
 #include "dataplane/ports/input_queues.h"
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port.h"
@@ -81,6 +84,41 @@ std::uint16_t fitting_queues(std::uint16_t wanted,
     return habits.power_of_two_queues ? std::bit_floor(most) : most;
 }
 
+DeviceSetup requested_setup(const rte_eth_conf& conf,
+                            const Port& port,
+                            const PortOptions& options,
+                            const Habits& habits) {
+    // Some drivers need a power of two without saying so (ena, ixgbe).
+    const auto ring_size = [&habits](std::uint16_t wanted) {
+        constexpr std::uint16_t kMost = 32'768;
+        return std::bit_ceil(std::clamp<std::uint16_t>(wanted, habits.descriptors_min, kMost));
+    };
+    return {.conf = conf,
+            .rx_queues = port.device_rx_queues(),
+            .tx_queues = port.tx_queues(),
+            .rx_descriptors = ring_size(options.rx_descriptors),
+            .tx_descriptors = ring_size(options.tx_descriptors),
+            .pool = options.pool};
+}
+
+// A driver's error does not identify the refused setting. So each queue count is tried with a fixed
+// and then a negotiated speed, before the count drops to the next lower power of two.
+std::optional<DeviceLimits> next_limits(const DeviceSetup& refused,
+                                        const PortOptions& options,
+                                        const DriverTraits& traits) {
+    if ((refused.conf.link_speeds & RTE_ETH_LINK_SPEED_FIXED) != 0) {
+        return DeviceLimits{refused.rx_queues, refused.tx_queues, false};
+    }
+    const unsigned most =
+        options.fit_rx_queues ? std::max(refused.rx_queues, refused.tx_queues) : refused.tx_queues;
+    // Paired queues are created from the device's arguments.
+    if (most == 1 || traits.paired_queues) {
+        return std::nullopt;
+    }
+    const auto fewer = static_cast<std::uint16_t>(std::bit_floor(most - 1));
+    return DeviceLimits{fewer, fewer, true};
+}
+
 }  // namespace
 
 tl::expected<void, std::string> Port::configure() {
@@ -88,9 +126,10 @@ tl::expected<void, std::string> Port::configure() {
     if (const int rc = rte_eth_dev_info_get(ethdev_, &info); rc != 0) {
         return tl::unexpected(named("cannot read the device information: " + why(rc)));
     }
-    // Only once: the workers keep their queues when the device is reset.
-    if (std::exchange(options_.fit_rx_queues, false)) {
-        rx_queues_ = options_.rx_queues = fitting_queues(rx_queues_, info, *traits_, *habits_);
+    // The workers keep their queues when the device is reset.
+    if (options_.fit_rx_queues && handoff_.empty()) {
+        const std::uint16_t wanted = std::min(rx_queues_, options_.limits.rx_queues);
+        rx_queues_ = options_.rx_queues = fitting_queues(wanted, info, *traits_, *habits_);
     }
     if (rx_queues_ > info.max_rx_queues) {
         return tl::unexpected(named("queues = " + std::to_string(rx_queues_) +
@@ -106,10 +145,12 @@ tl::expected<void, std::string> Port::configure() {
     if (info.max_tx_queues == 0) {
         return tl::unexpected(named("the device cannot send: it has no transmit queue"));
     }
-    tx_queues_ = std::min(traits_->paired_queues ? rx_queues_ : workers_, info.max_tx_queues);
+    tx_queues_ = std::min({traits_->paired_queues ? rx_queues_ : workers_,
+                           info.max_tx_queues,
+                           options_.limits.tx_queues});
 
     rte_eth_conf conf{};
-    const auto speeds = link_speeds_for(info, options_.link_speed, options_.fec);
+    const auto speeds = link_speeds_for(options_.link_speed, options_.limits.fixed_speed);
     if (!speeds) {
         return tl::unexpected(named(speeds.error()));
     }
@@ -137,14 +178,39 @@ tl::expected<void, std::string> Port::configure() {
     if (device_.pci()) {
         conf.rxmode.mtu = options_.mtu;
     }
-    if (const int rc = rte_eth_dev_configure(ethdev_, device_rx_queues(), tx_queues_, &conf);
-        rc != 0) {
-        return tl::unexpected(named("the device refuses " + count_of(rx_queues_, "receive queue") +
-                                    " and " + count_of(tx_queues_, "transmit queue") + ": " +
-                                    why(rc)));
+    return set_up(info, conf).map_error([this](const std::string& text) { return named(text); });
+}
+
+tl::expected<void, std::string> Port::set_up(const rte_eth_dev_info& info,
+                                             const rte_eth_conf& conf) {
+    setup_ = std::make_shared<DeviceSetup>(requested_setup(conf, *this, options_, *habits_));
+    auto done = set_up_device(
+        ethdev_, *setup_, [&] { return set_device_mtu(ethdev_, device_, info, options_.mtu); });
+    rx_descriptors_ = setup_->rx_descriptors;
+    tx_descriptors_ = setup_->tx_descriptors;
+    if (done && has_spare_queues_ && !vhost_->attach()) {
+        return tl::unexpected("cannot add a receive callback: " + why(rte_errno));
     }
-    auto done = set_device_mtu(ethdev_, device_, info, options_.mtu);
-    return done ? done : tl::unexpected(named(done.error()));
+    return done;
+}
+
+bool Port::lower_limits(const std::string& error) {
+    // Once the handoff rings exist, the workers rely on the queue counts.
+    if (setup_ == nullptr || !handoff_.empty() || peer_loss_ != PeerLoss::no_peer || is_socket()) {
+        return false;
+    }
+    refusal_ = refusal_.empty() ? error : refusal_;
+    const auto next = next_limits(*std::exchange(setup_, nullptr), options_, *traits_);
+    options_.limits = next.value_or(options_.limits);
+    return next.has_value();
+}
+
+tl::expected<void, std::string> Port::restrict_to(const DeviceLimits& limits) {
+    stop();
+    std::ranges::for_each(std::exchange(handoff_, {}), rte_ring_free);
+    options_.limits = limits;
+    const auto started = configure().and_then([this] { return start(); });
+    return started ? create_handoff() : started;
 }
 
 // Configures RSS. Without RSS, several queues are still correct if the device distributes flows

@@ -102,9 +102,6 @@ tl::expected<void, std::string> Port::reset_device() {
         tx_queues_ = promised;
     }
     if (done) {
-        done = set_up_queues();
-    }
-    if (done) {
         done = set_addresses();
     }
     return done ? start() : done;

@@ -81,7 +81,7 @@ programs = declare_dependency(
 # A card with the habits of real drivers: for test programs, and for LD_PRELOAD in a router.
 stand_in_card_lib = static_library(
   'stand_in_card',
-  ['stand_in_calls.cpp', 'stand_in_card.cpp'],
+  ['stand_in_calls.cpp', 'stand_in_card.cpp', 'stand_in_link.cpp'],
   cpp_args: '-DALLOW_EXPERIMENTAL_API',  # rte_eth_dev_conf_get()
   include_directories: root,
   dependencies: dpdk,

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The functions of DPDK that a stand-in card replaces. For other devices they call DPDK's own.
-#include <dlfcn.h>
 #include <poll.h>
 #include <rte_alarm.h>
 #include <rte_dev.h>
@@ -16,23 +15,27 @@
 
 #include "tests/support/stand_in_card.h"
 
-#define DPDK_OWN(function) reinterpret_cast<decltype(&function)>(dlsym(RTLD_NEXT, #function))
-
 namespace {
 
 using posthaste::support::CardMac;
+using posthaste::support::SetupStep;
 using posthaste::support::stand_in;
 using posthaste::support::StandInCard;
 
 constexpr std::string_view kLoopAddress = "0000:af:00.";
 constexpr std::string_view kLoopDevice = "net_ring_card";
+constexpr std::string_view kNullAddress = "0000:b0:00.";
+constexpr std::string_view kNullDevice = "net_null_card";
 
 std::mutex cards_lock;
 // Workers read it without the lock, since a device is closed only when none uses it.
 std::array<std::shared_ptr<StandInCard>, RTE_MAX_ETHPORTS> cards_by_ethdev;
 
-// The ring behind one of the made-up PCI addresses; other names stay.
+// The device behind one of the made-up PCI addresses; other names stay.
 std::string device_for(std::string_view name) {
+    if (name.starts_with(kNullAddress)) {
+        return std::string(kNullDevice).append(name.substr(kNullAddress.size()));
+    }
     return name.starts_with(kLoopAddress) && posthaste::support::card_model() != nullptr
                ? std::string(kLoopDevice).append(name.substr(kLoopAddress.size()))
                : std::string(name);
@@ -131,6 +134,11 @@ bool waited_for_host(StandInCard& card) {
     return true;
 }
 
+bool refuses_queues(std::uint16_t ethdev, SetupStep step, unsigned count) {
+    const StandInCard* const card = stand_in(ethdev);
+    return card != nullptr && card->model->refuses(step, count);
+}
+
 constexpr std::array<rte_eth_xstat_name, 4> kCardXstats = {
     {{"rx_q0_errors"}, {"rx_q1_errors"}, {"rx_crc_errors"}, {"rx_xoff_packets"}}};
 
@@ -143,11 +151,10 @@ StandInCard* posthaste::support::stand_in(std::uint16_t ethdev) {
     const std::lock_guard guard(cards_lock);
     std::shared_ptr<StandInCard>& card = cards_by_ethdev[ethdev];
     const std::string name = card == nullptr ? name_of_ethdev(ethdev) : "";
-    if (!name.empty() && card_model() != nullptr && !name.starts_with("net_null") &&
-        !name.starts_with("net_bond")) {
+    if (const CardModel* const model = card_model_of(name)) {
         card = std::make_shared<StandInCard>();
         card->ethdev = ethdev;
-        card->model = card_model();
+        card->model = model;
         card->knows_own_mac = name.starts_with(kLoopDevice) || name.starts_with("net_af_packet");
         rte_ether_addr address{};
         DPDK_OWN(rte_eth_macaddr_get)(ethdev, &address);
@@ -175,7 +182,7 @@ int rte_eth_dev_get_port_by_name(const char* name, std::uint16_t* ethdev) {
 int rte_eth_dev_close(std::uint16_t ethdev) {
     const std::string name = name_of_ethdev(ethdev);
     const int rc = DPDK_OWN(rte_eth_dev_close)(ethdev);
-    if (name.starts_with(kLoopDevice)) {
+    if (name.starts_with(kLoopDevice) || name.starts_with(kNullDevice)) {
         rte_eal_hotplug_remove("vdev", name.c_str());
     }
     const std::lock_guard guard(cards_lock);
@@ -187,6 +194,7 @@ int rte_eth_dev_info_get(std::uint16_t ethdev, rte_eth_dev_info* info) {
     const int rc = DPDK_OWN(rte_eth_dev_info_get)(ethdev, info);
     if (const StandInCard* const card = rc == 0 ? stand_in(ethdev) : nullptr) {
         info->driver_name = card->model->driver;
+        info->default_rxconf.rx_free_thresh = card->model->vector_thresh;
         info->speed_capa = RTE_ETH_LINK_SPEED_25G | RTE_ETH_LINK_SPEED_100G;
         info->rx_offload_capa |= card->model->has_filters ? RTE_ETH_RX_OFFLOAD_VLAN_FILTER : 0;
     }
@@ -197,22 +205,28 @@ int rte_eth_dev_configure(std::uint16_t ethdev,
                           std::uint16_t rx_queues,
                           std::uint16_t tx_queues,
                           const rte_eth_conf* conf) {
+    if (refuses_queues(ethdev, SetupStep::configure, std::max(rx_queues, tx_queues))) {
+        return -EPERM;
+    }
     rte_eth_conf plain = *conf;
     if (StandInCard* const card = stand_in(ethdev)) {
         const std::lock_guard guard(card->lock);
         card->filters_vlans = (conf->rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0;
+        card->queues = std::max(rx_queues, tx_queues);
         card->link_speeds = conf->link_speeds;
         plain.rxmode.offloads &= ~RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
     }
     return DPDK_OWN(rte_eth_dev_configure)(ethdev, rx_queues, tx_queues, &plain);
 }
 
-// A bond is configured like its first member.
 int rte_eth_dev_conf_get(std::uint16_t ethdev, rte_eth_conf* conf) {
     const int rc = DPDK_OWN(rte_eth_dev_conf_get)(ethdev, conf);
     if (StandInCard* const card = rc == 0 ? stand_in(ethdev) : nullptr) {
         const std::lock_guard guard(card->lock);
         conf->rxmode.offloads |= card->filters_vlans ? RTE_ETH_RX_OFFLOAD_VLAN_FILTER : 0;
+        if (card->model->rewrites_autoneg && conf->link_speeds == RTE_ETH_LINK_SPEED_AUTONEG) {
+            conf->link_speeds = RTE_ETH_LINK_SPEED_10G | RTE_ETH_LINK_SPEED_25G;
+        }
     }
     return rc;
 }
@@ -223,11 +237,25 @@ int rte_eth_rx_queue_setup(std::uint16_t ethdev,
                            unsigned socket,
                            const rte_eth_rxconf* conf,
                            rte_mempool* pool) {
+    if (refuses_queues(ethdev, SetupStep::queue_setup, queue + 1U)) {
+        return -EINVAL;
+    }
     if (StandInCard* const card = stand_in(ethdev)) {
         const std::lock_guard guard(card->lock);
         card->descriptors = descriptors;
+        card->rx_free_thresh = conf != nullptr ? conf->rx_free_thresh : card->model->vector_thresh;
     }
     return DPDK_OWN(rte_eth_rx_queue_setup)(ethdev, queue, descriptors, socket, conf, pool);
+}
+
+int rte_eth_tx_queue_setup(std::uint16_t ethdev,
+                           std::uint16_t queue,
+                           std::uint16_t descriptors,
+                           unsigned socket,
+                           const rte_eth_txconf* conf) {
+    return refuses_queues(ethdev, SetupStep::queue_setup, queue + 1U)
+               ? -EINVAL
+               : DPDK_OWN(rte_eth_tx_queue_setup)(ethdev, queue, descriptors, socket, conf);
 }
 
 // The card calls it, so that its frames pass the card's filters. DPDK gets one that does nothing.
@@ -253,6 +281,13 @@ int rte_eth_dev_start(std::uint16_t ethdev) {
         transmit_functions(std::make_index_sequence<RTE_MAX_ETHPORTS>());
     static constexpr auto kReceive =
         receive_functions(std::make_index_sequence<RTE_MAX_ETHPORTS>());
+    if (StandInCard* const stopped = stand_in(ethdev)) {
+        const std::lock_guard guard(stopped->lock);
+        if ((stopped->link_speeds & stopped->model->refused_speeds) != 0 ||
+            stopped->model->refuses(SetupStep::start, stopped->queues)) {
+            return -EINVAL;
+        }
+    }
     const int rc = DPDK_OWN(rte_eth_dev_start)(ethdev);
     StandInCard* const card = rc == 0 ? stand_in(ethdev) : nullptr;
     if (card != nullptr && rte_eth_fp_ops[ethdev].rx_pkt_burst != kReceive[ethdev]) {
@@ -395,36 +430,6 @@ int rte_eth_promiscuous_disable(std::uint16_t ethdev) {
 int rte_eth_allmulticast_enable(std::uint16_t ethdev) {
     return set_mode(
         ethdev, DPDK_OWN(rte_eth_allmulticast_enable), &StandInCard::all_multicast, true);
-}
-
-// A driver that recovers leaves the link as it was.
-int rte_eth_link_get_nowait(std::uint16_t ethdev, rte_eth_link* link) {
-    const int rc = DPDK_OWN(rte_eth_link_get_nowait)(ethdev, link);
-    if (StandInCard* const card = stand_in(ethdev)) {
-        const std::lock_guard guard(card->lock);
-        static_cast<void>(card->refuses_calls());
-        if ((card->link_speeds & RTE_ETH_LINK_SPEED_FIXED) != 0) {
-            link->link_speed = (card->link_speeds & RTE_ETH_LINK_SPEED_25G) != 0 ? 25'000 : 100'000;
-        }
-        if (card->switch_needs_rs && card->fec != RTE_ETH_FEC_MODE_CAPA_MASK(RS)) {
-            link->link_status = RTE_ETH_LINK_DOWN;
-        }
-    }
-    return rc;
-}
-
-// No software device has FEC.
-int rte_eth_fec_set(std::uint16_t ethdev, std::uint32_t modes) {
-    StandInCard* const card = stand_in(ethdev);
-    if (card == nullptr || !card->model->sets_fec) {
-        return -ENOTSUP;
-    }
-    if (modes == RTE_ETH_FEC_MODE_CAPA_MASK(NOFEC)) {
-        return -EINVAL;
-    }
-    const std::lock_guard guard(card->lock);
-    card->fec = modes;
-    return 0;
 }
 
 int rte_eth_xstats_get_names(std::uint16_t ethdev, rte_eth_xstat_name* names, unsigned size) {

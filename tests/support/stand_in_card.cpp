@@ -18,28 +18,45 @@ constexpr auto kCardModels = std::to_array<CardModel>({
      .vlan_needs_start = true,
      .vlan_keeps_mac = true,
      .groups_end_all_multicast = true},
+    {.name = "bnxt_base_t", .driver = "net_bnxt", .refused_speeds = RTE_ETH_LINK_SPEED_FIXED},
+    {.name = "bnxt_few_rings",
+     .driver = "net_bnxt",
+     .queues_max = 8,
+     .refuses_queues_at = SetupStep::start},
     {.name = "ena", .driver = "net_ena", .has_filters = false, .asks_host = true},
     {.name = "i40e",
      .driver = "net_i40e",
      .refill = 32,
-     .prunes_sources = RTE_VERSION < RTE_VERSION_NUM(23, 7, 0, 0)},  // then the driver turns it off
-    {.name = "iavf", .driver = "net_iavf", .refill = 32, .asks_host = true},
+     .prunes_sources = RTE_VERSION < RTE_VERSION_NUM(23, 7, 0, 0),  // then the driver turns it off
+     .queues_max = 64,
+     .refuses_queues_at = SetupStep::queue_setup,
+     .rewrites_autoneg = true,
+     .vector_thresh = 32},
+    {.name = "iavf",
+     .driver = "net_iavf",
+     .refill = 32,
+     .asks_host = true,
+     .queues_max = 16,
+     .ignores_speed = true},
     {.name = "iavf_untrusted",
      .driver = "net_iavf",
      .refill = 32,
      .untrusted = true,
      .asks_host = true},
-    {.name = "ice", .driver = "net_ice", .refill = 64, .sets_fec = true},
+    {.name = "ice", .driver = "net_ice", .refill = 64, .sets_fec = true, .vector_thresh = 32},
+    {.name = "ice_22_11", .driver = "net_ice", .refill = 64, .ignores_speed = true},
     {.name = "ixgbe",
      .driver = "net_ixgbe",
      .frames_per_call = 32,
      .refill = 32,
      .start_clears_groups = true,
-     .counts_by_queue = true},
+     .counts_by_queue = true,
+     .refused_speeds = RTE_ETH_LINK_SPEED_25G | RTE_ETH_LINK_SPEED_100G},
     {.name = "mlx5",
      .driver = "mlx5_pci",
      .vlan_drops_untagged = true,
-     .refuses_equal_groups = true},
+     .refuses_equal_groups = true,
+     .ignores_speed = true},
 });
 
 [[noreturn]] void end_for_unknown(const char* what, std::string_view word) {
@@ -77,6 +94,16 @@ const CardModel* card_model() {
     return chosen_model();
 }
 
+const CardModel* card_model_of(std::string_view device) {
+    static const char* const second = std::getenv("POSTHASTE_STAND_IN_SECOND");
+    if (second != nullptr && device == "net_null_card1") {
+        return model_named(second);
+    }
+    const bool is_plain = device.empty() || device.starts_with("net_bond") ||
+                          (device.starts_with("net_null") && !device.starts_with("net_null_card"));
+    return is_plain ? nullptr : card_model();
+}
+
 void StandInCard::obey(std::string_view order) {
     rte_eth_event_type event = RTE_ETH_EVENT_UNKNOWN;
     std::unique_lock guard(lock);
@@ -90,6 +117,8 @@ void StandInCard::obey(std::string_view order) {
         queue_hangs = true;
     } else if (order == "pause" || order == "resume") {
         paused = order == "pause";
+    } else if (order == "link-uses-baser") {
+        link_uses_baser = true;
     } else if (order == "recovering") {
         recovering = true;
         event = RTE_ETH_EVENT_ERR_RECOVERING;

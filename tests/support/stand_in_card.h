@@ -6,8 +6,12 @@
 // POSTHASTE_STAND_IN names the model. It applies to all devices but net_null and bonds. The PCI
 // addresses 0000:af:00.0 to .7 are cards that receive what they send. Lines that are appended to
 // the file POSTHASTE_STAND_IN_ORDERS go to obey() of the first card.
+//
+// 0000:b0:00.0 to .7 are cards with many queues and RSS, which take net_null's arguments.
+// POSTHASTE_STAND_IN_SECOND names a different model for 0000:b0:00.1.
 #pragma once
 
+#include <dlfcn.h>
 #include <rte_ethdev.h>
 
 #include <array>
@@ -20,7 +24,12 @@
 #include <utility>
 #include <vector>
 
+// DPDK's implementation of a function that the stand-in replaces.
+#define DPDK_OWN(function) reinterpret_cast<decltype(&function)>(dlsym(RTLD_NEXT, #function))
+
 namespace posthaste::support {
+
+enum class SetupStep : std::uint8_t { configure, queue_setup, start };
 
 struct CardModel {
     std::string_view name;
@@ -40,11 +49,25 @@ struct CardModel {
     bool has_filters = true;
     bool asks_host = false;  // for its counters
     bool sets_fec = false;   // as ice in DPDK 24.11: any mode but off, until the next start
+    // It advertises more queues than this, but refuses them at `refuses_queues_at`.
+    std::uint16_t queues_max = UINT16_MAX;
+    SetupStep refuses_queues_at = SetupStep::configure;
+    std::uint32_t refused_speeds = 0;  // start fails if link_speeds has one of these flags
+    bool ignores_speed = false;
+    bool rewrites_autoneg = false;  // start replaces link_speeds = 0 with a list of speeds
+    // The default rx_free_thresh, and the minimum for vector receive. 0: reports no burst modes.
+    std::uint16_t vector_thresh = 0;
+
+    [[nodiscard]] bool refuses(SetupStep step, unsigned queues) const {
+        return step == refuses_queues_at && queues > queues_max;
+    }
 };
 
 // For devices that are opened from now on. "": none. Ends the program if the name is unknown.
 void use_card_model(std::string_view name);
 [[nodiscard]] const CardModel* card_model();
+// Null if the device with this name is no stand-in.
+[[nodiscard]] const CardModel* card_model_of(std::string_view device);
 
 using CardMac = std::array<std::uint8_t, RTE_ETHER_ADDR_LEN>;
 
@@ -54,6 +77,7 @@ struct StandInCard {
     // "recovering", "recovered", "reset": the driver reports this event.
     // "resets-fail", "resets-work", "host-hangs", "host-answers": what later calls do.
     // "corrupt N": N frames had a CRC error. "switch-needs-rs": no link without Reed-Solomon FEC.
+    // "link-uses-baser": the link has BASE-R FEC, whatever was set.
     // After "host-hangs", the xstats of every model hang.
     // "queue-hangs": transmit queue 0 accepts nothing until a reset.
     // "pause", "resume": in between, no queue accepts frames, and rx_xoff_packets rises.
@@ -94,6 +118,9 @@ struct StandInCard {
     std::uint32_t link_speeds = 0;  // as in rte_eth_conf
     std::uint32_t fec = 0;          // as given to rte_eth_fec_set
     bool switch_needs_rs = false;
+    bool link_uses_baser = false;
+    std::uint16_t queues = 0;  // the larger of the configured counts
+    std::uint16_t rx_free_thresh = 0;
     std::vector<std::pair<rte_eth_event_type, std::pair<rte_eth_dev_cb_fn, void*>>> listeners;
 
     eth_tx_burst_t transmit = nullptr;  // of the software device

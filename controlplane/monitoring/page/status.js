@@ -200,7 +200,7 @@ function showMap(name, ports, routers) {
 function showPorts(ports) {
   showTable("ports", ports, [
     ["Port", "name", "port"], ["State", "state", "state"], ["Role", "role"],
-    ["Addresses", "addresses", "list"],
+    ["Addresses", "addresses", "list"], ["Link, Mbit/s", "link_mbps", "number"],
     ["Received/s", "received_per_second", "number"], ["Bit/s in", "rx_bits_per_second", "number"],
     ["Transmitted/s", "transmitted_per_second", "number"],
     ["Bit/s out", "tx_bits_per_second", "number"], ["Dropped/s", "dropped_per_second", "number"],

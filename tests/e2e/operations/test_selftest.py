@@ -190,6 +190,8 @@ def test_stand_in_cards_pass_as_the_router_sets_them_up(lab, card, warnings):
     report = bench.report(*NO_LOAD, status=0)
     assert all(each["driver"] == f"net_{card.split('_')[0]}" for each in report["ports"])
     assert [row["check"] for row in rows(report, verdict="warning")] == warnings
+    modes = {(each.get("rx_burst_mode"), each.get("tx_burst_mode")) for each in report["ports"]}
+    assert modes == {("Vector AVX2 Offload", "Vector AVX2") if card == "i40e" else (None, None)}
 
 
 def test_a_card_that_refuses_a_second_mac_is_opened_without_it(lab):

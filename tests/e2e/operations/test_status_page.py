@@ -75,6 +75,8 @@ def test_the_page_follows_the_router_and_shows_names_as_text(lab):
         await_text(page, "drops", "unknown_agent")
         await_text(page, "left", "destination")
         await_text(page, "ports", "Fast path")
+        await_text(page, "ports", "Link, Mbit/s")
+        await_text(page, "ports", "10,000")
         assert not page.find_element("id", "bonds").is_displayed()
         page.save_screenshot(str(lab.build / "status-page.png"))
         page.find_element("id", "find").send_keys(str(sender.id))

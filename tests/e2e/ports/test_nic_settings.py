@@ -27,6 +27,18 @@ def await_crc_errors(router, count, member=None):
     wait_until(lambda: router.ports()["lan"]["xstats"] == rows, what=lambda: str(router.ports()))
 
 
+def await_speed(router, device, mbps):
+    def links():
+        rows = router.command("show", "bonds" if device is BOND else "ports")
+        return {(row["up"], row["link_mbps"]) for row in rows}
+    wait_until(lambda: links() == {(True, mbps)}, what=lambda: str(links()))
+
+
+def await_mismatch(router):
+    wait_until(lambda: "link_mismatch" in router.findings())
+    return router.findings()["link_mismatch"]
+
+
 def reset(router):
     router.order_card("reset")
     router.await_logged("was reset")
@@ -78,16 +90,12 @@ def test_commands_are_answered_while_a_driver_hangs_in_its_xstats(lab):
 @ON_BOTH
 def test_speed_and_fec_are_applied_again_after_a_reset(lab, device):
     router = router_on(lab, "ice", {**device, "link_speed": "25G", "fec": "rs"}).start()
-
-    def has_link():
-        rows = router.command("show", "bonds" if device is BOND else "ports")
-        return {(row["up"], row["link_mbps"]) for row in rows} == {(True, 25_000)}
     router.order_card("switch-needs-rs")
     router.order_card("corrupt 1")  # shows that the previous order has taken effect
     await_crc_errors(router, 1, "e0" if device is BOND else None)
-    wait_until(has_link)
+    await_speed(router, device, 25_000)
     reset(router)
-    wait_until(has_link)
+    await_speed(router, device, 25_000)
 
 
 def test_a_fec_mismatch_takes_the_link_down(lab):
@@ -98,17 +106,49 @@ def test_a_fec_mismatch_takes_the_link_down(lab):
 
 
 @pytest.mark.parametrize("card, key, value, reason", [
-    ("ice", "link_speed", "40g", "not supported by the NIC; allowed: auto, 25g, 100g"),
-    ("iavf", "link_speed", "25g", "not supported with the driver net_iavf; remove the key\n"),
-    ("mlx5", "link_speed", "25g", "not supported with the driver mlx5_pci; remove the key, and "
-                                  "configure the interface with ethtool"),
-    (None, "fec", "rs", "not supported with the driver net_af_packet"),
-    ("ixgbe", "fec", "rs", "not supported by the driver in this DPDK release"),
-    ("ice", "fec", "off", "refused by the NIC")])
-def test_an_unsupported_setting_is_refused_at_startup(lab, card, key, value, reason):
-    router = router_on(lab, card, {**SINGLE, key: value}).launch()
+    ("ice_22_11", "link_speed", "100g", ", but the link runs at 10000 Mbit/s"),
+    ("iavf", "link_speed", "25g", ", but the link runs at 10000 Mbit/s"),
+    ("mlx5", "link_speed", "25g", ", but the link runs at 10000 Mbit/s"),
+    (None, "fec", "rs", " is not supported by the driver"),
+    ("ixgbe", "fec", "auto", " is not supported by the driver")])
+def test_check_warns_of_a_setting_without_effect(lab, card, key, value, reason):
+    router = router_on(lab, card, {**SINGLE, key: value}).start()
+    assert f"port lan: {key} = {value}{reason}" in await_mismatch(router)
+    assert router.http("/readyz")[0] == 200
+
+
+@ON_BOTH
+@pytest.mark.parametrize("fec, reason", [
+    ("rs", ", but"), ("off", " is refused by the NIC (Invalid argument), and")])
+def test_check_compares_fec_with_the_active_mode(lab, device, fec, reason):
+    router = router_on(lab, "ice", {**device, "fec": fec}).start()
+    reset(router)
+    wait_until(lambda: not router.findings(), what=lambda: str(router.findings()))
+    router.order_card("link-uses-baser")
+    subject = "member e0" if device is BOND else "port lan"
+    assert f"{subject}: fec = {fec}{reason} the link's FEC is baser" in await_mismatch(router)
+
+
+@ON_BOTH
+@pytest.mark.parametrize("card, gbps", [("i40e", 40), ("bnxt_base_t", 25)],
+                         ids=["not_advertised", "must_negotiate"])
+def test_a_speed_that_the_driver_can_apply_is_used(lab, device, card, gbps):
+    router = router_on(lab, card, {**device, "link_speed": f"{gbps}g"}).start()
+    await_speed(router, device, gbps * 1000)
+    reset(router)
+    await_speed(router, device, gbps * 1000)
+    assert "link_mismatch" not in router.findings()
+    assert ("with autonegotiation" in router.log_text()) == (card == "bnxt_base_t")
+
+
+def test_a_speed_that_the_driver_refuses_prevents_the_start(lab):
+    router = router_on(lab, "ixgbe", {**SINGLE, "link_speed": "25g"}).launch()
     assert router.wait() > 0
-    assert f"{key} = {value} is {reason}" in router.log_text()
+    assert "cannot start the device with link_speed = 25g" in router.log_text()
+
+
+def test_bond_members_keep_autonegotiation(lab):
+    await_speed(router_on(lab, "i40e", BOND).start(), BOND, 10_000)
 
 
 @pytest.mark.parametrize("keys, reason", [

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Configures an ethdev port and its queues. Used for single devices and for bonds.
+#pragma once
+
+#include <rte_ethdev.h>
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <tl/expected.hpp>
+
+namespace posthaste::dataplane {
+
+// The requested settings. They cannot be read back, because drivers modify ethdev's copy: i40e
+// replaces autonegotiation with a list of speeds.
+struct DeviceSetup {
+    rte_eth_conf conf{};
+    std::uint16_t rx_queues = 1;
+    std::uint16_t tx_queues = 1;
+    std::uint16_t rx_descriptors = 0;
+    std::uint16_t tx_descriptors = 0;
+    rte_mempool* pool = nullptr;
+    std::uint64_t members = 0;  // of a bond: a bit for each port number
+};
+
+// The device must be stopped. Adjusts the descriptor counts in `setup` to the device's limits.
+// Queues get the driver's default thresholds; those of a bond get its members' defaults.
+[[nodiscard]] tl::expected<void, std::string> set_up_device(
+    std::uint16_t ethdev,
+    DeviceSetup& setup,
+    const std::function<tl::expected<void, std::string>()>& before_queues = {});
+
+}  // namespace posthaste::dataplane
