@@ -53,9 +53,10 @@ std::string speed_mismatch(const Port& device, NicSpeed speed) {
 
 std::string fec_mismatch(const Port& device, Fec fec) {
     const bool is_specific = fec != Fec::unchanged && fec != Fec::automatic;
-    const auto active = is_specific ? active_fec(device) : std::nullopt;
+    const Fec active = is_specific ? active_fec(device).value_or(Fec::unchanged) : Fec::unchanged;
+    const bool is_reported = active != Fec::unchanged;
     const int error = device.fec_error();
-    if (active ? *active == fec : error == 0) {
+    if (is_reported ? active == fec : error == 0) {
         return {};
     }
     std::string text = "fec = " + fec_name(fec);
@@ -63,8 +64,8 @@ std::string fec_mismatch(const Port& device, Fec fec) {
         text += error == -ENOTSUP ? " is not supported by the driver in this DPDK release"
                                   : " is refused by the NIC (" + why(error) + ")";
     }
-    if (active) {
-        text += (error != 0 ? ", and" : ", but") + (" the link's FEC is " + fec_name(*active));
+    if (is_reported) {
+        text += (error != 0 ? ", and" : ", but") + (" the link's FEC is " + fec_name(active));
     }
     return text;
 }
