@@ -193,3 +193,16 @@ def test_idle_feeds_are_released_and_can_continue(world):
         == [0, 0]
     world.sender.send([8])
     assert world.seconds_until_all_have_all() < 0.01
+
+
+@pytest.mark.parametrize("outage", [0, 45])
+def test_a_message_after_a_long_pause_reports_the_gap_before_it(world, outage):
+    subscriber = world.begin(1).listeners[0]
+    world.cluster.forbid(b"<forbidden>")
+    publish(world, 10, 1)
+    cut(world, [subscriber.up, subscriber.down], outage)
+    world.clock.run(1)
+    world.sender.send([8], b"" if outage else b"<forbidden>")
+    world.clock.run(200)
+    publish(world, 1, 1)
+    assert (subscriber.taken, subscriber.told, subscriber.core.missed()) == (11, 1, 1)

@@ -196,6 +196,11 @@ static void take_available(struct feed* feed, struct member* member, uint64_t no
     member->absent_at = member->expected_until = NEVER;
 }
 
+static void note_skipped(struct feed* feed, bool is_notified) {
+    feed->has_skipped = true;
+    feed->watch_until = is_notified ? feed->watch_until : feed->sent_at + kWatch;
+}
+
 /* False: there is no room for it. */
 static bool take_subscriber(ph_core* core, struct feed* feed, const struct subscriber* one) {
     const bool extended = (one->flags & LISTED_EXTENDED) != 0;
@@ -206,7 +211,9 @@ static bool take_subscriber(ph_core* core, struct feed* feed, const struct subsc
     }
     if (!available && (!extended || ((one->flags & LISTED_SILENT) == 0 &&
                                      expected_back_by(feed, one) <= feed->listing_at))) {
-        feed->watch_until = extended && !is_notified ? feed->sent_at + kWatch : feed->watch_until;
+        if (extended) {
+            note_skipped(feed, is_notified);
+        }
         return true;
     }
     struct member* const member = audience_get(core, feed, &one->id, available);
@@ -235,8 +242,8 @@ static void forget_absent(ph_core* core, struct feed* feed) {
         if (!member->listed && member->since < feed->listing_at) {
             member->absent_at = earlier(member->absent_at, core->now);
         }
-        if (!member->listed && !member->is_notified && is_unconfirmed(feed, member)) {
-            feed->watch_until = feed->sent_at + kWatch;
+        if (!member->listed && is_unconfirmed(feed, member)) {
+            note_skipped(feed, member->is_notified);
         }
         const bool follows = member->standing == KEEPS_UP || member->standing == LEFT_BEHIND;
         if (member->expected_until != 0 ||

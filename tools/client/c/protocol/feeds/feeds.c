@@ -275,8 +275,8 @@ static void serve_feed(ph_core* core, struct feed* feed) {
     core->deliveries.has_room |= (was_full && feed->queued <= ON_THE_WAY_MAX / 2) ||
                                  (were_full && all->queued <= ALL_ON_THE_WAY_MAX / 2);
     const uint64_t next = earlier(earlier(send_at, feed->review_at), history_trim(core, feed));
-    const bool is_idle = next == NEVER && !feed->unsettled && !feed->unconfirmed &&
-                         !feed->listing && feed->queued == 0;
+    const bool is_idle = next == NEVER && !feed->has_skipped && !feed->unsettled &&
+                         !feed->unconfirmed && !feed->listing && feed->queued == 0;
     if (is_idle && now >= feed->sent_at + kRelease) {
         delete_feed(core, feed);
     } else {

@@ -13,6 +13,8 @@ enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 }; /* for all senders; th
 
 enum { REMINDERS_MAX = 32 }; /* about 5 s; then the sender counts as gone */
 
+enum { FORMER_LOOKS_MAX = 256 }; /* at a publisher's longest-idle feeds */
+
 static const uint64_t kLazy = 100 * MS;       /* up to twice as long */
 static const uint64_t kFirstSpread = 20 * MS; /* while the audience is not known */
 static const uint64_t kReordering = MS;
@@ -82,7 +84,9 @@ static void send_report(ph_core* core, struct subscription* subscription) {
     const unsigned room = room_for_one(core, subscription->publisher);
     uint8_t tlvs[TLVS_MAX] = {TLV_PROGRESS};
     const bool placed = subscription->placed && subscription->guessed_start == 0;
-    const uint64_t age = offers_age(&core->offers, subscription->to.capability, core->now);
+    /* What it has received in a released feed must not count as missed if that continues. */
+    const uint64_t age = earlier(offers_age(&core->offers, subscription->to.capability, core->now),
+                                 core->now - core->subscriptions.released_at);
     tlvs[2] = (uint8_t)((placed ? 0 : UNPLACED) | (subscription->left ? LEAVES : 0));
     const uint64_t earliest = first != NULL ? first->start : NEVER;
     uint8_t* at = write64(tlvs + 3, subscription->placed ? subscription->next : earliest);
@@ -133,6 +137,21 @@ static void delete_subscription(ph_core* core, struct subscription* subscription
     free(subscription);
 }
 
+/* A publisher ends an idle feed. The first message of the next one reports the gap at its end. */
+static uint64_t take_unreported_gap(const struct publisher* publisher, const ph_id* capability) {
+    const struct link* const all = &publisher->has[FEED_PLACES].subscriptions;
+    unsigned looks = 0;
+    for (struct link* at = all->next; at != all && looks++ < FORMER_LOOKS_MAX; at = at->next) {
+        struct subscription* const former = OWNER(at, struct subscription, uses[FEED_PLACES].link);
+        const uint64_t missed = former->missed;
+        if (missed != 0 && same_id(&former->to.id, capability)) {
+            former->missed = 0;
+            return missed;
+        }
+    }
+    return 0;
+}
+
 static struct subscription* new_subscription(ph_core* core,
                                              const struct frame* frame,
                                              const char* name,
@@ -165,6 +184,7 @@ static struct subscription* new_subscription(ph_core* core,
         free(subscription);
         return NULL;
     }
+    subscription->missed = take_unreported_gap(subscription->publisher, &to.id);
     subscription->to = to;
     subscription->id = (uint32_t)(frame->number >> NUMBER_BITS);
     subscription->report_at = NEVER;
@@ -302,6 +322,7 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame) {
     }
     list_append(&core->subscriptions.by_age, &subscription->by_age);
     stock_use(core, subscription, FEED_PLACES, 1); /* it is the least idle now */
+    subscription->is_retained = false;
     subscription->heard_at = core->now;
     subscription->priority = higher_priority(
         frame->priority, subscription->report_at != NEVER ? subscription->priority : 0);
@@ -352,21 +373,23 @@ static void serve_subscription(ph_core* core, struct subscription* subscription)
 /* Returns when the next one expires. */
 static uint64_t release_idle(ph_core* core) {
     struct link* const all = &core->subscriptions.by_age;
-    if (core->registration.state != PH_REGISTERED || core->registration.reachability.is_cut_off) {
+    if (core->registration.state != PH_REGISTERED || core->registration.reachability.is_cut_off ||
+        core->registration.reachability.notify_at != 0) {
         core->subscriptions.isolated_at = core->now;
     }
     while (!list_is_empty(all)) {
         struct subscription* const idlest = OWNER(all->next, struct subscription, by_age);
         const ph_id publisher = idlest->publisher->id;
-        const uint64_t release_at =
-            latest(idlest->heard_at, core->subscriptions.isolated_at) + kRelease;
+        const uint64_t release_at = idlest->heard_at + kRelease;
         if (core->now < release_at) {
             return release_at + kIdleFeed; /* then many go at once */
         }
-        if (idlest->timer.at != NEVER) { /* it waits for the program, or for a repair */
+        idlest->is_retained |= idlest->heard_at <= core->subscriptions.isolated_at;
+        if (idlest->is_retained || idlest->missed != 0 || idlest->timer.at != NEVER) {
             idlest->heard_at = core->now;
             list_append(all, &idlest->by_age);
         } else {
+            core->subscriptions.released_at = idlest->heard_at + kIdleFeed;
             delete_subscription(core, idlest);
             path_release(core, &publisher);
         }

@@ -206,6 +206,7 @@ struct feed {
     uint64_t flush_until;   /* position; the end of the messages at the last flush */
     uint64_t watch_until;   /* queries look for subscribers that were absent */
     uint64_t progress_at;   /* a subscriber has appeared, or confirmed something */
+    bool has_skipped;       /* an absent one, which counts its gap only if this feed continues */
     bool unconfirmed;       /* a live subscriber may not know of all frames */
     uint64_t failed_frames; /* `frames` when the program was last told of that */
 
@@ -430,9 +431,10 @@ struct subscription {
     ph_address to;
     uint8_t priority; /* of the next report: the highest of the frames that it covers */
 
-    bool placed; /* it knows where it begins */
-    bool left;   /* the agent offers the capability no longer */
-    bool full;   /* a frame waits for room */
+    bool placed;      /* it knows where it begins */
+    bool is_retained; /* although idle: the next frame may reveal a gap */
+    bool left;        /* the agent offers the capability no longer */
+    bool full;        /* a frame waits for room */
     /* Where it began when the sender was silent. 0: it has not, or the sender has spoken since. */
     uint64_t guessed_start;
     uint64_t next;
@@ -473,5 +475,6 @@ struct subscriptions {
     uint64_t missed;
     unsigned events; /* about missed messages, since the program had taken all events */
     struct bursts senders;
-    uint64_t isolated_at; /* the agent last had no router, or one that was cut off */
+    uint64_t isolated_at; /* the agent last had an outage, no router, or one that was cut off */
+    uint64_t released_at; /* the feeds that it has released were last heard before this time */
 };
