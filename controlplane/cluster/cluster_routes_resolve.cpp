@@ -116,8 +116,9 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     target.adjacency = routers[target.router].adjacency;
     target.state = claim.body.state;
     target.tenant = claim.body.tenant;
-    target.masked = is_masked;
-    target.left = target.masked && !claim.body.multi && !was_by_earlier &&
+    // A new agent at a live member gets its route, so that errors call it unreachable, not unknown.
+    target.masked = is_masked && !(claim.eligible && parts_.fib.has_room());
+    target.left = is_masked && !claim.body.multi && !was_by_earlier &&
                   has_left(parts_.fib.find(agent), target.router, found_, routers_at_);
     // A new route begins without load.
     const bool has_load = claim.load.per_mille != 0 || claim.load.queue_depth != 0;

@@ -386,3 +386,18 @@ def test_routers_that_start_before_their_network_join_soon_after_it(build, fault
             agents.clock.let_pass(outage)
         agents.clock.let_pass(2.2)
         assert site.routers[1].command("show", "gossip")["sessions"] == 1
+
+
+def test_a_capability_that_starts_behind_a_cut_fabric_is_unreachable_rather_than_unknown(build):
+    with opened(build, 1, Scenario(routers=2)) as (site, agents):
+        site.start()
+        caller = agents.guest("caller", R1).opened()
+        with site.faults.cut(1, "fabric"):
+            agents.clock.let_pass(5)
+            name = agents.new_capability()
+            agents.guest("provider", R2, capability=name).opened()
+            agents.clock.let_pass(1)
+            call = caller.call("request", name)
+            agents.clock.let_pass(1)
+        agents.clock.let_pass(3)
+        assert call.outcome == "ok", call.error
