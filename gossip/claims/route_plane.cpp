@@ -102,8 +102,7 @@ void RoutePlane::on_timer(std::uint64_t now_ms) {
             found->second->on_timer(now_ms);
         }
     }
-    // A load must not overtake its claim, which tells publishers since when a subscriber is silent.
-    if (now_ms >= std::min(next_push_ms_, next_load_ms_)) {
+    if (now_ms >= next_push_ms_) {
         next_push_ms_ = now_ms + state_.options.push_ms;
         push_all();
     }
@@ -177,6 +176,11 @@ void RoutePlane::send_loads(std::uint64_t now_ms) {
     const auto loads = state_.own.take_loads(std::max(kLoadsPerFrame / rounds, kLoadsPerFrameMin));
     if (loads.empty()) {
         return;
+    }
+    // This load must not overtake its claim, which tells publishers when the silence began.
+    if (std::ranges::any_of(loads,
+                            [](const auto& one) { return one.second == routing::kSilentLoad; })) {
+        push_all();
     }
     const Message message = LoadUpdate{state_.store.row(state_.store.self())->at.generation, loads};
     const auto frame = encode(message, state_.cluster);
