@@ -15,6 +15,9 @@ void QueueProgress::observe(const Totals& totals, bool spans_nics) noexcept {
         totals.flushed != before.flushed || (spans_nics && totals.refused != before.refused);
     lossless_s_ = has_lost ? 0 : lossless_s_ + 1;
     failures_ += has_lost ? 1 : 0;
+    if (spans_nics && !has_lost && totals.transmitted != before.transmitted) {
+        failures_ = std::min(failures_, kFailuresToHang - 1);
+    }
     if (spans_nics ? lossless_s_ >= kLosslessSeconds : totals.transmitted != before.transmitted) {
         clear();
     }
@@ -37,7 +40,9 @@ bool StallPolicy::observe(const Facts& facts) noexcept {
     }
     hung_at_s_ = now_s_;
     if (!std::exchange(is_degraded_, true)) {
-        reset_due_s_ = std::max(reset_due_s_, now_s_ + jitter(kJitterSeconds));
+        // In a bond, a pause of 2.5 s can cause refusals in four samples, but not in a fifth.
+        reset_due_s_ = std::max(
+            {reset_due_s_, now_s_ + jitter(kJitterSeconds), now_s_ + (facts.nics > 1 ? 1 : 0)});
     }
     // Pause frames and the back-off can delay a reset for longer than agents should wait.
     const bool is_overdue = ++hung_s_ > kBackoffMinSeconds * facts.nics;

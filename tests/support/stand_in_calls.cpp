@@ -134,9 +134,11 @@ bool waited_for_host(StandInCard& card) {
     return true;
 }
 
+// A vhost device always has 128 receive queues, which is not how the router configures a NIC.
 bool refuses_queues(std::uint16_t ethdev, SetupStep step, unsigned count) {
     const StandInCard* const card = stand_in(ethdev);
-    return card != nullptr && card->model->refuses(step, count);
+    return card != nullptr && card->model->refuses(step, count) &&
+           !name_of_ethdev(ethdev).starts_with("net_vhost");
 }
 
 constexpr std::array<rte_eth_xstat_name, 4> kCardXstats = {

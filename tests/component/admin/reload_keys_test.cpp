@@ -113,6 +113,7 @@ const std::map<std::string, Change> kChanges = {
     {"port gateway6", {"2001:db8::fe"}},
     {"port routes", {"192.0.2.0/24 via 10.0.0.253 10.0.0.254"}},
     {"port verify_checksum", {"no"}},
+    {"port reset_on_stall", {"no"}},
     {"port source_check", {"off"}},
     {"port identity", {"key"}},
     {"port require_cookie", {"yes"}},
