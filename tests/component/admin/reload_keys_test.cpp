@@ -171,7 +171,7 @@ const std::map<std::string, Change> kChanges = {
 
 // No part keeps a copy of these. They are read from the running configuration at each use.
 const std::set<std::string> kNotCopied = {
-    "system drain_ms", "agents owner_hold_ms", "port keyless_moves"};
+    "system drain_ms", "agents owner_hold_ms", "port keyless_moves", "port reset_on_stall"};
 
 Json of(const routing::FairShares& shares) {
     return {shares.places_, shares.part_, shares.others_};
