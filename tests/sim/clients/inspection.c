@@ -31,7 +31,8 @@ size_t leftovers_of(const ph_core* core) {
 }
 
 size_t pubsub_entries_of(const ph_core* core) {
-    return core->feeds.by_id.count + core->subscriptions.table.count + core->deliveries.paths.count;
+    return core->feeds.by_id.count + core->feeds.members + core->subscriptions.table.count +
+           core->deliveries.paths.count;
 }
 
 /* As a host does for the size of its socket buffers. */

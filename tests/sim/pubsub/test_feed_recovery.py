@@ -188,20 +188,23 @@ def test_idle_feeds_are_released_and_can_continue(world):
     for publisher in (world.sender, passer_by):
         publisher.send([8])
     passer_by.later(0, passer_by.core.finish, 5, world.clock.now)
+    publish(world, 10, 1, topics=10)
     world.clock.run(135)
     assert [each.core.c.pubsub_entries_of(each.core.core) for each in (world.sender, subscriber)] \
-        == [0, 0]
+        == [1, 0]  # the numbering of the feed that had a subscriber
     world.sender.send([8])
     assert world.seconds_until_all_have_all() < 0.01
 
 
-@pytest.mark.parametrize("outage", [0, 45])
-def test_a_message_after_a_long_pause_reports_the_gap_before_it(world, outage):
+@pytest.mark.parametrize("pause, outage", [(0, 0), (0, 45), (70, 45), (140, 45)])
+@pytest.mark.sampled
+def test_a_message_after_a_long_pause_reports_the_gap_before_it(world, pause, outage):
     subscriber = world.begin(1).listeners[0]
     world.cluster.forbid(b"<forbidden>")
     publish(world, 10, 1)
+    world.clock.run(pause)
     cut(world, [subscriber.up, subscriber.down], outage)
-    world.clock.run(1)
+    world.clock.run(outage * 0.9)
     world.sender.send([8], b"" if outage else b"<forbidden>")
     world.clock.run(200)
     publish(world, 1, 1)

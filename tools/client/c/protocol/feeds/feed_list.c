@@ -60,6 +60,7 @@ struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, b
     struct member* const member = &feed->members[place];
     memmove(member + 1, member, (feed->member_count++ - place) * sizeof *member);
     ++core->feeds.members;
+    feed->had_subscribers = true;
     *member = (struct member){.id = *id, .since = core->now, .absent_at = NEVER};
     return member;
 }
@@ -196,11 +197,6 @@ static void take_available(struct feed* feed, struct member* member, uint64_t no
     member->absent_at = member->expected_until = NEVER;
 }
 
-static void note_skipped(struct feed* feed, bool is_notified) {
-    feed->has_skipped = true;
-    feed->watch_until = is_notified ? feed->watch_until : feed->sent_at + kWatch;
-}
-
 /* False: there is no room for it. */
 static bool take_subscriber(ph_core* core, struct feed* feed, const struct subscriber* one) {
     const bool extended = (one->flags & LISTED_EXTENDED) != 0;
@@ -211,9 +207,7 @@ static bool take_subscriber(ph_core* core, struct feed* feed, const struct subsc
     }
     if (!available && (!extended || ((one->flags & LISTED_SILENT) == 0 &&
                                      expected_back_by(feed, one) <= feed->listing_at))) {
-        if (extended) {
-            note_skipped(feed, is_notified);
-        }
+        feed->watch_until = extended && !is_notified ? feed->sent_at + kWatch : feed->watch_until;
         return true;
     }
     struct member* const member = audience_get(core, feed, &one->id, available);
@@ -242,8 +236,8 @@ static void forget_absent(ph_core* core, struct feed* feed) {
         if (!member->listed && member->since < feed->listing_at) {
             member->absent_at = earlier(member->absent_at, core->now);
         }
-        if (!member->listed && is_unconfirmed(feed, member)) {
-            note_skipped(feed, member->is_notified);
+        if (!member->listed && !member->is_notified && is_unconfirmed(feed, member)) {
+            feed->watch_until = feed->sent_at + kWatch;
         }
         const bool follows = member->standing == KEEPS_UP || member->standing == LEFT_BEHIND;
         if (member->expected_until != 0 ||

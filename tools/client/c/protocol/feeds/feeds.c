@@ -16,7 +16,7 @@ static const uint64_t kOldList = 5000 * MS;  /* outside of bursts */
 static const uint64_t kPlainList = 250 * MS; /* while nothing is packed */
 static const uint64_t kSlowStep = 4 * MS;    /* for TOKENS frames */
 static const uint64_t kPlainStep = MS / 2;
-static const uint64_t kRelease = 60000 * MS; /* of an idle feed; subscribers keep it longer */
+static const uint64_t kRelease = 60000 * MS; /* of an idle feed */
 
 void feeds_open(ph_core* core) {
     list_clear(&core->feeds.by_age);
@@ -252,6 +252,20 @@ static void after_sending(ph_core* core, struct feed* feed) {
     feed->review_at = earlier(feed->review_at, core->now + wait);
 }
 
+static void release_feed(ph_core* core, struct feed* feed) {
+    if (!feed->had_subscribers) {
+        delete_feed(core, feed);
+        return;
+    }
+    core->feeds.members -= feed->member_count;
+    free(feed->members);
+    feed->members = NULL;
+    feed->member_count = feed->member_size = feed->unheard = feed->basic = feed->pacing = 0;
+    feed->limit = feed->needed = feed->slowest = NEVER;
+    feed->has_list = false;
+    feed->has_laggards = true;
+}
+
 static void serve_feed(ph_core* core, struct feed* feed) {
     const uint64_t now = core->now;
     struct feeds* const all = &core->feeds;
@@ -275,10 +289,10 @@ static void serve_feed(ph_core* core, struct feed* feed) {
     core->deliveries.has_room |= (was_full && feed->queued <= ON_THE_WAY_MAX / 2) ||
                                  (were_full && all->queued <= ALL_ON_THE_WAY_MAX / 2);
     const uint64_t next = earlier(earlier(send_at, feed->review_at), history_trim(core, feed));
-    const bool is_idle = next == NEVER && !feed->has_skipped && !feed->unsettled &&
-                         !feed->unconfirmed && !feed->listing && feed->queued == 0;
+    const bool is_idle = next == NEVER && !feed->unsettled && !feed->unconfirmed &&
+                         !feed->listing && feed->queued == 0;
     if (is_idle && now >= feed->sent_at + kRelease) {
-        delete_feed(core, feed);
+        release_feed(core, feed);
     } else {
         timer_set(
             &all->timers, &feed->timer, is_idle ? feed->sent_at + kRelease : latest(next, now + 1));

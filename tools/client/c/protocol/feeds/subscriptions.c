@@ -13,8 +13,6 @@ enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 }; /* for all senders; th
 
 enum { REMINDERS_MAX = 32 }; /* about 5 s; then the sender counts as gone */
 
-enum { FORMER_LOOKS_MAX = 256 }; /* at a publisher's longest-idle feeds */
-
 static const uint64_t kLazy = 100 * MS;       /* up to twice as long */
 static const uint64_t kFirstSpread = 20 * MS; /* while the audience is not known */
 static const uint64_t kReordering = MS;
@@ -25,6 +23,12 @@ static const uint64_t kRelease = 120000 * MS; /* of an idle feed, if this agent 
 
 static bool is_offered(const ph_core* core, const char* name) {
     return !core->closing && !core->offers.draining && offers_cover(&core->offers.wanted, name);
+}
+
+/* What it has received in a released feed must not count as missed if that feed continues. */
+static uint64_t subscription_age(const ph_core* core, const struct subscription* subscription) {
+    return earlier(offers_age(&core->offers, subscription->to.capability, core->now),
+                   core->now - core->subscriptions.released_at);
 }
 
 /* --- reports --- */
@@ -84,9 +88,7 @@ static void send_report(ph_core* core, struct subscription* subscription) {
     const unsigned room = room_for_one(core, subscription->publisher);
     uint8_t tlvs[TLVS_MAX] = {TLV_PROGRESS};
     const bool placed = subscription->placed && subscription->guessed_start == 0;
-    /* What it has received in a released feed must not count as missed if that continues. */
-    const uint64_t age = earlier(offers_age(&core->offers, subscription->to.capability, core->now),
-                                 core->now - core->subscriptions.released_at);
+    const uint64_t age = subscription_age(core, subscription);
     tlvs[2] = (uint8_t)((placed ? 0 : UNPLACED) | (subscription->left ? LEAVES : 0));
     const uint64_t earliest = first != NULL ? first->start : NEVER;
     uint8_t* at = write64(tlvs + 3, subscription->placed ? subscription->next : earliest);
@@ -137,21 +139,6 @@ static void delete_subscription(ph_core* core, struct subscription* subscription
     free(subscription);
 }
 
-/* A publisher ends an idle feed. The first message of the next one reports the gap at its end. */
-static uint64_t take_unreported_gap(const struct publisher* publisher, const ph_id* capability) {
-    const struct link* const all = &publisher->has[FEED_PLACES].subscriptions;
-    unsigned looks = 0;
-    for (struct link* at = all->next; at != all && looks++ < FORMER_LOOKS_MAX; at = at->next) {
-        struct subscription* const former = OWNER(at, struct subscription, uses[FEED_PLACES].link);
-        const uint64_t missed = former->missed;
-        if (missed != 0 && same_id(&former->to.id, capability)) {
-            former->missed = 0;
-            return missed;
-        }
-    }
-    return 0;
-}
-
 static struct subscription* new_subscription(ph_core* core,
                                              const struct frame* frame,
                                              const char* name,
@@ -184,7 +171,6 @@ static struct subscription* new_subscription(ph_core* core,
         free(subscription);
         return NULL;
     }
-    subscription->missed = take_unreported_gap(subscription->publisher, &to.id);
     subscription->to = to;
     subscription->id = (uint32_t)(frame->number >> NUMBER_BITS);
     subscription->report_at = NEVER;
@@ -250,8 +236,7 @@ static void take_frame(ph_core* core,
     if (!subscription->placed) {
         /* Nothing was sent between the offer and this frame. */
         if (piece->start == 0 ||
-            (pacing != NULL &&
-             read32(pacing) * MS > offers_age(&core->offers, subscription->to.capability, now))) {
+            (pacing != NULL && read32(pacing) * MS > subscription_age(core, subscription))) {
             place(subscription, piece->start);
         }
         report_soon(core, subscription, now);

@@ -206,7 +206,7 @@ struct feed {
     uint64_t flush_until;   /* position; the end of the messages at the last flush */
     uint64_t watch_until;   /* queries look for subscribers that were absent */
     uint64_t progress_at;   /* a subscriber has appeared, or confirmed something */
-    bool has_skipped;       /* an absent one, which counts its gap only if this feed continues */
+    bool had_subscribers;   /* they can count a later gap only if its numbering continues */
     bool unconfirmed;       /* a live subscriber may not know of all frames */
     uint64_t failed_frames; /* `frames` when the program was last told of that */
 
