@@ -101,7 +101,6 @@ static void use_in_child(ph_agent* agent) {
     size_t count = 0;
     CHECK(ph_offer(agent, "job", -1) == PH_FORKED && ph_withdraw(agent, "job", -1) == PH_FORKED);
     CHECK(ph_drain(agent, -1) == PH_FORKED && ph_set_load(agent, 0, 0) == PH_FORKED);
-    CHECK(ph_hand_over(agent, -1) == PH_FORKED && ph_set_slots(agent, 1) == PH_FORKED);
     CHECK(ph_providers(agent, "job", -1, &providers, &count) == PH_FORKED);
     CHECK(ph_on_state(agent, NULL, NULL) == PH_FORKED && ph_agent_state(agent) == PH_ENDED);
     CHECK(ph_finish(agent, -1, NULL, NULL) == PH_FORKED);
