@@ -146,8 +146,9 @@ class Base:
 
     def _offers_lock(self) -> contextlib.AbstractContextManager[Any]:
         """Keeps the handlers in step with the core while another thread handles a refusal."""
-        connection = self._connection
-        return contextlib.nullcontext() if connection is None else connection.lock
+        if (connection := self._connection) is None:
+            return contextlib.nullcontext()
+        return connection.lock
 
     def _name_in(self, capability: str | uuid.UUID) -> str:
         """Empty: the agent's id."""
