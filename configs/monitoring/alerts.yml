@@ -124,3 +124,47 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has a health check warning: {{ $labels.code }}"
           description: Run posthastectl check for the cause and the fix.
+  # These rules cover the applications. They sum over the routers of a job, so give each cluster
+  # its own job.
+  - name: posthaste-capabilities
+    rules:
+      # Only for the names in [capabilities] metrics_names.
+      - alert: PosthasteCapabilityNoProviders
+        expr: >-
+          sum by (job, capability, kind) (posthaste_capability_providers) == 0
+          and max by (job, capability, kind) (posthaste_capability_listed) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.capability }} has no available provider"
+          description: Start a provider. See posthastectl show capability NAME --all.
+      # More than 5% of the requests fail. The minimum count ignores isolated failures. The longer
+      # window applies only at low request rates, so a busy capability's alert resolves quickly.
+      - alert: PosthasteCapabilityErrorRatio
+        expr: >-
+          (sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_failed_total[5m])) > 2.5)
+          > 0.05 * sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_completed_total[5m]))
+          or
+          (sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_failed_total[1h])) > 2.5)
+          > 0.05 * sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_completed_total[1h]))
+          unless sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_completed_total[5m])) > 100
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.capability }} fails more than 5% of its requests"
+          description: posthastectl show capability NAME shows the replicas at each router.
+      # The queued requests would take more than 1 s at the current throughput.
+      - alert: PosthasteCapabilityBacklog
+        expr: >-
+          sum by (job, capability, kind) (posthaste_capability_requests_queued)
+          > sum by (job, capability, kind) (rate(posthaste_capability_requests_completed_total[5m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.capability }} has a backlog of {{ $value }} requests"
+          description: Add replicas, or find the slow one with posthastectl show capability NAME.

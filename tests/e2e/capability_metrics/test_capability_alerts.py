@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The capability alerts and the manual's autoscaler query, on the series of several routers."""
+import pytest
+
+from e2e.capability_metrics.promtool import assert_firing, assert_query
+from testkit.page import MANUAL, code_blocks
+
+pytestmark = pytest.mark.slow
+
+
+def series(metric, capability, *routers):
+    return {f'posthaste_capability_{metric}{{job="posthaste",instance="r{number}",kind="name",'
+            f'capability="{capability}"}}': values for number, values in enumerate(routers)}
+
+
+def four_replicas(capability, per_minute, percent, until=90):
+    """Each has its own router. The first fails `percent` of its requests until that minute."""
+    completed = [minute * per_minute // 4 for minute in range(91)]
+    failed = [min(count, completed[until]) * percent // 100 for count in completed]
+    return (series("requests_completed_total", capability, *[" ".join(map(str, completed))] * 4)
+            | series("requests_failed_total", capability, " ".join(map(str, failed)),
+                     *["0x90"] * 3))
+
+
+def test_no_providers_needs_a_listed_name_that_no_router_serves(tmp_path):
+    given = {}
+    for name, listed, providers in (("gone", 1, "1x5 0x5"), ("elsewhere", 1, "1x10"),
+                                    ("unlisted", 0, "0x10"), ("restarting", 1, "1x9 0")):
+        given |= series("listed", name, f"{listed}x10", "0x10")
+        given |= series("providers", name, "0x10", providers)
+    assert_firing(tmp_path, given, 10, "NoProviders", "gone")
+
+
+@pytest.mark.parametrize("per_minute, minute", [(60_000, 3), (60, 3), (6, 10), (1, 40), (1, 87)])
+def test_error_ratio_fires_if_one_of_four_replicas_fails_40_percent(tmp_path, per_minute, minute):
+    given = (four_replicas("bad", per_minute, 40) | four_replicas("fair", per_minute, 12)
+             | four_replicas("idle", 0, 0))
+    assert_firing(tmp_path, given, minute, "ErrorRatio", "bad")
+
+
+def test_error_ratio_ignores_an_isolated_failure_and_resolves_after_a_fix(tmp_path):
+    given = (four_replicas("fixed", 600, 100, until=20)
+             | series("requests_completed_total", "once", "0x16 1x20")
+             | series("requests_failed_total", "once", "0x16 1x20"))
+    assert_firing(tmp_path, given, 20, "ErrorRatio", "fixed")
+    assert_firing(tmp_path, given, 26, "ErrorRatio")
+
+
+def test_backlog_is_relative_to_throughput_and_ignores_bursts(tmp_path):
+    given = {}
+    for name, queued, per_minute in (("slow", "20x15", 60), ("stuck", "1x15", 0),
+                                     ("fast", "20x15", 60_000), ("burst", "0x12 500x2", 60),
+                                     ("idle", "0x15", 0)):
+        given |= series("requests_queued", name, queued, "0x15")
+        given |= series("requests_completed_total", name, *[f"0+{per_minute}x15"] * 2)
+    assert_firing(tmp_path, given, 15, "Backlog", "slow", "stuck")
+
+
+def test_the_autoscaler_query_sums_one_capability_over_the_cluster(tmp_path):
+    (query,) = code_blocks(MANUAL / "operating.md", "autoscaler")
+    given = {}
+    for name in ("vision/ocr", "another"):
+        given |= series("requests_queued", name, "1", "2")
+        given |= series("requests_running", name, "4", "8")
+    assert_query(tmp_path, given, 0, query, {"{}": 15})
