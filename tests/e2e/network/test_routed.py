@@ -79,13 +79,13 @@ class Taps:
         return {conversation: min(planes) for conversation, planes in found.items()}
 
 
-def await_spread(rack, sender, receiver):
+def await_spread(rack, sender, receiver, conversations=32):
     """Until conversations take both uplinks, and have settled there."""
     taps, seen = Taps(rack), [{}]
 
     def is_settled():
         try:
-            seen.append(taps.uplinks_of(sender, receiver, range(1, 33)))
+            seen.append(taps.uplinks_of(sender, receiver, range(1, conversations + 1)))
         except AssertionError:  # one has moved between its two messages
             return False
         return set(seen[-1].values()) == {0, 1} and seen[-1] == seen[-2]
@@ -269,7 +269,9 @@ def test_routers_with_four_uplinks_and_a_route_with_two_gateways(lab):
         ("10.100.2.1", "10.100.1.0"), ("10.101.2.1", "10.101.1.0"), ("10.102.2.1", "10.102.1.2"),
         ("10.102.2.1", "10.102.1.3"), ("10.103.2.1", "10.103.1.0")},
         what=lambda: f"{rack.paths(1, 2)}")
-    await_spread(rack, *pair(rack))
+    # The sender's random id decides the paths. 32 conversations would miss one of the two tapped
+    # paths out of five in 0.16% of the runs.
+    await_spread(rack, *pair(rack), conversations=100)
 
 
 @pytest.mark.parametrize("dead", [None, 2], ids=["both-gateways", "first-gateway-dead"])
