@@ -11,6 +11,7 @@
 #include "controlplane/agents/agents_module.h"
 #include "controlplane/agents/capability_commands.h"
 #include "controlplane/agents/silence_module.h"
+#include "controlplane/agents/stats_module.h"
 #include "controlplane/agents/stray_module.h"
 #include "controlplane/backup/backup_module.h"
 #include "controlplane/bonds/bonds_module.h"
@@ -88,6 +89,7 @@ using AllModules = ModuleKinds<Tables,
                                AgentsModule,
                                StrayModule,
                                SilenceModule,
+                               StatsModule,
                                AgentCommands,
                                CapabilityCommands,
                                RulesModule,
@@ -297,6 +299,7 @@ void Router::add_agents() {
                         neighbours,
                         maintenance,
                         agents.capabilities()});
+    add<StatsModule>({config_, tables, *publisher_, io, agents});
     add<AgentCommands>({config_,
                         clock_,
                         tables.fib(),
@@ -313,7 +316,8 @@ void Router::add_agents() {
                              tables.rib(),
                              workers,
                              agents.capabilities(),
-                             agents.patterns()});
+                             agents.patterns(),
+                             get<StatsModule>()});
     add<RulesModule>(
         {config_, clock_, tables, get<PolicyModule>().policies(), routes.router_table(), agents});
 }

@@ -42,22 +42,6 @@ RegistrarOptions registrar_options(const Config& config) {
     return options;
 }
 
-// Beside tenants, the agents without one count as a tenant, if a port admits them.
-std::vector<std::uint64_t> sharing_tenants(const Config& config) {
-    std::vector<std::uint64_t> tenants;
-    tenants.reserve(config.tenants.size() + 1);
-    for (const TenantConfig& tenant : config.tenants) {
-        tenants.push_back(routing::tenant_number(tenant.name));
-    }
-    const auto needs_no_token = [](const PortConfig& port) {
-        return port.role == dataplane::Role::edge && port.identity != IdentityMode::token;
-    };
-    if (!tenants.empty() && std::ranges::any_of(config.ports, needs_no_token)) {
-        tenants.push_back(0);
-    }
-    return tenants;
-}
-
 // What an operator can do about a port or tenant that has used its share.
 std::string advice_for(Shared what, const std::string& port) {
     switch (what) {
@@ -102,6 +86,21 @@ constexpr Metric kRequestMetrics[] = {
 constexpr MetricGroup kRequestMetricGroups[] = {{90, kRequestMetrics}};
 
 }  // namespace
+
+std::vector<std::uint64_t> sharing_tenants(const Config& config) {
+    std::vector<std::uint64_t> tenants;
+    tenants.reserve(config.tenants.size() + 1);
+    for (const TenantConfig& tenant : config.tenants) {
+        tenants.push_back(routing::tenant_number(tenant.name));
+    }
+    const auto needs_no_token = [](const PortConfig& port) {
+        return port.role == dataplane::Role::edge && port.identity != IdentityMode::token;
+    };
+    if (!tenants.empty() && std::ranges::any_of(config.ports, needs_no_token)) {
+        tenants.push_back(0);
+    }
+    return tenants;
+}
 
 const ModuleInterface AgentsModule::kInterface{.metrics = kRequestMetricGroups};
 

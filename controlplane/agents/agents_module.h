@@ -10,6 +10,7 @@
 #include <string>
 #include <tl/expected.hpp>
 #include <utility>
+#include <vector>
 
 #include "controlplane/agents/capabilities.h"
 #include "controlplane/agents/foreign_offers.h"
@@ -31,6 +32,9 @@
 #include "controlplane/store/store_module.h"
 
 namespace posthaste::controlplane {
+
+// The tenants that share tables. Agents without a tenant count as one, if a port admits them.
+[[nodiscard]] std::vector<std::uint64_t> sharing_tenants(const Config& config);
 
 class AgentsModule final : public Module {
   public:

@@ -105,6 +105,8 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] std::vector<routing::AgentId> providers_here(const routing::AgentId& key,
                                                                std::size_t count) const override;
 
+    [[nodiscard]] const FormerProviders& former_providers() const noexcept { return formers_; }
+
     [[nodiscard]] routing::ProviderSets& sets() noexcept { return sets_; }
 
     [[nodiscard]] const routing::ProviderSets& sets() const noexcept { return sets_; }

@@ -96,6 +96,55 @@ Json state_of(const Patterns& patterns, std::uint32_t number) {
                                                     : "compiling";
 }
 
+Json capability_row(const CapabilityCommands::Parts& parts,
+                    const OfferKey& offer,
+                    const ProviderSet* set,
+                    Json matching) {
+    Json row{{"capability", offer.text},
+             {"kind", routing::name_of(offer.kind)},
+             {"providers", set == nullptr ? 0 : set->providers().size()},
+             {"available", set == nullptr ? 0 : set->available(parts.fib.routers())},
+             {"available_here", set == nullptr ? 0 : set->local().size()},
+             {"bytes", set == nullptr ? 0 : set->memory_bytes()},
+             {"matching", std::move(matching)}};
+    const auto& series = parts.stats.names().series_of(offer);
+    RequestStats::add_columns(
+        series->reported_ms != 0 ? &series->stats : nullptr, parts.clock.now_ms(), row);
+    return row;
+}
+
+// Text that is no name stands for a glob, unless agents offer it only as a regular expression.
+OfferKey offer_for_text(const StatsModule& stats, const std::string& text) {
+    using routing::OfferKind;
+    if (routing::is_capability_name(text)) {
+        return {OfferKind::name, text};
+    }
+    const bool is_glob = stats.providers_of({OfferKind::glob, text}) != nullptr;
+    return {is_glob ? OfferKind::glob : OfferKind::regex, text};
+}
+
+Json provider_row(const CapabilityCommands::Parts& parts,
+                  const OfferKey& offer,
+                  const Provider& provider) {
+    const routing::Load load = parts.capabilities.load(provider);
+    const routing::AgentRecord* const local =
+        provider.local() ? parts.rib.find_agent(provider.agent) : nullptr;
+    const bool has_name = local != nullptr && !local->registration.name.empty();
+    Json row{
+        {"agent", provider.agent.to_text()},
+        {"router",
+         provider.local() ? Json(nullptr) : Json(parts.capabilities.router_name(provider.router))},
+        {"state", state_name(provider.state)},
+        {"priority", provider.priority},
+        {"weight", provider.weight},
+        {"load_per_mille", load.per_mille},
+        {"queue_depth", load.queue_depth},
+        {"name", has_name ? Json(local->registration.name) : Json(nullptr)}};
+    RequestStats::add_columns(
+        parts.stats.replicas().find(provider.agent, offer), parts.clock.now_ms(), row);
+    return row;
+}
+
 constexpr std::array kCapabilityFindings{FindingKind{
     "listeners_left_out",
     Severity::warning,
@@ -117,7 +166,7 @@ void judge_listeners(const Json& snapshot, HealthFindings& found) {
 }
 
 constexpr std::array kCapabilityOnly{
-    Parameter{"capability", ValueKind::capability, Need::required, "Name of the capability."},
+    Parameter{"capability", ValueKind::name, Need::required, "A name, or an offered pattern."},
 };
 
 constexpr std::array kCapabilityOptions{
@@ -195,18 +244,21 @@ Outcome CapabilityCommands::show_capabilities(const Page& page) {
         if (set == nullptr) {
             continue;
         }
-        rows.push_back({{"capability", name.text},
-                        {"kind", routing::name_of(name.kind)},
-                        {"providers", set->providers().size()},
-                        {"available", set->available(parts_.fib.routers())},
-                        {"available_here", set->local().size()},
-                        {"bytes", set->memory_bytes()},
-                        {"matching", state_of(parts_.patterns, number)}});
+        rows.push_back(
+            capability_row(parts_, {name.kind, name.text}, set, state_of(parts_.patterns, number)));
+    }
+    const std::vector<OfferKey>& listed = parts_.stats.names().listed();
+    const std::size_t end = names.limit() + listed.size();
+    for (; at >= names.limit() && at < end && rows.size() < page.limit; ++at) {
+        const OfferKey& offer = listed[at - names.limit()];
+        if (parts_.stats.providers_of(offer) == nullptr) {
+            rows.push_back(capability_row(parts_, offer, nullptr, nullptr));
+        }
     }
     const routing::CapabilityCounts& counts = index.counts();
     const CapabilitiesConfig& config = parts_.config.capabilities;
     return Json{{"capabilities", rows},
-                {"next", next_of(at, names.limit())},
+                {"next", next_of(at, end)},
                 {"names", parts_.rib.names_held()},
                 {"names_max", config.names_max},
                 {"patterns", parts_.rib.patterns_held()},
@@ -227,7 +279,9 @@ Outcome CapabilityCommands::show_capabilities(const Page& page) {
 }
 
 Outcome CapabilityCommands::show_capability(const std::string& name, const Page& page, bool all) {
-    if (!routing::is_capability_name(name)) {
+    const OfferKey offer = offer_for_text(parts_.stats, name);
+    const bool is_pattern = offer.kind != routing::OfferKind::name;
+    if (is_pattern && parts_.stats.providers_of(offer) == nullptr) {
         return refuse(code::usage, name + " is not a capability name");
     }
     const auto position = read_position(page.after);
@@ -235,7 +289,9 @@ Outcome CapabilityCommands::show_capability(const std::string& name, const Page&
         return tl::unexpected(position.error());
     }
     const bool offered = parts_.rib.names().find(routing::OfferKind::name, name) != 0;
-    const ProviderSet* const set = parts_.capabilities.providers(name, parts_.clock.now_ms());
+    const ProviderSet* const set = is_pattern
+                                       ? parts_.stats.providers_of(offer)
+                                       : parts_.capabilities.providers(name, parts_.clock.now_ms());
     if (set == nullptr) {
         parts_.capabilities.discover(name, parts_.clock.now_ms());
         return refuse(code::not_found, "no agent offers " + name);
@@ -252,20 +308,10 @@ Outcome CapabilityCommands::show_capability(const std::string& name, const Page&
         if (at == providers.size()) {
             break;
         }
-        const Provider& provider = providers[at];
-        const routing::Load load = parts_.capabilities.load(provider);
-        rows.push_back({{"agent", provider.agent.to_text()},
-                        {"router",
-                         provider.local() ? Json(nullptr)
-                                          : Json(parts_.capabilities.router_name(provider.router))},
-                        {"state", state_name(provider.state)},
-                        {"priority", provider.priority},
-                        {"weight", provider.weight},
-                        {"load_per_mille", load.per_mille},
-                        {"queue_depth", load.queue_depth}});
+        rows.push_back(provider_row(parts_, offer, providers[at]));
     }
     return Json{{"capability", name},
-                {"id", routing::capability_id(name).to_text()},
+                {"id", routing::offer_id(offer.kind, name).to_text()},
                 {"by", offered ? "name" : "pattern"},
                 {"providers", rows},
                 {"total", providers.size()},

@@ -6,6 +6,7 @@
 
 #include "controlplane/agents/capabilities.h"
 #include "controlplane/agents/patterns.h"
+#include "controlplane/agents/stats_module.h"
 #include "controlplane/core/control_clock.h"
 #include "controlplane/core/module.h"
 #include "controlplane/core/workers.h"
@@ -22,6 +23,7 @@ class CapabilityCommands final : public Module {
         const Workers& workers;
         Capabilities& capabilities;
         const Patterns& patterns;
+        const StatsModule& stats;
     };
 
     static const ModuleInterface kInterface;
@@ -48,15 +50,19 @@ class CapabilityCommands final : public Module {
     // patterns_failed: patterns that match nothing now, per_name_max: most patterns that count
     // for one name, names_cut: lookups that found more patterns, databases, bytes: of these}}
     //
+    // Each row also has RequestStats::add_columns(), for the local providers. Names in
+    // metrics_names that nobody offers come last.
+    //
     // Changes between two pages may hide or repeat a row.
     [[nodiscard]] Outcome show_capabilities(const Page& page);
 
     // {capability, id, by: "name"|"pattern", providers: [{agent, router: null (this one)|name,
-    // state, priority, weight, load_per_mille, queue_depth}], total: in any state, available,
-    // next}
+    // state, priority, weight, load_per_mille, queue_depth, name: of a local agent, and
+    // RequestStats::add_columns()}], total: in any state, available, next}
     //
     // Lists the available providers, or all with `all`: local ones first, then by falling
-    // priority. not_found: no agent offers the capability.
+    // priority. `name` may be the text of an offered pattern. not_found: no agent offers the
+    // capability.
     [[nodiscard]] Outcome show_capability(const std::string& name, const Page& page, bool all);
 
   private:

@@ -58,6 +58,8 @@ class ForeignOffers {
         return static_cast<std::uint32_t>(key >> 32);
     }
 
+    [[nodiscard]] const routing::ExclusiveNames& enforced() const noexcept { return enforced_; }
+
     // Records with this owner.
     [[nodiscard]] std::size_t count_of(std::uint64_t owner) const;
 

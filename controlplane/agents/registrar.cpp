@@ -8,7 +8,9 @@
 #include "controlplane/agents/departure_query.h"
 #include "controlplane/agents/sender_endpoint.h"
 #include "controlplane/agents/subscriber_list.h"
+#include "controlplane/capability_stats/stats_report.h"
 #include "routing/access/access_rules.h"
+#include "routing/base/mix.h"
 #include "routing/frame/answer_flags.h"
 #include "routing/frame/own_frame.h"
 
@@ -123,22 +125,25 @@ routing::ShareUser share_user_of(routing::Rib& rib,
 // Empty in a register. In its ack: routing::Registration::unknown_until_ms.
 constexpr std::uint8_t kTlvOutages = 55;
 
-bool reports_outages(const ControlRequest& request, const routing::AgentRecord* adds_to) {
-    if (adds_to != nullptr) {
-        return adds_to->registration.reports_outages;
-    }
+bool asks_for(const ControlRequest& request, std::uint8_t tlv) {
     for (routing::TlvReader tlvs(request.payload()); tlvs.next();) {
-        if (tlvs.type() == kTlvOutages) {
+        if (tlvs.type() == tlv) {
             return (request.header.flags & routing::flag::extended) != 0;
         }
     }
     return false;
 }
 
+bool reports_outages(const ControlRequest& request, const routing::AgentRecord* adds_to) {
+    return adds_to != nullptr ? adds_to->registration.reports_outages
+                              : asks_for(request, kTlvOutages);
+}
+
 std::size_t acknowledge_registration(const ControlRequest& request,
                                      const routing::Registration& held,
-                                     bool adds) {
-    std::array<std::uint8_t, 4 * routing::kTlvHeadBytes + 2 * sizeof(std::uint32_t)> buffer{};
+                                     bool adds,
+                                     std::uint32_t stats_token) {
+    std::array<std::uint8_t, 5 * routing::kTlvHeadBytes + 3 * sizeof(std::uint32_t)> buffer{};
     routing::TlvWriter tlvs(buffer);
     tlvs.put_u32(Tlv::lease_ms, held.lease_ms);
     if (adds) {
@@ -152,6 +157,10 @@ std::size_t acknowledge_registration(const ControlRequest& request,
         tlvs.size() + routing::kTlvHeadBytes + sizeof held.unknown_until_ms <=
             answer_room(request.view)) {
         tlvs.put_u32(static_cast<Tlv>(kTlvOutages), held.unknown_until_ms);
+    }
+    if (asks_for(request, kTlvStatsToken) &&
+        tlvs.size() + routing::kTlvHeadBytes + sizeof stats_token <= answer_room(request.view)) {
+        tlvs.put_u32(static_cast<Tlv>(kTlvStatsToken), stats_token);
     }
     return answer_with(request, Type::ack, std::span(buffer).first(tlvs.size()));
 }
@@ -237,6 +246,9 @@ Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms
             return ControlOutcome{.answer_bytes = answer_with(request, Type::cookie, *cookie)};
         }
         authenticator_->identify(request);
+    }
+    if (type == Type::stats_report) {
+        return tl::unexpected(Refusal{ErrorCode::malformed, "not a registration request"});
     }
     if (type == Type::hello) {
         return tl::unexpected(Refusal{ErrorCode::malformed, "this router gives no cookies"});
@@ -425,9 +437,10 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
     patterns_.supersede(agent, nullptr, kept_ == nullptr ? PatternValidator::kAll : kept_->number);
     admission_->note_registered(agent, now_ms);
     ++counters_.accepted[static_cast<std::size_t>(*outcome)];
-    const routing::Registration& held = rib_.find_agent(agent)->registration;
+    const routing::AgentRecord& held = *rib_.find_agent(agent);
     return ControlOutcome{.drop = Drop::none,
-                          .answer_bytes = acknowledge_registration(request, held, asked->adds),
+                          .answer_bytes = acknowledge_registration(
+                              request, held.registration, asked->adds, stats_token(held)),
                           .registered = request.from,
                           .moved_from = moved_from,
                           .agent = agent,
@@ -604,6 +617,12 @@ std::uint32_t Registrar::unknown_until_ms(const AgentId& agent, std::uint64_t no
     constexpr std::uint32_t kTopBit = 1U << 31U;
     const std::uint64_t uptime_ms = now_ms - std::min(now_ms, started_ms_);
     return static_cast<std::uint32_t>(uptime_ms) | (uptime_ms >= kTopBit ? kTopBit : 0);
+}
+
+std::uint32_t Registrar::stats_token(const routing::AgentRecord& agent) const noexcept {
+    const std::uint64_t session = routing::mix(token_seed_ + agent.registered_at_ms);
+    const std::uint64_t hash = routing::mix(session ^ agent.registration.credentials.process);
+    return static_cast<std::uint32_t>(hash) | 1U;
 }
 
 std::uint16_t Registrar::unsettled_flag() const noexcept {

@@ -157,6 +157,9 @@ class Registrar {
 
     [[nodiscard]] const RegistrarCounters& counters() const noexcept { return counters_; }
 
+    // Identifies the agent's session, its process and this router's process. Never 0.
+    [[nodiscard]] std::uint32_t stats_token(const routing::AgentRecord& agent) const noexcept;
+
     // Since the last call, at most once for each port, tenant and kind of share.
     [[nodiscard]] std::vector<PortShareUsed> take_shares_used() {
         return std::exchange(shares_used_, {});
@@ -220,6 +223,7 @@ class Registrar {
     bool draining_ = false;
     bool unsettled_ = false;
     std::uint64_t started_ms_ = 0;
+    std::uint64_t token_seed_ = routing::KeyHash::random_key().words[0];
     routing::RouterCondition condition_ = routing::RouterCondition::well;
     const KeptRequest* kept_ = nullptr;  // the kept request being served; null: a new one
     RegistrarCounters counters_;

@@ -120,6 +120,8 @@ struct CapabilitiesConfig {  // [capabilities]
     std::uint16_t fan_out_max = 1'023;
     std::uint32_t conversations = 131'072;  // flow cache entries of each worker
     std::uint32_t selection_cache_mb = 32;
+    std::vector<std::string> metrics_names;  // names and globs that are always exported
+    std::uint32_t metrics_names_max = 256;   // in addition to these
 
     friend bool operator==(const CapabilitiesConfig&, const CapabilitiesConfig&) = default;
 };

@@ -9,7 +9,9 @@
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/config/port_cards.h"
 #include "controlplane/config/site_keys.h"
+#include "routing/capability/capability_name.h"
 #include "routing/lookup/cache_admission.h"
+#include "routing/pattern/pattern.h"
 
 namespace posthaste::controlplane {
 
@@ -261,6 +263,22 @@ class Checker {
     Findings& findings_;
 };
 
+void check_metrics_names(const Config& config, Findings& findings) {
+    for (const std::string& text : config.capabilities.metrics_names) {
+        const bool is_valid =
+            text.find_first_of("*?[") == std::string::npos
+                ? routing::is_capability_name(text)
+                : routing::read_pattern(routing::PatternKind::glob, text).has_value();
+        if (!is_valid) {
+            findings.add(SectionKind::capabilities,
+                         "metrics_names",
+                         "'" + text + "' is not a capability name or glob",
+                         "lower-case names or globs, as in vision/ocr, tools/*");
+            return;
+        }
+    }
+}
+
 // Checks the memory last, when the configuration is valid otherwise.
 void check_memory(const Config& config, Findings& findings) {
     const MemoryPlan plan = plan_memory(config);
@@ -282,6 +300,7 @@ void check_together(const Config& config, Findings& findings) {
     Checker(config, findings).run();
     check_references(config, findings);
     check_cluster(config, findings);
+    check_metrics_names(config, findings);
     if (findings.empty()) {
         check_memory(config, findings);
     }

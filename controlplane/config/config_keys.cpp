@@ -9,6 +9,7 @@
 #include "dataplane/burst/burst.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "routing/lookup/cache_admission.h"
+#include "routing/pattern/pattern.h"
 
 namespace posthaste::controlplane {
 
@@ -343,6 +344,23 @@ constexpr KeyRow kGeneralKeys[] = {
          .help = "Heap memory that may be used to speed up load balancing for capabilities with up "
                  "to 256 providers. A capability that receives requests takes about 270 bytes per "
                  "provider. 0: no cache."}),
+    field<&CapabilitiesConfig::metrics_names>(
+        {.name = "metrics_names",
+         .max = 256,
+         .item_max = routing::kPatternTextMax,
+         .reloadable = true,
+         .example = "vision/ocr, tools/*",
+         .help = "Capabilities that always have metrics, even without requests or providers. A "
+                 "glob stands for the agents that offer this very pattern, not for the names that "
+                 "it matches."}),
+    field<&CapabilitiesConfig::metrics_names_max>(
+        {.name = "metrics_names_max",
+         .min = 0,
+         .max = 2'000,
+         .reloadable = true,
+         .help = "Maximum number of other capabilities that get their own metrics once they "
+                 "receive requests, 16 series each. The rest are summed under the name (other). "
+                 "Half of this number is reserved in equal parts for the tenants."}),
 
     field<&PoliciesConfig::database_mb>(
         {.name = "database_mb",

@@ -3,7 +3,7 @@
 //
 // A row says where its values are in the snapshot, the JSON object that Module::report() fills.
 // Labels are names of the configuration, of cluster members or of the router's own lists, never
-// those of agents. So the number of series does not depend on agents.
+// those of agents. Capability names are capped, so the number of series is bounded.
 #pragma once
 
 #include <cstdint>

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "controlplane/agents/stats_module.h"
 #include "controlplane/monitoring/health.h"
 #include "controlplane/monitoring/open_metrics.h"
 #include "controlplane/process/version.h"
@@ -76,6 +77,7 @@ Reply MonitoringModule::show_metrics() {
     return in_slices([take = judged_reports(),
                       all = std::optional<Outcome>(),
                       left = metrics(),
+                      next_row = std::size_t{0},
                       text = std::string()]() mutable -> std::optional<Outcome> {
         if (!all.has_value()) {
             all = take();
@@ -83,12 +85,12 @@ Reply MonitoringModule::show_metrics() {
         if (!all.has_value()) {
             return std::nullopt;
         }
-        for (const std::size_t end = text.size() + kMetricBytesPerSlice; !left.empty();
-             left = left.subspan(1)) {
+        for (const std::size_t end = text.size() + kMetricBytesPerSlice; !left.empty();) {
             if (text.size() >= end) {
                 return std::nullopt;
             }
-            text += open_metrics_family(left.front(), **all);
+            next_row = append_open_metrics(left.front(), **all, next_row, end, text);
+            left = left.subspan(next_row == 0 ? 1 : 0);
         }
         return Json{{"text", std::move(text.append(kOpenMetricsEnd))}};
     });
@@ -131,10 +133,20 @@ Slice MonitoringModule::full_reports() const {
 }
 
 Slice MonitoringModule::judged_reports() const {
-    return [this, take = full_reports()] {
+    return [this,
+            take = full_reports(),
+            take_series = parts_.modules.find<StatsModule>()->report_series(),
+            series = std::optional<Outcome>()]() mutable -> std::optional<Outcome> {
+        if (!series.has_value()) {
+            series = take_series();
+            if (!series.has_value() || (*series)->size() > kRowsPerSlice / 10) {
+                return std::nullopt;
+            }
+        }
         std::optional<Outcome> outcome = take();
         if (outcome.has_value()) {
             Json& all = **outcome;
+            all["capability_series"] = std::move(**series);
             const HealthFindings found = judge(all);
             all["router"]["ready"] = readiness_of(found).has_value();
             all["findings"] = findings_by_code(parts_.catalog.finding_kinds(), found);

@@ -60,7 +60,7 @@ class MonitoringModule final : public Module {
     [[nodiscard]] Json reports() const;
     // The reports with a row for each other router.
     [[nodiscard]] Slice full_reports() const;
-    // The same with the results of the health checks.
+    // The same with the results of the health checks, and the series of the capabilities.
     [[nodiscard]] Slice judged_reports() const;
     [[nodiscard]] HealthFindings judge(const Json& reports) const;
 

@@ -65,29 +65,46 @@ void add_series(const Metric& metric,
 }
 
 // The two formats differ in the name under which they describe a counter.
+std::size_t add_family(const Metric& metric,
+                       const std::string& described_name,
+                       const Json& snapshot,
+                       std::size_t first_row,
+                       std::size_t bytes_max,
+                       std::string& out) {
+    const MetricSource& source = metric.source;
+    const Json::json_pointer pointer{std::string(source.pointer)};
+    if (!snapshot.contains(pointer)) {
+        return 0;
+    }
+    if (first_row == 0) {
+        out += "# TYPE " + described_name + ' ' + type_name(metric) + '\n';
+        out += "# HELP " + described_name + ' ' + std::string(metric.help) + '\n';
+    }
+    const Json& part = snapshot.at(pointer);
+    if (source.label.empty()) {
+        add_series(metric, {}, part, out);
+        return 0;
+    }
+    for (std::size_t at = first_row; at < part.size(); ++at) {
+        if (at > first_row && out.size() >= bytes_max) {
+            return at;
+        }
+        const Json& row = part.at(at);
+        std::string labels = with_label({}, source.label, row.at(std::string(source.key)));
+        if (const std::string second(source.second_label); !second.empty()) {
+            labels = with_label(labels, second, row.at(second));
+        }
+        add_series(metric, labels, row, out);
+    }
+    return 0;
+}
+
 std::string families_text(std::span<const Metric> table,
                           const Json& snapshot,
                           std::string (*described_name)(const Metric&)) {
     std::string out;
     for (const Metric& metric : table) {
-        const MetricSource& source = metric.source;
-        const Json::json_pointer pointer{std::string(source.pointer)};
-        if (!snapshot.contains(pointer)) {
-            continue;
-        }
-        out += "# TYPE " + described_name(metric) + ' ' + type_name(metric) + '\n';
-        out += "# HELP " + described_name(metric) + ' ' + std::string(metric.help) + '\n';
-        if (source.label.empty()) {
-            add_series(metric, {}, snapshot.at(pointer), out);
-            continue;
-        }
-        for (const Json& row : snapshot.at(pointer)) {
-            std::string labels = with_label({}, source.label, row.at(std::string(source.key)));
-            if (const std::string second(source.second_label); !second.empty()) {
-                labels = with_label(labels, second, row.at(second));
-            }
-            add_series(metric, labels, row, out);
-        }
+        add_family(metric, described_name(metric), snapshot, 0, SIZE_MAX, out);
     }
     return out;
 }
@@ -98,8 +115,12 @@ std::string to_open_metrics(std::span<const Metric> table, const Json& snapshot)
     return families_text(table, snapshot, family_name).append(kOpenMetricsEnd);
 }
 
-std::string open_metrics_family(const Metric& metric, const Json& snapshot) {
-    return families_text({&metric, 1}, snapshot, family_name);
+std::size_t append_open_metrics(const Metric& metric,
+                                const Json& snapshot,
+                                std::size_t first_row,
+                                std::size_t bytes_max,
+                                std::string& out) {
+    return add_family(metric, family_name(metric), snapshot, first_row, bytes_max, out);
 }
 
 std::string to_prometheus_text(std::span<const Metric> table, const Json& snapshot) {

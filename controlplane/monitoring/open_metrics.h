@@ -13,8 +13,13 @@ namespace posthaste::controlplane {
 
 inline constexpr std::string_view kOpenMetricsEnd = "# EOF\n";
 
-// The lines of one metric. to_open_metrics() has those of all, and then kOpenMetricsEnd.
-[[nodiscard]] std::string open_metrics_family(const Metric& metric, const Json& snapshot);
+// Appends the lines of one metric from this row on, until `out` has `bytes_max` bytes or more.
+// Returns the next row; 0: the metric is complete.
+[[nodiscard]] std::size_t append_open_metrics(const Metric& metric,
+                                              const Json& snapshot,
+                                              std::size_t first_row,
+                                              std::size_t bytes_max,
+                                              std::string& out);
 
 [[nodiscard]] std::string to_open_metrics(std::span<const Metric> table, const Json& snapshot);
 [[nodiscard]] std::string to_prometheus_text(std::span<const Metric> table, const Json& snapshot);

@@ -38,7 +38,8 @@ std::string frame_type_text(std::uint8_t type) {
                                           "path-test",
                                           "path-reply",
                                           "detour-message",
-                                          "detour-error"};
+                                          "detour-error",
+                                          "stats-report"};
     if (type == static_cast<std::uint8_t>(routing::Type::message)) {
         return "message";
     }

@@ -21,6 +21,13 @@ std::uint8_t sender_hash_of(const Burst& burst, unsigned lane) noexcept {
         routing::mix(routing::IpAddressHash{}(from.ip) + from.udp_port));
 }
 
+// Stats reports may fill a quarter of the ring, so they never cause a registration to be refused.
+bool is_excess_report(const Burst& burst, unsigned lane, const PuntRing& ring) noexcept {
+    return burst.view[lane].kind == routing::FrameKind::control &&
+           header_in(burst, lane).type == static_cast<std::uint8_t>(routing::Type::stats_report) &&
+           ring.size() >= ring.capacity() / 4;
+}
+
 }  // namespace
 
 void punt(Burst& burst, PuntRings& rings) noexcept {
@@ -43,7 +50,7 @@ void punt(Burst& burst, PuntRings& rings) noexcept {
         // Half a ring of registrations turns newcomers away.
         const unsigned places =
             ring.capacity() / (to_unknown || why == PuntClass::registration ? 2 : 1);
-        if ((to_unknown && ring.size() >= places) ||
+        if ((to_unknown && ring.size() >= places) || is_excess_report(burst, lane, ring) ||
             (is_of_agent && ring.has_used_its_share(item.sender, places)) || !ring.push(item)) {
             burst.punted.clear(lane);
             burst.unchecked.set(lane);

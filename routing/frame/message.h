@@ -78,6 +78,7 @@ enum class Type : std::uint8_t {
     // A message or an error on its way to the router that passes it on; see detour.h.
     detour_message = 27,
     detour_error = 28,
+    stats_report = 29,  // a provider's request counts
 };
 
 enum class Addressing : std::uint8_t { agent = 0, capability_any = 1, capability_all = 2 };

@@ -43,6 +43,7 @@ struct IdWords {
         case Type::deregister:
         case Type::query:
         case Type::hello:
+        case Type::stats_report:
             kind = FrameKind::control;
             return edge ? Drop::none : Drop::bad_type;
         case Type::path_test:

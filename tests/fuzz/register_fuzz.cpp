@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "controlplane/agents/registrar.h"
+#include "controlplane/capability_stats/stats_report.h"
 #include "routing/base/check.h"
 #include "tests/support/fake_directory.h"
 #include "tests/support/fake_patterns.h"
@@ -148,6 +149,11 @@ class Scene {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    if (const auto report = posthaste::controlplane::parse_stats_report({data, size})) {
+        for (const auto& offer : report->offers) {
+            CHECK(!offer.offer.text.empty() && offer.counts.failed <= offer.counts.completed());
+        }
+    }
     Scene scene;
     for (Bytes input(data, size); input.size() >= 2;) {
         const std::size_t length = std::min<std::size_t>(input[1] * 2, input.size() - 2);

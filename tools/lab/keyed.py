@@ -83,7 +83,8 @@ class KeyedAgent(PatientAgent):
 
     def control(self, kind: int, payload: bytes) -> client.Message:
         return client.Message(client.ROUTER_ID, self.id, payload, kind,
-                              conversation=self._conversation, message=self._next())
+                              conversation=self._conversation, message=self._next(),
+                              flags=self.request_flags)
 
     def request(self, kind: int, payload: bytes, timeout: float = 0,
                 tries: int = 0) -> client.Message:

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "controlplane/agents/stats_module.h"
 #include "controlplane/cluster/cluster_module.h"
 #include "controlplane/cluster/transport.h"
 #include "controlplane/config/config_table.h"
@@ -93,6 +94,8 @@ const std::map<std::string, Change> kChanges = {
     {"capabilities publish_ms", {"77"}},
     {"capabilities local_first", {"yes"}},
     {"capabilities fan_out_max", {"7"}},
+    {"capabilities metrics_names", {"vision/ocr"}},
+    {"capabilities metrics_names_max", {"7"}},
     {"policies database_mb", {"7"}},
     {"policies messages_mb", {"7"}},
     {"neighbours neighbours_max", {"777"}},
@@ -207,6 +210,8 @@ Json agent_settings(LiveRouter& router) {
                   patterns.names().options_.unmatched_ttl_ms,
                   of(agents.patterns().waiting_ports_)}},
                 {"answers", of(router.module<StoreModule>().pending_acks_.ports_)}};
+    const ExportedNames& names = router.module<StatsModule>().names();
+    all["metrics_names"] = {names.table().size(), names.quotas_.places()};
     for (const routing::FairRate& errors : agents.registrar().errors_) {
         all["errors"].push_back(errors.rate());
     }
