@@ -2,6 +2,7 @@
 #include "tools/ctl/render.h"
 
 #include <algorithm>
+#include <functional>
 #include <string_view>
 #include <vector>
 
@@ -32,6 +33,13 @@ std::string upper(std::string text) {
         return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
     });
     return text;
+}
+
+// Abbreviates the keys that are much wider than their values.
+std::string heading_of(std::string_view key) {
+    return key == "requests_per_second" ? "REQ/S"
+           : key == "duration_ms_mean"  ? "MEAN MS"
+                                        : upper(title(key));
 }
 
 std::string padded(std::string_view text, std::size_t columns, bool right) {
@@ -76,7 +84,7 @@ std::vector<Column> columns_of(const View& view, const Json& rows, bool wide) {
             numbers = numbers || value.is_number();
             others = others || !(value.is_number() || value.is_null());
         }
-        std::string heading = upper(title(key));
+        std::string heading = heading_of(key);
         columns.push_back({std::move(key), heading, numbers && !others, width(heading)});
     }
     return columns;
@@ -107,13 +115,27 @@ Row totals_of(const View& view, const Json& rows, const std::vector<Column>& col
     return totals;
 }
 
+std::vector<const Json*> sorted_rows(const View& view, const Json& rows) {
+    std::vector<const Json*> sorted;
+    for (const Json& row : rows) {
+        sorted.push_back(&row);
+    }
+    if (!view.sort_by.empty()) {
+        std::ranges::stable_sort(sorted, std::ranges::greater{}, [&view](const Json* row) {
+            const Json& value = value_of(*row, view.sort_by);
+            return value.is_number() ? value.get<double>() : -1.0;
+        });
+    }
+    return sorted;
+}
+
 std::string table(const View& view, const Json& rows, bool wide) {
     std::vector<Column> columns = columns_of(view, rows, wide);
     std::vector<Row> lines;
-    for (const Json& row : rows) {
+    for (const Json* const row : sorted_rows(view, rows)) {
         Row line;
         for (const Column& column : columns) {
-            line.push_back(cell(column.key, value_of(row, column.key)));
+            line.push_back(cell(column.key, value_of(*row, column.key)));
         }
         lines.push_back(std::move(line));
     }

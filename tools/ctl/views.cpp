@@ -108,6 +108,37 @@ constexpr std::array kAgents{
     Key{"capability_count"},
 };
 
+constexpr std::array kCapabilities{
+    Key{"capability"},
+    Key{"kind"},
+    Key{"providers"},
+    Key{"available"},
+    Key{"available_here"},
+    Key{"bytes"},
+    Key{"matching"},
+    Key{"queued"},
+    Key{"running"},
+    Key{"requests_per_second"},
+    Key{"failed_percent"},
+    Key{"duration_ms_mean"},
+};
+
+constexpr std::array kProviders{
+    Key{"agent"},
+    Key{"router"},
+    Key{"state"},
+    Key{"priority"},
+    Key{"weight"},
+    Key{"load_per_mille"},
+    Key{"queue_depth"},
+    Key{"queued"},
+    Key{"running"},
+    Key{"requests_per_second"},
+    Key{"failed_percent"},
+    Key{"duration_ms_mean"},
+    Key{"name"},
+};
+
 constexpr std::array kBonds{
     Key{"port"},
     Key{"mode"},
@@ -188,6 +219,8 @@ constexpr std::array kViews{
     View{"policy test", kMatches, {}},
     View{"show agents", kAgents, {}},
     View{"show bonds", kBonds, {}},
+    View{"show capabilities", kCapabilities, {}, {}, "failed_percent"},
+    View{"show capability", kProviders, {}, {}, "failed_percent"},
     View{"show claims", kClaims, {}},
     View{"show drops", kDrops, kDropTotals},
     View{"show lcores", kLcores, {}},

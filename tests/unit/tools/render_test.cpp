@@ -242,6 +242,26 @@ TEST(render, any_answer_has_some_text) {
     }
 }
 
+TEST(render, failing_capabilities_come_first_and_idle_ones_last) {
+    EXPECT_EQ(shown({"show", "capabilities"}, R"({"capabilities": [
+        {"capability": "idle", "failed_percent": null},
+        {"capability": "good", "failed_percent": 0.0},
+        {"capability": "bad", "completed": 40, "requests_per_second": 2.5,
+         "failed_percent": 42.5, "duration_ms_mean": 3000.0}]})"),
+              "CAPABILITY  REQ/S  FAILED %  MEAN MS\n"
+              "bad           2.5      42.5   3000.0\n"
+              "good            -       0.0        -\n"
+              "idle            -         -        -\n");
+}
+
+TEST(render, providers_of_an_older_router_keep_their_columns_and_order) {
+    EXPECT_EQ(shown({"show", "capability", "x"}, R"({"providers": [
+        {"agent": "b", "queue_depth": 1}, {"agent": "a", "queue_depth": 2}]})"),
+              "AGENT  QUEUE DEPTH\n"
+              "b                1\n"
+              "a                2\n");
+}
+
 TEST(event_line, has_the_time_in_utc_and_what_is_there) {
     EXPECT_EQ(event_line({{"at_ms", 1'700'000'000'250U},
                           {"topic", "agents"},
