@@ -90,6 +90,8 @@ Json span_of_hop(const Json& frame, const Json& hop) {
         {"attributes", std::move(attributes)}};
     if (hop.at("verdict") == "dropped") {
         span["status"] = {{"code", kSpanStatusError}, {"message", hop.at("reason")}};
+    } else if (frame.value("kind", Json()) == "failure") {
+        span["status"] = {{"code", kSpanStatusError}, {"message", "failure reply"}};
     }
     return span;
 }

@@ -13,6 +13,7 @@ from scapy.utils import rdpcap
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client, program
 from lab.timing import HANG_SECONDS
+from testkit.python_programs import Provider, with_agent
 from testkit.tshark import DISSECTOR, read_fields
 
 TRACE_ID, PARENT_ID = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
@@ -109,6 +110,20 @@ def test_a_flagged_frame_is_followed_over_routers_and_exported(lab, record, requ
             for span in router["scopeSpans"][0]["spans"]] == [
                 ("r1", TRACE_ID, PARENT_ID), ("r2", TRACE_ID, PARENT_ID)]
     assert cluster.peers(3) == {"r1": "linked", "r2": "linked"}
+
+
+def test_the_span_of_a_failure_reply_is_an_error(hosts, record):
+    Provider(hosts, "def handle(message): message.fail('offline')")
+    trace = record(hosts.router, "trace", "--flagged", "--otlp")
+    with_agent(hosts, True, f" outcome(agent.request, 'job', traceparent='{TRACEPARENT}')")
+    spans = {}
+    while not {"request", "failure"} <= spans.keys():
+        [router] = json.loads(trace.process.stdout.readline())["resourceSpans"]
+        [span] = router["scopeSpans"][0]["spans"]
+        kind = span["attributes"][0]["value"]["stringValue"]
+        spans[kind] = span["name"], span["traceId"], span.get("status", {}).get("code")
+    assert spans["request"] == ("route message", TRACE_ID, None)
+    assert spans["failure"] == ("route message", TRACE_ID, 2)
 
 
 def test_a_capture_has_the_frames_of_an_agent_and_their_fates(hosts, agents, record, tmp_path):

@@ -125,5 +125,15 @@ TEST(trace_spans, a_span_has_the_times_and_the_verdict_of_its_router) {
     EXPECT_EQ(attributes_of(second).at("service.instance.id").at("stringValue"), "r2");
 }
 
+TEST(trace_spans, the_spans_of_a_failure_reply_are_errors) {
+    Json frame = frame_over_two_routers();
+    frame["kind"] = "failure";
+    const std::vector<Json> spans = spans_of(frame);
+    ASSERT_EQ(spans.size(), 2U);
+    EXPECT_EQ(spans[0].at("name"), "route data");
+    EXPECT_EQ(spans[0].at("status"), Json::parse(R"({"code": 2, "message": "failure reply"})"));
+    EXPECT_EQ(spans[1].at("status").at("message"), "policy");
+}
+
 }  // namespace
 }  // namespace posthaste::tools
