@@ -179,7 +179,34 @@ static void a_leave_that_times_out_names_the_handover(void) {
     }
 }
 
+static bool failed_at(const char* capability, ph_id provider) {
+    const ph_id named = ph_last_provider();
+    return strcmp(ph_last_capability(), capability) == 0 &&
+           memcmp(&named, &provider, sizeof named) == 0;
+}
+
+static void an_error_names_its_capability_and_provider(void) {
+    open_pair();
+    const ph_id provider = ph_agent_id(first);
+    ph_stream* const stream = enqueue("a", 0);
+    CHECK(failed_at("job", provider));
+    ph_message *const request = receive(first, "a"), *part = NULL;
+    CHECK(ph_fail(first, request, "offline") == PH_OK);
+    for (int i = 0; i < 2; ++i) { /* an ended stream repeats its result */
+        CHECK(ph_request(caller, ph_to("absent"), "", 0, 0, &part) != PH_OK);
+        CHECK(failed_at("absent", (ph_id){{0}}));
+        CHECK(ph_next_part(stream, &part) == PH_FAILED && failed_at("job", provider));
+        ph_free(part);
+    }
+    CHECK(ph_request(caller, ph_to_agent(provider), "", 0, 0, &part) == PH_NO_ANSWER);
+    CHECK(failed_at("", provider));
+    ph_free(request);
+    ph_close_stream(stream);
+    close_pair();
+}
+
 static void* expect_no_progress(void* unused) {
+    CHECK(failed_at("", (ph_id){{0}}));
     CHECK(ph_last_progress() == PH_PROGRESS_UNKNOWN);
     return unused;
 }
@@ -194,6 +221,7 @@ static void a_timeout_tells_the_progress(void) {
     CHECK(ph_stream_parts(stream) == 0 && ph_next_part(stream, &part) == PH_OK);
     ph_free(part);
     CHECK(ph_last_progress() == PH_PROGRESS_QUEUED);
+    CHECK(failed_at("job", ph_agent_id(first)));
     pthread_t thread;
     CHECK(pthread_create(&thread, NULL, expect_no_progress, NULL) == 0);
     CHECK(pthread_join(thread, NULL) == 0);
@@ -217,6 +245,7 @@ int main(int count, char** words) {
     RUN(words, a_handover_moves_turns_in_order);
     RUN(words, a_sole_provider_serves_its_queue_despite_occupied_slots);
     RUN(words, a_leave_that_times_out_names_the_handover);
+    RUN(words, an_error_names_its_capability_and_provider);
     RUN(words, a_timeout_tells_the_progress);
     return 0;
 }

@@ -42,6 +42,11 @@ def test_the_calls_of_an_agent(host, way):
     host.passes("calls.mjs", way)
 
 
+def test_errors_name_their_location_and_nested_calls_inherit_the_trace(host):
+    host.start_router()
+    host.passes("nested.mjs")
+
+
 @pytest.mark.slow
 @pytest.mark.timed
 @pytest.mark.parametrize("way", ["udp", "gate"])

@@ -27,6 +27,7 @@ Options = structure(id=Id, name=c_char_p, capabilities=POINTER(c_char_p), lease=
 Message = structure(source=Id, to=Id, conversation=c_uint64, number=c_uint64,
                     performative=ctypes.c_ubyte, bytes=c_size_t, data=c_void_p)
 Event = structure(kind=c_int, error=c_int, ticket=c_uint64, state=c_int, message=POINTER(Message))
+IdValue = structure(bytes=Id)  # ctypes cannot return an array
 Gathered = structure(provider=Id, error=c_int, answer=POINTER(Message))
 P, SIZE, TIME = c_void_p, c_size_t, c_uint64
 PROTOTYPES = {
@@ -45,6 +46,7 @@ PROTOTYPES = {
     "ph_to_all": (Address, P), "ph_missed": (c_uint64, P), "ph_core_missed": (c_uint64, P),
     "ph_core_outages": (c_uint64, P), "ph_core_set_slots": (None, P, c_uint),
     "ph_core_hand_over": (c_int, P, TIME), "ph_core_fail": (c_int, P, P, c_char_p, P, TIME),
+    "ph_core_last_capability": (c_char_p, P), "ph_core_last_provider": (IdValue, P),
     "ph_core_unreported": (SIZE, P), "ph_core_failure": (c_int, P),
     "ph_next_header": (c_bool, P, P), "ph_may_have_arrived": (c_bool, c_int),
     "ph_core_offer": (c_int, P, c_char_p, TIME), "ph_core_withdraw": (c_int, P, c_char_p, TIME),

@@ -370,6 +370,12 @@ typedef enum ph_progress {
  * timed out or returned PH_PENDING. Like errno, it is unchanged by a successful call. It is the
  * provider's latest report, so only ph_may_have_arrived() tells whether a retry is safe. */
 ph_progress ph_last_progress(void);
+/* The capability of this thread's last failed ph_request*() or ph_next_part*() call. Empty: the
+ * request was for an agent's id. The thread's next failed call overwrites the text. */
+const char* ph_last_capability(void);
+/* The agent that failed that request, or else the last one that it is known to have been sent to.
+ * All zero: unknown, because no provider of the capability has responded. */
+ph_id ph_last_provider(void);
 
 typedef struct ph_gathered {
     ph_id provider;
@@ -593,6 +599,10 @@ uint64_t ph_core_stream(ph_core* core,
                         uint64_t timeout,
                         uint64_t now);
 ph_error ph_core_next_part(ph_core* core, uint64_t ticket, ph_message** part, uint64_t now);
+/* Like ph_last_capability() and ph_last_provider(), for the last error that ph_core_next_part() has
+ * returned, or that ph_core_event() has returned in the PH_ANSWER of a request. */
+const char* ph_core_last_capability(const ph_core* core);
+ph_id ph_core_last_provider(const ph_core* core);
 /* See ph_gather(). Returns a ticket. After its event PH_ANSWER with PH_OK, call
  * ph_core_next_gathered() until it returns false. */
 uint64_t ph_core_gather(ph_core* core,

@@ -18,7 +18,7 @@ from .base import OPEN_SECONDS, Base, Conversation, deadline, gathered, no_part,
 from .capability import STICKY, capability as capability_address, destination, with_priority
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, Posting, interrupts
 from .connection import Done, Result, as_bytes
-from .errors import Closed, NoAnswer, PosthasteError, concerning
+from .errors import Closed, NoAnswer, PosthasteError, concerning, located
 from .handlers import Handlers, next_turn
 from .headers import Headers
 from .inbox import Inbox
@@ -26,6 +26,7 @@ from .message import WAS_CLOSED, Message
 from .native import ENDED, RECEIVED, TAKE_MESSAGES, WAITING
 from .queries import Provider, providers_in
 from .signals import SIGNALS
+from .tracing import ACTIVE_TRACES, inherited_trace
 
 # The data of a message are kept until the loop takes its result. So a task that only sends gives
 # the loop a turn after so many bytes.
@@ -360,7 +361,8 @@ class Agent(Base):
         first. The answer inherits it. It has no part in the choice of a provider.
         headers: text for the provider's `message.headers`.
         traceparent: a W3C trace context for the receiver. If it is sampled, `posthastectl trace`
-        follows the message over all routers."""
+        follows the message over all routers. In a handler, the default is the context of the
+        handler's message; "" sends none."""
         future, done = self._future()
         connection, ticket = self._request(
             native.REQUEST, destination(to, strategy, False, priority), data, timeout, done,
@@ -391,14 +393,14 @@ class Agent(Base):
         try:
             while True:
                 news = self._future() if news[0].done() else news
-                kind, _, result = connection.next_result(ticket)
+                kind, provider, result = connection.next_result(ticket)
                 if kind == native.DONE and result is None:
                     return
                 if kind != native.PARTS:
                     yield self._part_of(result, to, timeout, parts)
                     until, parts = deadline(part_timeout), parts + 1
                 elif time.monotonic() >= until:
-                    raise no_part(connection, ticket, to, part_timeout, parts)
+                    raise no_part(connection, ticket, to, provider, part_timeout, parts)
                 elif part_timeout is None:
                     await news[0]
                 else:
@@ -417,7 +419,7 @@ class Agent(Base):
             timeout, done, None, repeat, False, traceparent, headers)
         try:
             if isinstance(error := await future, PosthasteError):
-                raise concerning(error, capability)
+                raise located(concerning(error, capability), capability)
             return gathered(connection, ticket, timeout)
         finally:
             connection.forget(ticket)
@@ -441,6 +443,8 @@ class Agent(Base):
         to_all: to all that have the capability, without `acknowledge` and `headers`. Those that
         keep up get the messages once and in order; the call waits while 4 MiB wait for them.
         The others as for request(); `wait_for_provider` needs `acknowledge`."""
+        if ACTIVE_TRACES and traceparent is None:
+            traceparent = inherited_trace()
         if not (acknowledge or traceparent or headers or wait_for_provider) and \
                 conversation is None and self._connection is not None and \
                 self._connection.send_short(destination(to, strategy, to_all, priority), data):
@@ -477,7 +481,7 @@ class Agent(Base):
             until = deadline(timeout)
             while (result := self._send(*(*message, (room := self._future())[1]))) < 0:
                 if time.monotonic() >= until:
-                    raise no_room(result, timeout)
+                    raise located(no_room(result, timeout), message[1])
                 await asyncio.wait([room[0]], timeout=left(until))
         self._sent_bytes += len(message[2]) + MESSAGE_OVERHEAD
         self._sends_left -= 1

@@ -24,13 +24,15 @@ from .closing import CLOSE_SECONDS, Losses, unconfirmed
 from .connection import Connection, Done, Result, as_bytes
 from .errors import (
     PROGRESS_BY_CAUSE, Closed, GateRefused, NoAnswer, NoProvider, PosthasteError, RateLimited,
-    Refused, concerning, failure_code, plain, timeout_reason, with_delivery, with_parts)
+    Refused, concerning, failure_code, located, plain, provider_in, timeout_reason, with_delivery,
+    with_parts)
 from .gates import SEPARATOR, label_of, with_files
 from .headers import Headers
 from .identity import FilePath, Identity, identify
 from .message import Handler, Message, Missed
 from .native import ENDED, REPEATS, WAITS_FOR_PROVIDER
 from .offers import Cancellable, Offer, Offers, find
+from .tracing import ACTIVE_TRACES, inherited_trace
 
 HANDLERS_MAX = 10_000
 MTU_MIN, MTU_MAX = 1_280, 9_216
@@ -392,6 +394,8 @@ class Base:
         """Begins a request, a stream or a gathering. Returns its ticket."""
         repeats = repeat_of(repeat, repeats_max)
         connection = self._connection or self._open_connection()
+        if ACTIVE_TRACES and traceparent is None:
+            traceparent = inherited_trace()
         return connection, connection.call(
             verb, to, data, seconds(timeout), done,
             None if conversation is None else self._number_of(conversation), repeats,
@@ -410,6 +414,8 @@ class Base:
             raise ValueError("only an acknowledged message can wait for a provider")
         connection = self._connection or self._open_connection()
         data = data if type(data) is bytes else as_bytes(data)
+        if ACTIVE_TRACES and traceparent is None:
+            traceparent = inherited_trace()
         return connection.call(
             verb, destination(to, strategy, to_all, priority), data, seconds(timeout),
             done or functools.partial(self._losses.message_ended, to, data),
@@ -470,7 +476,7 @@ class Base:
         if isinstance(error, Refused) and name.lower() == str(self._identity.id) or \
                 isinstance(error, NoProvider) and find(self._offers.offered, name):
             name += "; an agent cannot reach itself"
-        return error_of(error, name, timeout)
+        return located(error_of(error, name, timeout), to)
 
     # What the two kinds of agent do in their own ways.
 
@@ -612,6 +618,8 @@ def gathered(connection: Connection, ticket: int,
     while (taken := connection.next_result(ticket))[0] == native.ANSWER:
         provider = uuid.UUID(bytes=taken[1])
         results[provider] = error_of(taken[2], provider, timeout)
+        if isinstance(taken[2], PosthasteError):
+            located(taken[2], provider)
     return results
 
 
@@ -623,10 +631,11 @@ def no_room(result: int, timeout: float | None) -> NoAnswer:
                          NoAnswer(text), False)
 
 
-def no_part(connection: Connection, ticket: int, to: uuid.UUID | str, part_timeout: float | None,
-            parts: int) -> NoAnswer:
+def no_part(connection: Connection, ticket: int, to: uuid.UUID | str, provider: bytes,
+            part_timeout: float | None, parts: int) -> NoAnswer:
     cause = connection.call(native.PROGRESS, number=ticket)
     reason = f": {timeout_reason(cause, 0)}" if cause in PROGRESS_BY_CAUSE else ""
     error = NoAnswer(f"no part from {plain(to)} in {part_timeout} s{reason}")
     error.progress = PROGRESS_BY_CAUSE.get(cause)
-    return with_parts(with_delivery(error, parts > 0 or None), parts)
+    error.provider = provider_in(provider)
+    return with_parts(with_delivery(located(error, to), parts > 0 or None), parts)

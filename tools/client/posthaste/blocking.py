@@ -15,13 +15,14 @@ from .base import OPEN_SECONDS, Base, Conversation, deadline, gathered, no_part,
 from .capability import STICKY, capability as capability_address, destination, with_priority
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, Posting, interrupts
 from .connection import Done, Result, as_bytes
-from .errors import Closed, NoAnswer, PosthasteError, concerning
+from .errors import Closed, NoAnswer, PosthasteError, concerning, located
 from .headers import Headers
 from .message import NO_HANDLER, WAS_CLOSED, Message
 from .native import ENDED, HANDLED, RECEIVERS
 from .polling import GreenletWait, uses_greenlets
 from .queries import Provider, providers_in
 from .signals import SIGNALS
+from .tracing import ACTIVE_TRACES, begin_handler, end_handler, inherited_trace
 from .workers import Workers
 
 LEAD_SECONDS = 0.05  # the longest wait for an event: signals and other threads change things too
@@ -372,6 +373,7 @@ class Agent(Base):
     def _handle(self, message: Message) -> None:
         self._begun.add(message)
         message._taker = threading.get_ident()
+        trace_key = message.traceparent and begin_handler(message.traceparent)
         try:
             if message.handler is None:
                 message.give_up(*NO_HANDLER)
@@ -388,6 +390,8 @@ class Agent(Base):
                 raise
         finally:
             self._begun.discard(message)
+            if trace_key:
+                end_handler(trace_key)
 
     def reply_part(self, request: Message, data: bytes) -> bool:
         """As Agent.reply_part() for asyncio."""
@@ -423,22 +427,24 @@ class Agent(Base):
                priority: str = "normal") -> Generator[Message, None, None]:
         """As Agent.stream() for asyncio."""
         news: list[Result] = []
-        until, parts = deadline(part_timeout), 0
+        until, parts, is_late = deadline(part_timeout), 0, False
         connection, ticket = self._request(
             native.STREAM, destination(to, strategy, False, priority), data, timeout, news.append,
             conversation, repeat, wait_for_provider, traceparent, headers, repeats_max)
         try:
             while True:
                 news.clear()
-                kind, _, result = connection.next_result(ticket)
+                kind, provider, result = connection.next_result(ticket)
                 if kind == native.DONE and result is None:
                     return
                 if kind != native.PARTS:
                     yield self._part_of(result, to, timeout, parts)
-                    until, parts = deadline(part_timeout), parts + 1
-                elif not self.wait(lambda: news or self._connection is not connection,
-                                   until - time.monotonic()):
-                    raise no_part(connection, ticket, to, part_timeout, parts)
+                    until, parts, is_late = deadline(part_timeout), parts + 1, False
+                elif is_late:
+                    raise no_part(connection, ticket, to, provider, part_timeout, parts)
+                else:
+                    is_late = not self.wait(lambda: news or self._connection is not connection,
+                                            until - time.monotonic())
         finally:
             connection.forget(ticket)
 
@@ -453,7 +459,7 @@ class Agent(Base):
             timeout, end.append, None, repeat, False, traceparent, headers)
         try:
             if isinstance(error := self._await_end(end, timeout), PosthasteError):
-                raise concerning(error, capability)
+                raise located(concerning(error, capability), capability)
             return gathered(connection, ticket, timeout)
         finally:
             connection.forget(ticket)
@@ -466,6 +472,8 @@ class Agent(Base):
         """As Agent.send() for asyncio."""
         if self._greenlet_wait is not None:
             self._greenlet_wait.give_way()
+        if ACTIVE_TRACES and traceparent is None:
+            traceparent = inherited_trace()
         if not (acknowledge or traceparent or headers or wait_for_provider) and \
                 conversation is None and self._connection is not None and \
                 self._connection.send_short(destination(to, strategy, to_all, priority), data):
@@ -502,7 +510,7 @@ class Agent(Base):
         until = deadline(timeout)
         while (result := self._send(*(*message, (room := Outcome(self)).settle))) < 0:
             if time.monotonic() >= until:
-                raise no_room(result, timeout)
+                raise located(no_room(result, timeout), message[1])
             self.wait(lambda: room.done, until - time.monotonic())
 
     def receive(self, timeout: float | None = None) -> Message | None:

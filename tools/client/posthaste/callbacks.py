@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import collections
-import contextvars
 import logging
 import threading
 from collections.abc import Callable
 from typing import Any
+
+from .tracing import untraced_context
 
 log = logging.getLogger("posthaste")
 
@@ -17,7 +18,7 @@ class Callbacks:
     Logging counts as application code, since a handler may use the agent."""
 
     def __init__(self) -> None:
-        self.context = contextvars.copy_context()  # in which the agent was opened
+        self.context = untraced_context()  # in which the agent was opened
         self.locks: list[Any] = []  # the agent's RLocks
         self.pending: collections.deque[tuple[Callable[..., object], tuple[object, ...]]] = \
             collections.deque()

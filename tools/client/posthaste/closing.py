@@ -7,7 +7,7 @@ import uuid
 from . import native
 from .callbacks import Callbacks
 from .errors import (
-    Closed, NoAnswer, PosthasteError, Undelivered, Unsent, concerning, plain, refusal,
+    Closed, NoAnswer, PosthasteError, Undelivered, Unsent, concerning, located, plain, refusal,
     with_delivery)
 
 CLOSE_SECONDS = 1.0  # for each short step, and for all messages when the program is interrupted
@@ -91,7 +91,7 @@ class Posting:
             self._losses.lost.append(Unsent(self._to, self._data, error))
             self.told = True  # close() tells
         elif error is not None:
-            concerning(error, self._to)
+            located(concerning(error, self._to), self._to)
         self._data, self.error, self.done = b"", error, True
         if self._is_collected:  # with a forgotten agent; Python finalizes an object only once
             self.__del__()

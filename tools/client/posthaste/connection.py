@@ -18,7 +18,7 @@ from . import native, tracing
 from .callbacks import Callbacks
 from .errors import (
     ROUTER_IS_SILENT, Closed, Failed, GateRefused, IdentityError, PosthasteError, TooLarge,
-    exception_of, refusal, with_delivery)
+    exception_of, provider_in, refusal, with_delivery)
 from .headers import Headers, encode_headers
 from .message import CODE_HEADER, UNBEGUN_HEADER, Handler, Message
 from .native import (
@@ -378,14 +378,20 @@ class Connection:
         return message
 
     def _result(self, blob: bytes, record: Record) -> Result:
-        _, _, _, start, end, extra, error, kind, flags, _ = record
+        _, _, name_at, _, _, _, error, kind, _, key = record
+        if not error:
+            return self._message(blob, record) if kind == ANSWER else None
+        made = self._exception(blob, record)
+        made.capability, made.provider = text_at(blob, name_at) or None, provider_in(key)
+        return made
+
+    def _exception(self, blob: bytes, record: Record) -> PosthasteError:
+        _, _, _, start, end, extra, error, _, flags, _ = record
         if error == native.FAILED:
             answer = self._message(blob, record)
             return with_delivery(Failed(answer.data.decode(errors="replace"),
                                         code=answer.headers.get(CODE_HEADER, "")),
                                  UNBEGUN_HEADER not in answer.headers)
-        if not error:
-            return self._message(blob, record) if kind == ANSWER else None
         code, cause = EXTRA.unpack_from(blob, extra)[2:4] if extra else (0, 0)
         text = self.why_closed if error in (native.CLOSED, native.FORKED) else \
             blob[start:end].decode(errors="replace")

@@ -2,6 +2,7 @@
 """What can go wrong, as exceptions. All derive from PosthasteError."""
 from __future__ import annotations
 
+import sys
 import uuid
 from collections.abc import Sequence
 from typing import Any, NamedTuple, TypeVar
@@ -15,9 +16,19 @@ class PosthasteError(Exception):
     """Something about a message or a registration failed.
 
     `delivered` is False if no program has got the message, so that it can be sent again without
-    harm; True if one has; None if that is not known."""
+    harm; True if one has; None if that is not known.
+
+    `capability` is the name that the call was addressed to; None for an agent's id. `provider` is
+    the agent that failed the call, or else the last one that it is known to have been sent to; None
+    if no provider has responded. A traceback shows both."""
 
     delivered: bool | None = None
+    capability: str | None = None
+    provider: uuid.UUID | None = None
+
+
+class CallLocation(Exception):
+    """Replaces an exception note in Python 3.10, as the cause of an error. It is never raised."""
 
 
 Error = TypeVar("Error", bound=PosthasteError)
@@ -175,6 +186,29 @@ def concerning(error: Error, subject: object) -> Error:
     """Adds the capability or agent to the text. That of Failed is the handler's, and stays."""
     if not isinstance(error, (Failed, Closed)):
         error.args = (f"{error} (for {plain(subject)})",)
+    return error
+
+
+def provider_in(key: bytes) -> uuid.UUID | None:
+    return uuid.UUID(bytes=key[:16]) if any(key[:16]) else None
+
+
+def located(error: Error, to: uuid.UUID | str) -> Error:
+    """Completes `capability` and `provider` from the destination, and adds them to tracebacks.
+    Without a provider, the error's text and the traceback stay as they are."""
+    try:
+        agent = uuid.UUID(plain(to))
+        error.provider = error.provider or agent
+    except ValueError:
+        error.capability = plain(to)
+    if error.provider is not None:
+        note = (f"capability {error.capability}, " if error.capability else "") + \
+            f"provider {error.provider}"
+        if sys.version_info >= (3, 11):
+            error.add_note(note)
+        else:
+            error.__cause__ = CallLocation(note)
+            error.__cause__.__context__ = sys.exc_info()[1]  # a cause would hide it
     return error
 
 

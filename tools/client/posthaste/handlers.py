@@ -13,7 +13,7 @@ import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from typing import Any, cast
 
-from . import native
+from . import native, tracing
 from .closing import CLOSE_SECONDS, Losses
 from .connection import Connection
 from .message import WAS_CANCELLED, WAS_CLOSED, Message
@@ -131,6 +131,8 @@ class Handlers:
     def _handle(self, message: Message, is_fresh: bool, context: contextvars.Context) -> bool:
         """False: a task goes on with it."""
         handler: Any = message.handler
+        if traceparent := message.traceparent:
+            message._trace_key = context.run(tracing.begin_handler, traceparent)
         try:
             answer = context.run(handler, message) if is_fresh or not message.cancelled else None
             if answer is not None and type(answer) is not bytes:
@@ -146,8 +148,11 @@ class Handlers:
         except BaseException as error:
             context.run(self._failed, message, error)
             if isinstance(error, (KeyboardInterrupt, SystemExit)):
+                tracing.end_handler(message._trace_key)
                 self._pause()
                 raise
+        if traceparent:
+            tracing.end_handler(message._trace_key)
         return True
 
     def _begin_task(self, message: Message, answer: Awaitable[Any], in_parts: bool) -> None:
@@ -218,6 +223,8 @@ class Handlers:
     def _ended(self, answer: Awaitable[Any], task: asyncio.Task[None]) -> None:
         """Also called for a task that was cancelled before it began."""
         message = self.tasks.pop(task)
+        if message._trace_key:
+            tracing.end_handler(message._trace_key)
         message._connection.forget_job(message)
         if task.cancelled():
             if inspect.iscoroutine(answer):

@@ -48,6 +48,7 @@ class Message:
     _header_block = b""
     _held = 0  # bytes that count against its sender's share
     _is_behind = False  # its caller's tenant has not taken many parts
+    _trace_key: object = None  # from tracing.begin_handler()
     _taker = 0  # the thread in which a blocking agent has passed it to the program
 
     def __init__(self, connection: Connection, key: bytes, data: bytes) -> None:

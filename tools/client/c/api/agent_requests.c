@@ -3,28 +3,47 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "frames/ids.h"
 #include "host/agent/agent.h"
 
 /* What is known about a failed request, beyond its error code. */
 struct failure {
     ph_progress progress;
+    ph_id provider;
+    char capability[sizeof((ph_address*)NULL)->capability];
 };
 
 static _Thread_local struct failure last_failure;
 
 /* Records a failure for the calling thread, and returns `error`. `detail` may be NULL. */
-static ph_error note_result(ph_error error, const struct event_detail* detail) {
+static ph_error note_result(ph_error error,
+                            const ph_address* to,
+                            const struct event_detail* detail) {
     if (error != PH_OK) {
         const enum timeout_cause cause = detail != NULL ? detail->cause : NOT_REPORTED;
         last_failure = (struct failure){.progress = cause == STILL_QUEUED    ? PH_PROGRESS_QUEUED
                                                     : cause == STILL_RUNNING ? PH_PROGRESS_RUNNING
                                                                              : PH_PROGRESS_UNKNOWN};
+        memcpy(last_failure.capability, to->capability, sizeof to->capability - 1);
+        if (detail != NULL && !is_nil_id(&detail->key.from)) {
+            last_failure.provider = detail->key.from;
+        } else if (without_options(*to).addressing == TO_AGENT) {
+            last_failure.provider = to->id;
+        }
     }
     return error;
 }
 
 ph_progress ph_last_progress(void) {
     return last_failure.progress;
+}
+
+const char* ph_last_capability(void) {
+    return last_failure.capability;
+}
+
+ph_id ph_last_provider(void) {
+    return last_failure.provider;
 }
 
 /* Why a request cannot be made. Else it sends the messages that must leave before it. */
@@ -102,7 +121,7 @@ ph_error ph_request_in(ph_agent* agent,
     *answer = NULL;
     ph_error error = prepare_request(agent, &to, bytes, context);
     if (error != PH_OK) {
-        return note_result(error, NULL);
+        return note_result(error, &to, NULL);
     }
     const uint64_t timeout = timeout_of(timeout_ms);
     pthread_mutex_lock(&agent->lock);
@@ -112,13 +131,14 @@ ph_error ph_request_in(ph_agent* agent,
     struct event_detail detail = {.cause = NOT_REPORTED};
     error = await_answer(agent, ticket, now, answer, &detail);
     pthread_mutex_unlock(&agent->lock);
-    return note_result(error, &detail);
+    return note_result(error, &to, &detail);
 }
 
 /* --- answers in parts --- */
 
 struct ph_stream {
     ph_agent* agent;
+    ph_address to;
     uint64_t ticket;
     ph_error error; /* with which it has ended */
     struct event_detail detail;
@@ -136,7 +156,7 @@ ph_error ph_request_stream(ph_agent* agent,
     const ph_error error = prepare_request(agent, &to, bytes, context);
     ph_stream* const made = error == PH_OK ? malloc(sizeof *made) : NULL;
     if (made == NULL) {
-        return note_result(error != PH_OK ? error : PH_NO_MEMORY, NULL);
+        return note_result(error != PH_OK ? error : PH_NO_MEMORY, &to, NULL);
     }
     const uint64_t deadline = deadline_in(timeout_ms);
     pthread_mutex_lock(&agent->lock);
@@ -145,12 +165,13 @@ ph_error ph_request_stream(ph_agent* agent,
     const uint64_t timeout = deadline != NEVER ? deadline - earlier(deadline, now) : NEVER;
     *made =
         (ph_stream){.agent = agent,
+                    .to = to,
                     .ticket = ph_core_stream(agent->core, &to, data, bytes, context, timeout, now)};
     agent_work(agent, now);
     pthread_mutex_unlock(&agent->lock);
     if (made->ticket == 0) {
         free(made);
-        return note_result(PH_NO_MEMORY, NULL);
+        return note_result(PH_NO_MEMORY, &to, NULL);
     }
     *stream = made;
     return PH_OK;
@@ -161,8 +182,7 @@ static ph_error take_part(ph_stream* stream, ph_message** part) {
     ph_core* const core = stream->agent->core;
     struct queued taken;
     if (!stream_take(core, stream->ticket, &taken, now_us())) {
-        const struct delivery* const request = request_find(core, stream->ticket);
-        stream->detail.cause = request != NULL ? request_progress(core, request) : NOT_REPORTED;
+        stream->detail = taken.detail;
         return PH_PENDING;
     }
     *part = taken.event.message;
@@ -184,8 +204,8 @@ ph_error ph_next_part_within(ph_stream* stream, int timeout_ms, ph_message** par
     ph_agent* const agent = stream->agent;
     *part = NULL;
     if (agent->transport.forked || stream->error != PH_OK) {
-        return agent->transport.forked ? note_result(PH_FORKED, NULL)
-                                       : note_result(stream->error, &stream->detail);
+        return agent->transport.forked ? note_result(PH_FORKED, &stream->to, NULL)
+                                       : note_result(stream->error, &stream->to, &stream->detail);
     }
     const uint64_t deadline = deadline_in(timeout_ms);
     pthread_mutex_lock(&agent->lock);
@@ -198,12 +218,12 @@ ph_error ph_next_part_within(ph_stream* stream, int timeout_ms, ph_message** par
         if (!waiter_sleep(&waiter)) {
             pthread_mutex_unlock(&agent->lock);
             errno = EINTR;
-            return note_result(PH_INTERRUPTED, NULL);
+            return note_result(PH_INTERRUPTED, &stream->to, NULL);
         }
     }
     agent_work(agent, now_us());
     pthread_mutex_unlock(&agent->lock);
-    return note_result(error, &stream->detail);
+    return note_result(error, &stream->to, &stream->detail);
 }
 
 void ph_close_stream(ph_stream* stream) {

@@ -225,7 +225,8 @@ int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key);
 /* The next batch; without bytes if there is no event. */
 void* ph_binding_events(struct binding* binding, int what);
 /* A batch of one record, for a stream or a gathering: RECORD_ANSWER; RECORD_PARTS if nothing has
- * come; RECORD_DONE at the end. */
+ * come; RECORD_DONE at the end. Like an error, RECORD_PARTS has the capability, and the provider in
+ * its key. */
 void* ph_binding_next_result(struct binding* binding, uint64_t ticket);
 void* ph_binding_long_data(struct binding* binding, uint64_t number);
 

@@ -84,6 +84,13 @@ static void add_message(struct batch* batch, struct binding_record* record, ph_m
     add_data(batch, record, message);
 }
 
+static void add_location(struct batch* batch,
+                         struct binding_record* record,
+                         const struct event_detail* detail) {
+    write_key(&detail->key, record->key);
+    add_name(batch, record, detail->capability);
+}
+
 /* The result of a call. Takes over the event's message. */
 static void add_result(struct batch* batch, const struct queued* result) {
     const ph_event* const event = &result->event;
@@ -92,6 +99,9 @@ static void add_result(struct batch* batch, const struct queued* result) {
         batch, event->error == PH_OK && event->message == NULL ? RECORD_DONE : RECORD_ANSWER);
     record->ticket = event->ticket;
     record->error = (uint16_t)event->error;
+    if (event->error != PH_OK) {
+        add_location(batch, record, &result->detail);
+    }
     if (!is_message) {
         const struct binding_extra extra = {.code = (uint8_t)result->detail.code,
                                             .cause = (uint8_t)result->detail.cause};
@@ -287,7 +297,7 @@ void* ph_binding_next_result(struct binding* binding, uint64_t ticket) {
     } else if (stream_take(core, ticket, &result, now)) {
         add_result(batch, &result);
     } else {
-        add_record(batch, RECORD_PARTS);
+        add_location(batch, add_record(batch, RECORD_PARTS), &result.detail);
     }
     if (core->out.used != output || core->arrivals.report_at != report_at ||
         !list_is_empty(&core->arrivals.urgent)) {

@@ -150,6 +150,9 @@ bool ph_core_event(ph_core* core, ph_event* event) {
     struct queued queued;
     if (core->events.first != NULL && core_take_event(core, &queued)) {
         *event = queued.event;
+        if (event->kind == PH_ANSWER && event->error != PH_OK) {
+            core->last_failure = queued.detail;
+        }
         return true;
     }
     *event = (ph_event){.kind = PH_MESSAGE};

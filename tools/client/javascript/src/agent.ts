@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The methods of an agent. node.ts and browser.ts add the way to open it.
 import { bytesOf, callOf, milliseconds, ROUTER_MS, strategyOf } from "./arguments.js";
-import type { Connection, Done, Result } from "./connection.js";
+import { locationOf, type Connection, type Done, type Result } from "./connection.js";
 import { decoder, EMPTY, idText, Kind, Verb, type Call } from "./core.js";
 import {
-  Closed, Code, concerning, Gone, NoAnswer, RateLimited, timeoutOf, withParts, type PosthasteError,
+  Closed, Code, concerning, Gone, located, NoAnswer, RateLimited, timeoutOf, withParts,
+  type PosthasteError,
 } from "./errors.js";
 import type { Message } from "./message.js";
-import type { Session } from "./session.js";
+import { UUID, type Session } from "./session.js";
 import type {
   Data, DrainOptions, GatherOptions, Handler, MessageOptions, Posted, Provider, RequestOptions,
   SendOptions, State, StreamOptions, WaitOptions,
@@ -75,7 +76,7 @@ export class AgentBase {
       };
       const ticket = this.#connection.call(verb, target, data, call, (result) => {
         signal?.removeEventListener("abort", abort);
-        if (result instanceof Error) reject(explained(result, to, call.timeout));
+        if (result instanceof Error) reject(located(explained(result, to, call.timeout)));
         else resolve(result);
       });
       signal?.addEventListener("abort", abort, { once: true });
@@ -90,7 +91,7 @@ export class AgentBase {
     AsyncGenerator<Message, void, undefined> {
     const connection = this.#connection, { core } = connection, { signal } = options;
     const call = callOf(core, options), timeout = milliseconds(options.partTimeout, Infinity);
-    let wake = () => {}, parts = 0;
+    let wake = () => {}, parts = 0, isLate = false;
     const ticket = connection.call(
       Verb.Stream, core.address(to, strategyOf(options)), bytesOf(data), call, () => wake());
     const forget = () => connection.forget(ticket);
@@ -102,16 +103,19 @@ export class AgentBase {
         const event = core.nextResult(ticket);
         if (event.kind !== Kind.Parts) {
           const part = explained(connection.resultOf(event), to, call.timeout);
-          if (part instanceof Error) throw withParts(part, parts);
+          if (part instanceof Error) throw located(withParts(part, parts));
           if (!part) return;
           ++parts;
+          isLate = false;
           yield part;
-        } else if (!await connection.wait((given) => wake = given, { timeout, signal })) {
+        } else if (!isLate) {
+          isLate = !await connection.wait((given) => wake = given, { timeout, signal });
+        } else {
           const cause = Number(connection.call(Verb.Progress, EMPTY, EMPTY, { number: ticket }));
           const error = timeoutOf({ cause }, parts !== 0 || undefined);
           const reason = error.progress ? `: ${error.message}` : "";
           error.message = `no part from ${to} in ${timeout} ms${reason}`;
-          throw withParts(error, parts);
+          throw located(withParts(Object.assign(error, locationOf(event)), parts));
         }
       }
     } finally {
@@ -134,10 +138,12 @@ export class AgentBase {
           wake();
         });
       }, { signal: options.signal });
-      if (failure instanceof Error) throw concerning(failure, capability);
+      if (failure instanceof Error) {
+        throw Object.assign(concerning(failure, capability), { capability });
+      }
       for (let event; (event = core.nextResult(ticket)).kind === Kind.Answer;) {
         const provider = idText(event.key), result = connection.resultOf(event);
-        if (result) results.set(provider, explained(result, provider, call.timeout));
+        if (result) results.set(provider, located(explained(result, provider, call.timeout)));
       }
       return results;
     } finally {
@@ -163,7 +169,7 @@ export class AgentBase {
     } else if (options.waitForProvider) {
       throw new TypeError("only an acknowledged message can wait for a provider");
     } else {
-      return this.#sendWhenRoom(Verb.Send, target, bytes, call, options.signal, (error) => {
+      return this.#sendWhenRoom(Verb.Send, to, target, bytes, call, options.signal, (error) => {
         if (error instanceof Error) this.#session.failed({ to, data: bytes, error });
       });
     }
@@ -176,17 +182,17 @@ export class AgentBase {
   async post(to: string, data: Data, options: MessageOptions = {}): Promise<Posted> {
     const { core } = this.#connection, bytes = bytesOf(data), call = callOf(core, options);
     const target = core.address(to, strategyOf(options)), posted = new Posting();
-    await this.#sendWhenRoom(Verb.Post, target, bytes, call, options.signal, (result) => {
+    await this.#sendWhenRoom(Verb.Post, to, target, bytes, call, options.signal, (result) => {
       const error = result instanceof Error ? explained(result, to, call.timeout) : undefined;
       if (error && (!posted.isWatched || this.#session.isClosing)) {
         this.#session.failed({ to, data: bytes, error });
       }
-      posted.settle(error);
+      posted.settle(located(error));
     });
     return posted;
   }
 
-  async #sendWhenRoom(verb: Verb, target: Uint8Array, data: Uint8Array,
+  async #sendWhenRoom(verb: Verb, to: string, target: Uint8Array, data: Uint8Array,
     call: Call & { timeout: number }, signal: AbortSignal | undefined, done: Done): Promise<void> {
     const connection = this.#connection;
     let deadline;
@@ -195,7 +201,8 @@ export class AgentBase {
       const timeout = Math.max(0, deadline - performance.now());
       if (!await connection.wait((wake) => connection.whenRoom(wake), { timeout, signal })) {
         const kind = -Number(result) === Code.RateLimited ? RateLimited : NoAnswer;
-        throw new kind(`not sent: blocked by backpressure for ${call.timeout} ms`, false);
+        const error = new kind(`not sent: blocked by backpressure for ${call.timeout} ms`, false);
+        throw located(Object.assign(error, UUID.test(to) ? { provider: to } : { capability: to }));
       }
     }
     return connection.takeTurns();

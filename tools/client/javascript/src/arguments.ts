@@ -86,6 +86,6 @@ export function callOf(core: Core, options: RequestOptions): Call & { timeout: n
     flags: (options.waitForProvider ? CallFlag.WaitsForProvider : 0) |
       choice("priority", options.priority, PRIORITIES) << PRIORITY_SHIFT,
     repeat: choice("repeat", options.repeat, REPEATS) + (repeatsMax + 1) * 256, // ph_repeat_up_to()
-    texts: textsOf(options.headers, options.traceparent),
+    texts: textsOf(options.headers, options.traceparent ?? core.platform.tracing?.current()),
   };
 }

@@ -3,7 +3,7 @@
 // works: after calls, after datagrams, and at its own times.
 import { TRACEPARENT_FORM } from "./arguments.js";
 import {
-  Core, decoder, EMPTY, Flag, hex, Kind, News, Take, Verb, type Call, type CoreEvent,
+  Core, decoder, EMPTY, Flag, hex, idText, Kind, News, Take, Verb, type Call, type CoreEvent,
 } from "./core.js";
 import {
   Closed, Code, errorOf, Failed, NoAnswer, PosthasteError, TooLarge,
@@ -32,6 +32,12 @@ export interface Listener {
   stateChanged(): void;
   notice(what: Code, text: string): void;
 }
+
+/** The `capability` and `provider` of an error, as far as they are known. */
+export const locationOf = ({ name, key }: CoreEvent) => ({
+  ...name && { capability: name },
+  ...key.subarray(0, 16).some(Boolean) && { provider: idText(key) },
+});
 
 export class Connection {
   readonly core: Core;
@@ -107,6 +113,10 @@ export class Connection {
   /** Of an answer, or of the end of a call. */
   resultOf(event: CoreEvent): Result {
     if (!event.error) return event.kind === Kind.Answer ? new Message(this, event) : undefined;
+    return Object.assign(this.#errorOf(event), locationOf(event));
+  }
+
+  #errorOf(event: CoreEvent): PosthasteError {
     if (event.error === Code.Failed) {
       const { headers } = new Message(this, event);
       return new Failed(decoder.decode(event.data), headers.code, headers.unbegun === undefined);
@@ -217,7 +227,10 @@ export class Connection {
     this.#serve();
   };
 
+  /** Any handler may have planned this work, but its trace must not reach the callbacks. */
   #serve(): void {
+    const { tracing } = this.#platform;
+    if (tracing?.current()) return tracing.untraced(() => this.#serve());
     const { core, listener } = this;
     const until = this.#turnAt + TURN_MS;
     let news;

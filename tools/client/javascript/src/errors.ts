@@ -9,6 +9,13 @@ export class PosthasteError extends Error {
    * undefined: that is not known.
    */
   readonly delivered: boolean | undefined;
+  /** The name that the call was addressed to. undefined: it was for an agent's id. */
+  declare readonly capability?: string;
+  /**
+   * The id of the agent that failed the call, or else of the last one that it is known to have been
+   * sent to. undefined: no provider has responded.
+   */
+  declare readonly provider?: string;
 
   constructor(message: string, delivered?: boolean) {
     super(message);
@@ -167,6 +174,15 @@ export function errorOf(error: Code, text: string, detail: Detail = {}): Posthas
 export function concerning<T>(error: T, subject: string): T {
   if (error instanceof PosthasteError && !(error instanceof Failed || error instanceof Closed)) {
     error.message += ` (for ${subject})`;
+  }
+  return error;
+}
+
+/** @internal Adds the location to the stack. Call it last: reading `stack` fixes its message. */
+export function located<T>(error: T): T {
+  if (error instanceof PosthasteError && error.provider && typeof error.stack === "string") {
+    const capability = error.capability ? `capability ${error.capability}, ` : "";
+    error.stack += `\n    ${capability}provider ${error.provider}`;
   }
   return error;
 }

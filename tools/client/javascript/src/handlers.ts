@@ -55,7 +55,7 @@ export class Handlers {
   constructor(
     private readonly connection: Connection,
     private readonly warn: (text: string, cause: unknown) => void,
-    private readonly inContext: Platform["inContext"],
+    private readonly platform: Platform,
     private readonly isOrdered: boolean,
   ) {}
 
@@ -183,8 +183,8 @@ export class Handlers {
 
   /** Returns a promise if the handler has not finished yet. */
   #start(message: Message, handler: Handler): Promise<void> | undefined {
-    return this.inContext ? this.inContext(() => this.#run(message, handler)) :
-      this.#run(message, handler);
+    const { inContext, tracing } = this.platform, run = () => this.#run(message, handler);
+    return inContext && tracing ? inContext(() => tracing.run(message.traceparent, run)) : run();
   }
 
   #run(message: Message, handler: Handler): Promise<void> | undefined {

@@ -6,6 +6,7 @@ import { gunzipSync } from "node:zlib";
 import { AgentBase } from "./agent.js";
 import { gateOf } from "./node_gate.js";
 import { cryptography, readKeyFile, secretFileReader } from "./node_identity.js";
+import { tracing } from "./node_tracing.js";
 import { udp } from "./node_udp.js";
 import type { Platform } from "./platform.js";
 import { credentialsOf, Session } from "./session.js";
@@ -55,6 +56,7 @@ const platformOf = (tls: TlsOptions): Platform => ({
   cryptography,
   udp,
   inContext: contextOfCaller(),
+  tracing,
   atExit,
   gate: (url) => gateOf(url, tls),
   copy(data) {

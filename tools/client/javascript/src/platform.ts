@@ -44,6 +44,16 @@ export interface Udp {
   open(address: string, port: number, listener: UdpListener): Socket;
 }
 
+/** Lets the calls of a handler inherit the trace context of its message. */
+export interface Tracing {
+  current(): string | undefined;
+  /** `handler` returns a promise if it has not finished yet. */
+  run(traceparent: string | undefined, handler: () => Promise<void> | undefined):
+    Promise<void> | undefined;
+  /** Runs a task that belongs to no handler. */
+  untraced<T>(task: () => T): T;
+}
+
 export interface Platform {
   /** Decodes Base64, then gzip. */
   decompress(base64: string): Promise<BufferSource>;
@@ -51,6 +61,7 @@ export interface Platform {
   udp?: Udp;
   /** Calls a handler in a copy of the async context in which the agent was opened. */
   inContext?: <T>(handler: () => T) => T;
+  tracing?: Tracing;
   /** Calls `task` if the process exits. Returns the function that cancels this. */
   atExit?: (task: () => void) => () => void;
   /** Checks a gate's address. Returns the function that connects to it. */

@@ -16,7 +16,7 @@ import type { Addresses, DrainOptions, OpenOptions, WaitOptions } from "./types.
 const DEREGISTER_MS = 1000;
 const UNCONFIRMED = "not all subscribers have confirmed the published messages";
 const FOR_A_WHILE = ["rate-limited", "draining", "overloaded"];
-const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+export const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 export function credentialsOf({ key, secret }: OpenOptions): Credentials {
   if (key !== undefined && !(key instanceof Uint8Array && key.length === 32)) {
@@ -47,7 +47,7 @@ export class Session implements Listener {
     private readonly options: OpenOptions) {
     this.connection = new Connection(platform, credentials, this);
     this.handlers = new Handlers(this.connection, (text, cause) => this.warn(text, cause),
-      platform.inContext, Boolean(options.ordered));
+      platform, Boolean(options.ordered));
   }
 
   async open(given: Addresses, port = 0): Promise<this> {

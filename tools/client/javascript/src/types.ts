@@ -91,7 +91,10 @@ export interface MessageOptions extends WaitOptions {
   /** An overloaded router drops lower ones first. Replies inherit it. "normal" by default. */
   priority?: Priority | undefined;
   headers?: Headers | undefined;
-  /** A W3C trace context. */
+  /**
+   * A W3C trace context. In a handler in Node.js, the default is the context of the handler's
+   * message; "" sends none.
+   */
   traceparent?: string | undefined;
   /** NoProvider and UnknownAgent come only at the timeout, so the other agent may start later. */
   waitForProvider?: boolean;

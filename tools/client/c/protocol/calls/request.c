@@ -30,6 +30,11 @@ bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t 
         return true;
     }
     if (stream == NULL || !stream->ended) {
+        const struct delivery* const request = stream != NULL ? request_find(core, ticket) : NULL;
+        if (request != NULL) { /* for the error, if the program stops waiting */
+            taken->detail = detail_of(request);
+            taken->detail.cause = request_progress(core, request);
+        }
         return stream == NULL;
     }
     const ph_message* const answer = stream->end.event.message;
@@ -45,7 +50,19 @@ ph_error ph_core_next_part(ph_core* core, uint64_t ticket, ph_message** part, ui
     struct queued taken;
     const bool has_come = stream_take(core, ticket, &taken, now);
     *part = taken.event.message;
-    return has_come ? taken.event.error : PH_PENDING;
+    const ph_error error = has_come ? taken.event.error : PH_PENDING;
+    if (error != PH_OK) {
+        core->last_failure = taken.detail;
+    }
+    return error;
+}
+
+const char* ph_core_last_capability(const ph_core* core) {
+    return core->last_failure.capability;
+}
+
+ph_id ph_core_last_provider(const ph_core* core) {
+    return core->last_failure.key.from;
 }
 
 ph_error request_error(const ph_address* to, size_t bytes, const ph_context* context) {

@@ -188,8 +188,11 @@ void request_ended(ph_core* core,
 
 /* Of a delivery that has ended. */
 static inline struct event_detail detail_of(const struct delivery* delivery) {
-    return (struct event_detail){
+    struct event_detail detail = {
+        .key.from = last_receiver_of(delivery),
         .code = delivery->cause == WAS_REFUSED ? delivery->retry.refusal : delivery->code,
         .cause = delivery->cause,
         .undelivered = is_undelivered(delivery)};
+    memcpy(detail.capability, delivery->to.capability, sizeof detail.capability);
+    return detail;
 }

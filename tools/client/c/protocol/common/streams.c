@@ -80,11 +80,14 @@ void request_ended(ph_core* core,
     if (error == PH_CANCELLED) {
         return;
     }
-    const struct queued end = {
+    struct queued end = {
         .event = {.kind = PH_ANSWER,
                   .ticket = request->number,
                   .error = answer != NULL && answer->performative == FAILURE ? PH_FAILED : error,
                   .message = answer != NULL ? answer : reason_for(core, error)},
         .detail = detail_of(request)};
+    if (answer != NULL) {
+        end.detail.key.from = answer->from;
+    }
     request_tell_end(core, request->stream, &end);
 }

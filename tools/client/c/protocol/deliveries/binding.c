@@ -111,6 +111,9 @@ void leave_path(ph_core* core, struct delivery* delivery) {
 }
 
 void delivery_unbind(ph_core* core, struct delivery* delivery) {
+    if (may_have_arrived(delivery)) {
+        delivery->route.last_receiver = last_receiver_of(delivery);
+    }
     flight_discard(core, delivery);
     delivery->fragments.mode = SEND_ALL;
     if (delivery->path != NULL) {

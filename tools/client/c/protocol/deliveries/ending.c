@@ -86,6 +86,7 @@ void job_fail(
     if (failure != NULL) {
         failure->performative = FAILURE;
         failure->priority = job->priority;
+        failure->trace = job->trace;
         failure->deadline = job->deadline;
         /* So that late errors for the answer match no open attempt. */
         failure->copies.attempt = attempt;
@@ -234,6 +235,7 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
     }
     struct path* const path = delivery->path;
     const bool in_hand = delivery->state == IN_HAND;
+    delivery->route.last_receiver = last_receiver_of(delivery); /* also if that has refused it */
     delivery_close(core, delivery, error == PH_OK);
     if (delivery->sequence != NULL) {
         if (!in_hand) {

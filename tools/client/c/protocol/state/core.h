@@ -55,7 +55,8 @@ struct ph_core {
     bool searches_changed;
     struct table streams;
     struct link stream_list;
-    struct event_list events; /* answers and states */
+    struct event_list events;         /* answers and states */
+    struct event_detail last_failure; /* see ph_core_last_provider() */
     struct shares shares;
     struct callers callers;
     struct inbox inbox;

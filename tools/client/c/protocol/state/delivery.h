@@ -48,6 +48,7 @@ struct route {
     bool overdue; /* it is counted in the outage of its path */
     struct link in_path, ready;
     struct delivery* probe; /* the FINDER that it waits for; of a FINDER: the one that waits */
+    ph_id last_receiver;    /* for errors, once it has left that agent's path; nil: unknown */
 };
 
 /* A policy gives the frames to another capability, so any agent may report them. */
@@ -345,6 +346,15 @@ static inline const ph_id* receiver_of(const struct delivery* delivery) {
         return &delivery->redirect.taker;
     }
     return is_direct(delivery) && delivery->path != NULL ? &delivery->path->id : NULL;
+}
+
+/* The agent that an error names. Nil: routers choose it, and none has responded. */
+static inline ph_id last_receiver_of(const struct delivery* delivery) {
+    const ph_id* const receiver = receiver_of(delivery);
+    if (receiver != NULL) {
+        return *receiver;
+    }
+    return is_for_any(delivery) ? delivery->route.last_receiver : delivery->to.id;
 }
 
 /* The acknowledged messages of one conversation with one destination. */

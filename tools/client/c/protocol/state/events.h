@@ -31,10 +31,11 @@ enum timeout_cause {
 
 /* What ph_event has no room for. */
 struct event_detail {
-    struct key key; /* of a job; the sender of missed messages; the provider of a gathered answer */
+    struct key key; /* of a job; the sender of missed messages; the provider of a call, or nil */
     ph_error code;  /* the last error of a router or a receiver */
     enum timeout_cause cause;
-    bool undelivered; /* no program has got the message */
+    bool undelivered;                                       /* no program has got the message */
+    char capability[sizeof((ph_address*)NULL)->capability]; /* of a call */
 };
 
 struct queued {
