@@ -63,7 +63,7 @@ std::uint16_t derived_queues(const Config& config, const PortConfig& port) {
 
 }  // namespace
 
-// tools/docs/performance.md has the measurement.
+// `tools/bench forward --rx-rings` compares ring sizes.
 std::uint16_t DataplaneConfig::nic_rx_descriptors() noexcept {
     return 1'024;
 }

@@ -3,17 +3,22 @@
 """Compares Posthaste with nats-server, Valkey and ZeroMQ on loopback, each with its C library.
 
 The router has one socket port, and it and its clients have default settings. messages/rows.py has
-the loads. Needs no root.
+the loads. Only the rows veth... need root. A run waits until the router has settled.
 
 The systems alternate. Each run starts a receiver process and a sender process, with a thread for
 each client. Throughput is timed from a sender's first call, or the end of the warm-up, until the
 last message has reached a receiving program. A cell has the median and the range, and the speed
 ratio is that of the medians of Posthaste and NATS. A goal with a unit is for Posthaste's figure.
+Overlapping ranges are a tie, which counts as a ratio of 1.
 
 At a fixed rate, a message's time counts from when it was planned, so a stall delays all that were
 due in it. Such requests, and several in flight, come from one event loop: ph_sockets for Posthaste.
-CPU time covers all processes, including the load generator. Four rows have special methods:
+CPU time covers all processes, including the load generator. These rows have special methods:
 
+  slow-workers  Each worker handles one request at a time. Both systems get the same Poisson
+              arrivals and log-normal service times. The wait is latency minus service time.
+  veth...     Senders and receivers each have a link to the server, with an MTU of 1,500 bytes,
+              software segmentation and GRO.
   cluster...  The caller is at the first of three servers, and the provider at the last.
   paused      One subscriber is a process of its own, and gets SIGSTOP after the warm-up. It must
               get all messages too.
@@ -40,9 +45,12 @@ In NATS, a subject stands for an agent, a queue group for a capability, and a su
 subscriptions for pub/sub. Requests, replies and messages at a fixed rate use SendAsap.
 Streams are buffered, and end with a flush. Subscriptions have no pending limits. The first two
 runs try several libnats configurations. The remaining runs use the best one for each line.
+All rows in C also run a minimal single-threaded NATS client. The ratio is against the better of
+the two clients, and the last columns show both.
 
 Valkey or Redis (publish and subscribe, with hiredis) and ZeroMQ (through zmq_proxy) get a column
-each where they are installed. They have no rows for Python, TLS, clusters and idle agents.
+each where they are installed. They have no rows for Python, TLS, veth, clusters, slow workers
+and idle agents.
 
 The rows asyncio... compare the Python package with nats.py. Debian has no nats.py, so --nats-py
 names the folder of its source, a clone of nats-io/nats.py. Without it they use a small stand-in,
@@ -51,6 +59,8 @@ which npm installs. They warm up until Node.js has compiled both.
 
 With --earlier, the clients of an earlier release take the place of NATS, through the same router.
 Each goal for a ratio is then 1. The row idle and those with TLS have only the present clients.
+--own-router compares whole releases: the earlier clients use their own router, which is compiled
+once. That includes the row idle, and those with TLS if the CHECKOUT has a gate in build-release.
 
 POSTHASTE_SOCKET_BUFFER sets the buffers of the router and its clients. TCP sizes its buffers
 itself, so both tables share the runs of the other systems. Rows at a fixed rate or with TLS,
@@ -59,6 +69,7 @@ has the size that the machine allows.
 
 In JSON, `tables` has each line with its runs, losses, CPU times and the NATS configuration. `goal`
 is for the ratio, and `bound` for Posthaste's figure. `versions` has those of the other systems.
+`clients` has a line's result for each NATS client, and `nats_libraries` their versions.
 `messages_per_second` and `request_us` have the medians of agent and asyncio in the first table.
 """
 from __future__ import annotations
@@ -75,22 +86,34 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 if __name__ == "__main__":
     sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from benchmark.clients.programs import Libraries, earlier_libraries
 from benchmark.common.options import command_parser, names_of
-from benchmark.messages import rivals, rows, servers, table
+from benchmark.messages import rivals, rows, servers, table, veth
 from benchmark.messages.table import size_text
 from benchmark.messages.turns import Runner, Turn
 from lab.laboratory import ROOT, Laboratory
+from lab.namespaces import Namespace, why_no_namespaces
 from testing import earlier_release
 
 NAMES = [row.name for row in rows.ROWS]
 SUMMARY = {"agent": "messages_per_second", "asyncio": "request_us"}  # keys of JSON, by their rows
 TURNS_OF_ALL_WAYS = 2
 Tables = dict[int, list[table.Result]]  # by the bytes of socket buffers
+ROUTER, GATE = "controlplane/posthaste", "tools/gate/posthaste-gate"
+
+
+class Earlier(NamedTuple):
+    libraries: Libraries
+    build: pathlib.Path | None  # with its own router; None: it shares the present one
+
+    def runs(self, row: rows.Row) -> bool:
+        if self.build is None:
+            return not (row.idle or row.tls)
+        return not row.tls or (self.build / GATE).is_file()
 
 
 def say(text: str) -> None:
@@ -135,6 +158,7 @@ def parse() -> argparse.Namespace:
     rival("--nats-py", type=nats_package, metavar="FOLDER", help="a clone of nats-io/nats.py")
     rival("--earlier", metavar="RELEASE|CHECKOUT",
           help="compare with this release's clients instead of NATS, for example 0.2.0")
+    add("--own-router", action="store_true", help="with --earlier: also use its router")
     add("--verbose", action="store_true", help="print each run and its CPU times to stderr")
     add("--router", type=pathlib.Path, metavar="PROGRAM", help="alternative posthaste binary")
     add("--library", type=pathlib.Path, metavar="FOLDER",
@@ -143,8 +167,10 @@ def parse() -> argparse.Namespace:
     options = parser.parse_args()
     if options.beside and (options.alone or options.earlier):
         parser.error("--beside is not allowed with --alone or --earlier")
+    if options.own_router and not options.earlier:
+        parser.error("--own-router needs --earlier")
     options.repeat = options.repeat or (1 if options.quick else 5)
-    options.router = (options.router or options.build / "controlplane/posthaste").resolve()
+    options.router = (options.router or options.build / ROUTER).resolve()
     options.library = (options.library or options.build / "tools/client/c").resolve()
     options.load = (options.load or options.build / "tools/benchmark/messages/message-load"
                     ).resolve()
@@ -185,6 +211,20 @@ def rivals_of(options: argparse.Namespace) -> dict[str, rivals.Rival]:
 
 
 @contextlib.contextmanager
+def earlier_of(options: argparse.Namespace) -> Iterator[Earlier | None]:
+    if not options.earlier:
+        yield None
+        return
+    build = None
+    if options.own_router:
+        commit = earlier_release.RELEASES.get(options.earlier)
+        build = (earlier_release.build_of(commit) if commit else
+                 pathlib.Path(options.earlier, "build-release").resolve())
+    with earlier_libraries(options.earlier) as libraries:
+        yield Earlier(libraries, build)
+
+
+@contextlib.contextmanager
 def on_cores(only_one: bool) -> Iterator[None]:
     """Servers and clients that start meanwhile inherit them."""
     cores = os.sched_getaffinity(0)
@@ -197,11 +237,12 @@ def on_cores(only_one: bool) -> Iterator[None]:
 
 def measure_row(options: argparse.Namespace, row: rows.Row, routers: dict[int, servers.Server],
                 others: dict[str, tuple[pathlib.Path, servers.Server]],
-                earlier: Libraries | None) -> Tables:
+                earlier: dict[int, tuple[Libraries, servers.Server]],
+                namespaces: dict[str, Namespace]) -> Tables:
     """others: the clients' program and the server of each other system."""
     def turn(who: str, load: pathlib.Path, server: servers.Server, words: tuple[str, ...] = (),
              libraries: Libraries = Libraries(ROOT / "tools/client", options.library)) -> Turn:
-        done = Runner(load, libraries, 1000 * options.patience, server, words).turn(row)
+        done = Runner(load, libraries, 1000 * options.patience, server, words, namespaces).turn(row)
         if options.verbose:
             print(f"{row.name}, {who}: {done.text()}", file=sys.stderr)
         return done
@@ -213,15 +254,19 @@ def measure_row(options: argparse.Namespace, row: rows.Row, routers: dict[int, s
     of_others: dict[str, list[Turn]] = {name: [] for name in others if name != "nats"}
     for number in range(1 if row.idle else options.repeat):
         if number == TURNS_OF_ALL_WAYS:
-            sides = (table.best(line.figure, of_nats) for line in row.lines)
-            of_nats = {side.way: side.turns for side in sides if side}
+            of_nats = {side.way: side.turns for line in row.lines
+                       for side in table.best_of_each_client(line.figure, of_nats).values()}
         for buffer, router in routers.items():
             ours[buffer].append(turn(f"posthaste, {size_text(buffer)}", options.load, router))
             if earlier:
+                libraries, its_router = earlier[buffer]
                 of_earlier[buffer].append(turn(f"earlier, {size_text(buffer)}", options.load,
-                                               router, libraries=earlier))
+                                               its_router, libraries=libraries))
         for way, turns in of_nats.items():
-            turns.append(turn(f"nats-server, {way}", *others["nats"], ways[way]))
+            load, server = others["nats"]
+            if way == rows.SINGLE_THREADED:
+                server = server._replace(library="nats-single")
+            turns.append(turn(f"nats-server, {way}", load, server, ways[way]))
         for name, turns in of_others.items():
             turns.append(turn(name, *others[name]))
     return {buffer: table.results(row, turns, {"": of_earlier[buffer]} if earlier else of_nats,
@@ -232,6 +277,9 @@ def chosen_rows(options: argparse.Namespace) -> Iterator[rows.Row]:
     for usual in rows.ROWS:
         if options.only and usual.name not in options.only or usual.node and options.earlier:
             continue
+        if usual.veth and not options.only and (why := why_no_namespaces()):
+            say(f"{usual.name} is skipped: {why}")
+            continue
         row = rows.resized(rows.quick(usual) if options.quick else usual, options.messages,
                            options.requests, options.bytes)
         if options.earlier or row.python and not options.nats_py:
@@ -239,27 +287,52 @@ def chosen_rows(options: argparse.Namespace) -> Iterator[rows.Row]:
         yield row
 
 
+def entry_points(lab: Laboratory, routers: dict[int, servers.Server],
+                 row: rows.Row) -> dict[int, servers.Server]:
+    """The routers, or the gate, to which the clients of a row connect."""
+    buffer, first = next(iter(routers.items()))
+    if row.tls:
+        return {buffer: servers.start_gate(lab, first, row)}
+    return {buffer: first} if row.rate else routers
+
+
+def measure_group(options: argparse.Namespace, group: list[rows.Row], buffers: list[int],
+                  systems: dict[str, rivals.Rival], earlier: Earlier | None) -> Iterator[Tables]:
+    """Routers take long to start, so rows with the same setup share them."""
+    first = group[0]
+    earlier_build = earlier.build if earlier else None
+    with (on_cores(first.one_core), Laboratory(options.build) as lab,
+          veth.network(lab, first) as namespaces):
+        def start(binary: pathlib.Path) -> dict[int, servers.Server]:
+            return {buffer: servers.start_routers(lab, binary, buffer, first,
+                                                  0 if options.quick else servers.SETTLE_SECONDS)
+                    for buffer in buffers[:1 if first.idle or first.tls else None]}
+
+        routers = start(options.router)
+        earlier_routers = start(earlier_build / ROUTER) if earlier_build else routers
+        for row in group:
+            with (Laboratory(options.build) as of_row,
+                  Laboratory(earlier_build or options.build) as of_earlier):
+                others = {name: (system.load, system.start(of_row, row))
+                          for name, system in systems.items() if row.applies_to(name)}
+                theirs = {buffer: (earlier.libraries, server) for buffer, server in
+                          entry_points(of_earlier, earlier_routers, row).items()} if earlier else {}
+                lines = measure_row(options, row, entry_points(of_row, routers, row), others,
+                                    theirs, namespaces)
+            yield lines
+
+
 def measure(options: argparse.Namespace, systems: dict[str, rivals.Rival],
-            earlier: Libraries | None) -> Tables:
-    """Routers take long to start, so rows share them where they can."""
+            earlier: Earlier | None) -> Tables:
     buffers = buffers_of(options.buffers, servers.buffer_limit())
     tables: Tables = collections.defaultdict(list)
-    for (count, one_core, idle, tls), group in itertools.groupby(
-            chosen_rows(options), lambda row: (row.servers, row.one_core, row.idle, row.tls)):
-        with on_cores(one_core), Laboratory(options.build) as lab:
-            routers = {buffer: servers.start_routers(lab, options.router, buffer, count)
-                       for buffer in buffers[:1 if idle or tls else None]}
-            for row in group:
-                with Laboratory(options.build) as of_row:
-                    others = {name: (system.load, system.start(of_row, row))
-                              for name, system in systems.items() if row.applies_to(name)}
-                    ours = {buffers[0]: routers[buffers[0]]} if row.rate else routers
-                    if tls:
-                        ours = {buffers[0]: servers.start_gate(of_row, routers[buffers[0]], row)}
-                    lines = measure_row(options, row, ours, others,
-                                        None if idle or tls else earlier)
-                for buffer in lines:
-                    tables[buffer] += lines[buffer]
+    for _, alike in itertools.groupby(chosen_rows(options), lambda row: (
+            row.servers, row.one_core, row.idle, row.tls, row.veth, row.mbits)):
+        group = list(alike)
+        for lines in measure_group(options, group, buffers, systems,
+                                   earlier if earlier and earlier.runs(group[0]) else None):
+            for buffer in lines:
+                tables[buffer] += lines[buffer]
     return tables
 
 
@@ -283,19 +356,22 @@ def main() -> int:
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))  # for 400 clients in one process
     try:
         systems = rivals_of(options)
-        with (earlier_libraries(options.earlier) if options.earlier else
-              contextlib.nullcontext()) as earlier:
+        with earlier_of(options) as earlier:
             tables = measure(options, systems, earlier)
     except (AssertionError, OSError, RuntimeError, subprocess.SubprocessError,
             earlier_release.MissingCommit, earlier_release.BuildFailure) as error:
         say(str(error))
         return 1
+    libraries = rivals.nats_library_versions(options.nats_py) if "nats" in systems else {}
     if options.json:
-        print(json.dumps(for_json(tables, systems,
-                                  "earlier" if options.earlier else "nats-server")))
+        print(json.dumps(for_json(tables, systems, "earlier" if options.earlier else "nats-server")
+                         | {"nats_libraries": libraries}))
     else:
         columns = {name: f"{system.title} {system.version}" for name, system in systems.items()}
         rival = options.earlier or columns.pop("nats", "nats-server")
+        if libraries:
+            columns |= {table.LIBRARY: ", ".join(map(" ".join, libraries.items())),
+                        rows.SINGLE_THREADED: "single-threaded NATS client"}
         print("\n\n".join(table.markdown(heading(buffer), rival, columns, lines)
                           for buffer, lines in tables.items()))
     if any(line.ours.total("damaged") for lines in tables.values() for line in lines):

@@ -8,7 +8,8 @@ The run consists of steps, each of which stores its raw JSON in the results fold
 command to resume an interrupted run. A step is measured again if its options or compiled programs
 have changed, or if you delete its file. Results from another machine are refused.
 
-The rows `idle` and `gate-idle` of `messages` take many minutes, and are not part of the report.
+By default it measures only what the pages show. --only can name any row of `messages` except
+`idle` and `gate-idle`, which take many minutes.
 """
 import argparse
 import pathlib
@@ -22,7 +23,7 @@ from benchmark.bench_messages import nats_package, positive
 from benchmark.common.options import command_parser, names_of
 from benchmark.messages import rivals
 from benchmark.report import pages, plots, steps
-from benchmark.report.message_tables import ROWS
+from benchmark.report.message_tables import PUBLISHED, ROWS
 from benchmark.report.results import ReportError, Results
 from lab.laboratory import ROOT
 
@@ -54,26 +55,26 @@ def parse(arguments: list[str] | None = None) -> argparse.Namespace:
         help="length of a run; raised until a row has 50 slices (%(default)s)")
     add("--variant-seconds", type=float, default=0.2, metavar="SECONDS",
         help="the same for variants (%(default)s)")
-    add("--variants", default="all", metavar="NAME,...", help="as for `forward` (%(default)s)")
+    add("--variants", metavar="NAME,...", help="as for `forward`, in the raw JSON only (none)")
     add("--reference", metavar="RELEASE|BUILD",
         help="also compare with this release or build, in the raw JSON only")
     add("--small-pages", action="store_true", help="run without hugepages, which slows l3fwd down")
     add = parser.add_argument_group("messages").add_argument
-    add("--only", type=names_of("row", ROWS), metavar="ROW,...",
+    add("--only", type=names_of("row", ROWS), default=PUBLISHED, metavar="ROW,...",
         help=f"run only these rows: {', '.join(ROWS)}")
     add("--skip", type=names_of("row", ROWS), default=[], metavar="ROW,...",
         help="omit these rows; the page lists them as not measured")
-    add("--beside", type=names_of("system", rivals.NAMES), metavar="SYSTEM,...",
-        help=f"systems to compare with: {', '.join(rivals.NAMES)} (all installed)")
-    add("--buffers", choices=("large", "default", "both"), default="both",
+    add("--beside", type=names_of("system", rivals.NAMES), default=["nats"], metavar="SYSTEM,...",
+        help=f"systems to compare with: {', '.join(rivals.NAMES)} (nats)")
+    add("--buffers", choices=("large", "default", "both"), default="large",
         help="socket buffers of 4 MiB, the Linux default, or both (%(default)s)")
     add("--nats-server", metavar="PROGRAM", help="server binary (the one in PATH)")
     add("--valkey-server", metavar="PROGRAM", help="server binary (the one in PATH)")
     add("--nats-py", type=nats_package, metavar="FOLDER", help="a clone of nats-io/nats.py")
     options = parser.parse_args(arguments)
-    if options.beside and "nats" not in options.beside:
+    if "nats" not in options.beside:
         parser.error("--beside must include nats")
-    if set(options.only or ROWS) <= set(options.skip):
+    if set(options.only) <= set(options.skip):
         parser.error("--skip leaves no row to measure")
     return options
 

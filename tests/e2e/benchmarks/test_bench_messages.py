@@ -76,7 +76,8 @@ def test_each_row_counts_every_message_of_both_sides(bench):
         ("all", 16 * 20, 1.1), ("mixed-150", 100, None), ("mixed-1300", 100, 1.1),
         ("mixed-4k", 100, 1.1), ("8k", 100, 1), ("window-32", 100, 4), ("window-1024", 100, 1),
         ("one-way", 100, 1.2), *[("rate-1000", 5, None)] * 2, *[("rate-10000", 5, None)] * 4,
-        ("many-warm", 40, 1.2), ("many-warm", 40, 1), ("cluster", 5, 2.5), ("cluster-10000", 5, 3),
+        ("many-warm", 40, 1.2), ("many-warm", 40, 1), *[("slow-workers", 5, None)] * 2,
+        ("cluster", 5, 2.5), ("cluster-10000", 5, 3),
         ("one-core", 5, 1.4), ("paused", 4 * 20, 50_000), ("overload", 2 * 100, 0.9),
         ("idle", 0, 0.1), ("gate", 5, 0.8), ("gate-1m", 5, 0.8), ("gate-asyncio", 5, None),
         ("gate-asyncio-1m", 5, None), ("gate-idle", 0, 50_000), ("gate-idle", 0, 0.1),
@@ -86,6 +87,38 @@ def test_each_row_counts_every_message_of_both_sides(bench):
         ("node-1m", 5, None)]
     for line in only["lines"]:
         assert_complete(line, *([] if line["row"].endswith("-killed") else ["nats-server"]))
+        row, = (row for row in rows.ROWS if row.name == line["row"])
+        assert len(line["clients"]) == (0 if row.kills else 1 if row.python or row.node else 2)
+        assert_complete(line | line["clients"], *line["clients"])
+    assert "veth-8k is skipped: network namespaces are not available" in done.stderr
+
+
+@pytest.mark.bench
+def test_veth_rows_cross_their_links(lab, build):
+    done = lab.namespace("bench").run(
+        *command_line("messages", build), "--quick", "--json", "--patience", 20, "--messages", 2000,
+        "--beside", "nats", "--buffers", "default", "--only", "veth-request,veth-100mbit")
+    request, limited = json.loads(done.stdout)["tables"][0]["lines"]
+    for line in (request, limited):
+        assert_complete(line | line["clients"], *table.NATS_CLIENTS)
+    for system in ("posthaste", "nats-server"):
+        assert limited[system]["median"] * 1000 * 8 < 105e6
+
+
+@pytest.mark.bench
+def test_an_earlier_checkout_can_use_its_own_router(bench, build, tmp_path):
+    router = tmp_path / "build-release/controlplane/posthaste"
+    router.parent.mkdir(parents=True)
+    router.write_text(f'#!/bin/sh\necho >>"$0.log"\nexec "{build}/controlplane/posthaste" "$@"')
+    router.chmod(0o755)
+    (tmp_path / "tools").symlink_to(TOOLS)
+    (tmp_path / "build-release/tools").symlink_to(build / "tools")
+    done = bench("--quick", "--json", "--only", "request,gate", "--buffers", "default",
+                 "--earlier", tmp_path, "--own-router")
+    assert done.returncode == 0, done.stderr
+    assert router.with_suffix(".log").read_text() == "\n\n"
+    for line in json.loads(done.stdout)["tables"][0]["lines"]:
+        assert_complete(line, "earlier")
 
 
 @pytest.mark.bench
@@ -112,7 +145,8 @@ def test_a_named_server_is_used_and_a_missing_system_is_left_out(bench, build, t
     shutil.copy(build / "tools/benchmark/messages/message-load", load)
     words = ("--quick", "--only", "request", "--buffers", "default", "--load", load)
     done = bench(*words, "--nats-server", server)
-    assert "| nats-server 9.8.7 | speed ratio | goal | result |\n" in done.stdout, done.stderr
+    assert done.returncode == 0, done.stderr
+    assert "| nats-server 9.8.7 | speed ratio | goal | result | libnats " in done.stdout
     assert "valkey is skipped" in done.stderr and "zeromq is skipped" in done.stderr
     done = bench(*words, "--beside", "zeromq")
     assert done.returncode == 1 and "install the package libzmq3-dev" in done.stderr
@@ -191,6 +225,16 @@ def test_a_line_has_medians_ranges_and_the_best_way_of_nats():
         "| stream to an agent, 100 bytes | 3.50 M/s | 1.00 M/s | 3.49 | 3.5 | missed |",
         "| stream to an agent, 100 bytes | 8.00 M/s; 1 of 50 lost | 800 k/s | 10.00 | 3.5 "
         "| missed |"]
+
+
+@pytest.mark.parametrize("library, single, ratio, result", [
+    ((400, 500), (200, 220), "2.00", "met"), ((200, 220), (400, 500), "2.00", "met"),
+    ((400, 500), (68, 100), "0.80 (tie)", "met"), ((400, 500), (69, 99), "0.80", "missed"),
+    ((400, 500), (110, 310), "2.00 (tie)", "met")])
+def test_the_better_client_counts_and_overlapping_ranges_tie(library, single, ratio, result):
+    ways = {"": turns("median_us", *library), rows.SINGLE_THREADED: turns("median_us", *single)}
+    line, = table.results(rows.ROWS[0].with_goal(1), turns("median_us", 100, 110), ways, {})
+    assert line.cells([])[3:] == [ratio, "1.0", result]
 
 
 def test_a_bound_is_for_the_own_figure_and_other_systems_have_columns():

@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 import pytest
 
 from benchmark import bench_messages, bench_report
-from benchmark.messages import rivals, servers, table
+from benchmark.messages import rivals, rows, servers, table
 from benchmark.messages.turns import Turn
 from benchmark.report import forward_tables, markdown, message_tables, pages, plots, steps
 from benchmark.report.results import ReportError, Results, this_machine
@@ -16,16 +16,12 @@ from lab.laboratory import ROOT
 
 
 def forward_sample(given):
-    times = {forward_tables.MIX: 100, "l3fwd_exact": 80, "burst_1": 400, "zipf": 50,
-             "small_table": 62.5, "no_source_check": 50, "no_source_check_l3fwd": 80}
+    times = {forward_tables.MIX: 100, "l3fwd_exact": 80, "no_source_check": 50,
+             "no_source_check_l3fwd": 80}
     sizes = list(map(int, given["sizes"].split(","))) if "sizes" in given else []
     for size in sizes:
         times |= {f"size_{size}": 100, f"size_{size}_l3fwd_exact": 80}
-    cell = {"loss": 0.2, "ci95": [0.1, 0.3], "low_delivered": 0.4, "normal_delivered": 0.95,
-            "high_delivered": 1}
-    ratios = {"rate_to_l3fwd_exact": 0.8, "burst_1_time": 4, "zipf_rate": 2,
-              "no_source_check_to_l3fwd": 1.6,
-              "small_table_rate": 0.8, **dict.fromkeys(forward_tables.OVERLOAD, 0.9)}
+    ratios = {"rate_to_l3fwd_exact": 0.8, "no_source_check_to_l3fwd": 1.6}
     loads = [{"offered_mframes_per_s": load, "median_us": load / 2, "p99_us": load * 3,
               "mean_burst": load, "loss": loss} for load, loss in ((1, 0), (8, 0), (9, 0.00002))]
     return {
@@ -37,9 +33,6 @@ def forward_sample(given):
         "ratios": {key: {"value": value, "ci95": [0.8 * value, 1.25 * value],
                          "numerator_ns": 120 * value, "denominator_ns": 120}
                    for key, value in ratios.items()},
-        "loss": {"trial_ms": 20, "rounds": 51, "results": [
-            {"priorities": "mixed", "load_percent": 110,
-             **dict.fromkeys(forward_tables.LOSS_COLUMNS, cell)}]},
         "nic_model": {"trial_ms": 20, "interruption_us": 20, "omits": ["the wire"], "results": [
             {"rx_ring": 512, "zero_loss_mframes_per_s": 8, "zero_loss_least": 7,
              "zero_loss_most": 9, "interrupted_share": 0.01, "loads": loads,
@@ -47,7 +40,7 @@ def forward_sample(given):
 
 
 def messages_sample(given):
-    """Posthaste is twice as good as the others, except for its p99 latency."""
+    """Posthaste is twice as good as the others, except for its p99 latency and a tie at 64k."""
     def turns(us, p99_us, lost=0):
         return [Turn(per_second=1e8 / us, median_us=us + more, p99_us=p99_us, longest_us=us,
                      server_us=us, of_highest=90 / us, lost=lost) for more in (-10, 0, 10)]
@@ -58,7 +51,9 @@ def messages_sample(given):
     lines = []
     for row in map(message_tables.ROWS.get, given["only"].split(",")):
         others = {name: turns(200, 1000) for name in systems if row.applies_to(name)}
-        ways = {"": others.pop("nats")} if others else {}
+        ways = {"": turns(300, 2000), rows.SINGLE_THREADED: others.pop("nats")} if others else {}
+        if row.name == "64k":
+            ways[""] = turns(115, 2000)
         lines += table.results(row, turns(100, 4000, lost=row.name == "all"), ways, others)
     buffers = bench_messages.buffers_of(given["buffers"], servers.LARGE_BUFFER)
     return bench_messages.for_json(dict.fromkeys(buffers, lines), systems, "nats-server")
@@ -96,57 +91,49 @@ def bench(tmp_path, monkeypatch):
 def test_only_the_marked_blocks_of_the_real_pages_change(bench):
     for page, text in pages.texts(bench.measure(), ROOT).items():
         assert markdown.BLOCK.sub("", text) == markdown.BLOCK.sub("", (ROOT / page).read_text())
-        assert "load balancing | 10.0 Mpps | 12.5 Mpps | 0.80× (0.64–1.00) | l3fwd |" in text
+        assert "load balancing | 10.0 Mpps | 12.5 Mpps | 0.80× (0.64–1.00) | tie |" in text
         assert "messages | 20.0 Mpps | 12.5 Mpps | 1.60× (1.28–2.00) | Posthaste |" in text
-        assert "400 clients | 4.00 ms | NATS: 1.00 ms | 0.25× | NATS |" in text
-        assert "1,000 requests/s | 100 µs | NATS: 200 µs | 2.00× | Posthaste |" in text
+        assert "a queue group) | 4.00 ms | 1.00 ms | 0.25× | NATS |" in text
+        assert "1,000 requests/s | 100 µs | 200 µs | 2.00× | Posthaste |" in text
         assert this_machine()["cpu"] in " ".join(text.split())
 
 
 def test_every_row_is_published_with_defeats_and_losses(bench):
     blocks = bench.blocks()
-    assert sum(blocks[name].count("\n") - 1 for name in ("latency", "throughput", "cpu", "tls")) \
-        == sum(len(row.lines) for row in message_tables.ROWS.values())
-    assert "NATS performs better in 4 of" in blocks["nats"]
-    assert "- 400 clients, p99: 1.00 ms, against Posthaste's 4.00 ms" in blocks["nats"]
+    assert sum(blocks[name].count("\n") - 1 for name in ("latency", "throughput")) \
+        == sum(len(message_tables.ROWS[name].lines) for name in message_tables.PUBLISHED)
+    assert "Of 27 comparisons, Posthaste wins 22 and NATS wins 4, with 1 tie." in blocks["nats"]
+    assert "(90.0–110) | 115 µs (105–125) | 200 µs (190–210) | tie |" in blocks["latency"]
     assert "copies delivered | 1.00 M/s (1.00–1.00); 3 lost |" in blocks["throughput"]
     assert "| 9.00 Mpps | 4.50 µs | 27.0 µs | 9.0 frames | 0.002% |" in blocks["load"]
-    assert "| Bursts of 1 frame | 480 ns | 120 ns | 0.25× (0.20–0.31) |" in blocks["variants"]
-    assert "mixed priorities | 20.0% (10.0%–30.0%) |" in blocks["overload"]
-    assert "| 110% of the peak | 40% / 95% / 100% |" in blocks["overload"]
 
 
 def test_a_forwarding_run_keeps_the_results_of_messages(bench):
     for page, text in pages.texts(bench.measure("--forwarding-only"), ROOT).items():
         for block in markdown.BLOCK.finditer((ROOT / page).read_text()):
             assert (block[0] in text) == (block[1] in pages.MESSAGE_BLOCKS), block[1]
-    assert bench.ran == ["forward", "variants"]
+    assert bench.ran == ["forward"]
+    bench.measure("--forwarding-only", "--variants=all")
+    assert bench.ran == ["variants"]
 
 
 def test_forwarding_has_at_least_50_rounds():
-    for step in steps.forward_steps(bench_report.parse(["--runs=2"])):
+    for step in steps.forward_steps(bench_report.parse(["--runs=2", "--variants=all"])):
         assert "--seconds=0.5" in step.arguments
 
 
 def test_tables_have_only_what_was_measured(bench):
-    assert "| Speedup, default buffers | Redis 1.2 | ZeroMQ 1.2 |" in bench.blocks()["latency"]
-    blocks = bench.blocks("--beside=nats", "--buffers=large", "--only=request", "--small-pages")
+    blocks = bench.blocks("--beside=nats,valkey,zeromq", "--buffers=both",
+                          f"--only={','.join(message_tables.ROWS)}")
+    assert "| Speedup, default buffers | Redis 1.2 | ZeroMQ 1.2 |" in blocks["latency"]
+    blocks = bench.blocks("--only=request", "--small-pages")
     assert blocks["latency"].splitlines() == [
-        "| Workload | Posthaste | nats-server 1.2 | Speedup |", "|---|---:|---:|---:|",
-        "| Back-to-back requests | 100 µs (90.0–110) | 200 µs (190–210) | 2.00× |"]
-    assert blocks["tls"] == "Not measured in this run."
-    assert "Not measured in this run: 400 clients;" in " ".join(blocks["nats"].split())
+        "| Workload | Posthaste | NATS, library | NATS, single-threaded | Speedup |",
+        "|---|---:|---:|---:|---:|", "| Back-to-back requests | 100 µs (90.0–110) | "
+        "300 µs (290–310) | 200 µs (190–210) | 2.00× |"]
+    assert blocks["throughput"] == "Not measured in this run."
+    assert "Not measured in this run: 64 KiB each way;" in " ".join(blocks["nats"].split())
     assert "4 KiB pages" in " ".join(blocks["forwarding"].split())
-
-
-def test_every_variant_has_a_title_and_the_benchmarks_baseline():
-    source = (ROOT / "tools/benchmark/forward/variants.cpp").read_text()
-    header = (ROOT / "tools/benchmark/forward/variants.h").read_text()
-    for constant, name in re.findall(r'(k\w+Key) = ("\w+")', header):
-        source = source.replace("{" + constant, "{" + name)
-    baselines = dict(re.findall(r'\{"(\w+)",\s+"[^"]+",\s+[\w<>:]+(?:,\s+"(\w*)")?', source))
-    assert baselines == {key: next(iter(group)) if position else ""
-                         for group in forward_tables.VARIANTS for position, key in enumerate(group)}
 
 
 def test_a_run_resumes_and_repeats_only_outdated_steps(bench, monkeypatch):
@@ -158,7 +145,7 @@ def test_a_run_resumes_and_repeats_only_outdated_steps(bench, monkeypatch):
     bench.failing = None
     bench.measure()
     assert bench.ran == ["messages-node"]
-    bench.measure("--seconds=2", "--skip=many")
+    bench.measure("--seconds=2", "--skip=64k")
     assert bench.ran == ["forward", "messages-request"]
     monkeypatch.setattr(steps, "digest", lambda program: "rebuilt")
     assert list(bench.measure().steps) == bench.ran
@@ -166,10 +153,10 @@ def test_a_run_resumes_and_repeats_only_outdated_steps(bench, monkeypatch):
 
 def test_results_of_another_machine_are_refused(bench):
     bench.measure()
-    bench.results.write("variants", bench.results.read("variants")
+    bench.results.write("forward", bench.results.read("forward")
                         | {"machine": this_machine() | {"cpu": "Z80"}})
     for action in (bench.measure, bench.results.load):
-        with pytest.raises(ReportError, match=r"variants.json is from another machine \(cpu is Z8"):
+        with pytest.raises(ReportError, match=r"forward.json is from another machine \(cpu is Z8"):
             action()
 
 

@@ -36,6 +36,7 @@ struct Settings {
     std::size_t send_ms = 400;
     std::size_t rate = 0;  // messages a second; 0: as fast as possible
     std::size_t in_flight = 1;
+    std::size_t work_ms = 0;  // median service time of a request
     std::size_t stop_at = 0;
     std::size_t patience_ms = 2'000;
     // For libnats.

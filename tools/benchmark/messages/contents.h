@@ -59,9 +59,7 @@ class Contents {
     // The index of the client that has sent a request.
     static std::size_t sender_of(Bytes request) { return head_of(request) / kNumbers; }
 
-  private:
-    static constexpr std::size_t kStarts = 4'093;  // a prime, so each bit of a number changes it
-
+    // The number of a message, without checking its contents.
     static Number head_of(Bytes message) {
         Number number = 0;
         if (message.size() >= sizeof number) {
@@ -69,6 +67,9 @@ class Contents {
         }
         return number;
     }
+
+  private:
+    static constexpr std::size_t kStarts = 4'093;  // a prime, so each bit of a number changes it
 
     std::size_t length_of(Number number) const {
         constexpr Number kOdd = 0xd6e8'feb8'6659'fd93;

@@ -28,7 +28,8 @@ namespace {
 constexpr const char* kUsage =
     R"(Usage: message-load LIBRARY (ask|answer|send|receive|idle) [KEY=VALUE]...
 
-LIBRARY is posthaste or nats; in message-load-valkey and message-load-zeromq it is their name.
+LIBRARY is posthaste, nats (libnats) or nats-single (a minimal single-threaded NATS client).
+In message-load-valkey and message-load-zeromq it is their name.
 Each client has a thread, and an agent or a connection. The result is a line of JSON.
 `answer` and `receive` first print the name for the senders. They end after a line on standard
 input, which says how many messages each receiver should get, and with a rate also the sender's
@@ -45,6 +46,8 @@ began_ns. `idle` is like `answer`, but its clients share an event loop, and get 
   warm_ms=            it sends so much longer, and the messages of that time are not timed
   rate=               messages a second; their times count from when they were planned
   in_flight=          requests that are on their way at once (1)
+  work_ms=            Posthaste and NATS, with rate=: median service time of a request. Arrivals
+                      are then a Poisson process, and times exclude the service time
   stop_at=            `receive`, or `ask` with rate=, stops by SIGSTOP at this message number
   patience_ms=        a client waits so long for the next missing message (2000)
   synchronous=1       libnats: synchronous subscriptions
@@ -279,6 +282,7 @@ bool set(Settings& settings, std::string_view word) {
         {"warm_ms", &settings.warm_ms},
         {"rate", &settings.rate},
         {"in_flight", &settings.in_flight},
+        {"work_ms", &settings.work_ms},
         {"stop_at", &settings.stop_at},
         {"count", &settings.count},
         {"send_ms", &settings.send_ms},

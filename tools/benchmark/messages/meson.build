@@ -10,11 +10,11 @@ message_load = static_library(
 # folder may be older than their packages.
 executable(
   'message-load',
-  ['nats_client.cpp', 'posthaste_client.cpp'],
+  ['nats_client.cpp', 'posthaste_client.cpp', 'nats_single_client.cpp'],
   include_directories: root,
   dependencies: [client, threads],
   link_with: message_load,
-  link_args: ['-lnats'],
+  link_args: ['-lnats', '-lssl', '-lcrypto'],
   override_options: usual_optimization,
   build_by_default: false,
 )

@@ -6,6 +6,7 @@
 
 #include "tools/benchmark/messages/client.h"
 #include "tools/benchmark/messages/clock.h"
+#include "tools/benchmark/messages/slow_work.h"
 
 namespace message_load {
 namespace {
@@ -132,6 +133,7 @@ class NatsClient final : public Client {
 
     void take(natsMsg* message) {
         if (settings_.requests && settings_.receives) {
+            simulate_work(settings_, data_of(message));
             publish(natsMsg_GetReply(message), data_of(message));
         } else {
             reader_.read(data_of(message));

@@ -6,6 +6,7 @@
 #include <csignal>
 
 #include "tools/benchmark/messages/clock.h"
+#include "tools/benchmark/messages/slow_work.h"
 
 namespace message_load {
 namespace {
@@ -113,6 +114,9 @@ void Party::send_at_rate() {
     prctl(PR_SET_TIMERSLACK, 1);  // else this thread would wake up to 50 us late
     const Number count =
         settings_.count != 0 ? settings_.count : settings_.rate * settings_.duration_ms() / 1'000;
+    if (settings_.work_ms != 0) {
+        arrivals_ns_ = poisson_arrivals(count, settings_.rate);
+    }
     for (Number number = 0; number < count; ++number) {
         const std::int64_t due_ns = began_ns_.get() + planned_ns(number);
         if (settings_.requests) {
@@ -144,7 +148,7 @@ void Party::read(Bytes message) {
         last_ns.set(now_ns());
     }
     if (settings_.rate != 0 && planned_ns(*number) >= ns_of(settings_.warm_ms)) {
-        record(last_ns.get() - planned_ns(*number));
+        record(last_ns.get() - planned_ns(*number) - service_ns(settings_, *number));
     }
     if (settings_.requests) {
         const std::int64_t since_ns = last_ns.get() - began_ns_.get();
@@ -215,6 +219,9 @@ void Party::append_times(std::int64_t sender_began_ns, std::vector<std::int64_t>
 
 // Since the sender began.
 std::int64_t Party::planned_ns(Number number) const {
+    if (number < arrivals_ns_.size()) {
+        return arrivals_ns_[number];
+    }
     return static_cast<std::int64_t>(number * kSecondNs / settings_.rate);
 }
 

@@ -74,6 +74,7 @@ class alignas(64) Party final : public Reader {
     const Contents& contents_;
     std::condition_variable& news_;
     Shared began_ns_;
+    std::vector<std::int64_t> arrivals_ns_;  // empty: evenly spaced
     Number awaited_;
     std::int64_t asked_ns_ = 0;
     std::vector<bool> seen_;

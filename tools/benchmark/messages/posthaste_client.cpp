@@ -11,6 +11,7 @@
 
 #include "tools/benchmark/messages/client.h"
 #include "tools/benchmark/messages/clock.h"
+#include "tools/benchmark/messages/slow_work.h"
 
 namespace message_load {
 namespace {
@@ -57,6 +58,7 @@ class PosthasteClient final : public Client {
     void serve() override {
         while (ph_message* const message = ph_receive(agent_, -1)) {
             if (settings_.requests) {
+                simulate_work(settings_, {message->data, message->bytes});
                 ph_reply(agent_, message, message->data, message->bytes);
             } else {
                 reader_.read({message->data, message->bytes});

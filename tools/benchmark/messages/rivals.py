@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import functools
+import json
 import pathlib
 import re
 import shutil
 import subprocess
+import tomllib
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -41,6 +43,16 @@ def built(program: pathlib.Path, package: str) -> pathlib.Path:
         raise Missing(f"no {program.name}: install the package {package}, and tools/bench messages "
                       "builds it")
     return program
+
+
+def nats_library_versions(nats_py: pathlib.Path | None) -> dict[str, str]:
+    package = json.loads((pathlib.Path(__file__).parent / "nats_js/package.json").read_bytes())
+    versions = {"libnats": subprocess.getoutput("pkg-config --silence-errors --modversion libnats"),
+                "nats.js": package["dependencies"]["@nats-io/transport-node"]}
+    if nats_py and (project := nats_py.parent / "pyproject.toml").is_file():
+        settings = tomllib.loads(project.read_text("utf-8"))
+        versions["nats.py"] = settings.get("project", {}).get("version")
+    return {name: version for name, version in versions.items() if version}
 
 
 def find(name: str, given: str | None, load: pathlib.Path) -> Rival:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The cases of `tools/bench messages`, their goals, and the ways to use libnats in each."""
+"""The cases of `tools/bench messages`, their goals, and the NATS clients of each."""
 from __future__ import annotations
 
 import pathlib
@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 KIB = 1024
 NATS_PY, STAND_IN = "nats.py", "a stand-in for nats.py"
+SINGLE_THREADED = "single-threaded"  # the way that uses nats_single_client.cpp instead of libnats
 
 
 class Line(NamedTuple):
@@ -41,6 +42,9 @@ class Row(NamedTuple):
     idle: bool = False  # there is no sender; warm_ms and send_ms pass all the same
     tls: bool = False  # on the connections of all clients; Posthaste's go through a gate
     kills: str = ""  # "gate" or "router", after the warm-up; it is started again at once
+    work_ms: int = 0  # median service time of a request; see slow_work.h
+    veth: bool = False  # links with an MTU of 1,500 bytes instead of loopback
+    mbits: int = 0  # the rate of the senders' veth link; 0: unlimited
 
     @property
     def copies(self) -> int:
@@ -61,7 +65,7 @@ class Row(NamedTuple):
                                          for line in self.lines))
 
     def applies_to(self, system: str) -> bool:
-        if self.tls:
+        if self.tls or self.veth or self.work_ms:
             return system == "nats" and not self.kills
         return system == "nats" or not (self.python or self.node or self.idle or self.servers > 1)
 
@@ -71,8 +75,11 @@ class Row(NamedTuple):
             return {NATS_PY: (f"nats_py={nats_py}",)} if nats_py else {STAND_IN: ()}
         if self.node:
             return {"nats.js": ()}
+        return self.libnats_ways() | {SINGLE_THREADED: ()}
+
+    def libnats_ways(self) -> dict[str, tuple[str, ...]]:
         ways: dict[str, tuple[str, ...]] = {"asynchronous": (), "synchronous": ("synchronous=1",)}
-        if self.idle or self.pause_ms:  # long rows, in which the way hardly matters
+        if self.idle or self.pause_ms or self.work_ms:  # long rows, in which the way hardly matters
             return {"synchronous": ways["synchronous"]}
         if self.in_flight > 1:
             name, more = "buffered", "buffered_requests=1 buffered_replies=1"
@@ -128,6 +135,17 @@ ROWS = (
     Row("many-warm", (Line("{senders} clients after {warm:g} s, requests", "per_second", 1.2),
                       Line("{senders} clients after {warm:g} s, 99th percentile", "p99_us", 1)),
         True, senders=400, receivers=8, warm_ms=1_500, send_ms=1_000),
+    # The mean service time is 148 ms, so the workers are busy 80% of the time.
+    Row("slow-workers", (Line("{receivers} slow workers, median wait", "median_us"),
+                         Line("{receivers} slow workers, 99th percentile of the wait", "p99_us")),
+        True, receivers=16, warm_ms=1_000, send_ms=4_000, rate=86, work_ms=100),
+    Row("veth-request", (Line("veth, request and reply, {size} bytes", "median_us"),), True,
+        warm_ms=50, veth=True),
+    Row("veth-1300", (Line(f"veth, {STREAM}", "per_second"),), False, least_size=700, size=1_300,
+        veth=True),
+    Row("veth-8k", (Line(f"veth, {STREAM}", "per_second"),), False, size=8 * KIB, veth=True),
+    Row("veth-100mbit", (Line(f"veth at 100 Mbit/s, {STREAM}", "per_second"),), False,
+        least_size=700, size=1_300, send_ms=1_500, veth=True, mbits=100),
     Row("cluster", (Line("cluster of three, request and reply", "median_us", 2.5),), True,
         warm_ms=50, servers=3),
     Row("cluster-10000", (

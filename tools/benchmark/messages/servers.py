@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Starts the routers and the other systems' servers on loopback."""
+"""Starts the routers and the other systems' servers."""
 from __future__ import annotations
 
 import contextlib
@@ -13,7 +13,9 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from benchmark.common import usage
+from benchmark.messages import veth
 from benchmark.messages.rows import Row
+from lab.clock import REAL_CLOCK
 from lab.gate import Authority, Certificate, Gate
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
@@ -23,8 +25,9 @@ from lab.socket_routers import Section, socket_port
 HOST = "127.0.0.1"
 LARGE_BUFFER = 4 * 1024 * 1024
 DEFAULT_BUFFER = 212_992  # net.core.rmem_max and wmem_max of Linux, unless they are raised
+SETTLE_SECONDS = 3.0  # a new router's settling period of 2.5 s, with a margin
 # No server may drop the messages of a slow receiver.
-NATS_SETTINGS = f"""listen: "{HOST}:-1"
+NATS_SETTINGS = """listen: "{host}:-1"
 max_payload: 16MB
 max_pending: 1GB
 """
@@ -33,7 +36,7 @@ VALKEY_SETTINGS = ("--bind", HOST, "--save", "", "--client-output-buffer-limit",
 
 class Server(NamedTuple):
     """One process, or a cluster."""
-    library: str  # posthaste, nats, valkey or zeromq
+    library: str  # posthaste, nats, nats-single, valkey or zeromq
     senders_port: int
     receivers_port: int
     pids: list[int]
@@ -49,6 +52,10 @@ class Server(NamedTuple):
 
     def resident_bytes(self) -> int:
         return sum(map(usage.resident_bytes, self.pids))
+
+
+def host_of(row: Row) -> str:
+    return veth.SERVER if row.veth else HOST
 
 
 def buffer_limit() -> int:
@@ -79,16 +86,19 @@ class DefaultRouter(Router):
         self.ini.write_text(ini_text([("system", system), *sections]), encoding="utf-8")
 
 
-def start_routers(lab: Laboratory, binary: pathlib.Path, buffer: int, count: int) -> Server:
+def start_routers(lab: Laboratory, binary: pathlib.Path, buffer: int, row: Row,
+                  settle_seconds: float) -> Server:
+    """Its await_receivers() also waits until `settle_seconds` after the last start of a router."""
+    count = row.servers
     ports = free_ports(4 * count)
     edge, fabric, gossip, routes = (ports[kind::4] for kind in range(4))
     environment = {"POSTHASTE_SOCKET_BUFFER": str(buffer)}
     routers = []
     for number in range(count):
-        name = f"buffers-{buffer}-{number}"
+        name = f"buffers-{buffer}-{len(lab.routers)}"
         sections: list[Section] = [("dataplane", {"udp_port": edge[number]}),
                                    ("http", {"listen": "off"}),
-                                   socket_port("local", "edge", [HOST])]
+                                   socket_port("local", "edge", [host_of(row)])]
         if count > 1:
             sections += [socket_port("fabric", "fabric", [HOST], udp_port=fabric[number]),
                          ("cluster", {"address": HOST, "port": gossip[number],
@@ -98,6 +108,10 @@ def start_routers(lab: Laboratory, binary: pathlib.Path, buffer: int, count: int
         router.environment = environment
         lab.routers.append(router)
         routers.append(router.start())
+    wait_until(lambda: all([peer["path"] for peer in router.command("show", "routers")] ==
+                           ["up"] * (count - 1) for router in routers), 20.0,
+               "the paths between the routers are up")
+    started = REAL_CLOCK.now()
 
     def knows(router: Router, name: str, providers: int) -> bool:
         shown = router.command("show", "capabilities")
@@ -105,19 +119,19 @@ def start_routers(lab: Laboratory, binary: pathlib.Path, buffer: int, count: int
         return shown["waiting"] == 0 and offered.get(name, 0) == providers
 
     def await_receivers(name: str, providers: int) -> None:
+        REAL_CLOCK.let_pass(max(0.0, started + settle_seconds - REAL_CLOCK.now()))
         wait_until(lambda: all(knows(router, name, providers) for router in routers), 20.0,
                    f"the workers know {providers} providers")
 
     def restart(meanwhile: Callable[[], object]) -> None:
+        nonlocal started
         routers[0].kill()
         meanwhile()
         routers[0].start()
+        started = REAL_CLOCK.now()
 
-    wait_until(lambda: all([peer["path"] for peer in router.command("show", "routers")] ==
-                           ["up"] * (count - 1) for router in routers), 20.0,
-               "the paths between the routers are up")
     return Server("posthaste", edge[0], edge[-1], [router.launched().pid for router in routers],
-                  environment, await_receivers, restart=restart)
+                  environment, await_receivers, host_of(row), restart)
 
 
 def new_certificate(lab: Laboratory) -> tuple[Certificate, dict[str, str]]:
@@ -168,7 +182,7 @@ def start_nats(lab: Laboratory, command: list[Any]) -> tuple[int, int]:
 
 def start_nats_servers(program: pathlib.Path, lab: Laboratory, row: Row) -> Server:
     settings = lab.folder / "nats-server.conf"
-    settings.write_text(NATS_SETTINGS)
+    settings.write_text(NATS_SETTINGS.format(host=host_of(row)))
     if row.tls:
         certificate, environment = new_certificate(lab)
         port, pid = start_nats(lab, [program, "--config", settings, "--tls", "--tlscert",
@@ -176,7 +190,7 @@ def start_nats_servers(program: pathlib.Path, lab: Laboratory, row: Row) -> Serv
         return Server("nats", port, port, [pid], environment, host=f"tls://{HOST}")
     if row.servers == 1:
         port, pid = start_nats(lab, [program, "--config", settings])
-        return Server("nats", port, port, [pid])
+        return Server("nats", port, port, [pid], host=host_of(row))
     monitor, *routes = free_ports(1 + row.servers)
     ports, pids = [], []
     for route in routes:

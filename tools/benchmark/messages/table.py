@@ -6,7 +6,7 @@ import math
 import statistics
 from typing import Any, NamedTuple
 
-from benchmark.messages.rows import STAND_IN, Line, Row
+from benchmark.messages.rows import SINGLE_THREADED, STAND_IN, Line, Row
 from benchmark.messages.turns import FAULTS, Turn
 
 TIMES = ((1e3, " ms"), (1, " us"))
@@ -14,6 +14,8 @@ UNITS = {"per_second": ((1e6, " M/s"), (1e3, " k/s"), (1, " /s")),
          "bytes_each": ((1e3, " kB"),),
          "of_highest": ((0.01, " %"),), "core_share": ((0.01, " %"),)}  # the others are times
 HIGHER_IS_BETTER = ("per_second", "of_highest")
+LIBRARY = "library"
+NATS_CLIENTS = (LIBRARY, SINGLE_THREADED)
 
 
 def three_digits(value: float) -> str:
@@ -80,6 +82,15 @@ class Result(NamedTuple):
     ours: Side
     theirs: Side | None
     others: dict[str, Side]  # by their systems; they have no ratio
+    clients: dict[str, Side]  # by NATS_CLIENTS; `theirs` is the better one
+
+    def is_tie(self) -> bool:
+        """The ranges overlap, at the three digits that are printed."""
+        if self.theirs is None or self.ours.speed() == 0:
+            return False
+        ours, theirs = ([float(f"{value:.3g}") for value in side.values()]
+                        for side in (self.ours, self.theirs))
+        return min(ours) <= max(theirs) and min(theirs) <= max(ours)
 
     def ratio(self) -> float | None:
         """Rounded down, so that a ratio that misses its goal is not shown as equal to it."""
@@ -95,7 +106,9 @@ class Result(NamedTuple):
         if (bound := self.line.bound) is not None:
             median = self.ours.median()
             return median >= bound if self.line.figure in HIGHER_IS_BETTER else median <= bound
-        return None if ratio is None or self.line.goal is None else ratio >= self.line.goal
+        if ratio is None or self.line.goal is None:
+            return None
+        return (1 if self.is_tie() else ratio) >= self.line.goal
 
     def goal_text(self) -> str:
         if self.line.bound is None:
@@ -105,37 +118,47 @@ class Result(NamedTuple):
         return f"{limit} {self.line.bound / scale:g}{unit}"
 
     def cells(self, others: list[str]) -> list[str]:
-        ratio = self.ratio()
+        ratio, sides = self.ratio(), self.others | self.clients
         return [self.title, self.ours.cell(), self.theirs.cell() if self.theirs else "",
-                "" if ratio is None else f"{ratio:.2f}",
+                "" if ratio is None else f"{ratio:.2f}" + " (tie)" * self.is_tie(),
                 self.goal_text(), {None: "", True: "met", False: "missed"}[self.reached()],
-                *(self.others[name].cell() if name in self.others else "" for name in others)]
+                *(sides[name].cell() if name in sides else "" for name in others)]
 
     def for_json(self, rival: str) -> dict[str, Any]:
         return {"row": self.row, "what": self.title, "figure": self.line.figure,
                 "posthaste": self.ours.for_json(),
                 rival: self.theirs.for_json() if self.theirs else None,
                 **{name: side.for_json() for name, side in self.others.items()},
+                "clients": {name: side.for_json() for name, side in self.clients.items()},
+                "tie": self.is_tie(),
                 "ratio": self.ratio(), "goal": self.line.goal, "bound": self.line.bound,
                 "reached": self.reached()}
 
 
 def best(figure: str, ways: dict[str, list[Turn]]) -> Side | None:
-    """The fastest way to use libnats, of those without faults if there are any."""
+    """The fastest way, of those without faults if there are any."""
     sides = [Side(figure, turns, way) for way, turns in ways.items()]
     sides.sort(key=lambda side: (not side.faults(), side.speed()))
     return sides[-1] if sides else None
 
 
+def best_of_each_client(figure: str, ways: dict[str, list[Turn]]) -> dict[str, Side]:
+    library = {way: turns for way, turns in ways.items() if way != SINGLE_THREADED}
+    single = {way: turns for way, turns in ways.items() if way == SINGLE_THREADED}
+    return {client: side for client, own in zip(NATS_CLIENTS, (library, single))
+            if (side := best(figure, own))}
+
+
 def results(row: Row, ours: list[Turn], ways: dict[str, list[Turn]],
             others: dict[str, list[Turn]]) -> list[Result]:
     return [Result(row.name, title, line, Side(line.figure, ours), best(line.figure, ways),
-                   {name: Side(line.figure, turns) for name, turns in others.items()})
+                   {name: Side(line.figure, turns) for name, turns in others.items()},
+                   best_of_each_client(line.figure, ways))
             for line, title in zip(row.lines, row.titles())]
 
 
 def markdown(heading: str, rival: str, others: dict[str, str], lines: list[Result]) -> str:
-    """others: the headings of further columns, by their systems."""
+    """others: the headings of further columns, by their systems or NATS_CLIENTS."""
     rows = [[heading, "posthaste", rival, "speed ratio", "goal", "result", *others.values()],
             *(line.cells(list(others)) for line in lines)]
     text = [f"| {' | '.join(cells)} |" for cells in rows]

@@ -19,6 +19,7 @@ from benchmark.messages.node import node_clients
 from benchmark.messages.rows import Row
 from benchmark.messages.servers import Server
 from lab.clock import REAL_CLOCK
+from lab.namespaces import Namespace
 
 TOOLS = pathlib.Path(__file__).resolve().parents[2]
 WAIT_SECONDS = 120
@@ -105,21 +106,26 @@ class Runner(NamedTuple):
     patience_ms: int
     server: Server
     options: tuple[str, ...] = ()  # of all clients
+    namespaces: dict[str, Namespace] = {}  # of "senders" and "receivers", unless on loopback
 
     @contextlib.contextmanager
     def clients(self, row: Row, role: str, **keys: object) -> Iterator[Clients]:
-        server = self.server
+        server, sends = self.server, role in ("ask", "send")
         program = (node_clients() if row.node else
                    [sys.executable, "-B", str(TOOLS / "benchmark/messages/asyncio_requests.py")]
                    if row.python else [str(self.load)])
         keys |= {"host": server.host, "to": row.to, "bytes": row.size,
                  "least_bytes": row.least_size,
-                 "port": server.senders_port if role in ("ask", "send") else server.receivers_port,
+                 "port": server.senders_port if sends else server.receivers_port,
                  "receivers": row.receivers, "rate": row.rate, "in_flight": row.in_flight,
                  "count": row.messages, "warm_ms": row.warm_ms, "send_ms": row.send_ms,
                  "patience_ms": max(self.patience_ms, REQUEST_TIMEOUT_MS if row.kills else 0)}
+        if row.work_ms:
+            keys["work_ms"] = row.work_ms
         command = [*program, server.library, role,
                    *(f"{key}={value}" for key, value in keys.items()), *self.options]
+        if self.namespaces:
+            command = self.namespaces["senders" if sends else "receivers"].command(*command)
         environment = {**os.environ, **server.environment, **self.libraries.environment()}
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0,
                               env=environment) as process:

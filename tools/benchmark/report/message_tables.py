@@ -6,26 +6,33 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from benchmark.messages import rows
-from benchmark.messages.table import HIGHER_IS_BETTER, size_text, unit_of
+from benchmark.messages.table import HIGHER_IS_BETTER, NATS_CLIENTS, size_text, unit_of
 from benchmark.messages.turns import FAULTS
 from benchmark.report.markdown import counted, factor, number, paragraph, table
 from benchmark.report.results import Json, Run
 
 NATS = "nats-server"
 ROWS = {row.name: row for row in rows.ROWS if not row.idle}  # idle agents take many minutes
+PUBLISHED = ["request", "64k", "1m", "all", "mixed-150", "mixed-1300", "mixed-4k", "8k",
+             "window-32", "rate-1000", "rate-10000", "many-warm", "slow-workers", "veth-request",
+             "veth-1300", "veth-8k", "cluster", "paused", "gate", "asyncio", "node-1m"]
 WORKLOADS = {
     "request": "Back-to-back requests",
     "many": "{row.senders} clients",
     "many-warm": "{row.senders} clients after a {warm:g} s warm-up",
     **dict.fromkeys(("agent", "agent-1300"), "One-way to an agent, {size}"),
     **dict.fromkeys(("capability", "mixed-150", "mixed-1300", "mixed-4k", "8k"),
-                    "One-way to a capability, {size}"),
+                    "One-way, {size}"),
     **dict.fromkeys(("64k", "1m"), "{size} each way"),
     "all": "Pub/sub: burst of {row.messages:,} messages to {row.receivers} subscribers, copies "
            "delivered",
     **dict.fromkeys(("window-32", "window-1024"), "{row.in_flight:,} requests in flight, {size}"),
     "one-way": "One-way latency at {row.rate:,} messages/s",
     **dict.fromkeys(("rate-1000", "rate-10000"), "{row.rate:,} requests/s"),
+    "slow-workers": "Wait for {row.receivers} slow workers",
+    "veth-request": "MTU 1,500, back to back",
+    **dict.fromkeys(("veth-1300", "veth-8k"), "MTU 1,500, one-way, {size}"),
+    "veth-100mbit": "MTU 1,500 at {row.mbits} Mbit/s, one-way, {size}",
     "cluster": "Three-node cluster, back to back",
     "cluster-10000": "Three-node cluster, {row.rate:,} requests/s",
     "one-core": "All processes on one core, {row.rate:,} requests/s",
@@ -67,12 +74,18 @@ class Line(NamedTuple):
         return workload(ROWS[self.data["row"]]) + SUFFIXES.get(self.data["figure"], "")
 
     def block(self) -> str:
-        row, figure = ROWS[self.data["row"]], self.data["figure"]
-        return ("tls" if row.tls or row.node else "throughput" if figure in HIGHER_IS_BETTER else
-                "cpu" if figure in ("processor_us", "server_us") else "latency")
+        return "throughput" if self.data["figure"] in HIGHER_IS_BETTER else "latency"
+
+    def speedup(self) -> str:
+        return "tie" if self.data["tie"] else factor(self.data["ratio"])
+
+    def winner(self) -> str:
+        ratio = self.data["ratio"]
+        return ("" if ratio is None else "tie" if self.data["tie"] else
+                "Posthaste" if ratio >= 1 else "NATS")
 
     def cell(self, system: str, *, with_range: bool = False) -> str:
-        if not (side := self.data.get(system)):
+        if not (side := self.data.get(system) or self.data["clients"].get(system)):
             return ""
         scale, unit = unit_of(self.data["figure"], side["median"])
         text = number(side["median"] / scale) + {" us": " µs", " %": "%"}.get(unit, unit)
@@ -82,7 +95,7 @@ class Line(NamedTuple):
 
     def second_speedup(self) -> str:
         second = self.second
-        return factor(second["ratio"]) + remarks(second["posthaste"]) if second else ""
+        return Line(second, None).speedup() + remarks(second["posthaste"]) if second else ""
 
 
 def remarks(side: Json) -> str:
@@ -109,11 +122,12 @@ def systems_of(run: Run) -> dict[str, str]:
 
 def comparison(lines: Iterable[Line], systems: dict[str, str]) -> str:
     others = [key for key in systems if key != NATS]
-    return table(["Workload", "Posthaste", systems[NATS], "Speedup", "Speedup, default buffers",
-                  *(systems[key] for key in others)],
-                 ([line.title(), line.cell("posthaste", with_range=True),
-                   line.cell(NATS, with_range=True), factor(line.data["ratio"]),
-                   line.second_speedup(), *map(line.cell, others)] for line in lines))
+    return table(["Workload", "Posthaste", "NATS, library", "NATS, single-threaded", "Speedup",
+                  "Speedup, default buffers", *(systems[key] for key in others)],
+                 ([line.title(),
+                   *(line.cell(side, with_range=True) for side in ("posthaste", *NATS_CLIENTS)),
+                   line.speedup(), line.second_speedup(), *map(line.cell, others)]
+                  for line in lines))
 
 
 def method(run: Run, lines: list[Line]) -> str:
@@ -127,26 +141,20 @@ def method(run: Run, lines: list[Line]) -> str:
     if second:
         text += f" The second speedup column uses the Linux default of {size_text(second[0])}."
     measured = {line.data["row"] for line in lines}
-    if skipped := [workload(row) for name, row in ROWS.items() if name not in measured]:
+    if skipped := [workload(ROWS[name]) for name in PUBLISHED if name not in measured]:
         text += f" Not measured in this run: {'; '.join(skipped)}."
     return paragraph(text)
 
 
-def nats_wins(lines: list[Line]) -> str:
-    compared = [line for line in lines if line.data["ratio"] is not None]
-    lost = sorted((line for line in compared if line.data["ratio"] < 1
-                   and line.cell(NATS) != line.cell("posthaste")),
-                  key=lambda line: float(line.data["ratio"]))
-    total = counted(len(compared), "comparison")
-    if not lost:
-        return f"NATS performs better in none of {total}."
-    return f"**NATS performs better in {len(lost)} of {total}:**\n\n" + "\n".join(
-        f"- {line.title()}: {line.cell(NATS)}, against Posthaste's {line.cell('posthaste')}"
-        for line in lost)
+def score(lines: list[Line]) -> str:
+    winners = [line.winner() for line in lines if line.winner()]
+    return (f"**Of {counted(len(winners), 'comparison')}, Posthaste wins "
+            f"{winners.count('Posthaste')} and NATS wins {winners.count('NATS')}, with "
+            f"{counted(winners.count('tie'), 'tie')}.**")
 
 
 def blocks(run: Run) -> dict[str, str]:
     lines, systems = list(lines_of(run).values()), systems_of(run)
-    return {"nats": f"{method(run, lines)}\n\n{nats_wins(lines)}",
+    return {"nats": f"{method(run, lines)}\n\n{score(lines)}",
             **{block: comparison((line for line in lines if line.block() == block), systems)
-               for block in ("latency", "throughput", "cpu", "tls")}}
+               for block in ("latency", "throughput")}}

@@ -9,13 +9,13 @@ from benchmark.report.results import ReportError, Run
 DOCS = "tools/docs"
 README, PERFORMANCE = "README.md", "tools/docs/performance.md"
 LATENCY_PLOT, SIZE_PLOT = "latency-by-load.svg", "throughput-by-table-size.svg"
-MESSAGE_BLOCKS = ("results", "machine", "nats", "latency", "throughput", "cpu", "tls")
+MESSAGE_BLOCKS = ("results", "machine", "nats", "latency", "throughput")
 
 
 def blocks_of(run: Run) -> dict[str, dict[str, str | None]]:
     """By page and by the name in the block's marker. None: the run does not cover the block."""
-    if "loss" not in run.steps["forward"]:
-        raise ReportError("the forwarding results are from an older version; run without --render")
+    if any("tie" not in line.data for line in message_tables.lines_of(run).values()):
+        raise ReportError("the results are from an older version; run without --render")
     latency = "![Median and p99 forwarding latency by offered load]"
     sizes = "![Throughput of Posthaste and l3fwd by table size]"
     messages: dict[str, str | None] = dict.fromkeys(MESSAGE_BLOCKS)
@@ -30,10 +30,8 @@ def blocks_of(run: Run) -> dict[str, dict[str, str | None]]:
             "forwarding-results": forwarding,
             "forwarding-setup": summary.forwarding_setup(run),
             "forwarding": forward_tables.rivals(run.steps["forward"]),
-            "sizes": f"{sizes}({SIZE_PLOT})\n\n{forward_tables.sizes(run)}",
+            "sizes": f"{sizes}({SIZE_PLOT})",
             "load": f"{latency}({LATENCY_PLOT})\n\n{forward_tables.latency_by_load(run)}",
-            "variants": forward_tables.variants(run.steps["variants"]),
-            "overload": forward_tables.overload(run.steps["forward"]),
             **messages}}
 
 

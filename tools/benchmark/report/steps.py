@@ -14,11 +14,11 @@ import shlex
 import subprocess
 import sys
 import time
-import tomllib
 from collections.abc import Iterator
 from typing import NamedTuple
 
 from benchmark.forward.findings import SLICE_SECONDS
+from benchmark.messages.rivals import nats_library_versions
 from benchmark.report.message_tables import ROWS
 from benchmark.report.results import Json, ReportError, Results, this_machine
 
@@ -29,7 +29,6 @@ PROGRAMS = {"forward": ("tools/benchmark/posthaste-bench",),
                          "tools/benchmark/messages/message-load")}
 ROWS_PER_STEP = 6  # they share a router, which takes long to start
 ROUNDS_MIN = 50  # slices of each forwarding row
-RUNS_MIN = 6  # for a confidence interval of the floods, which have no slices
 
 
 class Step(NamedTuple):
@@ -49,21 +48,23 @@ def forward_steps(options: argparse.Namespace) -> Iterator[Step]:
                    reference=options.reference)
     shortest = math.ceil(ROUNDS_MIN / options.runs) * SLICE_SECONDS
     yield Step("forward", "forward", common + flags(
-        repeat=max(options.runs, RUNS_MIN),
+        repeat=options.runs,
         seconds=max(options.seconds, shortest), checksums="nic", variants="no_source_check",
-        sizes=",".join(map(str, options.agents[:-1])) or None, overload=True, nic_model="full"))
-    yield Step("variants", "forward", common + flags(
-        seconds=max(options.variant_seconds, shortest), variants=options.variants, nic_model="off",
-        testpmd="off", l3fwd="off", repeat=options.runs))
+        sizes=",".join(map(str, options.agents[:-1])) or None, nic_model="full"))
+    if options.variants:
+        yield Step("variants", "forward", common + flags(
+            seconds=max(options.variant_seconds, shortest), variants=options.variants,
+            nic_model="off", testpmd="off", l3fwd="off", repeat=options.runs))
 
 
 def message_steps(options: argparse.Namespace) -> Iterator[Step]:
     """A row's step does not depend on which rows are chosen, so other steps stay valid."""
     common = flags(repeat=options.runs, buffers=options.buffers, nats_server=options.nats_server,
                    valkey_server=options.valkey_server, nats_py=options.nats_py,
-                   beside=options.beside and ",".join(options.beside))
-    chosen = set(options.only or ROWS) - set(options.skip)
-    for _, group in itertools.groupby(ROWS.values(), lambda row: (row.servers, row.tls, row.node)):
+                   beside=",".join(options.beside))
+    chosen = set(options.only) - set(options.skip)
+    for _, group in itertools.groupby(ROWS.values(),
+                                      lambda row: (row.servers, row.tls, row.node, row.veth)):
         while names := [row.name for row in itertools.islice(group, ROWS_PER_STEP)]:
             if only := ",".join(name for name in names if name in chosen):
                 yield Step(f"messages-{names[0]}", "messages", common + flags(only=only))
@@ -88,10 +89,7 @@ def versions_of(options: argparse.Namespace) -> dict[str, str]:
                 "DPDK": ["pkg-config", "--modversion", "libdpdk"]}
     versions = {name: subprocess.check_output(command, text=True).removeprefix("posthaste").strip()
                 for name, command in commands.items()}
-    if options.nats_py and (project := options.nats_py.parent / "pyproject.toml").is_file():
-        if version := tomllib.loads(project.read_text("utf-8")).get("project", {}).get("version"):
-            versions["nats.py"] = version
-    return versions
+    return versions | nats_library_versions(options.nats_py)
 
 
 def run_step(step: Step, build: pathlib.Path) -> Json:

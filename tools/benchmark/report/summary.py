@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The description of the machine, and the headline results."""
-from benchmark.report.forward_tables import MIX, modelled, ratio, speedup_cell, throughput
-from benchmark.report.markdown import counted, factor, number, paragraph, table
+from benchmark.report.forward_tables import MIX, modelled, speedup_cell, throughput
+from benchmark.report.markdown import counted, number, paragraph, table
 from benchmark.report.message_tables import NATS, lines_of, systems_of
-from benchmark.report.results import Run
+from benchmark.report.results import Json, Run
 
 VECTORS = {16: "AVX-512 (16 frames per vector)", 8: "AVX2 (8 frames per vector)", 0: "no vectors"}
 # Titles, with the keys of Posthaste's row, l3fwd's row and their ratio.
@@ -15,11 +15,9 @@ FORWARDING = {
 }
 HEADLINES = {
     ("rate-1000", "median_us"): "Median latency at 1,000 requests/s",
-    ("gate", "median_us"): "Median latency with TLS, back-to-back requests",
-    ("many", "p99_us"): "p99 latency with 400 clients",
-    ("mixed-1300", "per_second"): "One-way messages of 700–1,300 bytes",
+    ("slow-workers", "p99_us"): "p99 wait for 16 slow workers at 80% load (NATS: a queue group)",
+    ("veth-1300", "per_second"): "One-way messages of 700–1,300 bytes, on links with MTU 1,500",
 }
-TIE = 0.05  # smaller differences do not repeat from run to run
 
 
 def hardware(run: Run) -> str:
@@ -28,14 +26,9 @@ def hardware(run: Run) -> str:
 
 
 def machine(run: Run) -> str:
-    options = run.steps["variants"]["options"]
     versions = [*map(" ".join, run.versions.items()), *systems_of(run).values(),
                 f"Linux {run.machine['kernel']}"]
-    return table(["Setup", "Value"], [
-        ["Machine", hardware(run)],
-        ["Versions", ", ".join(versions)],
-        ["Date", ", ".join(run.dates)],
-        ["Runs per row", str(options["repeat"])]], text_columns=(0, 1))
+    return paragraph(f"Measured on {', '.join(run.dates)} with {', '.join(versions)}.")
 
 
 def forwarding_setup(run: Run) -> str:
@@ -45,16 +38,15 @@ def forwarding_setup(run: Run) -> str:
         f"{VECTORS[run.steps['forward']['options']['vector_lanes']]}.")
 
 
-def verdict(speedup: float | None, rival: str) -> list[str]:
-    return [factor(speedup), "" if speedup is None else
-            f"within {TIE:.0%}" if 1 - TIE < speedup < 1 + TIE else
-            "Posthaste" if speedup > 1 else rival]
+def forwarding_winner(ratio: Json) -> str:
+    low, high = ratio.get("ci95", [ratio["value"]] * 2)
+    return "Posthaste" if round(low, 2) > 1 else "l3fwd" if round(high, 2) < 1 else "tie"
 
 
 def forwarding_headlines(run: Run) -> str:
     forward = run.steps["forward"]
     rows = [[title, throughput(forward["rows"][ours]), throughput(forward["rows"][theirs]),
-             speedup_cell(forward, key), verdict(ratio(forward, key), "l3fwd")[1]]
+             speedup_cell(forward, key), forwarding_winner(forward["ratios"][key])]
             for title, (ours, theirs, key) in FORWARDING.items()]
     rows.append(["Zero-loss throughput of the request mix on a modelled NIC",
                  f"{number(modelled(run)['zero_loss_mframes_per_s'])} Mpps", "", "", ""])
@@ -68,10 +60,10 @@ def forwarding_headlines(run: Run) -> str:
 
 def headlines(run: Run) -> str:
     lines = lines_of(run)
-    rows = [[title, line.cell("posthaste"), f"NATS: {line.cell(NATS)}",
-             *verdict(line.data["ratio"], "NATS")]
+    rows = [[title, line.cell("posthaste"), line.cell(NATS), line.speedup(), line.winner()]
             for key, title in HEADLINES.items() if (line := lines.get(key))]
-    return table(["Measurement", "Posthaste", "Baseline", "Speedup", "Better"], rows,
+    return table(["End to end, on kernel sockets", "Posthaste", "NATS", "Speedup", "Better"], rows,
                  text_columns=(0, 4)) + "\n\n" + paragraph(
-        f"Measured with kernel sockets on loopback, C clients and {systems_of(run)[NATS]}, on "
-        f"{hardware(run)}.")
+        f"Measured with {systems_of(run)[NATS]}, on {hardware(run)}. Each NATS figure is the "
+        "better of two C clients: libnats and a minimal single-threaded one. NATS's own answer to "
+        "slow workers, JetStream's pull consumers, was not measured.")
