@@ -16,6 +16,7 @@ local types = {
     [1] = "message", [16] = "register", [17] = "heartbeat", [18] = "deregister", [19] = "query",
     [20] = "query-reply", [21] = "ack", [22] = "error", [23] = "hello", [24] = "cookie",
     [25] = "path-test", [26] = "path-reply", [27] = "detour-message", [28] = "detour-error",
+    [29] = "stats-report",
 }
 -- The types that frames on a detour stand for. They have a label in place of the payload length.
 local detoured = { [27] = 1, [28] = 22 }
@@ -41,6 +42,7 @@ local tlv_types = {
     [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature", [48] = "since",
     [49] = "router-condition", [50] = "heartbeat-ms", [51] = "retry-ms", [52] = "age-ms",
     [53] = "departure", [54] = "former-providers", [55] = "outages",
+    [56] = "stats-token", [57] = "offer-stats",
     [60] = "lead", [61] = "signal",
     [64] = "piece", [65] = "pacing", [66] = "status", [67] = "progress", [68] = "void",
     [69] = "subscribers-after", [70] = "subscriber", [71] = "announced-offers",
@@ -131,6 +133,12 @@ local f = {
                                             base.HEX),
     signal_message = ProtoField.uint64("posthaste.signal.message", "Message", base.HEX),
     signal_value = ProtoField.uint32("posthaste.signal.value", "Value"),
+    stats_queued = ProtoField.uint32("posthaste.stats.queued", "Queued"),
+    stats_running = ProtoField.uint32("posthaste.stats.running", "Running"),
+    stats_failed = ProtoField.uint32("posthaste.stats.failed", "Failed"),
+    stats_duration = ProtoField.uint64("posthaste.stats.duration_us", "Total duration, us"),
+    stats_bucket = ProtoField.uint32("posthaste.stats.bucket", "Completed in duration bucket"),
+    stats_offer = ProtoField.string("posthaste.stats.offer", "Offer"),
     feed = ProtoField.uint24("posthaste.feed.id", "Pub/sub stream ID", base.HEX),
     feed_number = ProtoField.uint64("posthaste.feed.number", "Sequence number"),
     offset = ProtoField.uint32("posthaste.feed.offset", "Offset"),
@@ -246,6 +254,17 @@ local feed_values = {
              { f.offered, 11, 4 }, { f.stamp, 15, 4 }, { f.size, 19, 2 } },
 }
 
+local function add_offer_stats(value, branch)
+    branch:add(f.stats_offer, value(53))
+    branch:add(f.stats_queued, value(1, 4))
+    branch:add(f.stats_running, value(5, 4))
+    branch:add(f.stats_failed, value(9, 4))
+    branch:add(f.stats_duration, value(13, 8))
+    for at = 21, 49, 4 do
+        branch:add(f.stats_bucket, value(at, 4))
+    end
+end
+
 local function add_feed_value(kind, value, branch)
     for i = 2, #feed_values[kind] do
         local part = feed_values[kind][i]
@@ -305,6 +324,8 @@ local function add_tlvs(bytes, tree, told)
             elseif kind == 46 and length == 24 then
                 branch:add(f.secret_id, value(0, 8))
                 branch:add(f.token_tag, value(8, 16))
+            elseif kind == 57 and length > 53 then
+                add_offer_stats(value, branch)
             elseif kind == 61 and length >= 21 then
                 branch:add(f.signal, value(0, 1))
                 branch:add(f.signal_conversation, value(1, 8))
@@ -460,7 +481,7 @@ local function add_frame(buffer, packet, root, wire_bytes)
         if buffer:len() > header_bytes then
             local payload = buffer(header_bytes)
             local branch = tree:add(f.payload, payload)
-            if kind >= 16 and kind < 25 and payload:len() == payload_bytes then
+            if (kind >= 16 and kind < 25 or kind == 29) and payload:len() == payload_bytes then
                 add_tlvs(payload, branch, told)
             end
         end

@@ -19,12 +19,12 @@ ROUTER = uuid.uuid5(NAMESPACE, "router")
 FIXED_BYTES = 64
 
 TYPES = {1: "message", 16: "register", 17: "heartbeat", 18: "deregister", 19: "query",
-         20: "query-reply", 21: "ack", 22: "error", 23: "hello", 24: "cookie"}
+         20: "query-reply", 21: "ack", 22: "error", 23: "hello", 24: "cookie", 29: "stats-report"}
 ADDRESSING = {0: "agent", 1: "capability-any", 2: "capability-all"}
 STRATEGIES = {0: "sticky", 1: "priority", 2: "weighted", 3: "least-loaded"}
 TLV_TYPES = {1: "capability-name", 2: "fragment", 3: "trace-context", 4: "auth-tag", 5: "error",
              6: "redirect-endpoint", 32: "agent-name", 33: "lease-ms", 34: "agent-state",
-             41: "session"}
+             41: "session", 56: "stats-token", 57: "offer-stats"}
 FLAGS = ["want-error", "trace", "relayed", "redirected", "fragment", "packed", "acknowledge",
          "report", *(f"bit{bit}" for bit in range(8, 16))]
 

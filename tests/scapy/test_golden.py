@@ -209,6 +209,19 @@ def test_the_dissector_shows_the_signal_of_a_move(tmp_path):
     assert [int(value, 0) for value in row] == [2, 7, 8, 9]
 
 
+@pytest.mark.slow
+def test_the_dissector_shows_the_counts_of_a_stats_report(tmp_path):
+    counts = struct.pack("!B3IQ8I", 1, 2, 3, 4, 5, *range(8)) + b"tool/*"
+    payload = bytes(make_golden.tlv(56, b"1234")) + bytes(make_golden.tlv(57, counts))
+    wrpcap(str(tmp_path / "report.pcap"),
+           Ether(src="02:00:00:00:00:01", dst="02:00:00:00:00:02") / IP(src="10.0.0.9")
+           / UDP(sport=5000, dport=4747) / make_golden.control("stats-report", payload))
+    fields = [f"posthaste.stats.{name}"
+              for name in ("offer", "queued", "running", "failed", "duration_us", "bucket")]
+    assert read_fields((tmp_path / "report.pcap").read_bytes(), fields, (), DISSECTOR) == [
+        ["tool/*", "2", "3", "4", "5", "0,1,2,3,4,5,6,7"]]
+
+
 def test_the_dissector_has_a_name_for_every_tlv_in_the_sources():
     root = HERE.parents[1]
     header = (root / "routing/frame/message.h").read_text()

@@ -313,7 +313,7 @@ TEST(parse, each_port_role_takes_its_own_types) {
         if (type == 1 || type == 22) {
             spec.destination = agent(2);
         }
-        const bool edge = type == 1 || (type >= 16 && type <= 19) || type == 23;
+        const bool edge = type == 1 || (type >= 16 && type <= 19) || type == 23 || type == 29;
         EXPECT_EQ(verdict(spec), edge ? Drop::none : Drop::bad_type) << type;
         spec.flags = flag::relayed;
         const bool fabric = type == 1 || type == 22 || (type >= 25 && type <= 28);
