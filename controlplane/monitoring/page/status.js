@@ -10,6 +10,14 @@ const FOUND_MAX = 100;
 const SEARCH_REQUESTS = 50; // in one refresh
 const BUSY_PERCENT = 80; // above this, the bar of a worker changes colour
 const SERIES = ["received", "transmitted", "dropped"];
+// The router lists the capabilities with metrics first: by default, at most 256.
+const PAGE_ROWS = { agents: 100, capabilities: 256 };
+const FAILING_PERCENT = 5; // the threshold of the error ratio alert
+const REQUEST_COLUMNS = [
+  ["Queued", "queued", "number"], ["Running", "running", "number"],
+  ["Requests/s", "requests_per_second", "number"], ["Failed, %", "failed_percent", "number"],
+  ["Mean, ms", "duration_ms_mean", "number"],
+];
 
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 // Any member of the cluster can announce any tag, so only ADDRESS:PORT becomes a link.
@@ -48,9 +56,9 @@ async function askOr(path, otherwise) {
 
 /** The current page of a long table, or the first one if the cursor is out of date. */
 async function askPage(table) {
-  const after = cursors[table] && `?after=${encodeURIComponent(cursors[table])}`;
+  const after = cursors[table] && `&after=${encodeURIComponent(cursors[table])}`;
   try {
-    return await ask(`show/${table}${after}`);
+    return await ask(`show/${table}?limit=${PAGE_ROWS[table]}${after}`);
   } catch (error) {
     if (!after || !(error instanceof Refusal)) throw error;
     cursors[table] = "";
@@ -242,14 +250,21 @@ function showDrops(totals, rates) {
   ]);
 }
 
+const isActive = (row) => Boolean(row.queued || row.running) || Number.isFinite(row.failed_percent);
+const failureStyle = (row) => row.failed_percent > FAILING_PERCENT ? "warning" : "";
+
+/** Problems come first. */
 function showCapabilities({ capabilities, next }) {
   const rows = capabilities.map((row) =>
     ({ ...row, note: row.available === 0 ? "no provider is available" : "" }));
+  rows.sort((a, b) => (b.failed_percent ?? 0) - (a.failed_percent ?? 0) ||
+    Boolean(b.note) - Boolean(a.note) || (b.queued ?? 0) - (a.queued ?? 0) ||
+    isActive(b) - isActive(a));
   showTable("capabilities", rows, [
     ["Capability", "capability", "text"], ["Providers", "providers", "number"],
     ["Available", "available", "number"], ["Local", "available_here", "number"],
-    ["", "note", "note"],
-  ], (row) => row.note && "critical");
+    ...REQUEST_COLUMNS, ["", "note", "note"],
+  ], (row) => row.note ? "critical" : failureStyle(row));
   showPages("capabilities", next);
 }
 
@@ -285,9 +300,11 @@ async function findAgents(text, shown) {
   const part = text.toLowerCase();
   const matches = (row) => [row.agent, row.name].some((it) => it?.toLowerCase().includes(part));
   const offered = await askOr(`show/capability/${encodeURIComponent(text)}?all`, { providers: [] });
-  const providers = offered.providers.map((provider) =>
-    ({ ...shown.find((row) => row.agent === provider.agent), ...provider }));
-  const found = [...rows, ...shown.filter(matches), ...providers].filter((row, i, all) =>
+  const providers = offered.providers.map((provider) => {
+    const known = [...rows, ...shown].find((row) => row.agent === provider.agent);
+    return { ...known, ...provider, name: provider.name ?? known?.name };
+  });
+  const found = [...providers, ...rows, ...shown.filter(matches)].filter((row, i, all) =>
     all.findIndex((other) => other.agent === row.agent) === i);
   return { rows: found, note: note || (found.length ? "" : "No such id, name or capability.") };
 }
@@ -305,7 +322,8 @@ async function showAgents(page, talkers) {
     ["Port", "port", "port"], ["Address", "address"],
     rows[0]?.capabilities ? ["Capabilities", "capabilities", "list"]
       : ["Capabilities", "capability_count", "number"],
-  ]);
+    ...rows.some(isActive) ? REQUEST_COLUMNS : [],
+  ], failureStyle);
   showPages("agents", page.next);
   byId("agents-pages").hidden ||= Boolean(wanted);
 }
