@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // LinkSpeed: tells whether the way to a host is so fast that system calls cost more than padding.
 // Only a sender that pads can reach such a rate, so a busy one tries it twice a second.
+// A nearby peer gets padding at any rate, unless the socket has a standing queue.
 #pragma once
 
 #include <algorithm>
@@ -10,13 +11,21 @@ namespace posthaste::dataplane {
 
 class LinkSpeed {
   public:
-    [[nodiscard]] bool allows_padding(std::uint64_t now_ms) const noexcept {
-        return now_ms < pads_until_ms_;
+    [[nodiscard]] bool allows_padding(std::uint64_t now_ms, bool is_nearby = false) const noexcept {
+        return now_ms < pads_until_ms_ || (is_nearby && now_ms >= congested_until_ms_);
     }
 
     // Before the bytes are sent. `unsent()` returns those that wait in the socket for the link.
     template <typename Unsent>
     void count(std::uint32_t bytes, std::uint64_t now_ms, const Unsent& unsent) noexcept {
+        unsampled_ += bytes;
+        if (unsampled_ >= kSampleBytes) {
+            unsampled_ = 0;
+            queued_samples_ = unsent() < kQueueBytes ? 0 : queued_samples_ + 1;
+            if (queued_samples_ >= kStandingSamples) {
+                congested_until_ms_ = now_ms + kCongestedMs;
+            }
+        }
         if (now_ms >= period_ends_ms_) {
             period_ends_ms_ = now_ms + kPeriodMs;
             sent_ = 0;
@@ -40,11 +49,17 @@ class LinkSpeed {
     static constexpr std::uint64_t kFastForMs = 50;
     static constexpr std::uint64_t kTrialMs = 20;
     static constexpr std::uint64_t kBetweenTrialsMs = 500;
+    static constexpr std::uint32_t kSampleBytes = 128 << 10;
+    static constexpr std::uint32_t kStandingSamples = 4;  // consecutive; fewer are a burst
+    static constexpr std::uint64_t kCongestedMs = 3'000;
 
     std::uint64_t sent_ = 0;
     std::uint64_t period_ends_ms_ = 0;
     std::uint64_t pads_until_ms_ = 0;
     std::uint64_t trial_at_ms_ = 0;
+    std::uint64_t congested_until_ms_ = 0;
+    std::uint32_t unsampled_ = 0;  // bytes
+    std::uint32_t queued_samples_ = 0;
 };
 
 }  // namespace posthaste::dataplane

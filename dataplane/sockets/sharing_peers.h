@@ -36,28 +36,37 @@ class SharingPeers {
 
         [[nodiscard]] std::size_t slot() const noexcept { return hash_ >> (64 - kSlotBits); }
 
-        [[nodiscard]] std::uint64_t tag() const noexcept { return hash_ << kSlotBits & ~kTimeMask; }
+        [[nodiscard]] std::uint64_t tag() const noexcept { return hash_ << kSlotBits & kTagMask; }
 
         std::uint64_t hash_;
     };
 
-    void set(Key peer, bool shares, std::uint64_t now_ms) noexcept {
+    // `is_nearby`: the peer is an agent on loopback or on an uncongested LAN.
+    void set(Key peer, bool shares, std::uint64_t now_ms, bool is_nearby = false) noexcept {
         if (shares || has(peer, now_ms)) {
-            slots_[peer.slot()].store(shares ? peer.tag() | seconds(now_ms + kValidMs) : 0,
-                                      std::memory_order_relaxed);
+            const std::uint64_t slot =
+                peer.tag() | (is_nearby ? kNearby : 0) | seconds(now_ms + kValidMs);
+            slots_[peer.slot()].store(shares ? slot : 0, std::memory_order_relaxed);
         }
     }
 
     [[nodiscard]] bool has(Key peer, std::uint64_t now_ms) const noexcept {
         const std::uint64_t slot = slots_[peer.slot()].load(std::memory_order_relaxed);
         const std::uint64_t left = (slot - seconds(now_ms)) & kTimeMask;
-        return (slot & ~kTimeMask) == peer.tag() && left <= seconds(kValidMs) + 1;
+        return (slot & kTagMask) == peer.tag() && left <= seconds(kValidMs) + 1;
+    }
+
+    // Only meaningful if has(peer).
+    [[nodiscard]] bool is_nearby(Key peer) const noexcept {
+        return (slots_[peer.slot()].load(std::memory_order_relaxed) & kNearby) != 0;
     }
 
   private:
     static constexpr unsigned kSlotBits = 15;
-    // A slot has the rest of the hash, and the second in which it ends.
+    // A slot has the rest of the hash, kNearby, and the second in which it ends.
     static constexpr std::uint64_t kTimeMask = (1U << 24) - 1;
+    static constexpr std::uint64_t kNearby = kTimeMask + 1;
+    static constexpr std::uint64_t kTagMask = ~(kNearby | kTimeMask);
 
     [[nodiscard]] static std::uint64_t seconds(std::uint64_t ms) noexcept {
         return ms / 1'000 & kTimeMask;

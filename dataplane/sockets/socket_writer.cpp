@@ -182,7 +182,10 @@ void SocketWriter::agree_on_sharing(const Way& way, WireHeader& header) noexcept
         header.flags = static_cast<std::uint16_t>(header.flags | routing::flag::offers_sharing);
     } else if (type == Type::ack || type == Type::path_reply) {
         const bool is_offered = (header.priority & routing::kAnswersOffer) != 0;
-        sharing_.set({way.peer, way.peer_port}, is_offered, now_ms_);
+        const bool is_nearby =
+            type == Type::ack &&
+            (way.peer.is_loopback() || (header.priority & routing::kConfirmsPadding) != 0);
+        sharing_.set({way.peer, way.peer_port}, is_offered, now_ms_, is_nearby);
         header.priority |= is_offered ? routing::kBeginsSharedDatagram : 0;
     }
 }
@@ -213,10 +216,13 @@ void SocketWriter::join_train(const Way& way, Payload& payload) noexcept {
     last = static_cast<std::uint16_t>(train_count_++);
     Train& train = trains_[last];
     train.way = way;
-    train.peer_shares = sharing_.has({way.peer, way.peer_port}, now_ms_);
-    const Sharing sharing = !is_shareable || !train.peer_shares          ? Sharing::none
-                            : speed_to(way.peer).allows_padding(now_ms_) ? Sharing::any_padding
-                                                                         : Sharing::little_padding;
+    const SharingPeers::Key key(way.peer, way.peer_port);
+    train.peer_shares = sharing_.has(key, now_ms_);
+    Sharing sharing = Sharing::none;
+    if (is_shareable && train.peer_shares) {
+        const bool pads = speed_to(way.peer).allows_padding(now_ms_, sharing_.is_nearby(key));
+        sharing = pads ? Sharing::any_padding : Sharing::little_padding;
+    }
     train.layout = TrainLayout(bytes, sharing, bytes > 0 && takes_trains(way));
     payload = {payload.bytes, last, 0, true};
 }

@@ -32,7 +32,7 @@ class TrainLayout {
         grown.segment_ = std::max(segment_, grown.last_);
         grown.datagrams_ += joins ? 0 : 1;
         ++grown.frames_;
-        if (bytes == 0 || !grown.is_allowed()) {
+        if (bytes == 0 || !grown.is_allowed(padding())) {
             return Place::none;
         }
         *this = grown;
@@ -58,13 +58,20 @@ class TrainLayout {
     static constexpr std::uint32_t kDatagramsMax = 64;  // UDP_MAX_SEGMENTS before Linux 6.9
     static constexpr std::uint32_t kOuterBytes = 42;    // that a frame saves by sharing
     static constexpr std::uint32_t kPaddingShare = 16;
+    static constexpr std::uint32_t kEthernetMtu = 1'500;
+    // The padding that one frame may add to a batch of jumbo datagrams.
+    static constexpr std::uint32_t kJumboPaddingMax = 4'096;
 
-    [[nodiscard]] bool is_allowed() const noexcept {
+    [[nodiscard]] std::uint32_t padding() const noexcept { return bytes() - before_last_ - last_; }
+
+    [[nodiscard]] bool is_allowed(std::uint32_t padding_before) const noexcept {
         const std::uint32_t useful = before_last_ + last_;
         const std::uint32_t little =
             shares() ? useful / kPaddingShare + (frames_ - datagrams_) * kOuterBytes : 0;
+        const bool is_cheap =
+            segment_ <= kEthernetMtu || padding() - padding_before <= kJumboPaddingMax;
         return datagrams_ <= (has_gso_ ? kDatagramsMax : 1) && bytes() <= kBytesMax &&
-               (sharing_ == Sharing::any_padding || bytes() - useful <= little);
+               ((sharing_ == Sharing::any_padding && is_cheap) || padding() <= little);
     }
 
     Sharing sharing_ = Sharing::none;

@@ -13,17 +13,22 @@ namespace posthaste::routing {
 namespace flag {
 // The sender of a register, heartbeat or path test offers to take shared datagrams.
 inline constexpr std::uint16_t offers_sharing = 512;
+// The sender of a heartbeat measures a short round trip, so its link has capacity for padding.
+inline constexpr std::uint16_t accepts_padding = 2'048;
 }  // namespace flag
 
 // In the byte of the priority. The answer to such an offer has it on any port.
 inline constexpr std::uint8_t kAnswersOffer = 2;
 // The frame begins a shared datagram.
 inline constexpr std::uint8_t kBeginsSharedDatagram = 4;
+// The ack of a heartbeat that accepts padding.
+inline constexpr std::uint8_t kConfirmsPadding = 8;
 
 // The byte of the priority in an ack or a path reply.
 [[nodiscard]] inline std::uint8_t priority_of_ack(const WireHeader& request) noexcept {
-    return (request.priority & 0xf0) |
-           ((request.flags & flag::offers_sharing) != 0 ? kAnswersOffer : 0);
+    const std::uint8_t marks =
+        kAnswersOffer | ((request.flags & flag::accepts_padding) != 0 ? kConfirmsPadding : 0);
+    return (request.priority & 0xf0) | ((request.flags & flag::offers_sharing) != 0 ? marks : 0);
 }
 
 // Whether the datagram is a shared one. Its mark is then removed, since no tag covers it.

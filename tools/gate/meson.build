@@ -6,6 +6,10 @@ gate_needs = [
   client_dependencies,
 ]
 router_choice_source = files('router_choice.c')
+batching_sources = files(
+  '../client/c/host/send_batch.c',
+  '../client/c/protocol/transport/train_layout.c',
+)
 gate_parts = declare_dependency(
   link_with: [
     static_library(
@@ -36,7 +40,7 @@ gate_parts = declare_dependency(
     ),
     static_library(
       'gate-c',
-      [router_choice_source, websocket_sources],
+      [router_choice_source, batching_sources, websocket_sources],
       c_args: client_arguments,
       include_directories: [root, client_folder],
       override_options: client_options,

@@ -5,10 +5,13 @@
 
 #include <random>
 
-#include "routing/frame/client_flags.h"
 #include "routing/frame/shared_datagram.h"
 #include "tools/gate/addresses.h"
 #include "tools/gate/frames.h"
+
+extern "C" {
+#include "tools/client/c/host/send_batch.h"
+}
 
 namespace posthaste::gate {
 
@@ -18,8 +21,6 @@ constexpr std::uint32_t kOwnNetwork = 0x7f40'0000;  // 127.64.0.0/10
 constexpr std::uint32_t kOwnHosts = 0x3f'ffff;
 constexpr int kPortTries = 32;
 constexpr int kSocketBytes = 4 << 20;
-constexpr std::size_t kTrainDatagrams = 64;  // UDP_MAX_SEGMENTS of Linux before 6.9
-constexpr std::size_t kTrainBytes = 65'000;
 constexpr std::size_t kAtOnce = 32;  // datagrams or trains of one system call
 
 struct Control {
@@ -30,39 +31,9 @@ std::uint16_t port_of(const link::SocketAddress& address) {
     return ntohs(address.any.sa_family == AF_INET ? address.v4.sin_port : address.v6.sin6_port);
 }
 
-// A link drops a train as a whole if its datagrams are too long. So probes leave alone.
-bool may_join_train(RouterSocket::Frame frame) {
-    return type_of(frame) == routing::Type::message &&
-           (header_of(frame).flags & routing::flag::probe) == 0;
-}
-
 }  // namespace
 
-// Frames that lie one behind the other are a train if all but the last have one length.
-struct RouterSocket::Batch {
-    struct Train {
-        iovec bytes;
-        std::size_t each;
-        std::size_t frames;
-        bool is_open;
-    };
-
-    std::array<Train, kAtOnce> trains;
-    std::size_t count = 0;
-
-    bool joins(Frame frame) {
-        Train* const last = count != 0 ? &trains[count - 1] : nullptr;
-        if (last == nullptr || !last->is_open || !may_join_train(frame) ||
-            static_cast<std::uint8_t*>(last->bytes.iov_base) + last->bytes.iov_len !=
-                frame.data() ||
-            frame.size() > last->each || last->bytes.iov_len + frame.size() > kTrainBytes) {
-            return false;
-        }
-        last->bytes.iov_len += frame.size();
-        last->is_open = ++last->frames < kTrainDatagrams && frame.size() == last->each;
-        return true;
-    }
-};
+struct RouterSocket::Batch : ::batch {};
 
 RouterSocket::Addresses::Addresses() : next_(std::random_device()()) {}
 
@@ -92,7 +63,8 @@ int RouterSocket::connect_to(const link::SocketAddress& router, bool has_own_add
 
 int RouterSocket::open(const link::SocketAddress& router) {
     router_ = ip_of(router).to_text();
-    sends_trains_ = router.is_loopback();
+    sends_trains_ = is_loopback_ = router.is_loopback();
+    shares_datagrams_ = false;
     shares_address_ = !router.is_loopback() || router.any.sa_family != AF_INET;
     for (int tries = 0; tries < kPortTries; ++tries) {
         const int error = connect_to(router, !shares_address_);
@@ -114,15 +86,24 @@ void RouterSocket::note_registered(const routing::AgentId& agent, link::Time now
     addresses_.quarantine_.note_moved(agent, router_, now);
 }
 
+void RouterSocket::send_individually(FrameBytes frames) {
+    for (; !frames.empty(); frames = frames.subspan(length_of(frames))) {
+        const bool is_sent = ::send(socket_.get(), frames.data(), length_of(frames), 0) >= 0;
+        ++(is_sent ? counters_.to_router.sent : counters_.dropped_socket);
+    }
+}
+
 // The first error may be about an earlier datagram.
 void RouterSocket::flush(Batch& batch) {
-    std::array<mmsghdr, kAtOnce> messages;
-    std::array<Control, kAtOnce> controls;
-    for (std::size_t i = 0; i < batch.count; ++i) {
-        msghdr& message =
-            messages[i].msg_hdr = {.msg_iov = &batch.trains[i].bytes, .msg_iovlen = 1};
-        if (batch.trains[i].frames > 1) {
-            const auto each = static_cast<std::uint16_t>(batch.trains[i].each);
+    std::array<mmsghdr, BATCH> messages;
+    std::array<Control, BATCH> controls;
+    std::array<iovec, 2 * BATCH_DATAGRAMS> parts;
+    for (std::size_t i = 0, first = 0; i < batch.count; first += batch.train[i++].datagrams) {
+        msghdr& message = messages[i].msg_hdr = {.msg_iov = &parts[2 * first]};
+        message.msg_iovlen =
+            batch_lay_out(&batch.train[i], &batch.datagram[first], batch.shares, message.msg_iov);
+        if (batch.train[i].datagrams > 1) {
+            const auto each = static_cast<std::uint16_t>(batch.train[i].each);
             message.msg_control = &(controls[i] = {});
             message.msg_controllen = CMSG_SPACE(sizeof each);
             *CMSG_FIRSTHDR(&message) = {CMSG_LEN(sizeof each), SOL_UDP, UDP_SEGMENT};
@@ -130,38 +111,42 @@ void RouterSocket::flush(Batch& batch) {
         }
     }
     bool has_failed = false;
-    for (std::size_t at = 0; at < batch.count;) {
-        const int sent =
-            ::sendmmsg(socket_.get(), &messages[at], static_cast<unsigned>(batch.count - at), 0);
+    for (unsigned at = 0; at < batch.count;) {
+        const int sent = ::sendmmsg(socket_.get(), &messages[at], batch.count - at, 0);
         for (int i = 0; i < sent; ++i) {
-            counters_.to_router.sent += batch.trains[at++].frames;
+            counters_.to_router.sent += batch.train[at++].frames;
         }
         if (sent < 0 && (std::exchange(has_failed, true) || errno != ECONNREFUSED)) {
-            has_no_trains_ |= batch.trains[at].frames > 1 && (errno == EIO || errno == EINVAL);
-            counters_.dropped_socket += batch.trains[at++].frames;
+            const train& refused = batch.train[at++];
+            const bool lacks_gso = refused.datagrams > 1 && (errno == EIO || errno == EINVAL);
+            has_no_trains_ |= lacks_gso;
+            if (lacks_gso || errno == EMSGSIZE) {  // the shorter frames may fit the path
+                send_individually({refused.first, refused.bytes});
+            } else {
+                counters_.dropped_socket += refused.frames;
+            }
         }
     }
-    batch.count = 0;
+    batch_clear(&batch, shares_datagrams_);
 }
 
 void RouterSocket::send(Frame frames, const std::function<bool(Frame)>& allows) {
     Batch batch;
+    batch_clear(&batch, shares_datagrams_);
     counters_.to_router.bytes += frames.size();
     while (!frames.empty()) {
         const Frame frame = frames.first(length_of(frames));
         frames = frames.subspan(frame.size());
         ++counters_.to_router.received;
+        const bool has_gso = sends_trains_ && !has_no_trains_;
         if (!allows(frame)) {
             ++counters_.dropped_source;
-        } else if (!batch.joins(frame)) {
-            if (batch.count == kAtOnce) {
-                flush(batch);
-            }
-            batch.trains[batch.count++] = {
-                {frame.data(), frame.size()},
-                frame.size(),
-                1,
-                sends_trains_ && !has_no_trains_ && may_join_train(frame)};
+        } else if (batch_join_train(&batch, frame.data(), frame.size(), is_loopback_, has_gso) ==
+                   NOT_IN_TRAIN) {
+            batch_begin_train(&batch, frame.data(), frame.size());
+        }
+        if (batch_is_full(&batch)) {
+            flush(batch);
         }
     }
     flush(batch);
@@ -180,6 +165,9 @@ void RouterSocket::cut(Frame datagram, const std::function<void(Frame)>& take) {
         ++counters_.to_client.received;
         counters_.to_client.bytes += frame.size();
         if (is_frame(frame)) {
+            if (type_of(frame) == routing::Type::ack) {
+                shares_datagrams_ = is_shared;
+            }
             take(frame);
         } else {
             ++counters_.dropped_malformed;
@@ -214,7 +202,7 @@ void RouterSocket::receive(const std::function<void(Frame)>& take) {
         for (std::size_t at = 0; at < train.size(); at += step) {
             cut(train.subspan(at, std::min(step, train.size() - at)), take);
         }
-        wanted = train.size() > kTrainBytes / 4 ? 4 : kAtOnce;
+        wanted = train.size() > TRAIN_BYTES / 4 ? 4 : kAtOnce;
     }
 }
 

@@ -57,6 +57,7 @@ class RouterSocket {
 
     [[nodiscard]] int connect_to(const link::SocketAddress& router, bool has_own_address);
     void flush(Batch& batch);
+    void send_individually(std::span<const std::uint8_t> frames);
     void cut(Frame datagram, const std::function<void(Frame)>& take);
 
     Addresses& addresses_;
@@ -68,6 +69,8 @@ class RouterSocket {
     // Some ways lose trains without an error. Loopback and a socket port that shares do not.
     bool sends_trains_ = false;
     bool has_no_trains_ = false;
+    bool shares_datagrams_ = false;  // as the router's last ack says
+    bool is_loopback_ = false;
 };
 
 }  // namespace posthaste::gate

@@ -179,6 +179,7 @@ def test_a_train_has_one_length_and_its_limits(core, sizes, flags, count):
 @pytest.mark.parametrize("sizes, pads, frames, datagrams, length", [
     ([274, 274, 64], True, 3, 2, 548 + 64), ([64, 1_000, 500, 500], True, 4, 3, 3_000),
     ([1_000, 900, 700, 1_000], False, 3, 3, 2_700), ([1_000, 700, 1_000], True, 3, 3, 3_000),
+    ([100, 8_900], True, 1, 1, 100), ([6_000, 8_900, 100, 8_900], True, 3, 3, 17_900),
     ([400] * 70, True, 64, 64, 25_600), ([1_400, 800] * 30, True, 46, 46, 63_800)])
 def test_frames_share_datagrams_with_padding(core, sizes, pads, frames, datagrams, length):
     given = b"".join(HEADER.pack(0x5048, 0x14, MESSAGE, 0, 0, 0x50, 8, EXTENDED, size - 64, 0,

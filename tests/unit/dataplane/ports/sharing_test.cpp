@@ -34,6 +34,14 @@ TEST(train_layout, a_shared_datagram_fits_any_path_or_is_no_longer_than_a_frame)
     EXPECT_EQ(layout.bytes(), 4'000U);
 }
 
+TEST(train_layout, small_frames_are_not_padded_to_a_jumbo_size) {
+    EXPECT_EQ(TrainLayout(100, Sharing::any_padding, true).add(8'900), Place::none);
+    TrainLayout layout(6'000, Sharing::any_padding, true);
+    EXPECT_EQ(layout.add(8'900), Place::next_datagram);
+    EXPECT_EQ(layout.add(100), Place::next_datagram);
+    EXPECT_EQ(layout.add(8'900), Place::none);
+}
+
 TEST(train_layout, without_gso_frames_share_one_datagram) {
     TrainLayout layout(300, Sharing::any_padding, false);
     EXPECT_EQ(layout.add(200), Place::same_datagram);
@@ -83,6 +91,23 @@ TEST(link_speed, only_a_link_beyond_a_gigabit_gets_any_padding_for_long) {
 
 TEST(link_speed, bytes_that_wait_in_the_socket_show_no_speed) {
     EXPECT_EQ(padded_ms(2'000, 100'000), 0U);
+}
+
+TEST(link_speed, a_nearby_peer_gets_padding_unless_a_queue_stood_within_three_seconds) {
+    LinkSpeed speed;
+    std::uint64_t now_ms = 0;
+    const auto pads_after = [&](unsigned samples, std::uint32_t unsent_bytes) {
+        for (; samples != 0; --samples) {
+            speed.count(128 << 10, now_ms += 10, [=] { return unsent_bytes; });
+        }
+        return speed.allows_padding(now_ms, true);
+    };
+    EXPECT_TRUE(pads_after(3, 100'000));
+    EXPECT_TRUE(pads_after(1, 0));
+    EXPECT_TRUE(pads_after(3, 100'000));
+    EXPECT_FALSE(pads_after(1, 100'000));
+    EXPECT_FALSE(pads_after(299, 0));
+    EXPECT_TRUE(pads_after(1, 0));
 }
 
 TEST(sharing_peers, an_agreement_holds_for_one_port_until_it_is_withdrawn_or_old) {

@@ -40,7 +40,7 @@ enum { EXTENDED = 256, REPEATED = 512, PROBE = 1024, HEADERS = 2048, PART = 3276
 
 enum { ATTEMPT_SHIFT = 12, ATTEMPT_MAX = 7, ATTEMPT_BITS = ATTEMPT_MAX << ATTEMPT_SHIFT };
 
-enum { OFFERS_SHARING = 512 }; /* a flag of a register or heartbeat */
+enum { OFFERS_SHARING = 512, ACCEPTS_PADDING = 2048 }; /* flags of a register or heartbeat */
 
 /* Bits beside the priority. */
 enum {

@@ -27,6 +27,12 @@ static inline int family_of(const struct router_address* address) {
     return memcmp(address->bytes, kMappedPrefix, sizeof kMappedPrefix) == 0 ? AF_INET : AF_INET6;
 }
 
+static inline bool is_loopback(const struct router_address* address) {
+    return family_of(address) == AF_INET
+               ? address->bytes[ADDRESS_V4_AT] == 127
+               : memcmp(address->bytes, &in6addr_loopback, sizeof in6addr_loopback) == 0;
+}
+
 static inline struct router_address router_address_of(const struct socket_address* from) {
     struct router_address address = {{0}};
     if (from->any.sa_family == AF_INET) {

@@ -8,13 +8,55 @@ enum {
     BUSY_BYTES = 312500,    /* in a period: 250 Mbit/s */
     FAST_BYTES = 1875000,   /* 1.5 Gbit/s */
     QUEUE_BYTES = 32 << 10, /* in the socket; with more, the link is the limit */
+    SAMPLE_BYTES = 128 << 10,
+    STANDING_SAMPLES = 4,         /* fewer are a burst */
+    LONG_ROUND_TRIPS = 3,         /* fewer may come from a late thread */
+    HEARTBEAT_PADDING = 32 << 10, /* less padding is not worth an extra heartbeat */
 };
 
 static const uint64_t kPeriod = 10 * MS;
 static const uint64_t kFastFor = 50 * MS;
 static const uint64_t kTrial = 20 * MS, kBetweenTrials = 500 * MS;
+static const uint64_t kLanRoundTrip = 1 * MS, kBetweenHeartbeats = 200 * MS;
+/* Spans several regular heartbeats, since congestion control empties a queue now and then. */
+static const uint64_t kCongestedFor = 3000 * MS;
+
+void link_speed_take_round_trip(struct link_speed* speed, uint64_t round_trip, uint64_t now) {
+    if (round_trip < kLanRoundTrip) {
+        speed->is_nearby = true;
+        speed->long_round_trips = 0;
+    } else if (++speed->long_round_trips >= LONG_ROUND_TRIPS) {
+        speed->is_nearby = false;
+        speed->congested_until = now + kCongestedFor;
+    }
+}
+
+bool link_speed_wants_heartbeat(struct link_speed* speed, uint64_t now) {
+    const bool has_capacity = link_speed_has_capacity(speed, now);
+    const bool is_due = has_capacity ? now >= speed->heartbeat_at || speed->long_round_trips != 0
+                                     : speed->had_capacity;
+    if (!is_due || speed->padding < HEARTBEAT_PADDING) {
+        return false;
+    }
+    speed->padding = 0;
+    speed->heartbeat_at = now + kBetweenHeartbeats;
+    speed->had_capacity = has_capacity;
+    return true;
+}
+
+static void sample_queue(struct link_speed* speed, int fd, uint64_t now) {
+    speed->unsampled = 0;
+    speed->queued_samples = system_unsent(fd) < QUEUE_BYTES ? 0 : speed->queued_samples + 1;
+    if (speed->queued_samples >= STANDING_SAMPLES) {
+        speed->congested_until = now + kCongestedFor;
+    }
+}
 
 void link_speed_count(struct link_speed* speed, int fd, size_t bytes, uint64_t now) {
+    speed->unsampled += bytes;
+    if (speed->is_nearby && speed->unsampled >= SAMPLE_BYTES) {
+        sample_queue(speed, fd, now);
+    }
     if (now >= speed->period_ends) {
         speed->period_ends = now + kPeriod;
         speed->sent = 0;

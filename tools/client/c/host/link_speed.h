@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tells whether the way to the router is so fast that system calls cost more than padding. Only a
- * sender that pads can reach such a rate, so a busy one tries it twice a second. */
+/* Decides whether padding is cheaper than more GSO batches (routing/wire-format.md). It is if the
+ * router is nearby and the link is not congested, or if the link is very fast. Only a sender that
+ * pads can reach such a rate, so a busy one tries it twice a second. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -11,7 +13,30 @@ struct link_speed {
     size_t sent; /* in this period */
     uint64_t period_ends;
     uint64_t pads_until, trial_at;
+
+    bool is_nearby;            /* the router is on loopback, or the round trip is short */
+    unsigned long_round_trips; /* consecutive */
+    uint64_t congested_until;
+    size_t unsampled;        /* bytes sent since the socket's queue was sampled */
+    unsigned queued_samples; /* consecutive */
+
+    uint64_t padding;      /* bytes sent and received since the last extra heartbeat */
+    uint64_t heartbeat_at; /* the earliest time for the next one */
+    bool had_capacity;     /* at the last one */
 };
+
+static inline bool link_speed_has_capacity(const struct link_speed* speed, uint64_t now) {
+    return speed->is_nearby && now >= speed->congested_until;
+}
+
+static inline bool link_speed_allows_padding(const struct link_speed* speed, uint64_t now) {
+    return now < speed->pads_until || link_speed_has_capacity(speed, now);
+}
 
 /* Before the bytes are given to this socket. */
 void link_speed_count(struct link_speed* speed, int fd, size_t bytes, uint64_t now);
+/* The round trip to the router shows a queue at any hop, in either direction. */
+void link_speed_take_round_trip(struct link_speed* speed, uint64_t round_trip, uint64_t now);
+/* Whether to send an extra heartbeat now: to measure the round trip while padding is in use, or to
+ * stop the router's padding. */
+bool link_speed_wants_heartbeat(struct link_speed* speed, uint64_t now);

@@ -129,22 +129,35 @@ static bool is_router(const struct transport* transport, const struct socket_add
     return found;
 }
 
-/* A datagram, or a train of them. */
-static void give_to_core(struct transport* transport,
-                         struct datagrams all,
-                         uint64_t came_at,
-                         uint64_t now) {
+/* A datagram, or a train of them. Returns the bytes of the frames. */
+static size_t give_to_core(struct transport* transport,
+                           struct datagrams all,
+                           uint64_t came_at,
+                           uint64_t now) {
     const uint8_t* frame;
     struct datagrams ahead = all;
     for (next_frame(&ahead, &frame); has_frames(&ahead);) {
         const size_t bytes = next_frame(&ahead, &frame);
         seen_prefetch(transport->core, frame, bytes);
     }
+    size_t frame_bytes = 0;
     do {
         const size_t bytes = next_frame(&all, &frame);
         transport->malformed += !ph_core_input_late(transport->core, frame, bytes, came_at, now);
         ++transport->datagrams;
+        frame_bytes += bytes;
     } while (has_frames(&all));
+    return frame_bytes;
+}
+
+/* Excludes the time for which the program has left the response in the socket. */
+static void take_round_trip(struct transport* transport, uint64_t asked_at, uint64_t real_arrival) {
+    if (!is_loopback(&transport->channel[transport->joined].router)) {
+        const uint64_t real_now = clock_us(CLOCK_REALTIME), now = now_us();
+        const uint64_t total = now - asked_at, unread = real_now - earlier(real_now, real_arrival);
+        link_speed_take_round_trip(
+            &transport->speed, unread <= total ? total - unread : total, now);
+    }
 }
 
 static uint64_t read_socket(struct transport* transport, int fd, struct buffer* buffer) {
@@ -153,6 +166,7 @@ static uint64_t read_socket(struct transport* transport, int fd, struct buffer* 
     const int count = system_receive(fd, buffer->message, (unsigned)slots);
     const uint64_t now = now_us();
     const uint64_t real_now = now > transport->empty_at + kBusyWait ? clock_us(CLOCK_REALTIME) : 0;
+    const struct registration* const r = &transport->core->registration;
     size_t sum = 0;
     uint64_t longest_wait = 0;
     for (int i = 0; i < count; ++i) {
@@ -162,10 +176,16 @@ static uint64_t read_socket(struct transport* transport, int fd, struct buffer* 
             earlier(real_now - earlier(real_now, notes.came_at), now - transport->empty_at);
         if (transport->connected || is_router(transport, &buffer->slot[i].source)) {
             longest_wait = latest(longest_wait, late);
-            give_to_core(transport,
-                         datagrams_of(buffer->bytes[i], message->bytes, notes.each),
-                         now - late,
-                         now);
+            const uint64_t asked_at = r->asked == TYPE_HEARTBEAT ? r->pace.asked_at : NEVER;
+            const size_t frame_bytes =
+                give_to_core(transport,
+                             datagrams_of(buffer->bytes[i], message->bytes, notes.each),
+                             now - late,
+                             now);
+            transport->speed.padding += message->bytes - frame_bytes;
+            if (asked_at <= now && r->pace.asked_at != asked_at) { /* the router has responded */
+                take_round_trip(transport, asked_at, notes.came_at);
+            }
         } else {
             transport->foreign += notes.each != 0 ? (message->bytes - 1) / notes.each + 1 : 1;
         }

@@ -3,57 +3,16 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "host/send_batch.h"
 #include "host/transport.h"
 
 enum {
-    BATCH = 64, /* datagrams or trains of one system call */
-    BATCH_DATAGRAMS = 4 * TRAIN_DATAGRAMS,
     BATCH_BYTES = 8 * TRAIN_BYTES, /* what the socket does not take is tagged again */
     /* What the kernel counts for a datagram of an Ethernet frame, besides its bytes. */
     OVERHEAD_ALONE = 852,
     OVERHEAD_IN_TRAIN = 148,
     GATE_BURST_BYTES = 2 << 20, /* a gate queues so much for a connection */
 };
-
-struct batch {
-    unsigned count, datagrams;
-    struct train train[BATCH];
-    const uint8_t* datagram[BATCH_DATAGRAMS]; /* where each begins */
-    bool shares;
-};
-
-static void batch_clear(struct batch* batch, bool shares) {
-    batch->count = batch->datagrams = 0;
-    batch->shares = shares;
-}
-
-static void batch_begin_train(struct batch* batch, const uint8_t* frame, size_t bytes) {
-    batch->train[batch->count++] = train_of(frame, bytes);
-    batch->datagram[batch->datagrams++] = frame;
-}
-
-/* Marks the shared datagrams of a train, and pads them. Returns the number of parts. */
-static size_t lay_out(const struct train* train,
-                      const uint8_t* const* datagram,
-                      bool shares,
-                      struct iovec* part) {
-    static uint8_t zeros[MTU_MAX];
-    size_t parts = 0;
-    const uint8_t* from = train->first;
-    for (unsigned i = 0; i < train->datagrams; ++i) {
-        if (shares && train->frames > 1) {
-            ((uint8_t*)datagram[i])[6] |= SHARED;
-        }
-        const size_t before = i != 0 ? (size_t)(datagram[i] - datagram[i - 1]) : train->each;
-        if (before != train->each) {
-            part[parts++] = (struct iovec){(void*)from, (size_t)(datagram[i] - from)};
-            part[parts++] = (struct iovec){zeros, train->each - before};
-            from = datagram[i];
-        }
-    }
-    part[parts] = (struct iovec){(void*)from, (size_t)(train->first + train->bytes - from)};
-    return parts + 1;
-}
 
 /* BSD kernels report a full queue of the device by ENOBUFS. The socket stays writable then. */
 static bool is_full(int error) {
@@ -84,7 +43,7 @@ static unsigned send_batch(struct transport* transport, unsigned index, const st
             .msg_name = to.bytes != 0 ? &to.any : NULL,
             .msg_namelen = to.bytes,
             .msg_iov = parts,
-            .msg_iovlen = lay_out(&train[i], &batch->datagram[first], batch->shares, parts)};
+            .msg_iovlen = batch_lay_out(&train[i], &batch->datagram[first], batch->shares, parts)};
         if (train[i].datagrams > 1) {
             system_mark_train(&message[i].header, &control[i], train[i].each);
         }
@@ -158,18 +117,13 @@ static bool join_train(struct transport* transport,
                        const uint8_t* frame,
                        size_t bytes,
                        uint64_t now) {
-    const enum sharing sharing = !batch->shares                      ? NO_SHARING
-                                 : now < transport->speed.pads_until ? ANY_PADDING
-                                                                     : LITTLE_PADDING;
     const enum train_place place =
-        batch->count != 0
-            ? train_add(
-                  &batch->train[batch->count - 1], frame, bytes, sharing, transport->trains.pass)
-            : NOT_IN_TRAIN;
-    if (place == NEXT_DATAGRAM) {
-        batch->datagram[batch->datagrams++] = frame;
-        transport->trains.used = true;
-    }
+        batch_join_train(batch,
+                         frame,
+                         bytes,
+                         link_speed_allows_padding(&transport->speed, now),
+                         transport->trains.pass);
+    transport->trains.used |= place == NEXT_DATAGRAM;
     return place != NOT_IN_TRAIN;
 }
 
@@ -178,7 +132,7 @@ static void fill(struct transport* transport, struct batch* batch, uint64_t now)
     const struct output* const out = &transport->core->out;
     const size_t end = earlier(out->used, out->taken + BATCH_BYTES);
     batch_clear(batch, transport->core->registration.shares);
-    while (batch->count < BATCH && batch->datagrams < BATCH_DATAGRAMS && out->taken < end) {
+    while (!batch_is_full(batch) && out->taken < end) {
         const uint8_t* frame;
         const size_t bytes = ph_core_output(transport->core, &frame);
         if (transport->moving && !output_is_for_old_router(transport->core, frame)) {
@@ -196,6 +150,7 @@ static void count_bytes(struct transport* transport, const struct batch* batch, 
     size_t bytes = 0;
     for (unsigned i = 0; i < batch->count; ++i) {
         bytes += train_bytes(&batch->train[i]);
+        transport->speed.padding += train_bytes(&batch->train[i]) - batch->train[i].bytes;
     }
     link_speed_count(&transport->speed, transport->channel[transport->joined].fd, bytes, now);
 }
@@ -258,7 +213,7 @@ static void send_to_gate(struct transport* transport, uint64_t now) {
 static void probe_for_trains(struct transport* transport, uint64_t now) {
     struct output* const out = &transport->core->out;
     const struct output waiting = *out;
-    *out = (struct output){.offers_sharing = true};
+    *out = (struct output){.offers_sharing = true, .accepts_padding = waiting.accepts_padding};
     registration_check(transport->core, now);
     transport->trains.used = out->used != 0;
     send_output(transport, now);
@@ -285,6 +240,21 @@ static void overtake_backlog(struct transport* transport) {
     }
 }
 
+/* Heartbeats measure the round trip, and tell the router whether it may pad freely. */
+static void update_padding(struct transport* transport, uint64_t now) {
+    ph_core* const core = transport->core;
+    const struct registration* const r = &core->registration;
+    const struct router_address* const router = &transport->channel[transport->joined].router;
+    struct link_speed* const speed = &transport->speed;
+    speed->is_nearby |= r->shares && is_loopback(router);
+    const bool measures =
+        r->shares && !transport->moving && !is_gate(router) && !is_loopback(router);
+    core->out.accepts_padding = measures && link_speed_has_capacity(speed, now);
+    if (measures && r->asked == 0 && link_speed_wants_heartbeat(speed, now)) {
+        registration_check(core, now);
+    }
+}
+
 void transport_send(struct transport* transport, uint64_t now) {
     struct deliveries* const all = &transport->core->deliveries;
     const int before = hold_cancel();
@@ -295,11 +265,13 @@ void transport_send(struct transport* transport, uint64_t now) {
         trains_want_probe(&transport->trains, transport->core, now)) {
         probe_for_trains(transport, now);
     }
+    update_padding(transport, now);
     if (transport->core->out.blocked) {
         overtake_backlog(transport);
     }
     (has_gate ? send_to_gate : send_output)(transport, now);
     allow_cancel(before);
+    /* Unlike padding, fillers travel beyond the router, so a nearby router does not allow them. */
     transport->core->out.pads = transport->trains.pass && now < transport->speed.pads_until;
     /* The kernel gives back what was read in steps of a quarter of the buffer. */
     const size_t each =

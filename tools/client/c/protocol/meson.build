@@ -87,6 +87,7 @@ client_sources += files(
   'transport/reporting.c',
   'transport/sizing.c',
   'transport/throttle.c',
+  'transport/train_layout.c',
   'transport/trains.c',
   'transport/transmitting.c',
 )

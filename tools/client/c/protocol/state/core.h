@@ -14,9 +14,10 @@ enum { OUTPUT_SLICE = 65000 }; /* bytes; as many as a train has */
 struct output {
     uint8_t* bytes;
     size_t used, size, taken;
-    bool blocked;        /* the socket is full: repetitions would only queue up */
-    bool pads;           /* datagrams of equal length are cheaper, and their bytes cost little */
-    bool offers_sharing; /* the host reads shared datagrams */
+    bool blocked;         /* the socket is full: repetitions would only queue up */
+    bool pads;            /* datagrams of equal length are cheaper, and their bytes cost little */
+    bool offers_sharing;  /* the host reads shared datagrams */
+    bool accepts_padding; /* the link to the router has spare capacity */
     /* Sends the datagrams before they exceed OUTPUT_SLICE, while they are in the processor's cache.
      * The receiver then reads them while the next ones are written. May be NULL. */
     void (*drain)(void* context);

@@ -1,54 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "protocol/transport/trains.h"
 
-enum {
-    WORTH_A_PROBE = 8, /* datagrams that could have joined a train */
-    OUTER_BYTES = 42,  /* that a frame saves by sharing a datagram */
-    PADDING_SHARE = 16,
-};
+enum { WORTH_A_PROBE = 8 }; /* datagrams that could have joined a train */
+
+_Static_assert((int)TRAIN_BYTES == (int)OUTPUT_SLICE, "a slice of output fills one GSO batch");
 
 static const uint64_t kAfterSuccess = 100 * MS;
 static const uint64_t kPauseFirst = 250 * MS, kPauseMax = 60000 * MS;
-
-/* A link drops a train as a whole if its datagrams are too long. So the probes for sizes leave
- * alone, and so do the frames for the router. */
-static bool may_share(const uint8_t* datagram) {
-    return datagram[3] == TYPE_MESSAGE && (read16(datagram + 8) & PROBE) == 0;
-}
-
-/* The link finds a narrow path by short packets that arrive beside long ones that do not. */
-static bool is_of_link(const uint8_t* datagram) {
-    return (datagram[4] == PROXY || datagram[4] == INFORM) &&
-           read16(datagram + 8) == (EXTENDED | WANT_ERROR);
-}
-
-static bool is_allowed(const struct train* train, enum sharing sharing, bool has_gso) {
-    const size_t saved = (size_t)(train->frames - train->datagrams) * OUTER_BYTES;
-    const size_t little = sharing != NO_SHARING ? train->bytes / PADDING_SHARE + saved : 0;
-    return train->datagrams <= (has_gso ? TRAIN_DATAGRAMS : 1) &&
-           train_bytes(train) <= TRAIN_BYTES &&
-           (sharing == ANY_PADDING || train_bytes(train) - train->bytes <= little);
-}
-
-enum train_place train_add(
-    struct train* train, const uint8_t* frame, size_t bytes, enum sharing sharing, bool has_gso) {
-    sharing = is_of_link(frame) || is_of_link(train->first) ? NO_SHARING : sharing;
-    const bool joins = sharing != NO_SHARING && train->last + bytes <= train->room;
-    const size_t last = joins ? train->last + bytes : bytes;
-    const struct train grown = {.first = train->first,
-                                .bytes = train->bytes + bytes,
-                                .each = latest(train->each, last),
-                                .last = last,
-                                .room = latest(train->room, bytes),
-                                .frames = train->frames + 1,
-                                .datagrams = train->datagrams + (joins ? 0 : 1)};
-    if (frame != train->first + train->bytes || !may_share(frame) || !may_share(train->first) ||
-        !is_allowed(&grown, sharing, has_gso)) {
-        return NOT_IN_TRAIN;
-    }
-    *train = grown;
-    return joins ? SAME_DATAGRAM : NEXT_DATAGRAM;
-}
 
 void trains_failed(struct trains* trains, uint64_t now) {
     trains->pass = trains->used = trains->probing = false;

@@ -4,12 +4,8 @@
  * that is sent as a train tries the way first, and again each second while trains are used. */
 #pragma once
 
+#include "protocol/transport/train_layout.h"
 #include "protocol/transport/transport.h"
-
-enum {
-    TRAIN_DATAGRAMS = 64, /* UDP_MAX_SEGMENTS of Linux before 6.9 */
-    TRAIN_BYTES = OUTPUT_SLICE,
-};
 
 /* All zero: nothing is known of the way. */
 struct trains {
@@ -22,33 +18,6 @@ struct trains {
     uint64_t pause;    /* after the last failure */
     uint64_t timeouts; /* as last seen in the core */
 };
-
-enum sharing { NO_SHARING, LITTLE_PADDING, ANY_PADDING };
-
-/* Frames that lie one behind the other, and leave as one. */
-struct train {
-    const uint8_t* first;
-    size_t bytes; /* of the frames */
-    size_t each;  /* the longest datagram; all but the last are padded to it */
-    size_t last;
-    size_t room; /* in a datagram: that of the longest frame, so sharing needs no MTU of its own */
-    unsigned frames, datagrams;
-};
-
-enum train_place { NOT_IN_TRAIN, SAME_DATAGRAM, NEXT_DATAGRAM };
-
-static inline struct train train_of(const uint8_t* frame, size_t bytes) {
-    return (struct train){frame, bytes, bytes, bytes, latest(bytes, DATAGRAM_MIN), 1, 1};
-}
-
-/* With the padding. */
-static inline size_t train_bytes(const struct train* train) {
-    return (train->datagrams - 1) * train->each + train->last;
-}
-
-/* Adds the frame that follows a train. Without GSO, a train has only one datagram. */
-enum train_place train_add(
-    struct train* train, const uint8_t* frame, size_t bytes, enum sharing sharing, bool has_gso);
 
 /* Learns from the core what has become of the probe, and of the trains. */
 void trains_follow(struct trains* trains, ph_core* core, uint64_t now);

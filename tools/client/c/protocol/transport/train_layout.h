@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Arranges frames into the datagrams of a GSO batch (train). posthaste-gate uses this too. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum {
+    TRAIN_DATAGRAMS = 64, /* UDP_MAX_SEGMENTS of Linux before 6.9 */
+    TRAIN_BYTES = 65000,
+};
+
+enum sharing { NO_SHARING, LITTLE_PADDING, ANY_PADDING };
+
+/* Frames that lie one behind the other, and leave as one. */
+struct train {
+    const uint8_t* first;
+    size_t bytes; /* of the frames */
+    size_t each;  /* the longest datagram; all but the last are padded to it */
+    size_t last;
+    size_t room; /* in a datagram: that of the longest frame, so sharing needs no MTU of its own */
+    unsigned frames, datagrams;
+};
+
+enum train_place { NOT_IN_TRAIN, SAME_DATAGRAM, NEXT_DATAGRAM };
+
+struct train train_of(const uint8_t* frame, size_t bytes);
+
+/* With the padding. */
+static inline size_t train_bytes(const struct train* train) {
+    return (train->datagrams - 1) * train->each + train->last;
+}
+
+/* Adds the frame that follows a train. Without GSO, a train has only one datagram. */
+enum train_place train_add(
+    struct train* train, const uint8_t* frame, size_t bytes, enum sharing sharing, bool has_gso);
