@@ -226,6 +226,7 @@ controlplane_lib = static_library(
     'config/socket_defaults.cpp',
     'config/table_defaults.cpp',
     'cluster/keyring_file.cpp',
+    'config/loopback_mtu.cpp',
   ],
   cpp_args: [keep_assertions, steering],
   dependencies: [

@@ -20,6 +20,7 @@
 #include "controlplane/cluster/address_check.h"
 #include "controlplane/cluster/keyring_file.h"
 #include "controlplane/config/key_lines.h"
+#include "controlplane/config/loopback_mtu.h"
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/config/port_cards.h"
@@ -364,7 +365,7 @@ std::string joined(const std::vector<std::string>& lines) {
 
 tl::expected<Config, ConfigError> config_of(const Options& options) {
     if (options.listen.empty()) {
-        return load_config(options.config_path);
+        return load_config(options.config_path, has_ample_memory);
     }
     return listen_config(options.listen,
                          options.elsewhere               ? ListenPurpose::elsewhere

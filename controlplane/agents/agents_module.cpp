@@ -35,6 +35,8 @@ RegistrarOptions registrar_options(const Config& config) {
     RegistrarOptions options;
     options.registrations = share_limits(config, config.agents.registrations_per_second);
     for (const PortConfig& port : config.ports) {
+        options.smallest_mtu =
+            options.ports.empty() ? port.mtu : std::min(options.smallest_mtu, port.mtu);
         options.ports.push_back(port.name);
         options.error_rate.push_back(error_share(port));
         options.regexes.push_back(port.regex_patterns);

@@ -142,8 +142,11 @@ bool reports_outages(const ControlRequest& request, const routing::AgentRecord* 
 std::size_t acknowledge_registration(const ControlRequest& request,
                                      const routing::Registration& held,
                                      bool adds,
-                                     std::uint32_t stats_token) {
-    std::array<std::uint8_t, 5 * routing::kTlvHeadBytes + 3 * sizeof(std::uint32_t)> buffer{};
+                                     std::uint32_t stats_token,
+                                     std::uint16_t mtu) {
+    constexpr std::uint16_t kEthernetMtu = 1'500;
+    std::array<std::uint8_t, 6 * routing::kTlvHeadBytes + 3 * sizeof(std::uint32_t) + sizeof mtu>
+        buffer{};
     routing::TlvWriter tlvs(buffer);
     tlvs.put_u32(Tlv::lease_ms, held.lease_ms);
     if (adds) {
@@ -162,6 +165,13 @@ std::size_t acknowledge_registration(const ControlRequest& request,
         tlvs.size() + routing::kTlvHeadBytes + sizeof stats_token <= answer_room(request.view)) {
         tlvs.put_u32(static_cast<Tlv>(kTlvStatsToken), stats_token);
     }
+    if (held.is_extended && mtu > kEthernetMtu &&
+        tlvs.size() + routing::kTlvHeadBytes + sizeof mtu <= answer_room(request.view)) {
+        // The recipient of a frame may use IPv6.
+        const auto limit =
+            static_cast<std::uint16_t>(mtu - routing::ip_udp_bytes(routing::Family::ipv6));
+        tlvs.put(Tlv::datagram_limit, routing::Be16(limit).bytes);
+    }
     return answer_with(request, Type::ack, std::span(buffer).first(tlvs.size()));
 }
 
@@ -176,6 +186,7 @@ Registrar::Registrar(routing::Rib& rib,
 }
 
 void Registrar::set_options(const RegistrarOptions& options) {
+    smallest_mtu_ = options.smallest_mtu;
     // A reload that keeps the rate grants no new burst.
     if (std::exchange(request_limits_, options.registrations) != options.registrations) {
         requests_ = routing::SharedRate(request_limits_);
@@ -438,14 +449,15 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
     admission_->note_registered(agent, now_ms);
     ++counters_.accepted[static_cast<std::size_t>(*outcome)];
     const routing::AgentRecord& held = *rib_.find_agent(agent);
-    return ControlOutcome{.drop = Drop::none,
-                          .answer_bytes = acknowledge_registration(
-                              request, held.registration, asked->adds, stats_token(held)),
-                          .registered = request.from,
-                          .moved_from = moved_from,
-                          .agent = agent,
-                          .load = asked->load,
-                          .requester = request.requester};
+    return ControlOutcome{
+        .drop = Drop::none,
+        .answer_bytes = acknowledge_registration(
+            request, held.registration, asked->adds, stats_token(held), smallest_mtu_),
+        .registered = request.from,
+        .moved_from = moved_from,
+        .agent = agent,
+        .load = asked->load,
+        .requester = request.requester};
 }
 
 Registrar::Served Registrar::deregister_agent(const ControlRequest& request, std::uint64_t now_ms) {

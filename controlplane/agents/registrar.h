@@ -43,6 +43,7 @@ struct RegistrarOptions {
         error_rate;                    // per port, in errors a second: the control thread's share
     std::vector<bool> regexes{};       // per port: whether patterns may be regular expressions
     std::vector<std::string> ports{};  // their names
+    std::uint16_t smallest_mtu = 0;    // of all ports
 };
 
 struct RegistrarCounters {
@@ -220,6 +221,7 @@ class Registrar {
     std::function<bool(const routing::AgentId&)> is_unsaved_ = [](const auto&) { return false; };
     MayWait may_wait_ = [](std::uint16_t, const routing::Requester&) { return true; };
     TenantOf tenant_of_;
+    std::uint16_t smallest_mtu_ = 0;
     bool draining_ = false;
     bool unsettled_ = false;
     std::uint64_t started_ms_ = 0;

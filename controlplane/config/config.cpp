@@ -14,6 +14,7 @@
 #include "controlplane/config/config_table.h"
 #include "controlplane/config/config_values.h"
 #include "controlplane/config/ini_scan.h"
+#include "controlplane/config/loopback_mtu.h"
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/config/near_word.h"
 #include "controlplane/config/own_address.h"
@@ -312,14 +313,24 @@ tl::expected<std::string, std::string> read_file(const std::string& path) {
 }  // namespace
 
 tl::expected<Config, ConfigError> load_config(const std::string& path) {
+    return load_config(path, {});
+}
+
+tl::expected<Config, ConfigError> load_config(const std::string& path, const JumboCheck& accepts) {
     const auto text = read_file(path);
     if (!text) {
         return tl::unexpected(one_error(path, "cannot read the file: " + text.error()));
     }
-    return parse_config(*text, path);
+    return parse_config(*text, path, accepts);
 }
 
 tl::expected<Config, ConfigError> parse_config(const std::string& text, const std::string& path) {
+    return parse_config(text, path, {});
+}
+
+tl::expected<Config, ConfigError> parse_config(const std::string& text,
+                                               const std::string& path,
+                                               const JumboCheck& accepts) {
     if (text.size() > kConfigFileBytesMax) {
         return tl::unexpected(one_error(path,
                                         "the file is too long; allowed: at most " +
@@ -357,6 +368,7 @@ tl::expected<Config, ConfigError> parse_config(const std::string& text, const st
     if (!findings.empty()) {
         return tl::unexpected(ConfigError{kExitMeaning, findings.text()});
     }
+    apply_loopback_mtu(config, findings, accepts);
     if (!config.lookup.cache_kb &&
         !findings.has_key(findings.line_of(SectionKind::capabilities), "conversations")) {
         config.capabilities.conversations = automatic_conversations(config);

@@ -101,7 +101,9 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .min = 576,
          .max = 9'000,
          .unit = "bytes",
-         .help = "Maximum IP packet size. A port with IPv6 addresses needs at least 1280."}),
+         .help = "Maximum IP packet size. A port with IPv6 addresses needs at least 1280.",
+         .socket_default =
+             "9000, if all are on loopback, none sets this key, and there is enough memory"}),
     field_or_auto<&PortConfig::queues, &PortConfig::auto_queues, true>(
         {.name = "queues",
          .min = 1,

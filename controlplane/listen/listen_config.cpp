@@ -12,10 +12,12 @@
 #include "controlplane/cluster/cluster_text.h"
 #include "controlplane/cluster/kernel_address.h"
 #include "controlplane/config/endpoint_text.h"
+#include "controlplane/config/loopback_mtu.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/config/socket_defaults.h"
 #include "controlplane/files/user_folder.h"
 #include "controlplane/listen/listen_addresses.h"
+#include "controlplane/memory/machine_memory.h"
 #include "controlplane/process/instance.h"
 
 namespace posthaste::controlplane {
@@ -156,7 +158,7 @@ tl::expected<Config, ConfigError> listen_config(std::span<const std::string> wor
     if (!ports) {
         return refusal(machine_code, ports.error());
     }
-    return parse_config(listen_ini(*ports, *run_dir), std::string(kListenPath));
+    return parse_config(listen_ini(*ports, *run_dir), std::string(kListenPath), has_ample_memory);
 }
 
 std::string open_port_warning(const Config& config) {

@@ -169,4 +169,11 @@ tl::expected<void, std::string> check_machine(const Config& config,
     return {};
 }
 
+bool has_ample_memory(const Config& config) {
+    constexpr std::uint64_t kHeadroom = 128 * kMegabyte;
+    MemoryPlan plan = plan_memory(config);
+    plan.heap += kHeadroom + plan.heap / 8;
+    return check_machine(config, plan, read_machine_memory()).has_value();
+}
+
 }  // namespace posthaste::controlplane

@@ -36,4 +36,7 @@ struct MachineMemory {
                                                             const MemoryPlan& plan,
                                                             const MachineMemory& machine);
 
+// Whether this machine can run the configuration and still keep the memory reserve.
+[[nodiscard]] bool has_ample_memory(const Config& config);
+
 }  // namespace posthaste::controlplane

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "controlplane/cluster/keyring_file.h"
+#include "controlplane/config/loopback_mtu.h"
 #include "controlplane/config/queue_defaults.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/process/log.h"
@@ -67,7 +68,10 @@ void Reload::read_file() {
     submit(
         [this, path = path_, running = steps_.running, result = result_]() -> Builder::Completion {
             auto next = std::make_shared<NextConfig>();
-            auto loaded = load_config(path).and_then(with_secrets);
+            const auto keeps_mtus = [&running](const Config& jumbo) {
+                return running != nullptr && has_same_mtus(*running, jumbo);
+            };
+            auto loaded = load_config(path, keeps_mtus).and_then(with_secrets);
             auto errors = loaded.has_value() ? std::nullopt : std::optional(loaded.error().text);
             if (loaded.has_value()) {
                 next->config = std::move(*loaded);

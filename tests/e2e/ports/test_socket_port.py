@@ -145,9 +145,9 @@ def test_a_closed_socket_reveals_a_dead_agent_and_costs_no_other_frame(lab, addr
     assert not router.agents()[str(living.id)]["unreachable"]
 
 
-@pytest.mark.parametrize("size", [1_500, 60_000])
-def test_a_datagram_beyond_the_mtu_is_refused(lab, size):
-    space, _ = on_loopback(lab)
+@pytest.mark.parametrize("size, keys", [(1_500, {"mtu": 1_500}), (9_000, {}), (60_000, {})])
+def test_a_datagram_beyond_the_mtu_is_refused(lab, size, keys):
+    space, _ = on_loopback(lab, **keys)
     sender, receiver = (registered(lab, space, "127.0.0.1") for _ in range(2))
     sender.send(receiver.id, bytes(size), want_error=True)
     assert client.error_name(sender.receive(10.0).error[0]) == "too-large"
