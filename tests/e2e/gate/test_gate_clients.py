@@ -109,6 +109,16 @@ def test_all_kinds_of_calls_pass(host, router, udp):
     assert gate.metric("refused_total") == 0 and host.router.agents() == {}
 
 
+@pytest.mark.slow
+def test_all_kinds_of_calls_pass_with_jumbo_datagrams(lab):
+    host = GateHost(lab, mtu=9_000)
+    gate = host.gate()
+    done = host.python("-c", ALL_CALLS.replace("3_000,", "3_000, *[65_536] * 5,"), gate.url,
+                       "127.0.0.1")
+    assert done.returncode == 0, done.stderr
+    assert gate.metric("refused_total") == host.router.drops("too_large") == 0
+
+
 def test_the_way_to_the_gate_shows_neither_payload_nor_name(host):
     for gate in (host.gate(), host.gate(certificate=None)):
         relay = Relay(host, gate.port)

@@ -72,7 +72,8 @@ class History:
 
     def _spoil_links(self):
         choice = self.random.choice
-        self.world.script.datagram_bytes = choice((1_472, 1_472, 1_472, 1_300))
+        full = self.world.cluster.mtu - 28
+        self.world.script.datagram_bytes = choice((full, full, full, 1_300))
         loss = choice((0, 0, 0.01, 0.05))
         for process in self.world.processes:
             for link in (process.up, process.down):

@@ -40,6 +40,11 @@ void set_burst_frames(ph_core* core, unsigned frames) {
     core->deliveries.burst_frames = frames;
 }
 
+/* As a host does for the MTU of its route. */
+void set_jumbo_bytes(ph_core* core, unsigned bytes) {
+    core->deliveries.host_jumbo_bytes = (uint16_t)bytes;
+}
+
 /* As a transport does. Only a socket port would take the offer. */
 void offer_sharing(ph_core* core) {
     core->out.offers_sharing = true;

@@ -125,7 +125,7 @@ class Process:
     def _settle(self):
         due = self.core.due(self.clock.now)
         for router, datagram in self.core.output():
-            assert len(datagram) <= 1_472
+            assert len(datagram) <= self.world.cluster.mtu - 28
             self._carry_up(router, datagram)
         if due is not None:
             self._wake(max(due, self.clock.now + 0.000_002))

@@ -10,6 +10,8 @@ enum { SOCKET_BYTES = 4 << 20 }; /* asked for; the system may grant less */
 
 enum { IPV4_UDP = 28, IPV6_UDP = 48 }; /* bytes of the headers */
 
+enum { JUMBO_MTU = 9000 };
+
 static const uint64_t kHoldPort = 30000 * MS; /* the default lease */
 
 int transport_socket(int family) {
@@ -113,6 +115,8 @@ static void fit_datagrams(struct transport* transport) {
     all->datagram_bytes =
         (unsigned)earlier(v6 ? transport->ipv6_bytes : all->datagram_max,
                           mtu > headers ? latest(mtu - headers, DATAGRAM_MIN) : NEVER);
+    const uint64_t jumbo = is_gate(router) ? JUMBO_MTU : earlier(mtu, JUMBO_MTU);
+    all->host_jumbo_bytes = (uint16_t)(jumbo - earlier(jumbo, headers));
     transport->mtu_is_stale = false;
 }
 

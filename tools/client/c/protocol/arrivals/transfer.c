@@ -345,7 +345,8 @@ void transfer_fragment(ph_core* core, struct arrival* arrival) {
                                 : frame->bytes != transfer->fragment_bytes)) {
             return;
         }
-        urgent = ++transfer->unreported >= FRAGMENTS_REPORTED ||
+        transfer->unreported += standard_frames(core, frame->bytes);
+        urgent = transfer->unreported >= FRAGMENTS_REPORTED ||
                  index != (transfer->held != 0 ? transfer->highest + 1 : 0);
         keep(core, transfer, frame->data, frame->bytes, index);
     }

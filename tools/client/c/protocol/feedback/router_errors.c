@@ -247,6 +247,7 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
 
 static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) {
     struct path* const path = delivery->path;
+    jumbo_fall_back(core, delivery);
     size_lower(core, path, limit);
     const bool fits = delivery->fragments.bytes != 0 &&
                       delivery->fragments.bytes <= fragment_bytes_of(core, delivery);

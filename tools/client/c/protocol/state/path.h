@@ -80,6 +80,15 @@ struct sizing {
     uint64_t raise_at; /* then larger sizes are tried */
 };
 
+/* Datagrams above the standard size. See transport/jumbo.c. */
+struct jumbo {
+    uint64_t changed_at;   /* the last probe or fallback; 0: none */
+    uint16_t bytes;        /* of a datagram; 0: disabled */
+    uint16_t probed_bytes; /* of the outstanding probe */
+    uint8_t fragments;     /* sent since the last probe */
+    uint8_t backoff_step;
+};
+
 /* A round of probes to a capability, or a frame that was sent once. */
 struct recent {
     ph_id path;
@@ -109,13 +118,14 @@ struct path {
     struct outage outage;
     struct flow flow;
     struct sizing sizing;
+    struct jumbo jumbo;
     struct round_trip trip;
     struct window window;
     struct overflow overflow;
     struct link flight, ready, deliveries;
     size_t delivery_count;
     uint64_t next_number; /* the first is 1 */
-    unsigned in_flight;
+    unsigned in_flight;   /* in standard frames */
     uint64_t largest_arrived;
     uint64_t largest_reported; /* the receiver has told of all frames before it that it has got */
     unsigned reordering;

@@ -32,6 +32,12 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
     return (size_t)(at - tlvs);
 }
 
+/* Receivers delay the ACK of an unfragmented request or reply, and a few jumbo frames fill a
+ * window. */
+static bool has_delayed_ack(const struct delivery* delivery) {
+    return delivery->role == A_REQUEST || delivery->role == AN_ANSWER;
+}
+
 /* Fragments have room for all TLVs that they may need later. */
 unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery) {
     const size_t name = strlen(delivery->to.capability);
@@ -39,12 +45,17 @@ unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery)
                            (has_origin(delivery) ? 2 + PART_BYTES : 0) +
                            (is_lead(delivery) ? 2 : 0) +
                            (delivery->sequence != NULL ? 2 + ORDER_BYTES : 0) + 2 + FRAGMENT_BYTES;
-    return size_of(core, delivery->path) - HEADER - TAG_ROOM - (unsigned)padded(longest);
+    const size_t header = HEADER + TAG_ROOM + padded(longest);
+    const size_t half = header + (delivery->fragments.payload_bytes + 1) / 2;
+    const uint64_t jumbo =
+        earlier(jumbo_size(core, delivery), has_delayed_ack(delivery) ? half : NEVER);
+    return (unsigned)(latest(size_of(core, delivery->path), jumbo) - header);
 }
 
 static bool is_one_frame(const ph_core* core, const struct delivery* delivery, size_t tlv_bytes) {
-    return header_length(core, tlv_bytes) + delivery->fragments.payload_bytes <=
-           size_of(core, delivery->path);
+    const size_t size = header_length(core, tlv_bytes) + delivery->fragments.payload_bytes;
+    return size <= size_of(core, delivery->path) ||
+           (!has_delayed_ack(delivery) && size <= jumbo_size(core, delivery));
 }
 
 bool frames_fit(const ph_core* core, const struct delivery* delivery) {
@@ -135,6 +146,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
             return;
         }
         size_divided(core, delivery);
+        jumbo_divided(core, delivery);
     }
     assert(index <= delivery->fragments.sent && index < delivery->fragments.count);
     const bool repeated = index < delivery->fragments.sent;
@@ -176,6 +188,9 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
     frame.data = delivery->data + first;
     output_frame(core, &frame);
     const size_t size = header_length(core, tlv_bytes) + frame.bytes;
+    if (repeated && size > core->deliveries.datagram_bytes && delivery->state != EARLY) {
+        jumbo_retransmitted(core, delivery, size);
+    }
     if (repeated && size > DATAGRAM_MIN && delivery->state != EARLY &&
         !throttle_is_recent(core, now)) {
         size_repeated(core, delivery, size);

@@ -115,20 +115,38 @@ static bool merges_rounds(const ph_core* core, const struct path* path) {
 }
 
 /* `about`: a message whose conversation leads to its provider, or NULL. */
-static void probe(ph_core* core, struct path* path, const struct delivery* about) {
+static bool prepare_probes(ph_core* core, struct path* path, const struct delivery* about) {
     struct sizing* const sizing = &path->sizing;
-    struct deliveries* const all = &core->deliveries;
     if (path->basic && !path->unpacks) {
-        return; /* its program would get the probes */
+        return false; /* its program would get the probes */
     }
     if (about != NULL && !is_direct(about)) {
         if (sizing->to == NULL && (sizing->to = malloc(sizeof *sizing->to)) == NULL) {
-            return;
+            return false;
         }
         *sizing->to = about->to;
         sizing->conversation = about->conversation;
     }
     sizing->secret = sizing->secret != 0 ? sizing->secret : (uint32_t)random_id(core) | 1;
+    return true;
+}
+
+void size_probe_once(ph_core* core, const struct delivery* about, unsigned size) {
+    struct path* const path = about->path;
+    if (prepare_probes(core, path, about)) {
+        if (path->sizing.to != NULL) {
+            remember(core, path, path->sizing.conversation, number_of_round(&path->sizing));
+        }
+        send_probe(core, path, size);
+    }
+}
+
+static void probe(ph_core* core, struct path* path, const struct delivery* about) {
+    struct sizing* const sizing = &path->sizing;
+    struct deliveries* const all = &core->deliveries;
+    if (!prepare_probes(core, path, about)) {
+        return;
+    }
     if (sizing->round == 0) { /* else its ACK may only be late, and must still count */
         sizing->round = all->round = all->round % 0xffff + 1;
     }
@@ -165,7 +183,7 @@ void size_repeated(ph_core* core, const struct delivery* delivery, size_t size) 
     if (delivery->path->code != PH_OK && core->now < delivery->path->code_at + kRefused) {
         return;
     }
-    if (size > size_of(core, delivery->path)) {
+    if (size > latest(size_of(core, delivery->path), jumbo_size(core, delivery))) {
         path_refit(core, delivery->path);
     }
     /* The ACKs on a capability's path are those of other messages. */
@@ -231,7 +249,9 @@ struct path* size_reported(ph_core* core, const uint8_t* report, struct path* pe
     if (sizing->secret == 0 || number >> 32 != sizing->secret) {
         return NULL;
     }
-    if (size != 0) {
+    if (size > core->deliveries.datagram_max) {
+        jumbo_acknowledged(path, peer, size);
+    } else if (size != 0) {
         sizing->longest_probe = (unsigned)latest(sizing->longest_probe, size);
         if (size > size_of(core, path)) {
             sizing->datagram_bytes = size;

@@ -28,9 +28,15 @@ static void flight_remove(struct fragment* fragment) {
     assert(is_listed(&fragment->link) && fragment->path->in_flight != 0);
     assert(fragment->delivery->fragments.in_flight != 0);
     list_remove(&fragment->link);
-    --fragment->path->in_flight;
+    fragment->path->in_flight -= fragment->weight;
     --fragment->delivery->fragments.in_flight;
     fragment->path = NULL;
+}
+
+static size_t payload_of(const struct fragments* fragments, unsigned index) {
+    return index + 1 < fragments->count
+               ? fragments->bytes
+               : fragments->payload_bytes - (size_t)index * fragments->bytes;
 }
 
 static void flight_send(ph_core* core, struct delivery* delivery, unsigned index) {
@@ -50,7 +56,8 @@ static void flight_send(ph_core* core, struct delivery* delivery, unsigned index
     fragment->number = path->next_number++;
     fragment->at = path->sent_at = core->now;
     fragment->repeated = repeated;
-    ++path->in_flight;
+    fragment->weight = (uint8_t)standard_frames(core, payload_of(&delivery->fragments, index));
+    path->in_flight += fragment->weight;
     ++delivery->fragments.in_flight;
 }
 
@@ -229,7 +236,7 @@ struct delivery* path_send_ready(ph_core* core, struct path* path) {
         }
         const bool was_whole = is_wholly_sent(delivery);
         flight_send(core, delivery, (unsigned)index);
-        path->paced_until += pause;
+        path->paced_until += pause * delivery->fragments.each[index].weight;
         if (delivery->fragments.sent >= delivery->fragments.limit &&
             list_is_empty(&delivery->fragments.lost)) {
             list_remove(&delivery->route.ready);
@@ -285,7 +292,9 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     if (holds_window(core, path)) {
         path->window.limited = path->window.was_limited = false;
     }
-    window_arrived(&path->window, fragment->number, path->next_number, &path->trip);
+    for (unsigned i = 0; i < fragment->weight; ++i) {
+        window_arrived(&path->window, fragment->number, path->next_number, &path->trip);
+    }
     if (fragment->number > path->largest_arrived) {
         path->largest_arrived = fragment->number;
         if (news->delay != NEVER && is_direct(delivery) && path == delivery->path) {
@@ -401,7 +410,9 @@ void fragment_lost(ph_core* core, struct fragment* fragment) {
     }
     flight_remove(fragment);
     note_overflow(core, path, fragment->number);
-    window_lost(&path->window, fragment->number, path->next_number, &path->trip);
+    for (unsigned i = 0; i < fragment->weight; ++i) {
+        window_lost(&path->window, fragment->number, path->next_number, &path->trip);
+    }
     if (fragment == delivery->fragments.each) {
         delivery->fragments.first = FIRST_DUE;
     } else {

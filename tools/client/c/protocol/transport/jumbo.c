@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Datagrams above the standard size of sizing.c, for messages that would otherwise be fragmented.
+ * One acknowledged probe enables them on a path, and any doubt disables them again. */
+#include "protocol/common/common.h"
+#include "protocol/transport/transport.h"
+
+enum {
+    FRAGMENTS_PER_PROBE = 64, /* less traffic would not repay a probe */
+    BUFFER_FRAMES_MIN = 64,   /* standard frames that the socket buffer must hold */
+    FALLBACK_ATTEMPT = 3,
+    BACKOFF_STEPS = 5,
+};
+
+static const double kRttMax = 4 * MS; /* beyond it, a long frame may block a slow link */
+static const uint64_t kFirstBackoff = 1000 * MS;
+static const uint64_t kStable = 60000 * MS; /* so long in use resets the backoff */
+
+/* The largest size that may be tried; 0: only the standard size. */
+static unsigned limit_of(const ph_core* core, const struct delivery* delivery) {
+    const struct deliveries* const all = &core->deliveries;
+    const struct path* const path = delivery->path;
+    const unsigned limit = (unsigned)earlier(all->host_jumbo_bytes, all->router_jumbo_bytes);
+    const bool is_allowed = limit > all->datagram_max && !all->has_explicit_mtu &&
+                            delivery->repeat != PH_NEVER && (delivery->flags & PACKED) == 0 &&
+                            !path->basic && core->now >= path->outage.basic_until &&
+                            size_of(core, path) == all->datagram_bytes;
+    return is_allowed ? limit : 0;
+}
+
+unsigned jumbo_size(const ph_core* core, const struct delivery* delivery) {
+    unsigned bytes = delivery->path->jumbo.bytes;
+    if (bytes == 0 && delivery->fragments.count > 1) { /* it was fragmented for its capability */
+        bytes = delivery->origin->jumbo.bytes;
+    }
+    return bytes != 0 ? (unsigned)earlier(bytes, limit_of(core, delivery)) : 0;
+}
+
+static uint64_t backoff_of(const struct jumbo* jumbo) {
+    return kFirstBackoff << 2 * jumbo->backoff_step;
+}
+
+void jumbo_divided(ph_core* core, const struct delivery* delivery) {
+    struct path* const path = delivery->path;
+    struct jumbo* const jumbo = &path->jumbo;
+    const unsigned limit = limit_of(core, delivery), buffer = core->deliveries.burst_frames;
+    if (limit == 0 || jumbo->bytes != 0) {
+        return;
+    }
+    jumbo->fragments =
+        (uint8_t)earlier(jumbo->fragments + delivery->fragments.count, FRAGMENTS_PER_PROBE);
+    const bool is_extended = is_direct(delivery) ? path->unpacks : path->outage.has_extended;
+    if (jumbo->fragments < FRAGMENTS_PER_PROBE || !is_extended || path->trip.least <= 0 ||
+        path->trip.least > kRttMax || (buffer != 0 && buffer < BUFFER_FRAMES_MIN) ||
+        throttle_is_recent(core, core->now)) {
+        return;
+    }
+    if (jumbo->changed_at != 0) {
+        if (core->now < jumbo->changed_at + backoff_of(jumbo)) {
+            return;
+        }
+        jumbo->backoff_step = (uint8_t)earlier(jumbo->backoff_step + 1U, BACKOFF_STEPS);
+    }
+    jumbo->fragments = 0;
+    jumbo->changed_at = core->now;
+    jumbo->probed_bytes = (uint16_t)limit;
+    size_probe_once(core, delivery, limit);
+}
+
+void jumbo_acknowledged(struct path* path, const struct path* peer, unsigned size) {
+    if (size == path->jumbo.probed_bytes && !peer->basic) {
+        path->jumbo.bytes = path->jumbo.probed_bytes;
+        path->jumbo.probed_bytes = 0;
+    }
+}
+
+static void disable(ph_core* core, struct path* path) {
+    struct jumbo* const jumbo = &path->jumbo;
+    if (jumbo->bytes != 0) {
+        const bool was_stable = core->now >= jumbo->changed_at + kStable;
+        *jumbo = (struct jumbo){.changed_at = core->now,
+                                .backoff_step = was_stable ? 0 : jumbo->backoff_step};
+        path_refit(core, path);
+    }
+}
+
+void jumbo_fall_back(ph_core* core, const struct delivery* delivery) {
+    disable(core, delivery->path);
+    disable(core, delivery->origin);
+}
+
+/* A probe could not settle the doubt: it may reach another provider, and no policy redirects it. */
+void jumbo_retransmitted(ph_core* core, const struct delivery* delivery, size_t size) {
+    const bool was_overloaded = delivery->retry.refusal == OVERLOADED &&
+                                __builtin_popcount(delivery->copies.open) < FALLBACK_ATTEMPT;
+    if (delivery->copies.attempt >= FALLBACK_ATTEMPT && !was_overloaded) {
+        jumbo_fall_back(core, delivery);
+    }
+    if (size > jumbo_size(core, delivery)) {
+        path_refit(core, delivery->path);
+    }
+}
