@@ -96,17 +96,19 @@ Json state_of(const Patterns& patterns, std::uint32_t number) {
                                                     : "compiling";
 }
 
+// `number` is that of OfferNames, or 0.
 Json capability_row(const CapabilityCommands::Parts& parts,
                     const OfferKey& offer,
-                    const ProviderSet* set,
-                    Json matching) {
+                    std::uint32_t number) {
+    const ProviderSet* const set =
+        number == 0 ? nullptr : parts.capabilities.index().providers_of(number);
     Json row{{"capability", offer.text},
              {"kind", routing::name_of(offer.kind)},
              {"providers", set == nullptr ? 0 : set->providers().size()},
              {"available", set == nullptr ? 0 : set->available(parts.fib.routers())},
              {"available_here", set == nullptr ? 0 : set->local().size()},
              {"bytes", set == nullptr ? 0 : set->memory_bytes()},
-             {"matching", std::move(matching)}};
+             {"matching", set == nullptr ? Json(nullptr) : state_of(parts.patterns, number)}};
     const auto& series = parts.stats.names().series_of(offer);
     RequestStats::add_columns(
         series->reported_ms != 0 ? &series->stats : nullptr, parts.clock.now_ms(), row);
@@ -119,7 +121,8 @@ OfferKey offer_for_text(const StatsModule& stats, const std::string& text) {
     if (routing::is_capability_name(text)) {
         return {OfferKind::name, text};
     }
-    const bool is_glob = stats.providers_of({OfferKind::glob, text}) != nullptr;
+    const bool is_glob = stats.providers_of({OfferKind::glob, text}) != nullptr ||
+                         stats.names().table().contains({OfferKind::glob, text});
     return {is_glob ? OfferKind::glob : OfferKind::regex, text};
 }
 
@@ -236,23 +239,23 @@ Outcome CapabilityCommands::show_capabilities(const Page& page) {
     const routing::CapabilityIndex& index = parts_.capabilities.index();
     Json rows = Json::array();
     std::size_t at = *position;
-    const std::size_t last = std::min<std::size_t>(names.limit(), at + kBucketsPerSlice);
-    for (; at < last && rows.size() < page.limit; ++at) {
-        const auto number = static_cast<std::uint32_t>(at + 1);
-        const OfferNames::Name& name = names.at(number);
-        const ProviderSet* const set = index.providers_of(number);
-        if (set == nullptr) {
-            continue;
+    const ExportedNames::Table& exported = parts_.stats.names().table();
+    const auto skipped = static_cast<std::ptrdiff_t>(std::min(at, exported.size()));
+    for (auto next = std::next(exported.begin(), skipped);
+         next != exported.end() && rows.size() < page.limit;
+         ++next, ++at) {
+        const auto& [offer, series] = *next;
+        if (series->is_listed || parts_.stats.providers_of(offer) != nullptr) {
+            rows.push_back(capability_row(parts_, offer, names.find(offer.kind, offer.text)));
         }
-        rows.push_back(
-            capability_row(parts_, {name.kind, name.text}, set, state_of(parts_.patterns, number)));
     }
-    const std::vector<OfferKey>& listed = parts_.stats.names().listed();
-    const std::size_t end = names.limit() + listed.size();
-    for (; at >= names.limit() && at < end && rows.size() < page.limit; ++at) {
-        const OfferKey& offer = listed[at - names.limit()];
-        if (parts_.stats.providers_of(offer) == nullptr) {
-            rows.push_back(capability_row(parts_, offer, nullptr, nullptr));
+    const std::size_t end = exported.size() + names.limit();
+    const std::size_t last = std::min(end, at + kBucketsPerSlice);
+    for (; at < last && rows.size() < page.limit; ++at) {
+        const auto number = static_cast<std::uint32_t>(at - exported.size() + 1);
+        const OfferKey offer{names.at(number).kind, names.at(number).text};
+        if (index.providers_of(number) != nullptr && !exported.contains(offer)) {
+            rows.push_back(capability_row(parts_, offer, number));
         }
     }
     const routing::CapabilityCounts& counts = index.counts();
@@ -282,7 +285,9 @@ Outcome CapabilityCommands::show_capability(const std::string& name, const Page&
     const OfferKey offer = offer_for_text(parts_.stats, name);
     const bool is_pattern = offer.kind != routing::OfferKind::name;
     if (is_pattern && parts_.stats.providers_of(offer) == nullptr) {
-        return refuse(code::usage, name + " is not a capability name");
+        return parts_.stats.names().table().contains(offer)
+                   ? refuse(code::not_found, "no agent offers " + name)
+                   : refuse(code::usage, name + " is not a capability name");
     }
     const auto position = read_position(page.after);
     if (!position) {

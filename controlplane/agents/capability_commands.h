@@ -50,8 +50,8 @@ class CapabilityCommands final : public Module {
     // patterns_failed: patterns that match nothing now, per_name_max: most patterns that count
     // for one name, names_cut: lookups that found more patterns, databases, bytes: of these}}
     //
-    // Each row also has RequestStats::add_columns(), for the local providers. Names in
-    // metrics_names that nobody offers come last.
+    // Each row also has RequestStats::add_columns(), for the local providers. Names with their own
+    // metrics come first, including listed ones that nobody offers.
     //
     // Changes between two pages may hide or repeat a row.
     [[nodiscard]] Outcome show_capabilities(const Page& page);

@@ -22,9 +22,16 @@ namespace {
 constexpr std::size_t kStatsWorkPerOffer = 256;
 constexpr std::size_t kStatsWorkPerCycle = 256 * kStatsWorkPerOffer;
 constexpr std::uint64_t kStatsSweepMs = 1'000;
+constexpr std::uint64_t kStatsIdleSweepMs = 10'000;
+constexpr std::uint64_t kFormerOfferCountsMs = 120'000;
 
-constexpr std::array<std::string_view, 6> kReportOutcomeNames{
-    "accepted", "duplicate", "not_offered", "rate_limited", "unauthorised", "malformed"};
+constexpr std::array<std::string_view, 7> kReportOutcomeNames{"accepted",
+                                                              "duplicate",
+                                                              "not_offered",
+                                                              "stale_token",
+                                                              "rate_limited",
+                                                              "unauthorised",
+                                                              "malformed"};
 
 constexpr MetricSource kOfSeries{"/capability_series", "capability", "capability", "kind"};
 constexpr MetricSource kOfStats{"/capability_stats"};
@@ -132,16 +139,17 @@ StatsModule::StatsModule(const Parts& parts)
 tl::expected<void, std::string> StatsModule::configure(const Config& config,
                                                        std::uint64_t /*now_ms*/) {
     using routing::OfferKind;
-    std::vector<OfferKey> listed;
+    std::set<OfferKey> listed;
     for (const std::string& text : config.capabilities.metrics_names) {
         const auto kind = routing::is_capability_name(text) ? OfferKind::name : OfferKind::glob;
-        listed.push_back(as_registered({kind, text}));
+        listed.insert(as_registered({kind, text}));
     }
     std::vector<routing::TenantSlot> tenants;
     for (const std::uint64_t tenant : sharing_tenants(config)) {
         tenants.push_back(rib_.tenant_slots().slot_of(tenant));
     }
-    names_.configure(std::move(listed), config.capabilities.metrics_names_max, tenants);
+    names_.configure(listed, config.capabilities.metrics_names_max, tenants);
+    has_changed_ = true;
     // An agent may have as many withdrawn offers as current ones.
     replicas_.set_limits({.offers_per_agent = std::size_t{2} * config.agents.capabilities_max,
                           .offers = config.capabilities.providers_max});
@@ -150,8 +158,11 @@ tl::expected<void, std::string> StatsModule::configure(const Config& config,
 
 bool StatsModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
     work_ = 0;
-    if (now_ms >= next_sweep_ms_) {
-        next_sweep_ms_ = now_ms + kStatsSweepMs;
+    const bool is_idle = !has_changed_ && swept_rib_version_ == rib_.version();
+    if (now_ms >= swept_ms_ + (is_idle ? kStatsIdleSweepMs : kStatsSweepMs)) {
+        swept_ms_ = now_ms;
+        swept_rib_version_ = rib_.version();
+        has_changed_ = false;
         sweeps_names_ = sweeps_replicas_ = true;
     }
     const auto has_providers = [this](const OfferKey& offer) { return available_here(offer) > 0; };
@@ -195,10 +206,20 @@ bool StatsModule::serve(unsigned worker, const dataplane::Punted& punted, std::u
     const Verdict verdict =
         from ? apply({frame, view, *header, *from}, now_ms) : Verdict::malformed;
     ++verdicts_[static_cast<std::size_t>(verdict)];
+    // An agent whose session was restored after a restart learns its new token only in this way.
+    std::array<std::uint8_t, routing::kTlvHeadBytes + sizeof(std::uint32_t)> payload{};
+    routing::TlvWriter tlvs(payload);
+    if (verdict == Verdict::stale_token) {
+        tlvs.put_u32(static_cast<routing::Tlv>(kTlvStatsToken), token_of(header->source));
+    }
     const std::size_t ack_bytes =
-        verdict <= Verdict::not_offered
-            ? routing::answer_in_place(
-                  frame, view, routing::Type::ack, routing::ErrorCode::none, {}, 0)
+        verdict <= Verdict::stale_token
+            ? routing::answer_in_place(frame,
+                                       view,
+                                       routing::Type::ack,
+                                       routing::ErrorCode::none,
+                                       std::span(payload).first(tlvs.size()),
+                                       0)
             : 0;
     parts_.io.note_consumed(punted.ingress);
     parts_.io.send_answer(worker, punted.frame, punted.ingress, ack_bytes);
@@ -238,7 +259,7 @@ StatsModule::Verdict StatsModule::apply(const ControlRequest& request, std::uint
     }
     const routing::AgentId& agent = sender->registration.agent;
     if (report->token != token_of(agent)) {
-        return Verdict::unauthorised;
+        return Verdict::stale_token;
     }
     using Admission = ReplicaStats::Admission;
     if (const Admission admission = replicas_.admit(agent, request.header.message, now_ms);
@@ -247,6 +268,8 @@ StatsModule::Verdict StatsModule::apply(const ControlRequest& request, std::uint
     }
     const std::uint64_t tenant = sender->registration.credentials.tenant;
     const routing::ExclusiveNames& exclusive = parts_.agents.foreign_offers().enforced();
+    has_changed_ = true;
+    report_work_end_ = work_ + kStatsWorkPerCycle / 4;
     Verdict verdict = Verdict::accepted;
     for (OfferReport& each : report->offers) {
         work_ += kStatsWorkPerOffer;
@@ -254,7 +277,7 @@ StatsModule::Verdict StatsModule::apply(const ControlRequest& request, std::uint
             work_ += kStatsWorkPerOffer * each.offer.text.size() / 4;
             each.offer = as_registered(std::move(each.offer));
         }
-        if (is_own_offer(agent, each.offer) &&
+        if (is_own_offer(agent, each.offer, now_ms) &&
             exclusive.against(each.offer.kind, each.offer.text, tenant) == nullptr) {
             replicas_.add(
                 agent, rib_.tenant_slots().slot_of(tenant), request.header.message, each, now_ms);
@@ -266,15 +289,18 @@ StatsModule::Verdict StatsModule::apply(const ControlRequest& request, std::uint
 }
 
 // A draining provider withdraws its offers before its last requests end.
-bool StatsModule::is_own_offer(const routing::AgentId& agent, const OfferKey& offer) {
+bool StatsModule::is_own_offer(const routing::AgentId& agent,
+                               const OfferKey& offer,
+                               std::uint64_t now_ms) {
     if (replicas_.find(agent, offer) != nullptr || is_provider(agent, offer)) {
         return true;
     }
     const FormerProviders& log = parts_.agents.capabilities().former_providers();
     const routing::AgentRecord& session = *rib_.find_agent(agent);
     const auto tenant = rib_.tenant_slots().slot_of(session.registration.credentials.tenant);
-    const std::uint64_t first = log.first_since(0);
-    for (std::uint64_t number = log.next_number(); number > first; ++work_) {
+    const std::uint64_t first = log.first_since(now_ms - std::min(now_ms, kFormerOfferCountsMs));
+    for (std::uint64_t number = log.next_number(); number > first && work_ < report_work_end_;
+         ++work_) {
         const FormerProviders::Former& former = log.at(--number);
         if (former.agent == agent && former.tenant == tenant && former.kind == offer.kind &&
             former.text == offer.text) {
@@ -308,7 +334,7 @@ ReplicaStats::OfferState StatsModule::state_of(const routing::AgentId& agent,
                                                const OfferKey& offer) const {
     using State = ReplicaStats::OfferState;
     const routing::AgentRecord& session = *rib_.find_agent(agent);
-    if (session.unreachable) {
+    if (session.unreachable || session.silent) {
         return State::unreachable;
     }
     if (!is_provider(agent, offer)) {

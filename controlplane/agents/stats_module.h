@@ -5,8 +5,6 @@
 
 #include <array>
 #include <cstdint>
-#include <span>
-#include <vector>
 
 #include "controlplane/agents/agents_module.h"
 #include "controlplane/capability_stats/replica_stats.h"
@@ -50,11 +48,12 @@ class StatsModule final : public Module {
     [[nodiscard]] const routing::ProviderSet* providers_of(const OfferKey& offer) const;
 
   private:
-    // The first three are acknowledged.
+    // The first four are acknowledged.
     enum class Verdict : std::uint8_t {
         accepted,
         duplicate,
         not_offered,
+        stale_token,
         rate_limited,
         unauthorised,
         malformed,
@@ -66,7 +65,9 @@ class StatsModule final : public Module {
                              std::uint64_t now_ms);
     [[nodiscard]] const routing::AgentRecord* authenticate(const ControlRequest& request);
     [[nodiscard]] Verdict apply(const ControlRequest& request, std::uint64_t now_ms);
-    [[nodiscard]] bool is_own_offer(const routing::AgentId& agent, const OfferKey& offer);
+    [[nodiscard]] bool is_own_offer(const routing::AgentId& agent,
+                                    const OfferKey& offer,
+                                    std::uint64_t now_ms);
     [[nodiscard]] bool is_provider(const routing::AgentId& agent, const OfferKey& offer) const;
     [[nodiscard]] std::uint32_t token_of(const routing::AgentId& agent) const;
     [[nodiscard]] ReplicaStats::OfferState state_of(const routing::AgentId& agent,
@@ -79,8 +80,11 @@ class StatsModule final : public Module {
     ExportedNames names_;
     ReplicaStats replicas_;
     std::array<std::uint64_t, static_cast<std::size_t>(Verdict::count)> verdicts_{};
-    std::size_t work_ = 0;  // in this cycle
-    std::uint64_t next_sweep_ms_ = 0;
+    std::size_t work_ = 0;             // in this cycle
+    std::size_t report_work_end_ = 0;  // where the current report's search for former offers ends
+    std::uint64_t swept_ms_ = 0;
+    std::uint64_t swept_rib_version_ = 0;
+    bool has_changed_ = false;  // by a report or a reload, since the last sweep began
     bool sweeps_names_ = false;
     bool sweeps_replicas_ = false;
 };

@@ -6,14 +6,11 @@
 
 namespace posthaste::controlplane {
 
-void ExportedNames::configure(std::vector<OfferKey> listed,
+void ExportedNames::configure(const std::set<OfferKey>& listed,
                               std::size_t names_max,
                               std::span<const routing::TenantSlot> tenants) {
     constexpr unsigned kReservePercent = 50;
-    listed_ = std::move(listed);
-    std::sort(listed_.begin(), listed_.end());
-    listed_.erase(std::unique(listed_.begin(), listed_.end()), listed_.end());
-    for (const OfferKey& offer : listed_) {
+    for (const OfferKey& offer : listed) {
         table_.try_emplace(offer, std::make_shared<CapabilitySeries>());
     }
 
@@ -25,7 +22,7 @@ void ExportedNames::configure(std::vector<OfferKey> listed,
     unlisted_ = 0;
     for (auto at = table_.begin(); at != table_.end();) {
         CapabilitySeries& series = *at->second;
-        series.is_listed = std::binary_search(listed_.begin(), listed_.end(), at->first);
+        series.is_listed = listed.contains(at->first);
         const bool stays =
             series.is_listed || (series.reported_ms != 0 && take_quota(series.tenant));
         at = stays ? std::next(at) : table_.erase(at);
@@ -74,8 +71,8 @@ bool ExportedNames::sweep(const std::function<bool(const OfferKey&)>& has_provid
         if (has_providers(at->first)) {
             series.offered_ms = now_ms;
         }
-        const std::uint64_t used_ms =
-            now_ms < overflows_until_ms_ ? series.reported_ms : series.offered_ms;
+        const bool yields = now_ms < overflows_until_ms_ && quotas_.unused_part(series.tenant) == 0;
+        const std::uint64_t used_ms = yields ? series.reported_ms : series.offered_ms;
         if (series.is_listed || !series.stats.gauges.is_idle() || now_ms < used_ms + kRetentionMs) {
             ++at;
             continue;

@@ -11,8 +11,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
-#include <vector>
 
 #include "controlplane/capability_stats/request_stats.h"
 #include "routing/base/tenant_shares.h"
@@ -35,11 +35,12 @@ class ExportedNames {
     using SeriesPtr = std::shared_ptr<CapabilitySeries>;
     using Table = std::map<OfferKey, SeriesPtr>;
 
-    // How long a name stays without providers, or without requests if other names lack a series.
+    // How long a name stays without providers, or without requests if other names lack a series and
+    // its tenant has used its reserve.
     static constexpr std::uint64_t kRetentionMs = 600'000;
 
     // Names that still fit keep their counters.
-    void configure(std::vector<OfferKey> listed,
+    void configure(const std::set<OfferKey>& listed,
                    std::size_t names_max,
                    std::span<const routing::TenantSlot> tenants);
 
@@ -59,8 +60,6 @@ class ExportedNames {
 
     [[nodiscard]] const SeriesPtr& other() const noexcept { return other_; }
 
-    [[nodiscard]] const std::vector<OfferKey>& listed() const noexcept { return listed_; }
-
     [[nodiscard]] std::size_t unlisted_count() const noexcept { return unlisted_; }
 
   private:
@@ -68,7 +67,6 @@ class ExportedNames {
 
     Table table_;
     SeriesPtr other_ = std::make_shared<CapabilitySeries>();
-    std::vector<OfferKey> listed_;  // sorted
     routing::TenantShares quotas_;
     std::size_t per_tenant_max_ = 0;
     std::size_t unlisted_ = 0;

@@ -350,9 +350,10 @@ constexpr KeyRow kGeneralKeys[] = {
          .item_max = routing::kPatternTextMax,
          .reloadable = true,
          .example = "vision/ocr, tools/*",
-         .help = "Capabilities that always have metrics, even without requests or providers. A "
-                 "glob stands for the agents that offer this very pattern, not for the names that "
-                 "it matches."}),
+         .help =
+             "Capabilities that always have metrics, even without requests or providers. A "
+             "glob stands for the agents that offer exactly this pattern, not for the names that "
+             "it matches."}),
     field<&CapabilitiesConfig::metrics_names_max>(
         {.name = "metrics_names_max",
          .min = 0,

@@ -21,11 +21,9 @@ std::uint8_t sender_hash_of(const Burst& burst, unsigned lane) noexcept {
         routing::mix(routing::IpAddressHash{}(from.ip) + from.udp_port));
 }
 
-// Stats reports may fill a quarter of the ring, so they never cause a registration to be refused.
-bool is_excess_report(const Burst& burst, unsigned lane, const PuntRing& ring) noexcept {
+bool is_stats_report(const Burst& burst, unsigned lane) noexcept {
     return burst.view[lane].kind == routing::FrameKind::control &&
-           header_in(burst, lane).type == static_cast<std::uint8_t>(routing::Type::stats_report) &&
-           ring.size() >= ring.capacity() / 4;
+           header_in(burst, lane).type == static_cast<std::uint8_t>(routing::Type::stats_report);
 }
 
 }  // namespace
@@ -50,11 +48,17 @@ void punt(Burst& burst, PuntRings& rings) noexcept {
         // Half a ring of registrations turns newcomers away.
         const unsigned places =
             ring.capacity() / (to_unknown || why == PuntClass::registration ? 2 : 1);
-        if ((to_unknown && ring.size() >= places) || is_excess_report(burst, lane, ring) ||
+        // Stats reports stop well before that. Their senders retransmit them, so their loss does
+        // not count as overload.
+        const bool is_report = why == PuntClass::registration && is_stats_report(burst, lane);
+        if ((to_unknown && ring.size() >= places) || (is_report && ring.size() >= places / 2) ||
             (is_of_agent && ring.has_used_its_share(item.sender, places)) || !ring.push(item)) {
             burst.punted.clear(lane);
             burst.unchecked.set(lane);
-            burst.drop(lane, to_unknown ? routing::Drop::unknown_agent : routing::Drop::punt_full);
+            burst.drop(lane,
+                       to_unknown  ? routing::Drop::unknown_agent
+                       : is_report ? routing::Drop::control_refused
+                                   : routing::Drop::punt_full);
         }
     }
 }

@@ -200,7 +200,8 @@ inline constexpr DropReason kDropReasons[] = {
     {Drop::bad_neighbour, "bad_neighbour", ErrorCode::none,
      "An ARP, ND or echo frame is malformed."},
     {Drop::control_refused, "control_refused", ErrorCode::none,
-     "A control frame was answered with an error, or is not for the router."},
+     "A control frame was answered with an error, is not for the router, or was a stats report "
+     "that the router shed."},
     {Drop::draining, "draining", ErrorCode::draining,
      "The frame arrived during graceful shutdown."},
 };

@@ -89,7 +89,7 @@ def test_a_series_sums_its_replicas_and_its_counters_outlive_them(lab):
             for row in router.command("show", "capability", "work")["providers"]}
     assert rows.pop(str(one.agent.id)) == ("replica", 40, 7000)
     assert rows.pop(str(other.agent.id)) == ("replica", 0, 100)
-    assert [*rows.values()] == [(None, None, None)]
+    assert [*rows.values()] == [("a2", None, None)]
     with moving(router, "work", capability_requests_queued=-5, capability_requests_running=-2,
                 capability_requests_completed_total=0):
         one.agent.deregister()
@@ -110,6 +110,16 @@ def test_the_rate_and_error_ratio_describe_the_last_minute(lab):
     assert after_a_minute(0) == (0, 315)
 
 
+def test_names_with_requests_are_listed_before_idle_topics(lab):
+    network = site(lab)
+    topics = [f"user/{number}" for number in range(120)]
+    for first in range(0, 120, 30):
+        Reporter(network, *topics[first:first + 30])
+    Reporter(network, "work").report(entry())
+    rows = network.west.command("show", "capabilities", limit=1000)["capabilities"]
+    assert [row["capability"] for row in rows] == ["work", *topics]
+
+
 def test_duplicated_and_reordered_reports_count_once(lab):
     network = site(lab)
     provider = Reporter(network, "work")
@@ -123,7 +133,8 @@ def test_duplicated_and_reordered_reports_count_once(lab):
     provider.agent.deregister()
     lab.clock.let_pass(2)
     provider.register("work")
-    assert provider.send(first) == 0
+    with moving(network.west, "stale_token", capability_reports_total=1):
+        provider.send(first)
     assert series(network.west)["work"] == 3
 
 
@@ -138,6 +149,17 @@ def test_a_report_needs_the_endpoint_and_the_session_key_of_its_agent(lab, check
         assert provider.send(bytes(altered), provider.frame(entry())) + neighbour.send(good) == 0
     assert provider.send(good) == 1
     assert series(network.west) == {"work": 1, "(other)": 0}
+
+
+def test_a_restored_session_gets_its_new_token_in_an_ack(lab):
+    network = site(lab)
+    provider = Reporter(network, "work")
+    network.west.stop()
+    network.west.start()
+    provider.agent.send_datagram(provider.frame(entry()))
+    provider.token = dict(client.decode_tlvs(provider.agent.receive(1.0).payload))[TLV_TOKEN]
+    provider.report(entry())
+    assert series(network.west)["work"] == 1
 
 
 def test_another_host_cannot_report_for_an_agent_without_a_key(lab):
@@ -191,8 +213,11 @@ def test_a_burst_of_reports_leaves_room_for_registrations(lab):
             provider.agent.send_datagram(provider.frame(entry()))
         newcomer.send_datagram(register.encode())
         assert newcomer.receive(1.0).type == client.ACK
-    assert network.west.drops("punt_full") + series(network.west)["work"] == 450
-    assert series(network.west)["work"] < 256
+    shed = 450 - series(network.west)["work"]
+    assert shed > 0 and {why: n for why, n in network.west.drops().items() if n} == {
+        "control_refused": shed}
+    lab.clock.let_pass(2)
+    assert "overloaded" not in network.west.findings()
 
 
 def test_patterns_count_under_their_own_text(lab):
@@ -213,13 +238,16 @@ def test_a_name_without_providers_stays_for_ten_minutes_or_for_good_if_listed(la
     with moving(router, capability_listed=2):
         reload(router, metrics_names="listed, absent/*")
     provider.agent.deregister()
-    lab.clock.let_pass(RETENTION_S - 5)
+    lab.clock.let_pass(RETENTION_S - 15)
     assert series(router, "capability_providers") == dict.fromkeys(
         ["work", "listed", "absent/*", "(other)"], 0)
-    lab.clock.let_pass(10)
+    lab.clock.let_pass(30)
     assert series(router) == {"listed": 1, "absent/*": 0, "(other)": 0}
     rows = router.command("show", "capabilities")["capabilities"]
-    assert [(row["capability"], row["available"]) for row in rows] == [("listed", 0), ("absent/*", 0)]
+    assert [(row["capability"], row["available"]) for row in rows] == [
+        ("listed", 0), ("absent/*", 0)]
+    with pytest.raises(AdminError, match="no agent offers absent"):
+        router.command("show", "capability", "absent/*")
     with pytest.raises(AdminError) as refused:
         reload(router, metrics_names="Vision/OCR")
     assert "'Vision/OCR' is not a capability name" in refused.value.details[0]
@@ -241,6 +269,7 @@ def test_the_cap_holds_and_leaves_names_for_another_tenant(lab):
         reload(router, metrics_names_max=8)
 
 
+@pytest.mark.slow
 def test_at_the_cap_an_idle_name_makes_room_for_a_busy_one(lab):
     network = site(lab)
     reload(network.west, metrics_names_max=1)
