@@ -61,7 +61,7 @@ PROTOTYPES = {
     "first_train_of": (c_uint, P, SIZE), "has_ended": (c_bool, P),
     "first_shared_train_of": (SIZE, P, SIZE, c_bool, P), "indexed_deliveries_of": (SIZE, P),
     "offer_sharing": (None, P), "siphash_of": (c_uint64, P, c_uint64),
-    "pubsub_entries_of": (SIZE, P),
+    "pubsub_entries_of": (SIZE, P), "set_jumbo_bytes": (None, P, c_uint),
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
     "connection_step": (c_int, P, P, c_uint, P), "connection_used": (None, P, P, TIME),
     "connection_heard": (None, P), "connection_changed": (None, P, P, c_uint, c_int, TIME),
@@ -94,6 +94,7 @@ class CCore:
         names = (c_char_p * (len(offers) + 1))(*(name.encode() for name in offers))
         self.core = self.c.ph_core_new(byref(Options(Id(*agent), None, names)), routers, micro(now))
         self.c.offer_sharing(self.core)
+        self.c.set_jumbo_bytes(self.core, 8_972)
         self.requests = {}  # by ticket; also gatherings, and messages with receipts
         self.messages = []  # other acknowledged ones on their way
         self.states = []  # as reported to the program

@@ -43,6 +43,7 @@ class Request(NamedTuple):
 
 class Cluster:
     build = None  # the folder with the simulator; conftest.py sets it
+    mtu = 1_500  # of the routers and their networks
 
     def __init__(self, clock, seed, routers, lease):
         self.clock, self.lease = clock, lease
@@ -60,10 +61,23 @@ class Cluster:
         self._lab = lab = VirtualLaboratory(self.build, seed)
         lab.clock.do("set_switch", latency=1e-6)
         changes = {**OPEN_SITE, "agents": {"lease_default_ms": round(1_000 * lease)}}
-        self._site = VirtualSite(lab, changes, routers).start()
+        self._site = VirtualSite(lab, changes, routers)
+        if self.mtu != 1_500:
+            self._set_mtu()
+        self._site.start()
         self._routers = [*self._site.routers.values()]
         self._ahead = lab.clock.now() - clock.now
         clock.advance_routers = self._advance
+
+    def _set_mtu(self):
+        site = self._site
+        self.script.datagram_bytes = self.mtu - 28
+        site.host()
+        site.set_port_of(1, mtu=self.mtu)
+        for network in ("edge", "fabric"):
+            site.faults.port_mtu(self.mtu, network)
+            for number in site.numbers:
+                site.configure(number, {f"port {network}": {"mtu": self.mtu}})
 
     def close(self):
         ended = [router.log_text() for router, up in zip(self._routers, self.up)
@@ -118,6 +132,12 @@ class Cluster:
         self._catch_up()
         router = self._routers[self.sessions[process.id].router]
         router.command("agent", verb, uuid.UUID(bytes=process.id))
+
+    def metrics(self):
+        """The text of all routers that are up."""
+        self._catch_up()
+        return "".join(router.command("show", "metrics")["text"]
+                       for router, up in zip(self._routers, self.up) if up)
 
     def _advance(self, until):
         self._lab.sockets.exchange(until + self._ahead, LOOKAHEAD)

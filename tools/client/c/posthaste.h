@@ -171,7 +171,7 @@ typedef struct ph_options {
     const char* const* capabilities;
     uint32_t lease_ms; /* 0: the router's default */
     uint16_t port;     /* of the routers; 0: 4747 */
-    uint16_t mtu;      /* of the network, 1280 to 9216; 0: that of the route, at most 1500 */
+    uint16_t mtu;      /* of the network, 1280 to 9216; 0: discovered, up to 9000 */
 } ph_options;
 
 /* How an agent proves who it is. Each member may be NULL. No other user may access the files. The

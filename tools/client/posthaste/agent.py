@@ -98,7 +98,7 @@ class Agent(Base):
     certificate for a gate that asks for one. GateRefused is raised if either side refuses.
     name: for operators. lease: seconds; by default the router's.
     port: UDP port of the routers; by default 4747. mtu: bytes of the longest frame that the network
-    carries, with its IP header.
+    carries, with its IP header; by default it is discovered, up to 9,000.
     on_state: called with "registered"; "lost", with the reason, while no router has the agent;
     "refused" if it cannot open or another key has its id, or "taken" if another process has, with
     the reason; and "closed". "registered" with an error says that the router has refused a new

@@ -51,7 +51,7 @@ class Base:
     _wakes_for_messages = False  # _attend() is called for them, too
 
     def __init__(self, *routers: str, id: uuid.UUID | str | None = None, name: str = "",
-                 lease: float | None = None, port: int = 0, mtu: int = 1500,
+                 lease: float | None = None, port: int = 0, mtu: int | None = None,
                  key_file: FilePath | None = None, secret_file: FilePath | None = None,
                  on_state: StateCallback | None = None,
                  on_conflict: Callable[[str], None] | None = None,
@@ -61,11 +61,11 @@ class Base:
                  cert_key_file: FilePath | None = None, ordered: bool = False) -> None:
         if not routers:
             raise ValueError("specify at least one router")
-        if not MTU_MIN <= mtu <= MTU_MAX:
+        if mtu is not None and not MTU_MIN <= mtu <= MTU_MAX:
             raise ValueError(f"mtu must be {MTU_MIN} to {MTU_MAX}")
         if not all(isinstance(router, str) for router in routers):
             raise TypeError("each router must be a separate str argument")
-        port, mtu = int(port or 0), int(mtu)
+        port, mtu = int(port or 0), int(mtu or 0)
         if not 0 <= port <= 65_535:
             raise ValueError("port must be 0 to 65535")
         if handlers_max < 1:

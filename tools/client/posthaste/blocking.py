@@ -377,7 +377,9 @@ class Agent(Base):
         try:
             if message.handler is None:
                 message.give_up(*NO_HANDLER)
-            elif not message.cancelled:
+            elif message.cancelled:
+                message._skip()
+            else:
                 answer = message.handler(message)
                 if not isinstance(answer, bytes) and isinstance(answer, Generator):
                     with contextlib.closing(answer):
@@ -529,6 +531,7 @@ class Agent(Base):
                 if not message.cancelled:
                     message._taker = threading.get_ident()
                     return message
+                message._skip()
             if timeout is not None and (timeout := until - time.monotonic()) <= 0:
                 return None
 

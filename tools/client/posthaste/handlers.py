@@ -131,10 +131,13 @@ class Handlers:
     def _handle(self, message: Message, is_fresh: bool, context: contextvars.Context) -> bool:
         """False: a task goes on with it."""
         handler: Any = message.handler
+        if not is_fresh and message.cancelled:
+            message._skip()
+            return True
         if traceparent := message.traceparent:
             message._trace_key = context.run(tracing.begin_handler, traceparent)
         try:
-            answer = context.run(handler, message) if is_fresh or not message.cancelled else None
+            answer = context.run(handler, message)
             if answer is not None and type(answer) is not bytes:
                 if inspect.isgenerator(answer) or inspect.isasyncgen(answer):
                     sending = self._send_parts(message, cast(Yielded, answer))

@@ -128,6 +128,11 @@ class Message:
             except Closed:
                 pass  # nobody can answer any more
 
+    def _skip(self) -> None:
+        """It was cancelled before its handler started, so it must not count as completed."""
+        if self.wants_reply:
+            self._connection.call(native.RETURN, self._key)
+
     def _hold(self, account: int) -> None:
         """It outlasts its batch, and counts against the limits until _release()."""
         self._held = MESSAGE_OVERHEAD + (len(self.data) if type(self.data) is bytes else 0)

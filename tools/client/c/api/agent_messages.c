@@ -111,6 +111,9 @@ static ph_message* take(ph_agent* agent, int timeout_ms) {
     ph_message* message;
     while ((message = take_any(agent)) != NULL && block_of(message)->job != NULL &&
            ph_remaining_ms(message) == 0 && (!polls || agent->is_ready)) {
+        pthread_mutex_lock(&agent->lock);
+        count_discard(block_of(message)->job);
+        pthread_mutex_unlock(&agent->lock);
         ph_free(message);
     }
     return message;

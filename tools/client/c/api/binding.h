@@ -217,7 +217,7 @@ int64_t ph_binding_call(struct binding* binding,
 int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes);
 /* A message counts beyond its batch; with negative bytes, no longer. In the first account it also
  * counts as a handler that runs. */
-void ph_binding_hold(struct binding* binding, const ph_id* sender, int account, int bytes);
+void ph_binding_hold(struct binding* binding, const uint8_t* key_bytes, int account, int bytes);
 int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key);
 
 /* --- binding_events.c: these return objects of `make_bytes` --- */

@@ -271,16 +271,20 @@ int ph_binding_send(struct binding* binding, const ph_address* to, const void* d
     return is_taken ? 1 + (connection->counters.held == 1) : 0;
 }
 
-void ph_binding_hold(struct binding* binding, const ph_id* sender, int account, int bytes) {
+void ph_binding_hold(struct binding* binding, const uint8_t* key_bytes, int account, int bytes) {
     struct connection* const connection = &binding->connection;
     if (connection->transport.forked) {
         return;
     }
     ph_core* const core = connection->core;
     const size_t handlers = account == FOR_HANDLERS ? 1 : 0;
-    account = account == HOLD_QUEUED ? FOR_HANDLERS : account;
+    const struct key key = read_key(key_bytes);
     pthread_mutex_lock(&connection->lock);
-    struct path* const path = path_get(core, sender);
+    if (account == HOLD_QUEUED) {
+        count_running(job_find(core, &key.from, key.conversation, key.number), bytes < 0, now_us());
+        account = FOR_HANDLERS;
+    }
+    struct path* const path = path_get(core, &key.from);
     const size_t amount = (size_t)abs(bytes);
     if (path != NULL && (bytes > 0 || path->sender.held[INBOX_BYTES + account] >= amount)) {
         void (*const count)(ph_core*, struct sender*, unsigned, size_t) =

@@ -176,11 +176,13 @@ static void add_event(struct batch* batch, const struct queued* queued) {
 static void add_arrival(struct batch* batch, ph_message* message) {
     ph_core* const core = batch->binding->connection.core;
     const struct block* const block = block_of(message);
-    const struct job* job = block->job;
+    struct job* job = block->job;
     if (ph_wants_reply(message) && job == NULL) { /* of a basic caller */
         job = job_add(core, path_get(core, &message->from), message, NEVER);
+        count_basic_start(core, block, job, batch->now);
     }
     if (ph_wants_reply(message) && (job == NULL || !is_wanted(job, batch->now))) {
+        count_discard(job);
         ph_free(message);
         return;
     }

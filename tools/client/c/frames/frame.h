@@ -26,6 +26,8 @@ enum { TYPE_MESSAGE = 1, TYPE_REGISTER = 16, TYPE_HEARTBEAT, TYPE_DEREGISTER, TY
 
 enum { TYPE_QUERY_REPLY = 20, TYPE_ACK, TYPE_ERROR, TYPE_HELLO, TYPE_COOKIE };
 
+enum { TYPE_STATS_REPORT = 29 };
+
 enum { TO_AGENT, TO_ANY, TO_ALL, TO_NOWHERE };
 
 enum { WAITS = 0x40 }; /* in an address of ph_wait_for(), and never in a frame */
@@ -81,7 +83,7 @@ enum { FAILURE = 0x07, INFORM = 0x08, PROXY = 0x0e, REQUEST = 0x13 }; /* FIPA000
 
 enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5, TLV_ADDS = 42 };
 
-enum { TLV_LIMIT = 9 }; /* in the error too-large */
+enum { TLV_LIMIT = 9 }; /* in the error too-large, and in the ack of a register */
 
 enum { TLV_STRUCK = 12, TLV_BEGIN_AGAIN, TLV_STANDING }; /* in the errors of policies */
 

@@ -6,6 +6,7 @@
 
 #include "frames/ids.h"
 #include "protocol/feedback/feedback.h"
+#include "protocol/stats/stats.h"
 
 enum { IP_UDP = 48 };
 
@@ -55,6 +56,7 @@ ph_core* ph_core_new_with(const ph_options* options,
     list_clear(&core->moves.recalls);
     list_clear(&core->slots.occupied);
     list_clear(&core->handover.capabilities);
+    stats_open(&core->stats);
     shares_open(&core->shares);
     inbox_open(&core->inbox);
     callers_open(&core->callers);
@@ -63,6 +65,7 @@ ph_core* ph_core_new_with(const ph_options* options,
     arrivals_open(&core->arrivals);
     feeds_open(core);
     core->deliveries.datagram_max = core->deliveries.datagram_bytes = mtu - IP_UDP;
+    core->deliveries.has_explicit_mtu = options->mtu != 0;
     core->registration.routers = routers != 0 ? routers : 1;
     core->registration.opened_at = now;
     core->registration.conversation = random_id(core);
@@ -93,6 +96,7 @@ void ph_core_delete(ph_core* core) {
     while (ph_core_event(core, &event)) {
         ph_free(event.message);
     }
+    stats_close(&core->stats);
     free(core->registration.name);
     offers_close(&core->offers);
     free(core->out.bytes);
@@ -164,6 +168,7 @@ bool ph_core_event(ph_core* core, ph_event* event) {
             event->message = &next->message;
             return true;
         }
+        count_discard(next->block->job);
         ph_free(&next->message);
     }
     return false;
@@ -218,6 +223,9 @@ static bool take_from_router(ph_core* core, const struct frame* frame) {
     }
     if (frame->type != TYPE_ACK && frame->type != TYPE_ERROR && frame->type != TYPE_COOKIE) {
         return frame->type == TYPE_QUERY_REPLY; /* its query has ended */
+    }
+    if (stats_take_response(core, frame)) {
+        return true;
     }
     if (frame->type == TYPE_ERROR && frame->performative == PH_CONFLICT &&
         same_id(&frame->to, &core->id)) {
@@ -281,6 +289,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     next = earlier(next, arrivals_due(core));
     next = earlier(next, callers_due(core));
     next = earlier(next, backlog_due(core));
+    next = earlier(next, stats_due(core));
     if (core->shares.contended) {
         tenants_due(core);
     }

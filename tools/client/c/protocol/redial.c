@@ -75,7 +75,7 @@ enum redial_step redial_next(struct redial* redial, ph_core* core, unsigned rout
 
 void redial_note_frame(struct redial* redial, const uint8_t* frame, uint64_t now) {
     redial->used_at = now;
-    if (frame[3] != TYPE_MESSAGE && redial->asked_at == 0) {
+    if (frame[3] != TYPE_MESSAGE && frame[3] != TYPE_STATS_REPORT && redial->asked_at == 0) {
         redial->asked_at = now;
     }
 }

@@ -188,7 +188,7 @@ export class Handlers {
   }
 
   #run(message: Message, handler: Handler): Promise<void> | undefined {
-    if (message.cancelled) return undefined;
+    if (message.cancelled) return void message.turnAway(); // so it does not count as completed
     try {
       this.running.add(message); // the handler may close the agent
       const answer = handler(message);

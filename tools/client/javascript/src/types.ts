@@ -58,7 +58,10 @@ export interface OpenOptions extends WaitOptions {
   name?: string;
   /** By default the router's. */
   lease?: number;
-  /** The longest IP packet of the network, 1280 to 9216. By default 1500. */
+  /**
+   * The longest IP packet that the agent sends, 1280 to 9216 bytes. By default 1500.
+   * 9000 speeds up large messages if every path allows it, as with a router on loopback.
+   */
   mtu?: number;
   /**
    * Async handlers that run at a time; 10 000 by default. Further messages wait, and requests

@@ -4,6 +4,7 @@
 #include "protocol/common/common.h"
 #include "protocol/feedback/feedback.h"
 #include "protocol/registration/registration.h"
+#include "protocol/stats/stats.h"
 #include "protocol/transport/transport.h"
 
 static bool is_from(const struct delivery* request, const ph_id* agent) {
@@ -120,6 +121,9 @@ static unsigned sort_message(ph_core* core, ph_message* message, struct stored_l
         return 0;
     }
     struct stored* const stored = OWNER(message, struct stored, message);
+    if (message->performative == REQUEST) {
+        stats_add_request(core, message);
+    }
     if (ph_wants_reply(message) && stored->block->requests == NULL) {
         stored->block->requests = core->offers.requests;
         atomic_fetch_add_explicit(&core->offers.requests->holders, 1, memory_order_relaxed);

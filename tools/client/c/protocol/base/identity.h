@@ -44,8 +44,9 @@ static inline bool has_cookie(const struct identity* identity) {
 
 /* The bytes that a tag adds to a frame of this type now. */
 static inline size_t tag_room(const struct identity* identity, uint8_t type) {
+    const bool is_control = type == TYPE_HEARTBEAT || type == TYPE_STATS_REPORT;
     const bool tagged = (type == TYPE_MESSAGE && identity->session.tags == TAG_ALL) ||
-                        (type == TYPE_HEARTBEAT && identity->session.tags != TAG_NOTHING);
+                        (is_control && identity->session.tags != TAG_NOTHING);
     return tagged ? TAG_ROOM : 0;
 }
 

@@ -70,6 +70,7 @@ ph_error reply_start(ph_core* core,
         data = job->collected;
         bytes = job->collected_bytes;
     }
+    count_end(job, performative == FAILURE, now);
     const ph_address to = ph_to_agent(request->from);
     struct delivery* const answer =
         delivery_new(AN_ANSWER, &to, data, bytes, job != NULL && job->extended ? headers : NULL);
@@ -118,6 +119,7 @@ void request_return(ph_core* core,
     static const ph_header kCode[] = {{PH_CODE_HEADER, "closed"}, {PH_UNBEGUN_HEADER, ""}, {0}};
     core->now = now;
     struct job* const job = job_find(core, &request->from, request->conversation, request->number);
+    count_discard(job);
     if (job == NULL || !job->extended || !is_for_capability || !is_wanted(job, now) ||
         core->ended) {
         reply_start(core, request, kClosed, sizeof kClosed - 1, kCode, FAILURE, now);

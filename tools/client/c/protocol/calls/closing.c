@@ -7,6 +7,7 @@
 #include "protocol/feeds/feeds.h"
 #include "protocol/pool/pool.h"
 #include "protocol/registration/registration.h"
+#include "protocol/stats/stats.h"
 #include "protocol/transport/transport.h"
 
 /* Then the agent's own requests end, and routers are told to choose other providers. */
@@ -149,6 +150,10 @@ uint64_t closing_due(ph_core* core) {
     }
     const uint64_t give_up_at = earlier(end->deadline, patience_ends_at(core));
     if (now >= give_up_at || all_sent(core)) {
+        const uint64_t report_at = now < give_up_at ? stats_finish(core) : 0;
+        if (report_at != 0) {
+            return earlier(give_up_at, report_at);
+        }
         closing_give_up(core, now);
         return now;
     }

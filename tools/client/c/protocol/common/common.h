@@ -66,6 +66,21 @@ static inline bool all_handlers_run(const ph_core* core) {
     return core->shares.sums.held[HANDLERS] >= core->inbox.handlers_max;
 }
 
+/* --- job_counts.c --- */
+
+/* In these four, the job may be NULL. */
+/* Its handler starts, or a binding queues it again. */
+void count_running(struct job* job, bool is_running, uint64_t now);
+/* The handler starts for a request that had no job while it was queued. */
+void count_basic_start(ph_core* core, const struct block* block, struct job* job, uint64_t now);
+/* Its handler has not started, and never will. */
+void count_discard(struct job* job);
+/* Completes it if it is running. Past its deadline it has failed, unless it was cancelled. */
+void count_end(struct job* job, bool failed, uint64_t now);
+
+/* It has expired, or its caller has cancelled it. */
+void count_unwanted(const ph_core* core, struct job* job);
+
 /* --- job_stages.c --- */
 
 void job_set_stage(ph_core* core, struct job* job, enum job_stage stage);

@@ -63,6 +63,7 @@ void job_block(ph_core* core, struct job* job, bool holds_up) {
 
 void job_forget(ph_core* core, struct job* job) {
     if (is_listed(&job->by_age)) {
+        count_end(job, false, core->now);
         job_drop_collected(core, job);
         job_set_stage(core, job, JOB_DONE);
         --job->caller->jobs;
@@ -89,6 +90,7 @@ void job_wake(ph_core* core, struct job* job) {
 void job_cancel(ph_core* core, struct job* job) {
     if (job != NULL) {
         atomic_store(&job->cancelled, true);
+        count_unwanted(core, job);
         list_remove(&job->unanswered);
         job_drop_collected(core, job);
         job_wake(core, job);

@@ -13,6 +13,7 @@ struct block* block_new(unsigned messages, size_t bytes) {
         atomic_init(&block->messages, messages);
         block->requests = NULL;
         block->job = NULL;
+        block->stats = NULL;
         block->header_bytes = 0;
         block->missed = 0;
         block->capability[0] = 0;

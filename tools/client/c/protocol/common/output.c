@@ -49,8 +49,11 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram) {
     uint8_t* const next = out->bytes + out->taken;
     const size_t length = datagram_length(next);
     next[6] &= (uint8_t)~SHARED; /* it may have been put back */
-    if (out->offers_sharing && (next[3] == TYPE_REGISTER || next[3] == TYPE_HEARTBEAT)) {
-        write16(next + 8, read16(next + 8) | OFFERS_SHARING);
+    /* Every ack renews or ends the router's agreement, so each request repeats the offer. */
+    if (out->offers_sharing &&
+        (next[3] == TYPE_REGISTER || next[3] == TYPE_HEARTBEAT || next[3] == TYPE_STATS_REPORT)) {
+        const bool accepts = out->accepts_padding && next[3] != TYPE_REGISTER;
+        write16(next + 8, read16(next + 8) | OFFERS_SHARING | (accepts ? ACCEPTS_PADDING : 0));
     }
     if ((next[2] & 15) * 16 > HEADER && next[HEADER] == TLV_TAG) {
         memset(next + HEADER + 2, 0, TAG_BYTES);
@@ -73,7 +76,8 @@ void output_put_back(ph_core* core, const uint8_t* datagram) {
 }
 
 bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram) {
-    return core->registration.moving && (datagram[3] == TYPE_MESSAGE || datagram[3] == TYPE_QUERY);
+    return core->registration.moving && (datagram[3] == TYPE_MESSAGE || datagram[3] == TYPE_QUERY ||
+                                         datagram[3] == TYPE_STATS_REPORT);
 }
 
 size_t ph_core_output_to(ph_core* core, const uint8_t** datagram, unsigned* router) {

@@ -227,6 +227,7 @@ static bool start_request(ph_core* core, const struct stored* request, uint64_t 
     }
     job_set_stage(core, job, JOB_STARTED);
     job->started_at = now;
+    count_running(job, true, now);
     ++core->backlog.started;
     return job->takes_parts || (!core->slots.are_fast && core->inbox.handlers_max == SIZE_MAX);
 }

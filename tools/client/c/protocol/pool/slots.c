@@ -16,18 +16,19 @@ void ph_core_set_slots(ph_core* core, unsigned slots) {
 }
 
 void slots_occupy(ph_core* core, const struct stored* messages) {
-    if (core->inbox.handlers_max == SIZE_MAX) {
+    const bool has_slots = core->inbox.handlers_max != SIZE_MAX;
+    if (!has_slots && core->stats.jobless == 0) {
         return;
     }
     for (const struct stored* each = messages; each != NULL; each = each->next) {
         const ph_message* const request = &each->message;
         struct job* job = each->block->job;
-        if (job == NULL && ph_wants_reply(request) &&
-            (job = job_find(core, &request->from, request->conversation, request->number)) ==
-                NULL) {
-            job = job_add(core, path_get(core, &request->from), request, NEVER);
+        if (job == NULL && ph_wants_reply(request) && (has_slots || each->block->stats != NULL)) {
+            job = job_find(core, &request->from, request->conversation, request->number);
+            job = job != NULL ? job : job_add(core, path_get(core, &request->from), request, NEVER);
+            count_basic_start(core, each->block, job, core->inbox.account[FOR_HANDLERS].taken_at);
         }
-        if (job != NULL && job->caller != NULL && job->stage != JOB_IN_SLOT) {
+        if (has_slots && job != NULL && job->caller != NULL && job->stage != JOB_IN_SLOT) {
             job_set_stage(core, job, JOB_IN_SLOT);
         }
     }

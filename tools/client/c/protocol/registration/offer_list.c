@@ -4,6 +4,7 @@
 
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
+#include "protocol/stats/stats.h"
 
 enum { TLV_AGENT_NAME = 32, TLV_LOAD = 35, TLV_OFFER, TLV_PATTERN, TLV_SESSION = 41, GLOB = 0 };
 
@@ -203,6 +204,9 @@ uint8_t* write_settings(const ph_core* core, uint8_t* at) {
     }
     if (core->offers.wanted.count != 0) {
         at = begin_tlv(at, TLV_OUTAGES, 0);
+    }
+    if (core->offers.wanted.count + core->offers.withdrawn.count != 0) {
+        at = begin_tlv(at, TLV_STATS_TOKEN, 0);
     }
     if (r->lease_ms != 0) {
         at = write32(begin_tlv(at, TLV_LEASE, 4), r->lease_ms);

@@ -3,6 +3,7 @@
 #include "protocol/registration/registration.h"
 
 #include "protocol/common/common.h"
+#include "protocol/stats/stats.h"
 
 enum {
     TLV_AGE = 52,
@@ -41,6 +42,11 @@ static bool may_be_held(const ph_core* core) {
 /* Without a key, an agent cannot be sure that another router takes it. */
 static bool may_try_others(const ph_core* core) {
     return core->registration.may_try && has_key(&core->identity);
+}
+
+/* Whether the current register continues an earlier one. */
+static bool adds_offers(const struct registration* r) {
+    return r->tlv_bytes != 0 && r->tlvs[0] == TLV_ADDS;
 }
 
 static bool may_beat(const struct registration* r) {
@@ -244,6 +250,7 @@ void registration_check_routes(ph_core* core, uint64_t now) {
 
 static void deregister(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
+    stats_flush(core);
     if (must_reach_router(r) && r->drain == DRAIN_ANNOUNCED && may_have_old_session(r, now)) {
         r->drain = DRAIN_NONE;
         registration_start(core, now); /* only a running session ends the old one */
@@ -502,7 +509,6 @@ static void deregistered(ph_core* core,
  * full and does not have the agent. */
 static void told_to_wait(ph_core* core, const struct frame* frame, uint64_t at, uint64_t now) {
     struct registration* const r = &core->registration;
-    const bool adds = r->tlv_bytes != 0 && r->tlvs[0] == TLV_ADDS;
     r->refusals = 0;
     bool stays = retry_after_take(&r->retry_after, r->router, at, frame->performative, now);
     if (r->retry_after.times >= DELAYS_MAX && !may_beat(r)) {
@@ -511,7 +517,7 @@ static void told_to_wait(ph_core* core, const struct frame* frame, uint64_t at, 
     }
     if (!stays) {
         ask_next(core, 0, now);
-    } else if (may_beat(r) && is_long_wait(at, now) && !adds) {
+    } else if (may_beat(r) && is_long_wait(at, now) && !adds_offers(r)) {
         heartbeat(core, now); /* the router has the agent, so heartbeats go on meanwhile */
     } else {
         repeat_at(r, TYPE_REGISTER, at);
@@ -597,8 +603,13 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         r->joined = r->router;
         ++r->joins;
         r->tells_departures = has_tlv(frame, TLV_DEPARTURE);
+        const uint8_t* const limit = payload_tlv(frame, TLV_LIMIT, 2);
+        core->deliveries.router_jumbo_bytes = limit != NULL ? read16(limit) : 0;
         r->moving = r->on_trial = false;
         pace_take_lease(&r->pace, frame);
+        if (!adds_offers(r)) {
+            stats_take_token(core, frame);
+        }
         offers_accepted(&core->offers, r->offered, now);
         if (r->offered < core->offers.wanted.count) {
             ask_offers(core, begin_tlv(r->tlvs, TLV_ADDS, 0), false, now);

@@ -66,6 +66,7 @@ struct ph_core {
     struct slots slots;
     struct health health;
     struct handover handover;
+    struct stats stats;
     struct receipts receipts;
     struct gatherings gatherings;
     struct room room;

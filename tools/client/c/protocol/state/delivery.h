@@ -114,6 +114,7 @@ struct fragment {
     struct delivery* delivery;
     uint64_t number, at; /* of its frame */
     bool repeated;
+    uint8_t weight; /* see standard_frames() */
 };
 
 /* How a delivery is divided, and which of its fragments must be sent. */
@@ -438,6 +439,10 @@ struct deliveries {
     ph_error lost_error; /* of the first one */
     bool keeps_failed;   /* for ph_finish() */
     struct link failed;
+
+    /* Limits of jumbo datagrams; 0: unknown. */
+    uint16_t host_jumbo_bytes, router_jumbo_bytes;
+    bool has_explicit_mtu;
 };
 
 enum {

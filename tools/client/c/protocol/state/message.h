@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "protocol/state/events.h"
+#include "protocol/state/stats.h"
 
 /* Counts the core and the requests that the program has not freed. The last of them frees it. */
 struct request_count {
@@ -63,6 +64,7 @@ struct job {
     bool is_turn; /* of a named conversation */
     uint8_t account;
     uint64_t started_at;
+    struct job_count count;
 
     /* Of its parts. */
     uintptr_t taker; /* for the host: the thread that has received the request */
@@ -108,6 +110,7 @@ struct block {
     atomic_uint messages;           /* that were not freed yet */
     struct request_count* requests; /* if it has a request */
     struct job* job;                /* of that, if its caller has the flag EXTENDED */
+    struct offer_stats* stats;      /* of its requests; valid only while they are queued */
     size_t header_bytes;            /* behind the data of its only message */
     uint64_t missed;                /* before its first message */
     struct trace trace;

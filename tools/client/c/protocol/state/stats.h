@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A provider's request counts, and the reports that carry them to its router. */
+#pragma once
+
+#include "protocol/base/containers.h"
+
+enum { DURATION_BUCKETS = 8 };
+
+struct request_gauges {
+    uint32_t queued, running;
+};
+
+/* The requests that have completed since the last report. */
+struct completions {
+    uint32_t count, failed;
+    uint64_t duration;
+    uint32_t buckets[DURATION_BUCKETS];
+};
+
+/* It exists while the offer has open requests or unreported counts, even after a withdrawal. */
+struct offer_stats {
+    struct link link;
+    struct request_gauges gauges, reported;
+    struct completions completed;
+    bool is_pattern;
+    char name[];
+};
+
+/* A part of each job. */
+struct job_count {
+    struct offer_stats* offer; /* NULL: the job is not counted, or no longer */
+    uint64_t started_at;
+    bool is_running;
+    bool is_cancelled; /* before its deadline */
+};
+
+struct stats {
+    struct link offers;
+    size_t offer_count;
+    struct cached_offer* cache; /* by capability id; may be NULL */
+    size_t jobless;             /* queued requests of basic callers, which have no job yet */
+    uint32_t token;             /* 0: the router accepts no reports */
+    uint64_t sequence;          /* of the newest report */
+    struct link unacknowledged; /* reports, oldest first */
+    uint64_t report_at;         /* 0: not scheduled */
+    uint64_t sent_at, backoff;
+    uint64_t closing_since; /* 0: the agent is not waiting for the ACK of its final report */
+};

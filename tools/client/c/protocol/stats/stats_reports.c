@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Reports the request counts to the agent's router, and retransmits them until it acknowledges. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/stats/stats.h"
+
+enum {
+    PAYLOAD_MAX = DATAGRAM_MIN - HEADER - TAG_ROOM,
+    COUNTS_BYTES = 21 + 4 * DURATION_BUCKETS, /* of TLV_OFFER_STATS, before the name */
+    WINDOW = 16,       /* sequence numbers, from the oldest unacknowledged one */
+    FINAL_WINDOW = 32, /* the burst that a router accepts */
+    FINAL_TRIES = 4,
+    HEARTBEATS_PER_REPORT = 3,
+};
+
+_Static_assert(PAYLOAD_MAX / (2 + COUNTS_BYTES) == 8, "a router accepts 8 offers in a report");
+
+static const uint64_t kHeartbeat = 1000 * MS;
+static const uint64_t kFinalTry = 25 * MS; /* plus two RTTs */
+static const uint64_t kFinalWaitMax = 500 * MS;
+
+struct stats_report {
+    struct link link;
+    uint64_t sequence;
+    size_t bytes;
+    uint8_t payload[PAYLOAD_MAX];
+};
+
+static struct stats_report* report_at(struct link* link) {
+    return OWNER(link, struct stats_report, link);
+}
+
+static void discard_reports(struct stats* stats) {
+    for (struct link* at; (at = list_take(&stats->unacknowledged)) != NULL;) {
+        free(report_at(at));
+    }
+}
+
+void stats_open(struct stats* stats) {
+    list_clear(&stats->offers);
+    list_clear(&stats->unacknowledged);
+}
+
+void stats_close(struct stats* stats) {
+    discard_reports(stats);
+    stats_clear_cache(stats);
+    for (struct link* at; (at = list_take(&stats->offers)) != NULL;) {
+        free(OWNER(at, struct offer_stats, link));
+    }
+}
+
+/* --- encoding --- */
+
+/* NULL: the window is full, or there is no memory. */
+static struct stats_report* add_report(struct stats* stats, unsigned window) {
+    if (!list_is_empty(&stats->unacknowledged) &&
+        stats->sequence + 1 >= report_at(stats->unacknowledged.next)->sequence + window) {
+        return NULL;
+    }
+    struct stats_report* const report = calloc(1, sizeof *report);
+    if (report != NULL) {
+        report->sequence = ++stats->sequence;
+        report->bytes = 2 + sizeof stats->token;
+        write32(begin_tlv(report->payload, TLV_STATS_TOKEN, sizeof stats->token), stats->token);
+        list_append(&stats->unacknowledged, &report->link);
+    }
+    return report;
+}
+
+static size_t value_bytes(const struct offer_stats* offer) {
+    return COUNTS_BYTES + strlen(offer->name);
+}
+
+static void append_offer(struct stats_report* report, const struct offer_stats* offer) {
+    uint8_t* at = begin_tlv(report->payload + report->bytes, TLV_OFFER_STATS, value_bytes(offer));
+    *at++ = offer->is_pattern ? 1 : 0;
+    at = write32(write32(at, offer->gauges.queued), offer->gauges.running);
+    at = write64(write32(at, offer->completed.failed), offer->completed.duration);
+    for (unsigned i = 0; i < DURATION_BUCKETS; ++i) {
+        at = write32(at, offer->completed.buckets[i]);
+    }
+    report->bytes = (size_t)(write_bytes(at, offer->name, strlen(offer->name)) - report->payload);
+}
+
+static bool has_changed(const struct offer_stats* offer) {
+    return offer->completed.count != 0 || offer->gauges.queued != offer->reported.queued ||
+           offer->gauges.running != offer->reported.running;
+}
+
+/* Moves the counts into new reports, or drops them if the router accepts none. Offers that do not
+ * fit the window come first the next time. */
+static void collect(struct stats* stats, unsigned window) {
+    struct stats_report* report = NULL;
+    struct link* at = stats->offers.next;
+    for (size_t left = stats->offer_count; left != 0; --left) {
+        struct offer_stats* const offer = OWNER(at, struct offer_stats, link);
+        at = at->next;
+        if (stats->token != 0 && has_changed(offer)) {
+            const bool fits =
+                report != NULL && report->bytes + 2 + value_bytes(offer) <= PAYLOAD_MAX;
+            if (!fits && (report = add_report(stats, window)) == NULL) {
+                return;
+            }
+            append_offer(report, offer);
+        }
+        offer->reported = offer->gauges;
+        offer->completed = (struct completions){0};
+        if (offer->gauges.queued == 0 && offer->gauges.running == 0) {
+            stats_remove_offer(stats, offer);
+        } else {
+            list_append(&stats->offers, &offer->link);
+        }
+    }
+}
+
+/* --- transmission --- */
+
+/* It differs from that of the registration, so that no response is mistaken for a heartbeat's. */
+static uint64_t report_conversation(const ph_core* core) {
+    return ~core->registration.conversation;
+}
+
+static void transmit(ph_core* core) {
+    const struct link* const reports = &core->stats.unacknowledged;
+    for (struct link* at = reports->next; at != reports; at = at->next) {
+        const struct frame frame = {.to = router_id(),
+                                    .conversation = report_conversation(core),
+                                    .number = report_at(at)->sequence,
+                                    .flags = EXTENDED,
+                                    .type = TYPE_STATS_REPORT,
+                                    .data = report_at(at)->payload,
+                                    .bytes = report_at(at)->bytes};
+        output_frame(core, &frame);
+    }
+    core->stats.sent_at = core->now;
+}
+
+void stats_take_token(ph_core* core, const struct frame* ack) {
+    struct stats* const stats = &core->stats;
+    const uint8_t* const value = payload_tlv(ack, TLV_STATS_TOKEN, sizeof stats->token);
+    const uint32_t token = value != NULL ? read32(value) : 0;
+    stats_clear_cache(stats); /* the offers may have changed */
+    stats->sent_at = 0;       /* and so may the session key */
+    if (token == stats->token) {
+        return;
+    }
+    stats->token = token;
+    discard_reports(stats); /* the previous session may have counted them */
+    for (struct link* at = stats->offers.next; at != &stats->offers; at = at->next) {
+        OWNER(at, struct offer_stats, link)->reported = (struct request_gauges){0};
+    }
+}
+
+bool stats_take_response(ph_core* core, const struct frame* frame) {
+    if (frame->conversation != report_conversation(core)) {
+        return false;
+    }
+    const struct link* const reports = &core->stats.unacknowledged;
+    for (struct link* at = reports->next; frame->type == TYPE_ACK && at != reports; at = at->next) {
+        if (report_at(at)->sequence == frame->number) {
+            list_remove(at);
+            free(report_at(at));
+            if (has_tlv(frame, TLV_STATS_TOKEN)) { /* a restarted router has restored the session */
+                stats_take_token(core, frame);
+            }
+            break;
+        }
+    }
+    return true;
+}
+
+/* During a move or a failover, the counts are kept for the next router. */
+static bool has_session(const struct registration* r) {
+    return r->state == PH_REGISTERED && !r->returning && r->leave_by == 0;
+}
+
+uint64_t stats_due(ph_core* core) {
+    struct stats* const stats = &core->stats;
+    if ((stats->offer_count == 0 && list_is_empty(&stats->unacknowledged)) ||
+        !has_session(&core->registration)) {
+        stats->report_at = 0;
+        return NEVER;
+    }
+    const uint64_t now = core->now, heartbeat = latest(kHeartbeat, core->registration.pace.told);
+    const uint64_t interval = HEARTBEATS_PER_REPORT * heartbeat;
+    if (list_is_empty(&stats->unacknowledged)) {
+        if (stats->report_at != 0 && now >= stats->report_at) {
+            stats_end_abandoned(core);
+            collect(stats, WINDOW);
+            transmit(core);
+            stats->backoff = heartbeat;
+        }
+        if (now >= stats->report_at) { /* a random phase spreads the reports of many agents */
+            stats->report_at = now + interval - (now + core->incarnation) % interval;
+        }
+    } else if (now >= stats->sent_at + latest(stats->backoff, heartbeat)) {
+        transmit(core);
+        stats->backoff = earlier(2 * stats->backoff, 4 * interval);
+    }
+    return list_is_empty(&stats->unacknowledged)
+               ? stats->report_at
+               : stats->sent_at + latest(stats->backoff, heartbeat);
+}
+
+/* --- closing --- */
+
+uint64_t stats_finish(ph_core* core) {
+    struct stats* const stats = &core->stats;
+    const struct registration* const r = &core->registration;
+    if (stats->token == 0 || !has_session(r)) {
+        return 0;
+    }
+    if (stats->closing_since == 0) {
+        stats->closing_since = core->now;
+        stats->sent_at = 0;
+        stats_fail_running(core);
+        collect(stats, FINAL_WINDOW);
+    }
+    /* A pending register may have replaced the session key, which only its ACK confirms. */
+    const bool is_rekeying = r->asked == TYPE_REGISTER || r->registered_at > stats->closing_since;
+    const uint64_t pause = kFinalTry + 2 * r->pace.round_trip;
+    const uint64_t until =
+        stats->closing_since + earlier(kFinalWaitMax, is_rekeying ? NEVER : FINAL_TRIES * pause);
+    if (list_is_empty(&stats->unacknowledged) || core->now >= until) {
+        return 0;
+    }
+    if (stats->sent_at == 0 || core->now >= stats->sent_at + pause) {
+        transmit(core);
+    }
+    return earlier(until, stats->sent_at + pause);
+}
+
+void stats_flush(ph_core* core) {
+    stats_fail_running(core);
+    collect(&core->stats, FINAL_WINDOW);
+    transmit(core);
+    transmit(core); /* there is no time for a retransmission */
+}
