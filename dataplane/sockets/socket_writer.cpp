@@ -45,6 +45,20 @@ bool is_of_link(const WireHeader& header) noexcept {
                             (header.flags & routing::flag::relayed));
 }
 
+// No GSO batch has both kinds; see "Jumbo datagrams" in routing/agent-protocol.md.
+constexpr unsigned kReliableJumbo = 1;
+constexpr unsigned kUnreliableStandard = 2;
+
+unsigned size_kind_of(const WireHeader* header, std::uint32_t bytes) noexcept {
+    const bool is_reliable =
+        header != nullptr &&
+        (header->flags & (routing::flag::acknowledge | routing::flag::report)) != 0;
+    if (bytes > TrainLayout::kEthernetMtu) {
+        return is_reliable ? kReliableJumbo : 0;
+    }
+    return is_reliable ? 0 : kUnreliableStandard;
+}
+
 // Probes and path tests try the size of a path, and a frame on a detour does not tell its length.
 bool may_share(const WireHeader* header) noexcept {
     return header != nullptr && static_cast<Type>(header->type) == Type::message &&
@@ -204,9 +218,12 @@ void SocketWriter::join_train(const Way& way, Payload& payload) noexcept {
     std::uint16_t& last = last_train_[(peer * 0x9e37'79b1U >> 16) % last_train_.size()];
     if (last < train_count_ && trains_[last].way == way) {
         TrainLayout& layout = trains_[last].layout;
-        const bool is_alike = layout.shares() == (is_shareable && trains_[last].peer_shares);
+        const unsigned size_kinds = trains_[last].size_kinds | size_kind_of(header, bytes);
+        const bool is_alike = layout.shares() == (is_shareable && trains_[last].peer_shares) &&
+                              size_kinds != (kReliableJumbo | kUnreliableStandard);
         const auto place = is_alike ? layout.add(bytes) : TrainLayout::Place::none;
         if (place != TrainLayout::Place::none) {
+            trains_[last].size_kinds = size_kinds;
             payload.train = last;
             payload.place = static_cast<std::uint16_t>(layout.frames() - 1);
             payload.begins_datagram = place == TrainLayout::Place::next_datagram;
@@ -216,6 +233,7 @@ void SocketWriter::join_train(const Way& way, Payload& payload) noexcept {
     last = static_cast<std::uint16_t>(train_count_++);
     Train& train = trains_[last];
     train.way = way;
+    train.size_kinds = size_kind_of(header, bytes);
     const SharingPeers::Key key(way.peer, way.peer_port);
     train.peer_shares = sharing_.has(key, now_ms_);
     Sharing sharing = Sharing::none;

@@ -67,6 +67,7 @@ class SocketWriter {
     struct Train {
         Way way;
         bool peer_shares = false;
+        unsigned size_kinds = 0;  // of its frames; see size_kind_of()
         TrainLayout layout;
         std::uint16_t first = 0;  // in ordered_
         std::span<iovec> parts;   // frames and padding

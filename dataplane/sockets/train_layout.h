@@ -13,6 +13,8 @@ class TrainLayout {
     enum class Sharing : std::uint8_t { none, little_padding, any_padding };
     enum class Place : std::uint8_t { none, same_datagram, next_datagram };
 
+    static constexpr std::uint32_t kEthernetMtu = 1'500;
+
     TrainLayout() = default;
 
     // Begins with one frame. Without GSO there is only one datagram.
@@ -58,7 +60,6 @@ class TrainLayout {
     static constexpr std::uint32_t kDatagramsMax = 64;  // UDP_MAX_SEGMENTS before Linux 6.9
     static constexpr std::uint32_t kOuterBytes = 42;    // that a frame saves by sharing
     static constexpr std::uint32_t kPaddingShare = 16;
-    static constexpr std::uint32_t kEthernetMtu = 1'500;
     // The padding that one frame may add to a batch of jumbo datagrams.
     static constexpr std::uint32_t kJumboPaddingMax = 4'096;
 

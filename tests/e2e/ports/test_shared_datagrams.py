@@ -12,7 +12,7 @@ from lab.laboratory import client
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
 
-OFFERS, ANSWERS_OFFER, SHARED, HEARTBEAT = 512, 2, 4, 17
+OFFERS, ANSWERS_OFFER, SHARED, HEARTBEAT, ACKNOWLEDGE = 512, 2, 4, 17, 64
 PAYLOADS = [bytes([number + 1]) * (37 * number % 200) for number in range(40)]
 
 BURST = """
@@ -86,6 +86,18 @@ def test_only_an_agent_that_offers_it_gets_shared_datagrams(lab, address):
     assert beat(receiver, 0) == 0
     send_at_once(router, sender, receiver)
     assert payloads_at(receiver, len(PAYLOADS)) == PAYLOADS
+
+
+def test_unacknowledged_frames_stay_out_of_jumbo_datagrams(lab):
+    space, router = on_loopback(lab, mtu=9_000)
+    sender, receiver = (registered(lab, space, "127.0.0.1") for _ in range(2))
+    beat(receiver, OFFERS)
+    router.signal(signal.SIGSTOP)
+    for _ in range(3):
+        sender.send(receiver.id, b"small" * 200)
+        sender.send(receiver.id, b"large" * 600, flags=ACKNOWLEDGE)
+    router.signal(signal.SIGCONT)
+    assert [len(each) for each in shared_payloads_at(receiver, 6)[1]] == [1_064, 3_064] * 3
 
 
 def test_each_frame_of_a_shared_datagram_is_checked(lab):

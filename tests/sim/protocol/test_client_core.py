@@ -189,6 +189,17 @@ def test_frames_share_datagrams_with_padding(core, sizes, pads, frames, datagram
     assert [*counts] == [frames, datagrams]
 
 
+@pytest.mark.parametrize("step", [1, -1])
+@pytest.mark.parametrize("flags, frames", [(0, 1), (ACKNOWLEDGE, 2)])
+def test_only_acknowledged_frames_join_a_jumbo_batch(core, flags, frames, step):
+    given = b"".join(HEADER.pack(0x5048, 0x14, MESSAGE, 0, 0, 0x50, 8, EXTENDED | flag, size - 64,
+                                 0, RECEIVER, RECEIVER, 0, 0).ljust(size, b"\0")
+                     for size, flag in [(1_000, flags), (3_000, ACKNOWLEDGE)][::step])
+    counts = (ctypes.c_uint * 2)()
+    core.c.first_shared_train_of(given, len(given), True, counts)
+    assert counts[0] == frames
+
+
 @pytest.mark.parametrize("least_ms, factor", [(90, 0.9), (10, 0.7), (500, 0.7), (0, 0.7)])
 def test_a_loss_shrinks_the_window_whatever_timeouts_have_left_of_the_least_trip(core, least_ms,
                                                                                  factor):

@@ -10,8 +10,21 @@ enum {
     JUMBO_PADDING_MAX = 4096, /* that one frame may add to a batch of jumbo datagrams */
 };
 
+/* A path may silently stop passing jumbo datagrams. Frames that nobody retransmits must then not
+ * be lost with them, so no batch has both kinds. */
+enum { RELIABLE_JUMBO = 1, UNRELIABLE_STANDARD = 2 };
+
+static unsigned size_kind_of(const uint8_t* frame, size_t bytes) {
+    const bool is_reliable = (read16(frame + 8) & (ACKNOWLEDGE | REPORT)) != 0;
+    if (bytes > ETHERNET_MTU) {
+        return is_reliable ? RELIABLE_JUMBO : 0;
+    }
+    return is_reliable ? 0 : UNRELIABLE_STANDARD;
+}
+
 struct train train_of(const uint8_t* frame, size_t bytes) {
-    return (struct train){frame, bytes, bytes, bytes, latest(bytes, DATAGRAM_MIN), 1, 1};
+    return (struct train){
+        frame, bytes, bytes, bytes, latest(bytes, DATAGRAM_MIN), 1, 1, size_kind_of(frame, bytes)};
 }
 
 /* A link drops a train as a whole if its datagrams are too long. So the probes for sizes leave
@@ -49,12 +62,14 @@ enum train_place train_add(
                                 .last = last,
                                 .room = latest(train->room, bytes),
                                 .frames = train->frames + 1,
-                                .datagrams = train->datagrams + (joins ? 0 : 1)};
+                                .datagrams = train->datagrams + (joins ? 0 : 1),
+                                .size_kinds = train->size_kinds | size_kind_of(frame, bytes)};
     if (sharing == ANY_PADDING && grown.each > ETHERNET_MTU &&
         padding_of(&grown) - padding_of(train) > JUMBO_PADDING_MAX) {
         sharing = LITTLE_PADDING;
     }
     if (frame != train->first + train->bytes || !may_share(frame) || !may_share(train->first) ||
+        grown.size_kinds == (RELIABLE_JUMBO | UNRELIABLE_STANDARD) ||
         !is_allowed(&grown, sharing, has_gso)) {
         return NOT_IN_TRAIN;
     }

@@ -21,6 +21,7 @@ struct train {
     size_t last;
     size_t room; /* in a datagram: that of the longest frame, so sharing needs no MTU of its own */
     unsigned frames, datagrams;
+    unsigned size_kinds; /* of its frames; see size_kind_of() */
 };
 
 enum train_place { NOT_IN_TRAIN, SAME_DATAGRAM, NEXT_DATAGRAM };
