@@ -138,7 +138,7 @@ ROWS = (
     # The mean service time is 148 ms, so the workers are busy 80% of the time.
     Row("slow-workers", (Line("{receivers} slow workers, median wait", "median_us"),
                          Line("{receivers} slow workers, 99th percentile of the wait", "p99_us")),
-        True, receivers=16, warm_ms=1_000, send_ms=4_000, rate=86, work_ms=100),
+        True, receivers=16, warm_ms=2_000, send_ms=8_000, rate=86, work_ms=100),
     Row("veth-request", (Line("veth, request and reply, {size} bytes", "median_us"),), True,
         warm_ms=50, veth=True),
     Row("veth-1300", (Line(f"veth, {STREAM}", "per_second"),), False, least_size=700, size=1_300,

@@ -108,7 +108,8 @@ class Result(NamedTuple):
             return median >= bound if self.line.figure in HIGHER_IS_BETTER else median <= bound
         if ratio is None or self.line.goal is None:
             return None
-        return (1 if self.is_tie() else ratio) >= self.line.goal
+        # One stalled run can make the ranges overlap, although the medians are far apart.
+        return (1 if self.is_tie() and ratio >= 0.9 else ratio) >= self.line.goal
 
     def goal_text(self) -> str:
         if self.line.bound is None:
