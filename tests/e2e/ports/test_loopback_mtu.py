@@ -6,7 +6,10 @@ import sys
 
 import pytest
 
+from client.javascript import build as builder
+from e2e.javascript.javascript_lab import get_or_skip
 from lab.socket_routers import socket_port
+from testing import npm
 from testkit.hosts import CLIENT
 
 PORT = "[port a]\ndevice = socket\nrole = edge\naddresses = 127.0.0.1\n"
@@ -22,6 +25,19 @@ async def main(mtu):
             data = os.urandom(65_536)
             assert (await caller.request("echo", data, wait_for_provider=True)).data == data
 asyncio.run(main(int(sys.argv[1]) or None))
+"""
+NODE_ECHO = """
+const { Agent } = require(process.argv[1] + "/dist/node.cjs");
+(async (mtu) => {
+  const provider = await Agent.open("127.0.0.1", { mtu, serve: { echo: ({ data }) => data } });
+  const caller = await Agent.open("127.0.0.1", { mtu });
+  for (let i = 0; i < 40; ++i) {
+    const data = require("node:crypto").randomBytes(65536);
+    require("node:assert")(data.equals((await caller.request("echo", data)).data));
+  }
+  await caller.close();
+  await provider.close();
+})(Number(process.argv[2]) || undefined);
 """
 
 
@@ -70,3 +86,12 @@ def test_clients_discover_it_without_drops(lab, other_address, mtu, buffer, grow
     frames = router.ports()["a"]["received"]
     assert (frames < 80 * 65_536 / 1_472) == grows, frames
     assert router.drops("too_large") == 0
+
+
+@pytest.mark.timed
+@pytest.mark.parametrize("mtu, grows", [(0, True), (1_500, False)])
+def test_nodejs_discovers_it_unless_mtu_is_set(lab, mtu, grows):
+    space = lab.namespace("r")
+    router = lab.router("r", [socket_port("a", "edge", ["127.0.0.1"])], space).start()
+    space.run(get_or_skip(npm.node, 20), "-e", NODE_ECHO, get_or_skip(builder.package), mtu)
+    assert (router.ports()["a"]["received"] < 80 * 65_536 / 1_472) == grows

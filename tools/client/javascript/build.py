@@ -146,6 +146,13 @@ def bundle(folder: pathlib.Path, platform: str, output: str, *options: str) -> l
     return list(result["exports"])
 
 
+def compressed(file: pathlib.Path) -> bytes:
+    """In gzip format. Zopfli, if it is installed, saves a few percent of the browser bundle."""
+    if shutil.which("zopfli"):
+        return subprocess.check_output(["zopfli", "-c", file])
+    return gzip.compress(file.read_bytes(), mtime=0)
+
+
 def package() -> pathlib.Path:
     """The folder of the whole package. A program in it can import "posthaste"."""
     types, module = declarations(), core()
@@ -153,7 +160,7 @@ def package() -> pathlib.Path:
     def fill(folder: pathlib.Path) -> None:
         dist = folder / "dist"
         copy_project(folder)
-        (folder / "src/core.wasm.gz").write_bytes(gzip.compress(module.read_bytes(), mtime=0))
+        (folder / "src/core.wasm.gz").write_bytes(compressed(module))
         names = ", ".join(bundle(folder, "browser", "dist/browser.js", "--format=esm", "--minify",
                                  "--keep-names"))
         bundle(folder, "node", "dist/node.library.cjs", "--format=cjs",

@@ -70,6 +70,8 @@ export class Network {
         this.#aim(channel, endpoint, holdsOldPort !== 0),
       send: (channel: number, at: number, bytes: number) =>
         this.#channels[channel]?.socket?.send(this.core.view(at, bytes)),
+      isLoopback: (endpoint: number) =>
+        /^(127\.|::1 )/.test(this.#addresses[endpoint - this.#gates.length] ?? ""),
       isFull: (channel: number) => (this.#channels[channel]?.socket?.queued() ?? 0) > QUEUED_MAX,
       redial: (place: number, step: Redial) => this.#redial(place, step),
     };

@@ -52,7 +52,7 @@ export class Session implements Listener {
 
   async open(given: Addresses, port = 0): Promise<this> {
     const { connection, options } = this, { core, network } = connection;
-    const { id = "", name = "", serve = {}, query, signal } = options;
+    const { id = "", name = "", serve = {}, mtu = null, query, signal } = options;
     const routers = addressesOf(given);
     const timeout = milliseconds(options.timeout, ROUTER_MS);
     if (routers.length === 0) throw new TypeError("specify at least one router");
@@ -68,7 +68,7 @@ export class Session implements Listener {
       routers: list, id, name, offers: Object.keys(serve),
       port: integer("port", port, 0, 65_535),
       lease: integer("lease", options.lease ?? 0, 0, 2 ** 32 - 1),
-      mtu: integer("mtu", options.mtu ?? 1500, 1280, 9216),
+      mtu: mtu === null ? 0 : integer("mtu", mtu, 1280, 9216),
       handlersMax: integer("handlersMax", options.handlersMax ?? 10_000, 1, 2 ** 31),
     });
     if (!opened) throw new IdentityError(connection.reasons.get(Code.Identity) ?? "out of memory");

@@ -59,8 +59,8 @@ export interface OpenOptions extends WaitOptions {
   /** By default the router's. */
   lease?: number;
   /**
-   * The longest IP packet that the agent sends, 1280 to 9216 bytes. By default 1500.
-   * 9000 speeds up large messages if every path allows it, as with a router on loopback.
+   * The longest IP packet that the agent sends, 1280 to 9216 bytes. By default 1500, which grows
+   * to 9000 on loopback or through a gate if the whole path allows it.
    */
   mtu?: number;
   /**

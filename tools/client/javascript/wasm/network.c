@@ -14,6 +14,7 @@
 
 enum {
     GATE_MESSAGE_MAX = 128 << 10,
+    JUMBO_BYTES = 9000 - 48, /* without the IPv6 and UDP headers */
     DATAGRAM_OVERHEAD = 852, /* that Linux counts in a socket's buffer */
     ADDRESSES_MAX = 64,      /* of one name */
 };
@@ -23,6 +24,7 @@ IMPORT(lookUp) void host_look_up(unsigned name, const char* host, uint16_t port)
 /* Gives a channel a new socket for this endpoint, or none for a gate. */
 IMPORT(aim) void host_aim(unsigned channel, unsigned endpoint, bool holds_old_port);
 IMPORT(send) void host_send(unsigned channel, const uint8_t* data, size_t bytes);
+IMPORT(isLoopback) bool host_is_loopback(unsigned endpoint);
 IMPORT(isFull) bool host_is_full(unsigned channel);
 IMPORT(redial) void host_redial(unsigned gate, enum redial_step step);
 
@@ -72,6 +74,10 @@ static void follow_registration(const struct registration* r) {
         network.joins = r->joins;
         network.joined ^= network.moving;
         network.channel[network.joined].has_registered = true;
+        /* Node.js can neither read a route's MTU nor prevent IP fragmentation. */
+        const bool allows_jumbo = gate_of(network.joined) != NULL ||
+                                  host_is_loopback(network.channel[network.joined].endpoint);
+        kConnection->core->deliveries.host_jumbo_bytes = allows_jumbo ? JUMBO_BYTES : 0;
     }
     network.moving = r->moving;
     if (network.moves != r->moves) {
