@@ -146,7 +146,6 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
             return;
         }
         size_divided(core, delivery);
-        jumbo_divided(core, delivery);
     }
     assert(index <= delivery->fragments.sent && index < delivery->fragments.count);
     const bool repeated = index < delivery->fragments.sent;

@@ -23,7 +23,7 @@ static unsigned limit_of(const ph_core* core, const struct delivery* delivery) {
     const bool is_allowed = limit > all->datagram_max && !all->has_explicit_mtu &&
                             delivery->repeat != PH_NEVER && (delivery->flags & PACKED) == 0 &&
                             !path->basic && core->now >= path->outage.basic_until &&
-                            size_of(core, path) == all->datagram_bytes;
+                            path->sizing.datagram_bytes >= all->datagram_bytes;
     return is_allowed ? limit : 0;
 }
 
@@ -39,12 +39,12 @@ static uint64_t backoff_of(const struct jumbo* jumbo) {
     return kFirstBackoff << 2 * jumbo->backoff_step;
 }
 
-void jumbo_divided(ph_core* core, const struct delivery* delivery) {
+unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery) {
     struct path* const path = delivery->path;
     struct jumbo* const jumbo = &path->jumbo;
     const unsigned limit = limit_of(core, delivery), buffer = core->deliveries.burst_frames;
     if (limit == 0 || jumbo->bytes != 0) {
-        return;
+        return 0;
     }
     jumbo->fragments =
         (uint8_t)earlier(jumbo->fragments + delivery->fragments.count, FRAGMENTS_PER_PROBE);
@@ -52,18 +52,18 @@ void jumbo_divided(ph_core* core, const struct delivery* delivery) {
     if (jumbo->fragments < FRAGMENTS_PER_PROBE || !is_extended || path->trip.least <= 0 ||
         path->trip.least > kRttMax || (buffer != 0 && buffer < BUFFER_FRAMES_MIN) ||
         throttle_is_recent(core, core->now)) {
-        return;
+        return 0;
     }
     if (jumbo->changed_at != 0) {
         if (core->now < jumbo->changed_at + backoff_of(jumbo)) {
-            return;
+            return 0;
         }
         jumbo->backoff_step = (uint8_t)earlier(jumbo->backoff_step + 1U, BACKOFF_STEPS);
     }
     jumbo->fragments = 0;
     jumbo->changed_at = core->now;
     jumbo->probed_bytes = (uint16_t)limit;
-    size_probe_once(core, delivery, limit);
+    return limit;
 }
 
 void jumbo_acknowledged(struct path* path, const struct path* peer, unsigned size) {
@@ -90,8 +90,12 @@ void jumbo_fall_back(ph_core* core, const struct delivery* delivery) {
 
 /* A probe could not settle the doubt: it may reach another provider, and no policy redirects it. */
 void jumbo_retransmitted(ph_core* core, const struct delivery* delivery, size_t size) {
-    const bool was_overloaded = delivery->retry.refusal == OVERLOADED &&
-                                __builtin_popcount(delivery->copies.open) < FALLBACK_ATTEMPT;
+    unsigned unanswered = 0;
+    for (unsigned open = delivery->copies.open; open != 0; open &= open - 1) {
+        ++unanswered;
+    }
+    const bool was_overloaded =
+        delivery->retry.refusal == OVERLOADED && unanswered < FALLBACK_ATTEMPT;
     if (delivery->copies.attempt >= FALLBACK_ATTEMPT && !was_overloaded) {
         jumbo_fall_back(core, delivery);
     }

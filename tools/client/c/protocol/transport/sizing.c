@@ -131,9 +131,11 @@ static bool prepare_probes(ph_core* core, struct path* path, const struct delive
     return true;
 }
 
-void size_probe_once(ph_core* core, const struct delivery* about, unsigned size) {
+/* Sends one probe along the path of a message, outside of any round. */
+static void probe_jumbo(ph_core* core, const struct delivery* about) {
+    const unsigned size = jumbo_next_probe(core, about);
     struct path* const path = about->path;
-    if (prepare_probes(core, path, about)) {
+    if (size != 0 && prepare_probes(core, path, about)) {
         if (path->sizing.to != NULL) {
             remember(core, path, path->sizing.conversation, number_of_round(&path->sizing));
         }
@@ -203,6 +205,7 @@ void size_divided(ph_core* core, const struct delivery* delivery) {
     if (core->now >= delivery->path->sizing.raise_at) {
         probe(core, delivery->path, delivery);
     }
+    probe_jumbo(core, delivery);
 }
 
 uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation, uint64_t number) {

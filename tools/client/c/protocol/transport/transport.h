@@ -155,13 +155,12 @@ uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation,
 /* Returns the path whose round of probes it ends, or NULL. */
 struct path* size_reported(ph_core* core, const uint8_t* report, struct path* peer);
 void size_refused(ph_core* core, const struct frame* error, unsigned limit);
-/* Sends one probe along the path of a message, outside of any round. */
-void size_probe_once(ph_core* core, const struct delivery* about, unsigned size);
 
 /* --- jumbo.c --- */
 /* The datagram size for this message; 0: the standard size. */
 unsigned jumbo_size(const ph_core* core, const struct delivery* delivery);
-void jumbo_divided(ph_core* core, const struct delivery* delivery);
+/* Counts a fragmented message. Returns the size of a probe that must be sent now, or 0. */
+unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery);
 /* `peer` has acknowledged a probe of the path. */
 void jumbo_acknowledged(struct path* path, const struct path* peer, unsigned size);
 void jumbo_retransmitted(ph_core* core, const struct delivery* delivery, size_t size);
