@@ -20,14 +20,15 @@ ON_BOTH_PORTS = pytest.mark.parametrize("port", ["edge", "fabric"])
 
 
 class BusySite:
-    """Twelve callers at the first router send requests to a provider at the second."""
+    """Twelve callers at the first router send requests to providers at the second."""
 
     def __init__(self, site: VirtualSite, agents: VirtualProcesses) -> None:
         self.site, self.faults, self.clock = site, site.faults, site.lab.clock
-        provider = agents.guest("provider", R2).opened()
         self.callers = [agents.guest("caller", *routers).opened()
                         for routers in 6 * [(R1, R2), (SHARED,)]]
         for caller in self.callers:
+            # A provider's replies all take one queue, so it takes many providers to load both.
+            provider = agents.guest("provider", R2).opened()
             caller.add(Traffic("request", (provider.name,), 0.25, timeout=2.0))
         self.clock.let_pass(3)
 
