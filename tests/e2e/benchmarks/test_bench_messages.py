@@ -229,8 +229,8 @@ def test_a_line_has_medians_ranges_and_the_best_way_of_nats():
 
 @pytest.mark.parametrize("library, single, ratio, result", [
     ((400, 500), (200, 220), "2.00", "met"), ((200, 220), (400, 500), "2.00", "met"),
-    ((400, 500), (68, 100), "0.80 (tie)", "met"), ((400, 500), (69, 99), "0.80", "missed"),
-    ((400, 500), (110, 310), "2.00 (tie)", "met")])
+    ((400, 500), (68, 100), "0.80 (tie)", "missed"), ((400, 500), (69, 99), "0.80", "missed"),
+    ((400, 500), (110, 310), "2.00 (tie)", "met"), ((400, 500), (90, 110), "0.95 (tie)", "met")])
 def test_the_better_client_counts_and_overlapping_ranges_tie(library, single, ratio, result):
     ways = {"": turns("median_us", *library), rows.SINGLE_THREADED: turns("median_us", *single)}
     line, = table.results(rows.ROWS[0].with_goal(1), turns("median_us", 100, 110), ways, {})
