@@ -129,7 +129,7 @@ def test_other_audiences_recover_too(world, bottleneck, variant):
     if variant == "dead":
         cut(world, [(dead := world.listeners.pop(0)).up, dead.down], 100)
     FAULTS["outage"](world)
-    publish(world, per_second, 25 if variant == "basic" else 8)
+    publish(world, per_second, {"limit": 15, "uplink": 25}[bottleneck] if variant == "basic" else 8)
     assert_normal(world, per_second)
 
 

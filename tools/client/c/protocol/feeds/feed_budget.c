@@ -50,6 +50,20 @@ bool budget_take(ph_core* core, enum feed_traffic kind) {
     return allows;
 }
 
+bool budget_defers_costly(ph_core* core) {
+    struct feed_budget* const budget = &core->feeds.budget;
+    advance(budget, core->now);
+    /* Cubic growth stays near the known rate for seconds, and still finds a lifted limit. */
+    const uint64_t seconds = earlier((core->now - budget->refused_at) / (1000 * MS), 1000);
+    const uint64_t known = budget->safe_allowance;
+    if (!is_rate_limited(core) ||
+        budget->used < known + seconds + known * seconds * seconds * seconds / 512) {
+        return false;
+    }
+    budget->limited_until = core->now + kLimited; /* or the backlog would leave in one burst */
+    return true;
+}
+
 void budget_refused(ph_core* core) {
     struct feed_budget* const budget = &core->feeds.budget;
     advance(budget, core->now);
@@ -57,6 +71,7 @@ void budget_refused(ph_core* core) {
         const uint64_t used = latest(budget->used, budget->used_before);
         budget->allowance =
             latest(1, earlier(used, is_rate_limited(core) ? budget->allowance : NEVER) * 7 / 10);
+        budget->safe_allowance = budget->allowance;
         budget->refused_at = core->now;
     }
     budget->limited_until = core->now + kLimited;

@@ -228,6 +228,10 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
         if ((!known || feed->pacing == 0) && !take_token(feed, now)) {
             return feed->tokens_at;
         }
+        /* A refused frame would need a repair for each member, so it probes the limit slowly. */
+        if (feed->basic != 0 && feed->member_count > 2 && budget_defers_costly(core)) {
+            return now + kPause;
+        }
         if (!budget_take(core, FEED_NEW)) {
             return budget_allows_at(core, FEED_NEW);
         }

@@ -44,6 +44,8 @@ uint64_t budget_allows_at(ph_core* core, enum feed_traffic kind);
 bool budget_take(ph_core* core, enum feed_traffic kind);
 /* The router has refused a frame as rate-limited. */
 void budget_refused(ph_core* core);
+/* Whether a frame whose refusal would be expensive must wait for a later period. */
+bool budget_defers_costly(ph_core* core);
 /* For a status to a member that is silent. Each response pays for another one. */
 bool budget_take_poll(ph_core* core, bool is_long_silent);
 void budget_status_answered(ph_core* core, uint64_t delay);

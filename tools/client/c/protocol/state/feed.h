@@ -253,6 +253,7 @@ struct feed_budget {
     uint64_t period;                       /* the number of the current one */
     uint64_t used, used_before, allowance; /* frames in it, in the one before, and at most */
     bool was_full;                         /* the one before */
+    uint64_t safe_allowance;               /* as set by the last refusal */
     uint64_t refused_at, limited_until;
     uint64_t polls_paid_until;
     /* By how much the last query and the last status have exceeded their least round trips. */
