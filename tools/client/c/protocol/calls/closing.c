@@ -13,6 +13,7 @@
 /* Then the agent's own requests end, and routers are told to choose other providers. */
 static const uint64_t kSlow = 1000 * MS;
 static const uint64_t kNoProgress = 3000 * MS; /* a change of routers is shorter */
+static const uint64_t kLingerMax = 500 * MS;
 static const uint64_t kSearching = 15000 * MS; /* a search waits no longer for routers to settle */
 
 size_t ph_core_unreported(const ph_core* core) {
@@ -40,6 +41,10 @@ static bool will_deregister(const ph_core* core) {
     return core->registration.state < PH_REFUSED && core->registration.leave_by == 0;
 }
 
+static bool may_send_turn(const ph_core* core, const struct path* peer) {
+    return core->offers.draining && peer->sender.has_conversation && !peer->gone;
+}
+
 /* Older routers report a deregistration like the end of a lease, after which a caller waits.
  * So would a caller that is searching for a lost message, or whose next turn is lost. */
 static void tell_waiting_callers(ph_core* core) {
@@ -58,11 +63,30 @@ static void tell_waiting_callers(ph_core* core) {
                                 peer->troubled_at != 0 &&
                                 core->now < peer->troubled_at + kSearching;
         const bool waits = !list_is_empty(&caller->unanswered) || !list_is_empty(&caller->owed);
-        const bool may_return = core->offers.draining && caller->has_conversation && !peer->gone;
-        if ((waits || may_search || may_return) && !peer->basic) {
+        if ((waits || may_search || may_send_turn(core, peer)) && !peer->basic) {
             report(core, &nothing, RETURNED, NULL, 0, 0);
         }
     }
+}
+
+/* A turn may cross the notice that this agent closes. Only its refusal then proves that it has not
+ * started, so a draining agent stays for a round trip after the notice. 0: that time is over. */
+static uint64_t linger_for_turns(ph_core* core) {
+    if (core->end.lingers_until == 0) {
+        uint64_t longest = 0;
+        const struct link* const paths = &core->deliveries.paths_by_age;
+        for (const struct link* at = paths->next; at != paths; at = at->next) {
+            const struct path* const peer = OWNER(at, struct path, by_age);
+            if (may_send_turn(core, peer) && !peer->basic) {
+                longest = latest(longest, path_timeout(core, peer));
+            }
+        }
+        core->end.lingers_until = core->now + earlier(longest, kLingerMax);
+        if (longest != 0) {
+            tell_waiting_callers(core);
+        }
+    }
+    return core->now < core->end.lingers_until ? core->end.lingers_until : 0;
 }
 
 void ph_core_end(ph_core* core, uint64_t now) {
@@ -150,9 +174,10 @@ uint64_t closing_due(ph_core* core) {
     }
     const uint64_t give_up_at = earlier(end->deadline, patience_ends_at(core));
     if (now >= give_up_at || all_sent(core)) {
-        const uint64_t report_at = now < give_up_at ? stats_finish(core) : 0;
-        if (report_at != 0) {
-            return earlier(give_up_at, report_at);
+        const uint64_t turns_at = now < give_up_at ? linger_for_turns(core) : 0;
+        const uint64_t next = turns_at != 0 || now >= give_up_at ? turns_at : stats_finish(core);
+        if (next != 0) {
+            return earlier(give_up_at, next);
         }
         closing_give_up(core, now);
         return now;

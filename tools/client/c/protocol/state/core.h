@@ -33,6 +33,7 @@ struct ending {
     enum closing_wait wait;
     uint64_t begun_at, deadline;
     uint64_t progress, progress_at; /* as last seen in the deliveries */
+    uint64_t lingers_until;         /* see linger_for_turns() */
 };
 
 /* Beyond these limits, and ALL_ON_THE_WAY_MAX, the program waits before it sends. */
