@@ -105,15 +105,14 @@ def test_a_provider_outlasts_the_request_for_which_a_probe_has_selected_it(pool)
     assert (call.outcome, providers_of(call)) == ("ok", [new])
 
 
-@pytest.mark.parametrize("after", [0.47, 0.49, 0.51, 0.53, 0.55])
+@pytest.mark.parametrize("after", [0.5, 0.53, 0.56, 0.59, 0.62, 0.65])
 def test_a_turn_that_crosses_the_exit_of_its_provider_moves(pool, after):
     old = pool.add()
-    pool.caller.up.delay = pool.caller.down.delay = 0.04
-    pool.ask(0.2, conversation=7)
-    pool.settle()
-    new = pool.add(wait=2)
+    old.up.delay = pool.caller.down.delay = 0.04
+    pool.ask(1.2, conversation=7)
+    pool.clock.run(0.5)
+    new = pool.add(wait=0.5)
     old.leave(handover=False)
-    pool.ask(0.2, conversation=7)
     pool.clock.run(after)
     turn = pool.ask(0, conversation=7, repeat="never")
     pool.settle()
