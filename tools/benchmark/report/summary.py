@@ -15,8 +15,9 @@ FORWARDING = {
 }
 HEADLINES = {
     ("rate-1000", "median_us"): "Median latency at 1,000 requests/s",
+    ("rate-10000", "median_us"): "Median latency at 10,000 requests/s",
     ("slow-workers", "p99_us"): "p99 wait for 16 slow workers at 80% load (NATS: a queue group)",
-    ("veth-1300", "per_second"): "One-way messages of 700–1,300 bytes, on links with MTU 1,500",
+    ("mixed-1300", "per_second"): "One-way messages of 700–1,300 bytes",
 }
 
 
