@@ -111,7 +111,8 @@ def test_every_row_is_published_with_defeats_and_losses(bench):
 def test_a_forwarding_run_keeps_the_results_of_messages(bench):
     for page, text in pages.texts(bench.measure("--forwarding-only"), ROOT).items():
         for block in markdown.BLOCK.finditer((ROOT / page).read_text()):
-            assert (block[0] in text) == (block[1] in pages.MESSAGE_BLOCKS), block[1]
+            # The block "sizes" only links to its plot, so its text never changes.
+            assert (block[0] in text) == (block[1] in (*pages.MESSAGE_BLOCKS, "sizes")), block[1]
     assert bench.ran == ["forward"]
     bench.measure("--forwarding-only", "--variants=all")
     assert bench.ran == ["variants"]
