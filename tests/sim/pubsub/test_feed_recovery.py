@@ -133,6 +133,16 @@ def test_other_audiences_recover_too(world, bottleneck, variant):
     assert_normal(world, per_second)
 
 
+def test_a_feed_with_a_basic_subscriber_finds_a_lifted_limit(world):
+    constrain(world.begin(4), "limit")
+    world.listeners.pop().become_basic()
+    publish(world, 150, 3)
+    assert world.cluster.errors[RATE_LIMITED] > 0
+    world.cluster.reload({"port edge": {"agent_messages_per_second": 0}})
+    publish(world, 400, 11)
+    assert world.seconds_until_all_have_all() < 0.2
+
+
 @pytest.mark.parametrize("subscribers", [3, 20])
 def test_a_loss_before_the_fan_out_is_repaired_once(world, subscribers):
     publish(world.begin(subscribers), 20, 1)

@@ -53,10 +53,10 @@ bool budget_take(ph_core* core, enum feed_traffic kind) {
 bool budget_defers_costly(ph_core* core) {
     struct feed_budget* const budget = &core->feeds.budget;
     advance(budget, core->now);
-    /* Cubic growth stays near the known rate for seconds, and still finds a lifted limit. */
-    const uint64_t seconds = earlier((core->now - budget->refused_at) / (1000 * MS), 1000);
+    /* Cubic growth stays near the known rate for seconds. At twice that rate, the limit is gone. */
+    const uint64_t seconds = (core->now - budget->refused_at) / (1000 * MS);
     const uint64_t known = budget->safe_allowance;
-    if (!is_rate_limited(core) ||
+    if (!is_rate_limited(core) || seconds > 8 ||
         budget->used < known + seconds + known * seconds * seconds * seconds / 512) {
         return false;
     }
