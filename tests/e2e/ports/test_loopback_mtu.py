@@ -18,7 +18,7 @@ SECOND = "[port b]\ndevice = socket\nrole = edge\nudp_port = 4748\naddresses = "
 ECHO = """
 import asyncio, os, posthaste, sys
 async def main(mtu):
-    provider, caller = (posthaste.Agent("127.0.0.1", mtu=mtu) for _ in range(2))
+    provider, caller = posthaste.Agent("127.0.0.1"), posthaste.Agent("127.0.0.1", mtu=mtu)
     provider.serve("echo", lambda message: message.data)
     async with provider, caller:
         for _ in range(40):
@@ -29,7 +29,7 @@ asyncio.run(main(int(sys.argv[1]) or None))
 NODE_ECHO = """
 const { Agent } = require(process.argv[1] + "/dist/node.cjs");
 (async (mtu) => {
-  const provider = await Agent.open("127.0.0.1", { mtu, serve: { echo: ({ data }) => data } });
+  const provider = await Agent.open("127.0.0.1", { serve: { echo: ({ data }) => data } });
   const caller = await Agent.open("127.0.0.1", { mtu });
   for (let i = 0; i < 40; ++i) {
     const data = require("node:crypto").randomBytes(65536);

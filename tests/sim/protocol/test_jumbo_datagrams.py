@@ -96,6 +96,13 @@ def test_no_probe_is_sent_past_a_known_obstacle(core, monkeypatch, obstacle):
 
 
 @BY_ID
+def test_a_receiver_with_a_small_socket_buffer_declines(scene, core, by_id):
+    core.c.set_burst_frames(scene.provider.core.core, 20)
+    scene.warm_up(by_id)
+    assert (scene.probes, scene.frames) == ([JUMBO], [])
+
+
+@BY_ID
 def test_probes_into_a_black_hole_are_rare_and_delay_nothing(scene, by_id):
     narrow(scene.provider, STANDARD)
     to = scene.warm_up(by_id)
@@ -141,6 +148,19 @@ def test_a_path_shrinks_and_grows_again(scene, by_id, where, size, is_request):
     scene.grow(by_id)
 
 
+@BY_ID
+@pytest.mark.parametrize("size, is_request", [(8_192, False), (8_192, True), (LARGE, True)])
+def test_a_receiver_that_stalls_does_not_lengthen_the_backoff(scene, by_id, size, is_request):
+    for _ in range(4):
+        to = scene.grow(by_id)
+        scene.provider.stall(0.45)
+        calls = [scene.ask(to, size, is_request=is_request) for _ in range(3)]
+        scene.clock.run(0.6)
+        assert [(call.outcome, len(call.begun)) for call in calls] == [("ok", 1)] * 3
+        scene.frames.clear()
+    assert len(scene.probes) > 1
+
+
 @pytest.mark.parametrize("size, is_request", [(8_192, False), (9_500, False), (LARGE, True)])
 def test_a_provider_with_a_smaller_mtu_joins(scene, size, is_request):
     scene.grow(by_id=False)
@@ -149,6 +169,17 @@ def test_a_provider_with_a_smaller_mtu_joins(scene, size, is_request):
     times = sorted(scene.seconds("job", size, is_request=is_request) for _ in range(20))
     assert times[-1] < 0.2 and times[-2] < 0.01
     assert second.received and len(second.received + scene.provider.received) == 20
+
+
+@pytest.mark.parametrize("size, is_request", [(8_192, False), (LARGE, True)])
+def test_providers_with_different_mtus_are_probed_ever_more_rarely(scene, size, is_request):
+    scene.grow(by_id=False)
+    narrow(scene.join(), STANDARD)
+    for _ in range(30):
+        calls = [scene.ask("job", size, is_request=is_request) for _ in range(6)]
+        scene.clock.run(1)
+        assert [(call.outcome, len(call.begun)) for call in calls] == [("ok", 1)] * 6
+    assert len(scene.probes) <= 4
 
 
 def test_a_queued_request_moves_to_a_provider_with_a_smaller_mtu(core):

@@ -54,6 +54,9 @@ static void probe(ph_core* core, struct arrival* arrival) {
         backlog_probed(core, arrival->sender, frame, &signal);
         return;
     }
+    if (size_declines(core, frame)) {
+        return;
+    }
     if (frame->bytes < PROBE_BYTES) {
         /* The sender looks for a provider, or wants to know whether this agent lives. */
         if (((core->closing || core->leaving) && !same_id(&frame->to, &core->id)) ||

@@ -89,6 +89,9 @@ static void probe_reported(ph_core* core, const uint8_t* report, struct path* pe
 static void heard(ph_core* core, struct delivery* delivery, bool progress) {
     delivery->path->heard_at = core->now;
     delivery->retry.refusal = 0;
+    if (delivery->fragments.disabled_jumbo) {
+        jumbo_review_fallback(core, delivery);
+    }
     end_absence(core, delivery->path, delivery);
     if (progress && delivery->patience != 0) {
         delivery->deadline = core->now + delivery->patience;

@@ -124,6 +124,7 @@ struct fragments {
     enum ONE_BYTE { SEND_ALL, SEND_FIRST_ONLY /* until a report comes */ } mode;
 
     bool resent;           /* a later one was sent again, so errors may be about that */
+    bool disabled_jumbo;   /* their missing ACK has disabled jumbo datagrams on the path */
     size_t payload_bytes;  /* with the headers, if they are sent */
     unsigned count, bytes; /* all but the last have that length */
     uint64_t divided_at;

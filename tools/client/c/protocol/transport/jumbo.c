@@ -39,10 +39,19 @@ static uint64_t backoff_of(const struct jumbo* jumbo) {
     return kFirstBackoff << 2 * jumbo->backoff_step;
 }
 
+static bool has_small_buffer(const ph_core* core) {
+    return core->deliveries.burst_frames != 0 && core->deliveries.burst_frames < BUFFER_FRAMES_MIN;
+}
+
+bool jumbo_accepts(const ph_core* core, unsigned size) {
+    return size <= core->deliveries.datagram_max ||
+           !(core->deliveries.has_explicit_mtu || has_small_buffer(core));
+}
+
 unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery) {
     struct path* const path = delivery->path;
     struct jumbo* const jumbo = &path->jumbo;
-    const unsigned limit = limit_of(core, delivery), buffer = core->deliveries.burst_frames;
+    const unsigned limit = limit_of(core, delivery);
     if (limit == 0 || jumbo->bytes != 0) {
         return 0;
     }
@@ -50,7 +59,7 @@ unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery) {
         (uint8_t)earlier(jumbo->fragments + delivery->fragments.count, FRAGMENTS_PER_PROBE);
     const bool is_extended = is_direct(delivery) ? path->unpacks : path->outage.has_extended;
     if (jumbo->fragments < FRAGMENTS_PER_PROBE || !is_extended || path->trip.least <= 0 ||
-        path->trip.least > kRttMax || (buffer != 0 && buffer < BUFFER_FRAMES_MIN) ||
+        path->trip.least > kRttMax || has_small_buffer(core) ||
         throttle_is_recent(core, core->now)) {
         return 0;
     }
@@ -89,7 +98,7 @@ void jumbo_fall_back(ph_core* core, const struct delivery* delivery) {
 }
 
 /* A probe could not settle the doubt: it may reach another provider, and no policy redirects it. */
-void jumbo_retransmitted(ph_core* core, const struct delivery* delivery, size_t size) {
+void jumbo_retransmitted(ph_core* core, struct delivery* delivery, size_t size) {
     unsigned unanswered = 0;
     for (unsigned open = delivery->copies.open; open != 0; open &= open - 1) {
         ++unanswered;
@@ -97,9 +106,25 @@ void jumbo_retransmitted(ph_core* core, const struct delivery* delivery, size_t 
     const bool was_overloaded =
         delivery->retry.refusal == OVERLOADED && unanswered < FALLBACK_ATTEMPT;
     if (delivery->copies.attempt >= FALLBACK_ATTEMPT && !was_overloaded) {
+        delivery->fragments.disabled_jumbo |= jumbo_size(core, delivery) != 0;
         jumbo_fall_back(core, delivery);
     }
     if (size > jumbo_size(core, delivery)) {
         path_refit(core, delivery->path);
+    }
+}
+
+static void cancel_backoff(struct jumbo* jumbo) {
+    if (jumbo->bytes == 0) {
+        jumbo->changed_at = 0;
+    }
+}
+
+/* If the standard frames had no prompt ACK either, the cause was a stall or an outage. */
+void jumbo_review_fallback(ph_core* core, struct delivery* delivery) {
+    delivery->fragments.disabled_jumbo = false;
+    if (core->now > delivery->fragments.divided_at + path_timeout(core, delivery->path)) {
+        cancel_backoff(&delivery->path->jumbo);
+        cancel_backoff(&delivery->origin->jumbo);
     }
 }

@@ -66,8 +66,8 @@ static struct path* recall(ph_core* core, uint64_t conversation, uint64_t number
     return NULL;
 }
 
-static uint64_t number_of_round(const struct sizing* sizing) {
-    return (uint64_t)sizing->secret << 32 | (uint64_t)sizing->round << 16;
+static uint64_t number_of_round(const struct sizing* sizing, bool is_jumbo) {
+    return (uint64_t)sizing->secret << 32 | (is_jumbo ? 0 : (uint64_t)sizing->round << 16);
 }
 
 static void send_probe(ph_core* core, const struct path* path, unsigned size) {
@@ -78,7 +78,7 @@ static void send_probe(ph_core* core, const struct path* path, unsigned size) {
     const struct frame frame = {
         .to = path->id,
         .conversation = sizing->conversation,
-        .number = number_of_round(sizing) | size,
+        .number = number_of_round(sizing, size > core->deliveries.datagram_max) | size,
         .flags = ACKNOWLEDGE | EXTENDED | PROBE,
         .type = TYPE_MESSAGE,
         .performative = INFORM,
@@ -131,16 +131,21 @@ static bool prepare_probes(ph_core* core, struct path* path, const struct delive
     return true;
 }
 
-/* Sends one probe along the path of a message, outside of any round. */
+/* Sends one probe along the path of a message, as round 0. */
 static void probe_jumbo(ph_core* core, const struct delivery* about) {
     const unsigned size = jumbo_next_probe(core, about);
     struct path* const path = about->path;
     if (size != 0 && prepare_probes(core, path, about)) {
         if (path->sizing.to != NULL) {
-            remember(core, path, path->sizing.conversation, number_of_round(&path->sizing));
+            remember(core, path, path->sizing.conversation, number_of_round(&path->sizing, true));
         }
         send_probe(core, path, size);
     }
+}
+
+bool size_declines(const ph_core* core, const struct frame* probe) {
+    const unsigned size = probe->number & 0xffff, round = probe->number >> 16 & 0xffff;
+    return round == 0 && probe->bytes > DATAGRAM_SMALL && !jumbo_accepts(core, size);
 }
 
 static void probe(ph_core* core, struct path* path, const struct delivery* about) {
@@ -153,7 +158,7 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
         sizing->round = all->round = all->round % 0xffff + 1;
     }
     if (sizing->to != NULL) {
-        remember(core, path, sizing->conversation, number_of_round(sizing));
+        remember(core, path, sizing->conversation, number_of_round(sizing, false));
     }
     sizing->probe_at =
         core->now + earlier(kCheck, path_timeout(core, path) << sizing->rounds_silent);

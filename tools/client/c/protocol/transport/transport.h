@@ -141,6 +141,8 @@ static inline bool needs_probe(const ph_core* core, const struct delivery* deliv
 }
 
 /* --- sizing.c --- */
+/* Whether this is a jumbo probe that the agent must leave unacknowledged. */
+bool size_declines(const ph_core* core, const struct frame* probe);
 unsigned size_of(const ph_core* core, const struct path* path);
 /* For frames that are sent once. */
 unsigned size_safe(const ph_core* core, const struct path* path);
@@ -163,8 +165,12 @@ unsigned jumbo_size(const ph_core* core, const struct delivery* delivery);
 unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery);
 /* `peer` has acknowledged a probe of the path. */
 void jumbo_acknowledged(struct path* path, const struct path* peer, unsigned size);
-void jumbo_retransmitted(ph_core* core, const struct delivery* delivery, size_t size);
+void jumbo_retransmitted(ph_core* core, struct delivery* delivery, size_t size);
+/* For the first ACK of a message with `disabled_jumbo`. */
+void jumbo_review_fallback(ph_core* core, struct delivery* delivery);
 void jumbo_fall_back(ph_core* core, const struct delivery* delivery);
+/* Whether this agent wants to receive jumbo datagrams of this size. */
+bool jumbo_accepts(const ph_core* core, unsigned size);
 
 /* Windows, bursts and ACKs count a jumbo frame as the standard frames that it replaces. */
 static inline unsigned standard_frames(const ph_core* core, size_t payload_bytes) {
