@@ -9,7 +9,7 @@ The systems alternate. Each run starts a receiver process and a sender process, 
 each client. Throughput is timed from a sender's first call, or the end of the warm-up, until the
 last message has reached a receiving program. A cell has the median and the range, and the speed
 ratio is that of the medians of Posthaste and NATS. A goal with a unit is for Posthaste's figure.
-Overlapping ranges are a tie, which counts as a ratio of 1.
+Overlapping ranges are a tie, which counts as a ratio of 1 unless the ratio is below 0.9.
 
 At a fixed rate, a message's time counts from when it was planned, so a stall delays all that were
 due in it. Such requests, and several in flight, come from one event loop: ph_sockets for Posthaste.

@@ -69,7 +69,7 @@ def latency_by_load(run: Run) -> str:
             f"are medians of {runs}, with trials of {model['trial_ms']:g} ms. Interruptions of the "
             f"worker longer than {number(model['interruption_us'])} µs are excluded; they "
             f"amounted to {result['interrupted_share']:.1%} of the modelled time.")
-    loads = table(["Offered load", "Median latency", "p99 latency", "Mean burst", "Frame loss"],
+    loads = table(["Offered load", "Median latency", "p99 latency", "Mean burst", "Median loss"],
                   ([f"{number(load['offered_mframes_per_s'])} Mpps",
                     f"{number(load['median_us'])} µs", f"{number(load['p99_us'])} µs",
                     f"{load['mean_burst']:.1f} frames", f"{100 * load['loss']:.3g}%"]

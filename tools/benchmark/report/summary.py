@@ -65,6 +65,7 @@ def headlines(run: Run) -> str:
             for key, title in HEADLINES.items() if (line := lines.get(key))]
     return table(["End to end, on kernel sockets", "Posthaste", "NATS", "Speedup", "Better"], rows,
                  text_columns=(0, 4)) + "\n\n" + paragraph(
-        f"Measured with {systems_of(run)[NATS]}, on {hardware(run)}. Each NATS figure is the "
-        "better of two C clients: libnats and a minimal single-threaded one. NATS's own answer to "
-        "slow workers, JetStream's pull consumers, was not measured.")
+        f"Measured on loopback with {systems_of(run)[NATS]}, on {hardware(run)}. Each NATS figure "
+        "is the better of two C clients: libnats and a minimal single-threaded one. In a tie, the "
+        "ranges of the runs overlap. NATS's own answer to slow workers, JetStream's pull "
+        "consumers, was not measured.")
