@@ -65,6 +65,11 @@ enum { COMPLETE = 32768 }; /* in an UNSETTLED query reply */
 #define SUPERSEDED ((ph_error)13)
 #define REDIRECT ((ph_error)15)
 
+/* The codes from PH_NO_ANSWER on are the library's own, so no frame may carry them. */
+static inline ph_error error_from_wire(uint8_t code) {
+    return code < PH_NO_ANSWER ? (ph_error)code : MALFORMED;
+}
+
 /* What a report says of a message. */
 enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY, RETURNED };
 

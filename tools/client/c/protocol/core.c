@@ -271,7 +271,13 @@ bool ph_core_input_late(
     if (!same_id(&frame.from, &router) && !same_id(&frame.from, &core->id)) {
         return false;
     }
-    core->router_error = frame.type == TYPE_ERROR ? &frame : NULL;
+    if (frame.type == TYPE_ERROR) {
+        if (frame.performative == PH_OK) {
+            return false;
+        }
+        frame.performative = (uint8_t)error_from_wire(frame.performative);
+        core->router_error = &frame;
+    }
     const bool is_for_agent = take_from_router(core, &frame);
     core->router_error = NULL;
     return is_for_agent;

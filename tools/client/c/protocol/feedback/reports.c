@@ -352,7 +352,7 @@ static void other(ph_core* core, struct delivery* delivery, const struct report*
                 core, delivery, &(struct received){.received = 1}, r->attempt, r->delay);
         }
         if (r->state == REFUSED && r->details[0] != 0) {
-            refused(core, delivery, r->details[0] < PH_NO_ANSWER ? r->details[0] : MALFORMED);
+            refused(core, delivery, error_from_wire(r->details[0]));
         } else if (r->state == NOT_SEEN && r->bytes == 4) {
             not_seen(core, delivery, r);
         }
@@ -375,7 +375,7 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report) {
     }
     if (report[20] != 0) {
         close_attempt(delivery, 0);
-        refused(core, delivery, report[20] < PH_NO_ANSWER ? report[20] : MALFORMED);
+        refused(core, delivery, error_from_wire(report[20]));
         return;
     }
     if (has.received >= delivery->fragments.count) {

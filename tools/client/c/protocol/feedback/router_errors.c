@@ -281,7 +281,7 @@ void errors_frame(ph_core* core, const struct frame* frame) {
     }
     const unsigned attempt = attempt_of(frame);
     const ph_error code = frame->performative;
-    if (code != PH_OK && verdicts_error(core, delivery, frame)) {
+    if (verdicts_error(core, delivery, frame)) {
         return;
     }
     if (delivery->batching.state != UNBATCHED && code == MALFORMED) {
@@ -292,8 +292,7 @@ void errors_frame(ph_core* core, const struct frame* frame) {
         return;
     }
     /* Without an attempt, it may be about a later fragment that was sent again. */
-    if (code == PH_OK ||
-        ((attempt != 0 || !delivery->fragments.resent) && !close_attempt(delivery, attempt))) {
+    if ((attempt != 0 || !delivery->fragments.resent) && !close_attempt(delivery, attempt)) {
         return;
     }
     if (attempt == 0 && delivery->fragments.resent && !is_direct(delivery) &&
@@ -305,7 +304,7 @@ void errors_frame(ph_core* core, const struct frame* frame) {
     } else if (code == PH_TOO_LARGE) {
         too_large(core, delivery, error_limit(frame));
     } else if (!is_transient(code)) {
-        delivery_fail(core, delivery, code < PH_NO_ANSWER ? code : MALFORMED);
+        delivery_fail(core, delivery, code);
     } else if (delivery->state == SENDING || delivery->state == KEPT) {
         delivery->retry.refusal = (uint8_t)code;
         if (code == OVERLOADED || code == RATE_LIMITED) {

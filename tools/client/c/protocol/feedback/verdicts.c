@@ -99,7 +99,7 @@ static void end_requests_in_hand(ph_core* core, struct path* peer) {
 }
 
 static void obey_policy(ph_core* core, struct delivery* delivery, const struct frame* error) {
-    ph_error code = error->performative < PH_NO_ANSWER ? error->performative : MALFORMED;
+    ph_error code = error->performative;
     if (code == PH_FORBIDDEN && delivery == delivery->path->ping && (delivery->flags & PART) == 0) {
         end_requests_in_hand(core, delivery->path);
     } else if (code == PH_UNAUTHORISED && (error->flags & UNREACHABLE) != 0) {
