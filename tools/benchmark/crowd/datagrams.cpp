@@ -24,6 +24,7 @@ constexpr std::size_t kLoadBytes = 6;
 constexpr std::size_t kSecretIdBytes = 8;
 constexpr std::uint8_t kNormalPriority = 5;
 constexpr std::array<std::uint8_t, 4> kDefaultOffer = {0, 50, 0, 100};  // priority and weight
+constexpr Tlv kOutages{55}, kStatsToken{56};                            // a provider asks for these
 
 // Writes the header of a request.
 routing::WireHeader& write_header(
@@ -160,6 +161,10 @@ void Datagrams::write_registration(std::uint32_t index,
         tlvs.put_u32(Tlv::age_ms, 0);  // the value matters only if another process has the key
     }
     tlvs.put(Tlv::agent_name, Roster::name(index));
+    if (roster_.capabilities() != 0) {
+        tlvs.put(kOutages, ByteView());
+        tlvs.put(kStatsToken, ByteView());
+    }
     for (unsigned place = 0; place < roster_.capabilities(); ++place) {
         const std::string& name = roster_.capability(index, place).name;
         put_joined(tlvs, Tlv::capability, kDefaultOffer, routing::view_of_text(name));
