@@ -69,6 +69,8 @@ def far_ways(site: LinkSite, name: str, number: int) -> tuple[EmulatedPath, Link
     """The long path, the provider of a port, and a listener for it at the far end of the path."""
     path = servers.long_path(site)
     _, hidden = site.expose(name, number, prefer_hidden=True)
+    # After a lost frame, the caller would not wait for the preferred provider.
+    site.trusted.write_text(f"{hidden.id}\n")
     return path, hidden, site.connect(name, space=path.host)
 
 
