@@ -22,7 +22,7 @@ from lab.listening import ListeningRouter
 import posthaste.blocking
 
 READY_SECONDS_MAX = 0.5
-RESIDENT_MB_MAX = 64.0
+RESIDENT_MB_MAX = 64.0 + 16.0  # the second term is for buffers with the loopback MTU of 9,000 bytes
 IDLE_PERCENT_MAX = 1.0
 SETTLE_SECONDS = 1.0
 
