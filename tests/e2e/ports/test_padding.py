@@ -26,6 +26,7 @@ ACK_OF_STATS_REPORT = bytes([21, 29])  # type and performative
 HEADER_BYTES = 64
 RAW_UDP = socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP
 DESTINATION_PORT, FRAME_AT = slice(22, 24), 28  # in an IPv4 packet
+NFT_TYPE, NFT_FLAGS = "@th,88,8", "@th,128,16"  # of a frame, in bits from the UDP header
 MIXED = [bytes([number + 1]) * size for number, size in enumerate([700, 1_300] * 15)]
 ROUTER = "10.4.1.1"
 # Bytes on the link per payload byte with release 1.2.0, by the mean size of the messages.
@@ -184,3 +185,22 @@ def test_a_saturated_link_carries_little_padding(lab, sender, receiver, place, i
         done = lan.transfer(sender, receiver, 1, 55_000_000 // mean, mean)
         overhead = bytes_through_queue(lan.spaces[place], interface) / done.payload_bytes
     assert 1 < overhead <= RELEASED_OVERHEAD[mean] / 0.95
+
+
+@pytest.mark.slow
+@pytest.mark.timed
+@pytest.mark.parametrize("sender, receiver", [("far", "home"), ("home", "far")])
+def test_losses_at_a_shallow_queue_end_the_padding(lab, sender, receiver):
+    """The queue holds 0.5 ms. For the 3 s of the transfer, an agent that accepted padding would say
+    so in five heartbeats per second."""
+    lan = Lan(lab)
+    hop = lan.spaces["hop"]
+    hop.run("nft", f"""add table ip t; add counter ip t accepted
+        add chain ip t c {{ type filter hook forward priority 0; }}
+        add rule ip t c udp dport 4747 {NFT_TYPE} {HEARTBEAT} \
+            {NFT_FLAGS} & {ACCEPTS_PADDING} != 0 counter name accepted""")
+    hop.run("tc", "qdisc", "add", "dev", receiver, "root", "tbf", "rate", "100mbit", "burst", "8k",
+            "limit", "6k")
+    lan.transfer(sender, receiver, 1, 25_000, 1_000)
+    shown = json.loads(hop.run("nft", "-j", "list", "counters").stdout)
+    assert 1 <= shown["nftables"][-1]["counter"]["packets"] <= 5

@@ -11,6 +11,7 @@ enum {
     SAMPLE_BYTES = 128 << 10,
     STANDING_SAMPLES = 4,         /* fewer are a burst */
     LONG_ROUND_TRIPS = 3,         /* fewer may come from a late thread */
+    LOSSES_PER_PERIOD = 8,        /* likewise */
     HEARTBEAT_PADDING = 32 << 10, /* less padding is not worth an extra heartbeat */
 };
 
@@ -20,6 +21,7 @@ static const uint64_t kTrial = 20 * MS, kBetweenTrials = 500 * MS;
 static const uint64_t kLanRoundTrip = 1 * MS, kBetweenHeartbeats = 200 * MS;
 /* Spans several regular heartbeats, since congestion control empties a queue now and then. */
 static const uint64_t kCongestedFor = 3000 * MS;
+static const uint64_t kLossPeriod = 1000 * MS;
 
 void link_speed_take_round_trip(struct link_speed* speed, uint64_t round_trip, uint64_t now) {
     if (round_trip < kLanRoundTrip) {
@@ -27,6 +29,17 @@ void link_speed_take_round_trip(struct link_speed* speed, uint64_t round_trip, u
         speed->long_round_trips = 0;
     } else if (++speed->long_round_trips >= LONG_ROUND_TRIPS) {
         speed->is_nearby = false;
+        speed->congested_until = now + kCongestedFor;
+    }
+}
+
+void link_speed_take_losses(struct link_speed* speed, unsigned losses, uint64_t now) {
+    if (now >= speed->losses_until) {
+        speed->losses_until = now + kLossPeriod;
+        speed->losses = 0;
+    }
+    speed->losses += losses;
+    if (speed->losses >= LOSSES_PER_PERIOD) {
         speed->congested_until = now + kCongestedFor;
     }
 }

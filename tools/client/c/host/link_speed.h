@@ -19,6 +19,8 @@ struct link_speed {
     uint64_t congested_until;
     size_t unsampled;        /* bytes sent since the socket's queue was sampled */
     unsigned queued_samples; /* consecutive */
+    unsigned losses;         /* in the period that ends at `losses_until` */
+    uint64_t losses_until;
 
     uint64_t padding;      /* bytes sent and received since the last extra heartbeat */
     uint64_t heartbeat_at; /* the earliest time for the next one */
@@ -37,6 +39,8 @@ static inline bool link_speed_allows_padding(const struct link_speed* speed, uin
 void link_speed_count(struct link_speed* speed, int fd, size_t bytes, uint64_t now);
 /* The round trip to the router shows a queue at any hop, in either direction. */
 void link_speed_take_round_trip(struct link_speed* speed, uint64_t round_trip, uint64_t now);
+/* A shallow queue or a policer drops frames without delaying heartbeats. */
+void link_speed_take_losses(struct link_speed* speed, unsigned losses, uint64_t now);
 /* Whether to send an extra heartbeat now: to measure the round trip while padding is in use, or to
  * stop the router's padding. */
 bool link_speed_wants_heartbeat(struct link_speed* speed, uint64_t now);

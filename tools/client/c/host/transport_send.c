@@ -249,6 +249,10 @@ static void update_padding(struct transport* transport, uint64_t now) {
     speed->is_nearby |= r->shares && is_loopback(router);
     const bool measures =
         r->shares && !transport->moving && !is_gate(router) && !is_loopback(router);
+    if (measures && core->deliveries.new_losses != 0) {
+        link_speed_take_losses(speed, core->deliveries.new_losses, now);
+    }
+    core->deliveries.new_losses = 0;
     core->out.accepts_padding = measures && link_speed_has_capacity(speed, now);
     if (measures && r->asked == 0 && link_speed_wants_heartbeat(speed, now)) {
         registration_check(core, now);

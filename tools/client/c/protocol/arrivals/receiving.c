@@ -195,6 +195,7 @@ void arrivals_frame(ph_core* core,
         arrival_refuse(core, frame, DRAINING);
         return;
     }
+    core->deliveries.new_losses += attempt_of(frame) > 1 ? 1 : 0;
     if (frame->performative == REQUEST && attempt_of(frame) > 1) {
         answer_asked_again(core, frame);
     }

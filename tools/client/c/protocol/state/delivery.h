@@ -427,6 +427,7 @@ struct deliveries {
     uint64_t busy_timeout;          /* the least for a few frames, while the host is busy; else 0 */
     unsigned burst_frames;          /* long ones that a socket's buffer holds; 0: not known */
     uint64_t timeouts;              /* of all paths */
+    unsigned new_losses;            /* of frames in either direction; the host resets it */
     uint64_t sized_at;              /* when a retransmission last started a round of probes */
     unsigned round;                 /* the number of the last round of probes */
     struct recent recent[RECENT];

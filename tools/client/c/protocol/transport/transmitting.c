@@ -447,6 +447,7 @@ static void find_losses(ph_core* core, struct path* path) {
             timer_set(&core->deliveries.timers, &path->timer, lost_at);
             return;
         }
+        ++core->deliveries.new_losses;
         fragment_lost(core, at);
     }
 }
