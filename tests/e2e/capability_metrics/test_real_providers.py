@@ -180,9 +180,10 @@ def test_the_status_page_finds_a_failing_replica_among_idle_names(lab):
         service.replica("python", name, failures)
     service.start_python(CALLER, PLAN)
     with page_of(service.router) as page:
-        wait_until(lambda: texts(page, "#capabilities .name")[:2] == [SEARCH, PLAN], HANG_SECONDS,
+        # Each replica reports at a random phase, so the failing one may be the last.
+        wait_until(lambda: texts(page, "#capabilities .warning .name") == [SEARCH]
+                   and texts(page, "#capabilities .name")[:2] == [SEARCH, PLAN], HANG_SECONDS,
                    pause=0.1)
-        assert texts(page, "#capabilities .warning .name") == [SEARCH]
         page.find_element("id", "find").send_keys(SEARCH)
         await_text(page, "agents", "Failed, %")
         assert texts(page, "#agents .warning td.text") == [MARKUP]
