@@ -16,6 +16,8 @@ enum { CROWD_REPEATS = 128 }; /* at once; more than statuses, so that those leav
 static const uint64_t kRoundWait = 5 * MS; /* between such rounds */
 static const uint64_t kNarrow = 100 * MS;  /* after a round in which padded statuses were lost */
 static const uint64_t kTripMax = 250 * MS;
+static const uint64_t kKeepalive = 2000 * MS; /* a waiting subscriber gives up after about 5 s */
+static const uint64_t kKeepaliveRetry = 250 * MS;
 static const uint64_t kRaiseSize = 60000 * MS;
 static const uint64_t kAfterOldRouter = 60000 * MS, kAfterPolicy = 10000 * MS; /* without packs */
 static const uint64_t kTellAgain = 60000 * MS;
@@ -375,6 +377,21 @@ static void take_report(ph_core* core,
     }
 }
 
+/* A member that waits for the publisher is not polled, so it would presume the publisher dead. */
+static void send_keepalive(ph_core* core, struct feed* feed, struct member* member) {
+    const uint64_t now = core->now;
+    const bool is_waiting = member->gap_end != 0 || offset_at(member->next) != 0;
+    const bool was_asked = member->repaired_stamp == stamp_of(now);
+    const uint64_t due_at = latest(latest(member->moved_at, member->answered_at) + kKeepalive,
+                                   member->keepalive_at + kKeepaliveRetry);
+    if (is_waiting && !was_asked && now >= due_at && now >= budget_allows_at(core, FEED_STATUS) &&
+        feed_take_turn(feed, CROWD_REPEATS / 2, now)) {
+        budget_take(core, FEED_STATUS);
+        member->keepalive_at = now;
+        status_ask(core, feed, member, 0);
+    }
+}
+
 static void answer_report(ph_core* core,
                           struct feed* feed,
                           struct member* member,
@@ -392,6 +409,9 @@ static void answer_report(ph_core* core,
         ask_now(core, feed, member);
     } else if (reported->gap_count != 0) {
         repeat_gaps(core, feed, member, reported->gaps, reported->gap_count);
+    }
+    if (reported->stamp == 0) {
+        send_keepalive(core, feed, member);
     }
 }
 

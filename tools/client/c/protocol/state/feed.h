@@ -150,6 +150,7 @@ struct member {
     uint64_t known_frames;       /* it has answered a status that announced so many */
     uint64_t heard_at, moved_at; /* of its last report, and of the last one with progress */
     uint64_t answered_at;        /* when the last status was sent that it has answered */
+    uint64_t keepalive_at;       /* of the last one */
 
     uint64_t gap_end;   /* of the first gap in its last report, or 0 */
     uint64_t repair_at; /* that gap waits until then; 0: it does not wait */

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""While a feed is stalled, subscribers keep waiting for a live publisher, with little traffic."""
+import contextlib
+
+import pytest
+
+from sim.clients.feeds import Audience
+from sim.clients.mixes import FIRST_SEED
+from sim.clients.wire import QUERY
+
+
+@pytest.fixture(name="world")
+def publisher_at_one_router(core):
+    with contextlib.closing(Audience(1 + FIRST_SEED, {"c": core}, "c", ["c"])) as world:
+        yield world
+
+
+def delay_queries(world, seconds):
+    receive = world.cluster.receive
+    world.cluster.receive = lambda process, router, datagram: world.clock.after(
+        seconds * (datagram[3] == QUERY), receive, process, router, datagram)
+
+
+def publish_with_a_gap(world):
+    world.sender.send([8, 8])
+    world.clock.run(1)
+    world.sender.up.cut = True
+    world.sender.send([8])
+    world.sender.up.cut = False
+    world.sender.send([8])
+
+
+def test_a_fragmented_message_survives_a_slow_first_query(world):
+    delay_queries(world.begin(3), 8)
+    world.sender.send([100_000])
+    assert 8 < world.seconds_until_all_have_all() < 9
+    assert world.frames["status"] < 3 * 10
+
+
+@pytest.mark.slow
+def test_a_gap_survives_the_slow_query_before_a_shared_repair(world):
+    publish_with_a_gap(world.begin(200))
+    delay_queries(world, 1.2)
+    assert world.seconds_until_all_have_all() > 6
+
+
+@pytest.mark.slow
+def test_a_large_audience_backs_off_and_gives_up_on_a_dead_publisher(world):
+    publish_with_a_gap(world.begin(600))
+    world.sender.kill()
+    world.clock.run(2)
+    world.frames.clear()
+    world.clock.run(2)
+    assert 0 < world.frames["report"] < 2 * 1_600
+    world.clock.run(12)
+    assert all((each.taken, each.told) == (3, 1) for each in world.listeners)
