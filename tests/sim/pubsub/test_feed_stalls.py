@@ -6,7 +6,7 @@ import pytest
 
 from sim.clients.feeds import Audience
 from sim.clients.mixes import FIRST_SEED
-from sim.clients.wire import QUERY
+from sim.clients.wire import QUERY, REPORT, TO_PROVIDER, flags_of
 
 
 @pytest.fixture(name="world")
@@ -54,3 +54,23 @@ def test_a_large_audience_backs_off_and_gives_up_on_a_dead_publisher(world):
     assert 0 < world.frames["report"] < 2 * 1_600
     world.clock.run(12)
     assert all((each.taken, each.told) == (3, 1) for each in world.listeners)
+
+
+@pytest.mark.parametrize("seconds", [8, 25])
+@pytest.mark.parametrize("sizes", [[300_000], [1_000] * 300], ids=["fragments", "messages"])
+def test_the_history_is_kept_while_a_straggler_is_repaired(world, sizes, seconds):
+    straggler = world.begin(2).listeners[0]
+    world.sender.send([8, 8])
+    world.clock.run(1)
+    until = world.clock.now + seconds
+
+    def is_lost(frame):  # its ACKs, and then its first repairs
+        if world.clock.now < until:
+            return flags_of(frame) & REPORT and straggler.id in frame
+        return frame[5] == TO_PROVIDER and world.clock.now < until + 0.4
+    world.script.lose = is_lost
+    straggler.up.delay = 0.1
+    straggler.down.cut = True
+    world.clock.after(0.5, setattr, straggler.down, "cut", False)
+    world.sender.send(sizes)
+    assert world.seconds_until_all_have_all(limit=seconds + 5) > seconds

@@ -158,6 +158,9 @@ static void review_member(ph_core* core,
     count_delays(feed, member, behind, review);
     feed->debt = latest(feed->debt, earlier(member->debt, LEAVE_BEHIND_MS * MS));
     feed->has_laggards |= lacks && (member->standing != KEEPS_UP || !may_listen(feed, member));
+    const bool is_live =
+        member->listed || (member->was_listed && review->now < member->heard_at + kAskLaggardMax);
+    feed->is_repairing |= lacks && is_live && member->room != 0;
     if ((behind || member->must_answer) &&
         (member->stuck < PATIENCE_MS * MS || (member->listed && is_unconfirmed(feed, member)))) {
         const bool expected = member->stuck < LEAVE_BEHIND_MS * MS && member->absent_at == NEVER;
@@ -179,6 +182,7 @@ void audience_review(ph_core* core, struct feed* feed) {
     feed->debt -= earlier(feed->debt, review.elapsed / 10);
     feed->unheard = feed->basic = 0;
     feed->has_laggards = !feed->has_list;
+    feed->is_repairing = false;
     for (size_t i = 0; i < feed->member_count; ++i) {
         struct member* const member = &feed->members[i];
         if (member->standing == UNHEARD) {

@@ -351,9 +351,9 @@ static void free_bundles(ph_core* core, struct feed* feed, const struct bundle* 
 
 uint64_t history_trim(ph_core* core, struct feed* feed) {
     const size_t most = feed->has_laggards ? KEPT_FOR_LAGGARDS_MAX : KEPT_MAX;
-    const uint64_t keep = !feed->has_laggards ? kKeep
-                          : feed->unconfirmed ? PATIENCE_MS * MS
-                                              : kKeepForLaggards;
+    const uint64_t keep = !feed->has_laggards                       ? kKeep
+                          : feed->unconfirmed || feed->is_repairing ? PATIENCE_MS * MS
+                                                                    : kKeepForLaggards;
     uint64_t needed = feed->needed;
     if (needed >= feed->first_frame && needed != NEVER &&
         offset_at(start_of_frame(feed, needed)) != 0) {

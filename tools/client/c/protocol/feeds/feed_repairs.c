@@ -176,10 +176,13 @@ static bool begin_round(ph_core* core, struct feed* feed, struct member* member)
         member->repair_at = budget_allows_at(core, FEED_REPAIR);
         return false;
     }
+    if (!sharing_decide(core, feed, member)) {
+        return false;
+    }
     if (member->next >= floor_of(feed) && member->next < feed->unsent.position) {
         try_otherwise(core, feed, member);
     }
-    return sharing_decide(core, feed, member);
+    return true;
 }
 
 /* Its response ends the round. */

@@ -225,6 +225,7 @@ struct feed {
     size_t basic;        /* those of them that would take a retransmission for a new message */
     uint64_t unheard_at; /* when the last one was listed */
     bool has_laggards;   /* someone else may need the history */
+    bool is_repairing;   /* a live member lacks frames, and has room for them */
     bool unsettled;      /* a provider is still expected to confirm messages */
     uint64_t debt;       /* the highest of late; a new member begins with it */
 
