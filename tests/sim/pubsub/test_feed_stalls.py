@@ -56,6 +56,18 @@ def test_a_large_audience_backs_off_and_gives_up_on_a_dead_publisher(world):
     assert all((each.taken, each.told) == (3, 1) for each in world.listeners)
 
 
+@pytest.mark.slow
+def test_a_large_audience_backs_off_before_the_first_list(world):
+    delay_queries(world.begin(600), 10)
+    world.sender.send([100_000])
+    world.clock.run(3)
+    world.sender.stall(7)
+    world.frames.clear()
+    world.clock.run(7)
+    assert 0 < world.frames["report"] < 7 * 1_600
+    assert not any(each.core.missed() for each in world.listeners)
+
+
 @pytest.mark.parametrize("seconds", [8, 25])
 @pytest.mark.parametrize("sizes", [[300_000], [1_000] * 300], ids=["fragments", "messages"])
 def test_the_history_is_kept_while_a_straggler_is_repaired(world, sizes, seconds):

@@ -243,8 +243,8 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
     } else if (cursor == &feed->unsent &&
                header_length(core, frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <=
                    feed->size) {
-        uint8_t* const at = begin_tlv(tlvs + frame.tlv_bytes, TLV_PACING, PACING_BYTES);
-        write16(write32(at, cut->pause_ms), feed->has_list ? (uint16_t)feed->listed_count : 0);
+        write_pacing(
+            tlvs + frame.tlv_bytes, cut->pause_ms, feed->has_list ? feed->listed_count : 0);
         frame.tlv_bytes += 2 + PACING_BYTES;
     }
     output_frame(core, &frame);

@@ -16,7 +16,11 @@ static void send_status(ph_core* core,
     uint8_t* at = begin_tlv(tlvs + write_name(&feed->to, tlvs), TLV_STATUS, STATUS_BYTES);
     at = write64(write64(write64(at, status[0]), status[1]), status[2]);
     at = write32(at, (uint32_t)status[3]);
-    const size_t tlv_bytes = (size_t)(write16(at, (uint16_t)size) - tlvs);
+    at = write16(at, (uint16_t)size);
+    if (is_crowd(feed)) { /* the frames before the first list could not tell the member so */
+        at = write_pacing(at, 0, audience_size(feed));
+    }
+    const size_t tlv_bytes = (size_t)(at - tlvs);
     const size_t header = header_length(core, tlv_bytes);
     const struct frame frame = {.to = member->id,
                                 .conversation = feed->conversation,

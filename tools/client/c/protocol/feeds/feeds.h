@@ -4,6 +4,10 @@
 
 #include "protocol/state/core.h"
 
+static inline uint8_t* write_pacing(uint8_t* tlv, uint32_t pause_ms, size_t audience) {
+    return write16(write32(begin_tlv(tlv, TLV_PACING, PACING_BYTES), pause_ms), (uint16_t)audience);
+}
+
 /* --- feed_table.c --- */
 struct feed* feed_to(const ph_core* core, const ph_id* capability);
 struct feed* feed_of(const ph_core* core, uint64_t message_id);

@@ -238,11 +238,10 @@ static void take_status(ph_core* core, struct subscription* subscription, const 
 
 static void take_frame(ph_core* core,
                        struct subscription* subscription,
-                       const struct piece* piece) {
+                       const struct piece* piece,
+                       const uint8_t* pacing) {
     const uint64_t now = core->now;
     const struct frame* const frame = &piece->frame;
-    const uint8_t* const pacing = header_tlv(frame, TLV_PACING, PACING_BYTES);
-    subscription->audience = pacing != NULL ? read16(pacing + 4) : subscription->audience;
     if (!subscription->placed) {
         /* Nothing was sent between the offer and this frame. */
         if (piece->start == 0 ||
@@ -321,12 +320,14 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame) {
     subscription->heard_at = core->now;
     subscription->priority = higher_priority(
         frame->priority, subscription->report_at != NEVER ? subscription->priority : 0);
+    const uint8_t* const pacing = header_tlv(frame, TLV_PACING, PACING_BYTES);
+    subscription->audience = pacing != NULL ? read16(pacing + 4) : subscription->audience;
     follow_offers(core, subscription);
     if (status != NULL) {
         take_status(core, subscription, status);
         subscription_release(core, subscription);
     } else {
-        take_frame(core, subscription, &piece);
+        take_frame(core, subscription, &piece, pacing);
     }
     set_timer(core, subscription);
     return true;
