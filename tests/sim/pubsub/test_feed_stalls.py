@@ -37,6 +37,15 @@ def test_a_fragmented_message_survives_a_slow_first_query(world):
     assert world.frames["status"] < 3 * 10
 
 
+def test_a_subscriber_waits_longer_while_its_router_loses_heartbeats(world):
+    delay_queries(world.begin(3), 10)
+    world.sender.send([100_000])
+    world.clock.run(0.1)
+    world.listeners[0].up.cut = True
+    world.clock.after(8, setattr, world.listeners[0].up, "cut", False)
+    assert world.seconds_until_all_have_all() > 8
+
+
 @pytest.mark.slow
 def test_a_gap_survives_the_slow_query_before_a_shared_repair(world):
     publish_with_a_gap(world.begin(200))

@@ -13,10 +13,13 @@ enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 }; /* for all senders; th
 
 enum { REMINDERS_MAX = 32 }; /* then the sender counts as gone */
 
+enum { PROMPT_REMINDERS = 8 }; /* they suffice for ordinary packet loss */
+
 static const uint64_t kLazy = 100 * MS; /* up to twice as long */
 /* Without a response, 1,000 subscribers send about 1,500 reminders per second. A publisher
  * disregards a gap that was last reported over 1 s ago. */
 static const uint64_t kReminderPerSubscriber = 450, kReminderMax = 450 * MS;
+static const uint64_t kLossyFor = 5000 * MS;  /* after a retransmission to the router */
 static const uint64_t kFirstSpread = 20 * MS; /* while the audience is not known */
 static const uint64_t kReordering = MS;
 static const uint64_t kPeriod = 100 * MS;
@@ -40,14 +43,20 @@ static void report_within(struct subscription* subscription, uint64_t at) {
     subscription->report_at = earlier(subscription->report_at, at);
 }
 
-/* A large audience backs off, or its reminders would displace the repairs at a busy router. */
-static uint64_t reminder_interval(const struct subscription* subscription) {
+/* A large audience backs off, or its reminders would displace the repairs at a busy router.
+ * So does a subscriber whose heartbeats are lost, since the silence may not be the publisher's. */
+static uint64_t reminder_interval(const ph_core* core, const struct subscription* subscription) {
+    const uint64_t lost_at = core->registration.pace.repeated_at;
+    if (subscription->unanswered >= PROMPT_REMINDERS && lost_at != 0 &&
+        core->now < lost_at + kLossyFor) {
+        return kReminderMax;
+    }
     const uint64_t most = earlier(subscription->audience * kReminderPerSubscriber, kReminderMax);
     return latest(kLazy, earlier(kLazy * subscription->unanswered, most));
 }
 
 static void report_lazily(ph_core* core, struct subscription* subscription) {
-    const uint64_t interval = reminder_interval(subscription);
+    const uint64_t interval = reminder_interval(core, subscription);
     if (subscription->report_at > core->now + 2 * interval) {
         subscription->report_at = core->now + interval + share_of(core, interval);
     }
@@ -350,7 +359,7 @@ static void serve_subscription(ph_core* core, struct subscription* subscription)
     }
     if (now >= subscription->report_at) {
         /* Reminders are counted, not timed, since this process may have stood still. */
-        if (now >= subscription->reminded_at + reminder_interval(subscription) &&
+        if (now >= subscription->reminded_at + reminder_interval(core, subscription) &&
             !subscription->full && is_waiting(subscription)) {
             subscription->reminded_at = now;
             if (++subscription->unanswered > REMINDERS_MAX) {
