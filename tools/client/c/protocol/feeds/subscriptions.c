@@ -57,7 +57,8 @@ static uint64_t reminder_interval(const ph_core* core, const struct subscription
 
 static void report_lazily(ph_core* core, struct subscription* subscription) {
     const uint64_t interval = reminder_interval(core, subscription);
-    if (subscription->report_at > core->now + 2 * interval) {
+    if (subscription->report_at >
+        core->now + latest(2 * interval, spread_of(subscription->audience))) {
         subscription->report_at = core->now + interval + share_of(core, interval);
     }
 }
