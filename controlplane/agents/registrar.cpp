@@ -145,7 +145,7 @@ std::size_t acknowledge_registration(const ControlRequest& request,
                                      std::uint32_t stats_token,
                                      std::uint16_t mtu) {
     constexpr std::uint16_t kEthernetMtu = 1'500;
-    std::array<std::uint8_t, 6 * routing::kTlvHeadBytes + 3 * sizeof(std::uint32_t) + sizeof mtu>
+    std::array<std::uint8_t, 7 * routing::kTlvHeadBytes + 3 * sizeof(std::uint32_t) + sizeof mtu>
         buffer{};
     routing::TlvWriter tlvs(buffer);
     tlvs.put_u32(Tlv::lease_ms, held.lease_ms);
@@ -171,6 +171,10 @@ std::size_t acknowledge_registration(const ControlRequest& request,
         const auto limit =
             static_cast<std::uint16_t>(mtu - routing::ip_udp_bytes(routing::Family::ipv6));
         tlvs.put(Tlv::datagram_limit, routing::Be16(limit).bytes);
+    }
+    if (held.is_extended && held.state == routing::AgentState::draining &&
+        tlvs.size() + routing::kTlvHeadBytes <= answer_room(request.view)) {
+        tlvs.put(Tlv::drained, std::string_view());
     }
     return answer_with(request, Type::ack, std::span(buffer).first(tlvs.size()));
 }

@@ -53,7 +53,7 @@ inline constexpr routing::Term kSlowReasons[] = {
     {"traced", "Frames being traced."},
     {"unavailable",
      "All frames on a CPU without AVX2 and AES. Heartbeats while the router is shutting down, is "
-     "isolated or has no route exchange session."},
+     "isolated or has no route exchange session, and those of draining agents."},
     {"access",
      "Frames denied or counted by an access rule, or whose first provider denies the sender. With "
      "access rules, also frames from unregistered senders."},

@@ -97,6 +97,18 @@ std::uint32_t write_ack(std::uint8_t* frame,
     return routing::kHeaderBytesMin + payload;
 }
 
+// Their acks have Tlv::drained.
+LaneMask from_draining_agents(const FastBurst& fast, LaneMask lanes) noexcept {
+    LaneMask draining;
+    for (const unsigned lane : lanes) {
+        if ((fast.header(lane).flags & routing::flag::extended) != 0 &&
+            fast.tables.fib.entry(fast.senders.entry[lane])->is_draining_here()) {
+            draining.set(lane);
+        }
+    }
+    return draining;
+}
+
 }  // namespace
 
 LaneMask answer_heartbeats(FastBurst& fast, LaneMask lanes, routing::Fib& fib) noexcept {
@@ -105,6 +117,10 @@ LaneMask answer_heartbeats(FastBurst& fast, LaneMask lanes, routing::Fib& fib) n
         [[unlikely]] {  // acks have TLVs then
         fast.leave(lanes, has_room ? SlowReason::unavailable : SlowReason::egress);
         return {};
+    }
+    if (fib.has_draining_agents()) [[unlikely]] {
+        fast.leave(from_draining_agents(fast, lanes), SlowReason::unavailable);
+        lanes = lanes & fast.open;
     }
     Burst& burst = fast.burst;
     // In a loop of its own: its locked instruction would wait for the stores of each ack.

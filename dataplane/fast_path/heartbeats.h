@@ -7,7 +7,7 @@
 namespace posthaste::dataplane {
 
 // For lanes that have passed verify_tags(). Renews their leases and turns them into acks, in place.
-// Returns them, or leaves all to the stages.
+// Returns those lanes, and leaves the others to the stages.
 [[nodiscard]] LaneMask answer_heartbeats(FastBurst& fast,
                                          LaneMask lanes,
                                          routing::Fib& fib) noexcept;

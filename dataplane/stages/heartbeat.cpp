@@ -28,11 +28,16 @@ class RouterNews {
                 tlvs_[bytes_++] = byte;
             }
         }
+        tlvs_[bytes_] = static_cast<std::uint8_t>(routing::Tlv::drained);
     }
 
-    [[nodiscard]] std::span<const std::uint8_t> in_answer_to(
-        const routing::WireHeader& heartbeat) const noexcept {
+    [[nodiscard]] std::span<const std::uint8_t> in_answer_to(const routing::WireHeader& heartbeat,
+                                                             bool is_drained) const noexcept {
         const bool extended = (heartbeat.flags & routing::flag::extended) != 0;
+        const std::size_t with_drained = bytes_ + routing::kTlvHeadBytes;
+        if (extended && is_drained && with_drained <= heartbeat.payload_length) {
+            return std::span(tlvs_).first(with_drained);
+        }
         return std::span(tlvs_).first(extended ? bytes_ : basic_bytes_);
     }
 
@@ -44,7 +49,7 @@ class RouterNews {
         tlvs_[bytes_++] = static_cast<std::uint8_t>(value);
     }
 
-    std::array<std::uint8_t, 6 + sizeof(IntervalTlv)> tlvs_{};
+    std::array<std::uint8_t, 6 + sizeof(IntervalTlv) + routing::kTlvHeadBytes> tlvs_{};
     std::size_t bytes_ = 0;
     std::size_t basic_bytes_ = 0;
 };
@@ -96,11 +101,12 @@ void heartbeat(Burst& burst,
                     header_in(burst, lane),
                     frame.subspan(std::size_t{view.message} + view.header_bytes, payload),
                     burst.now_ms);
-        answer_request(burst,
-                       lane,
-                       routing::Type::ack,
-                       tx[burst.ingress],
-                       news.in_answer_to(header_in(burst, lane)));
+        answer_request(
+            burst,
+            lane,
+            routing::Type::ack,
+            tx[burst.ingress],
+            news.in_answer_to(header_in(burst, lane), burst.src_route[lane]->is_draining_here()));
     }
 }
 

@@ -177,6 +177,7 @@ enum class Tlv : std::uint8_t {
     heartbeat_ms = 50,      // u32, in an ack: the interval that is enough for an idle agent
     retry_ms = 51,          // u32, in an error: when the sender should ask again
     age_ms = 52,            // u32: of a process with a key; in an error, of the id's holder
+    drained = 58,           // empty, in an ack: the agent is not chosen for capabilities
     left_out = 75,          // empty, in an error: not all listeners have got the message to all
     removed = 255,          // skipped; replaces a TLV that is no longer valid
 };

@@ -221,6 +221,9 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
     put_in_next(slot);
     free_entries_.pop_back();
     current_[index] = true;
+    if (slot.is_draining_here()) {
+        draining_count_.fetch_add(1, std::memory_order_relaxed);
+    }
     std::atomic_ref<std::uint32_t>(slot_entry_[agent_slot])
         .store(index + 1, std::memory_order_release);
     if (old != nullptr) {
@@ -291,6 +294,9 @@ void Fib::retire(const FibEntry& entry, std::uint32_t agent_slot) {
     changes_->bump(stripe_key(index + 1));
     if (entry.kind == RouteKind::capability) {
         capability_changes_->bump(stripe_key(entry.agent));
+    }
+    if (entry.is_draining_here()) {
+        draining_count_.fetch_sub(1, std::memory_order_relaxed);
     }
     current_[index] = false;
     retired_.push_back({qsbr_.start(), index, agent_slot});

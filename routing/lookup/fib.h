@@ -78,6 +78,10 @@ struct alignas(64) FibEntry {
         return kind == RouteKind::local && state != AgentState::stopped && router == kNoRouter;
     }
 
+    [[nodiscard]] bool is_draining_here() const noexcept {
+        return kind == RouteKind::local && state == AgentState::draining;
+    }
+
     // For remote routes: the agent has since ended a session elsewhere, and only the old claim of a
     // router that is out remains. It is stored in the UDP port, which such routes do not use.
     [[nodiscard]] bool has_left() const noexcept {
@@ -375,6 +379,11 @@ class Fib {
         prefetch_line(slot_entry_ + agent_slot);
     }
 
+    // Whether any entry is_draining_here(). If none is, a heartbeat need not read its entry.
+    [[nodiscard]] bool has_draining_agents() const noexcept {
+        return draining_count_.load(std::memory_order_relaxed) != 0;
+    }
+
     // Prefetches what a heartbeat writes.
     void prefetch_lease(std::uint32_t agent_slot) const noexcept {
         prefetch_line(last_heard_ + agent_slot);
@@ -466,6 +475,7 @@ class Fib {
 
     alignas(64) RouterMask routers_;
     RouterMask routers_to_avoid_;
+    std::atomic<std::uint32_t> draining_count_ = 0;
     LoadTable loads_;
     HostTable hosts_;
     SessionKeys session_keys_;

@@ -80,6 +80,7 @@ struct AgentRecord {
     bool unreachable = false;   // its host reports the UDP port as closed; see set_unreachable()
     bool silent = false;        // a provider whose heartbeats are missing
     bool disconnected = false;  // its gate has reported a closed port since it was last heard
+    bool drained = false;       // by an operator; lasts until `agent undrain` or another process
     std::uint16_t left_udp_port = 0;  // UDP port on the same host before the last move; 0: none
     mutable std::uint8_t prompt_looks = 0;  // in a row, at which its last heartbeat was recent
     // Private to the Rib and the FibWriter.

@@ -43,6 +43,18 @@ std::uint32_t granted_lease_ms(const RibLimits& limits, const Registration& regi
     return std::max(limits.lease_min_ms, std::min(wanted, limits.lease_max_ms));
 }
 
+// A client registers again whenever its offers change, which must not undo an operator's drain.
+// Returns whether that drain still applies.
+bool keep_drain(const AgentRecord& record, Registration& wanted) noexcept {
+    const Registration& held = record.registration;
+    const bool applies = record.drained && wanted.credentials.process != 0 &&
+                         wanted.credentials.process == held.credentials.process;
+    if (applies && wanted.state == AgentState::running) {
+        wanted.state = AgentState::draining;
+    }
+    return applies;
+}
+
 }  // namespace
 
 Rib::Rib(const RibLimits& limits, const KeyHash::Key& key)
@@ -78,7 +90,12 @@ tl::expected<RegisterOutcome, RibError> Rib::register_agent(Registration registr
     if (held == agents_.end()) {
         return add(std::move(registration), now_ms);
     }
-    return renew(held->second, std::move(registration), now_ms);
+    const bool drained = keep_drain(held->second, registration);
+    Outcome outcome = renew(held->second, std::move(registration), now_ms);
+    if (outcome) {
+        held->second.drained = drained;
+    }
+    return outcome;
 }
 
 Rib::Outcome Rib::add(Registration&& registration, std::uint64_t now_ms) {
@@ -265,6 +282,7 @@ tl::expected<void, RibError> Rib::set_state(const AgentId& agent, AgentState sta
     if (!is_valid(state)) {
         return tl::unexpected(rib_error(ErrorCode::malformed, "the agent's state is invalid"));
     }
+    held->second.drained = state == AgentState::draining;
     if (held->second.registration.state != state) {
         const Origin origin = held->second.registration.origin;
         held->second.registration.state = state;
