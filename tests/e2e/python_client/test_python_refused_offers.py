@@ -54,20 +54,20 @@ with new(on_state=lambda state, _: say(state)) as agent:
     say("serving")
     signal.sigwait([signal.SIGUSR1])
     agent.serve("job@50*7", lambda _: b"new")
-    try:
-        agent.flush()
-    except posthaste.Refused:
-        say("change refused")
-    signal.sigwait([signal.SIGUSR1])
     agent.serve("later", print)
+    try:
+        agent.flush(timeout=0.2)
+    except posthaste.NoAnswer:
+        say("changes wait")
+    signal.sigwait([signal.SIGUSR1])
     agent.flush()
     threading.Thread(target=lambda: agent._handle(agent.receive()), daemon=True).start()
     with new() as caller:
-        say("reply", caller.request("job").data.decode())
+        say("reply", caller.request("job").data.decode(), len(caller.providers("later")))
 """
 
 
-def test_an_offer_survives_a_change_while_the_router_lacks_the_secret(lab: Laboratory) -> None:
+def test_changes_wait_while_the_router_lacks_the_secret(lab: Laboratory) -> None:
     own, routers = lab.folder / "own", lab.folder / "routers"
     for file in own, routers:
         file.touch(0o600)
@@ -75,7 +75,7 @@ def test_an_offer_survives_a_change_while_the_router_lacks_the_secret(lab: Labor
     host = GateHost(lab, [("tenant blue", {"secret_file": routers})], identity="token")
     provider = host.start_python(PROVIDER, own)
     provider.await_line("^serving")
-    for letter, line in ("x", "^change refused"), ("s", "^reply old"):
+    for letter, line in ("x", "^changes wait"), ("s", "^reply new 1"):
         routers.write_text(letter * 40)
         host.router.command("reload")
         provider.process.send_signal(signal.SIGUSR1)

@@ -457,7 +457,7 @@ int ph_fd(const ph_agent* agent);
 /* Adds an offer, written as in ph_options, or changes its priority and weight. Waits until the
  * router has applied it; other routers of a cluster learn of it later. If the router refuses, the
  * agent keeps the offers that it had. After PH_NO_ANSWER or PH_INTERRUPTED the change is still made
- * when a router answers. */
+ * when a router answers. It also waits while routers refuse the agent itself. */
 ph_error ph_offer(ph_agent* agent, const char* capability, int timeout_ms);
 /* Withdraws one offer, by its name or pattern, in the same way. Messages that have arrived are
  * kept; later ones go to other providers. PH_UNKNOWN_CAPABILITY: the agent has no such offer. */

@@ -14,7 +14,7 @@ log = logging.getLogger("posthaste")
 
 
 class Change(NamedTuple):
-    number: int  # of the event that answers it
+    number: int  # an event answers all changes up to its number
     verb: int
     name: str
     text: str

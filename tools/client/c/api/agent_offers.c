@@ -16,9 +16,13 @@ static ph_error change(ph_agent* agent,
     }
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
+    agent->core->offers.changes.has_tickets = true;
     ph_error error = function(agent->core, capability, now);
     if (error == PH_OK) {
-        struct waiter waiter = {.topic = FOR_ROUTER, .deadline = deadline, .error = PH_NO_ANSWER};
+        struct waiter waiter = {.topic = FOR_ROUTER,
+                                .ticket = agent->core->offers.changes.made,
+                                .deadline = deadline,
+                                .error = PH_NO_ANSWER};
         waiter_add(agent, &waiter);
         agent_work(agent, now);
         if (!waiter_sleep(&waiter) && waiter.listed) {

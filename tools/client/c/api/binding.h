@@ -35,7 +35,6 @@ struct binding {
     struct stored_list taken;     /* from the inbox, until a batch has room for them */
     unsigned taken_account;
     uint32_t long_count;
-    uint64_t changes; /* events PH_CHANGED that were passed on */
 };
 
 enum binding_verb {
@@ -57,7 +56,7 @@ enum binding_verb {
     VERB_PROVIDERS,
     VERB_ALL_PROVIDERS,
     VERB_TENANT,
-    /* For the text of an offer. The result is the ticket of the RECORD_CHANGED, or 0. */
+    /* For the text of an offer. The result is the number of the change, or 0. */
     VERB_OFFER,
     VERB_WITHDRAW,
     VERB_DRAIN,
@@ -114,7 +113,7 @@ enum binding_kind {
     RECORD_DONE,   /* that call has ended without a message */
     RECORD_PARTS,  /* ph_binding_next_result() has news for the ticket */
     RECORD_STATE, /* `flags` is the ph_state; after PH_INVALID the ticket is getaddrinfo()'s code */
-    RECORD_CHANGED, /* the router has answered changes of the offers */
+    RECORD_CHANGED, /* the router has answered the changes up to the number in the ticket */
     RECORD_NOTICE,  /* as for ph_identity.notify */
     RECORD_MISSED,  /* the ticket is the count */
     RECORD_JOB,

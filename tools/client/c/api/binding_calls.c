@@ -121,7 +121,6 @@ static int64_t query(ph_core* core, const struct arguments* given) {
 }
 
 static int64_t change(ph_core* core, const struct arguments* given) {
-    const uint64_t number = core->offers.answers + 1;
     const ph_error error =
         given->verb == VERB_OFFER       ? ph_core_offer(core, given->target, given->now)
         : given->verb == VERB_WITHDRAW  ? core_withdraw_for_good(core, given->target, given->now)
@@ -130,7 +129,7 @@ static int64_t change(ph_core* core, const struct arguments* given) {
     if (error == PH_UNKNOWN_CAPABILITY) {
         return 0; /* a router has refused the offer */
     }
-    return error != PH_OK ? result_of(error) : (int64_t)number;
+    return error != PH_OK ? result_of(error) : (int64_t)core->offers.changes.made;
 }
 
 /* The calls after which nothing is held back. */

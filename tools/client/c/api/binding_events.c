@@ -122,9 +122,7 @@ static void add_state(struct batch* batch, const struct queued* queued) {
     record->flags = (uint8_t)event->state;
     record->error = (uint16_t)event->error;
     record->extra = append(batch, &extra, sizeof extra);
-    if (event->kind == PH_CHANGED) {
-        record->ticket = ++batch->binding->changes;
-    }
+    record->ticket = event->ticket;
 #ifndef __wasm__
     if (event->kind == PH_STATE && event->error == PH_INVALID) {
         const struct transport* const transport = &batch->binding->connection.transport;

@@ -70,6 +70,7 @@ client_sources += files(
   'pool/signals.c',
   'pool/slot_search.c',
   'pool/slots.c',
+  'registration/offer_changes.c',
   'registration/offer_list.c',
   'registration/pace.c',
   'registration/queries.c',

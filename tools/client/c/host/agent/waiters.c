@@ -61,7 +61,9 @@ void waiters_wake(ph_agent* agent, enum topic topic) {
 void waiters_answer(ph_agent* agent, const ph_event* event, const struct event_detail* detail) {
     const enum topic topic = event->kind == PH_CHANGED ? FOR_ROUTER : FOR_ANSWER;
     for (struct waiter** at = &agent->waiters; *at != NULL;) {
-        if ((*at)->topic != topic || (*at)->ticket != event->ticket) {
+        const bool is_answered =
+            topic == FOR_ROUTER ? (*at)->ticket <= event->ticket : (*at)->ticket == event->ticket;
+        if ((*at)->topic != topic || !is_answered) {
             at = &(*at)->next;
             continue;
         }

@@ -32,7 +32,7 @@ void core_ended(ph_core* core) {
     deliveries_end(core);
     feeds_end(core);
     queries_due(core, NEVER);
-    offers_answered(core, PH_CLOSED);
+    changes_fail(core, PH_CLOSED);
     while (gatherings_due(core)) {
     }
 }

@@ -1,31 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The program changes its offers, drains, or sets its load. */
-#include <stdlib.h>
-
 #include "protocol/calls/calls.h"
 #include "protocol/registration/registration.h"
 
-/* Keeps a copy of the offers, in case the router refuses the change. */
 static ph_error prepare_change(ph_core* core) {
-    struct offers* const offers = &core->offers;
     if (core->ended || core->registration.asked == TYPE_DEREGISTER) {
         return PH_CLOSED;
     }
-    if (!offers->changing) {
-        const size_t bytes = offers->wanted.count * sizeof(struct offer);
-        struct offer* const copy = realloc(offers->accepted.each, bytes + sizeof *copy);
-        if (copy == NULL) {
-            return PH_NO_MEMORY;
-        }
-        write_bytes(copy, offers->wanted.each, bytes);
-        offers->accepted = (struct offer_list){copy, offers->wanted.count};
-    }
-    return PH_OK;
+    core->offers.changes.has_tickets |= core->for_binding;
+    return changes_prepare(&core->offers) ? PH_OK : PH_NO_MEMORY;
 }
 
-static ph_error register_change(ph_core* core, uint64_t now) {
-    core->offers.changing = true;
-    registration_start(core, now);
+/* registration_due() sends it. */
+static ph_error queue_change(ph_core* core, const struct offer_change* change, uint64_t now) {
+    core->now = now;
+    changes_add(&core->offers.changes, change);
     return PH_OK;
 }
 
@@ -35,7 +24,9 @@ ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now) {
     if (error != PH_OK) {
         return error;
     }
-    return offers_put(&core->offers, &offer) ? register_change(core, now) : PH_NO_MEMORY;
+    return offers_put(&core->offers, &offer)
+               ? queue_change(core, &(struct offer_change){CHANGE_OFFER, offer}, now)
+               : PH_NO_MEMORY;
 }
 
 static ph_error withdraw(ph_core* core, const char* capability, bool for_good, uint64_t now) {
@@ -52,9 +43,9 @@ static ph_error withdraw(ph_core* core, const char* capability, bool for_good, u
         return PH_NO_MEMORY;
     }
     if (for_good) {
-        offers_remove(&offers->accepted, offer.name);
+        changes_forget_offer(core, offer.name);
     }
-    return register_change(core, now);
+    return queue_change(core, &(struct offer_change){CHANGE_WITHDRAW, offer}, now);
 }
 
 ph_error ph_core_withdraw(ph_core* core, const char* capability, uint64_t now) {
@@ -71,7 +62,7 @@ ph_error ph_core_drain(ph_core* core, uint64_t now) {
         return error;
     }
     core->offers.draining = core->backlog.needs_look = true;
-    return register_change(core, now);
+    return queue_change(core, &(struct offer_change){.kind = CHANGE_FINAL}, now);
 }
 
 ph_error ph_core_hand_over(ph_core* core, uint64_t now) {

@@ -135,7 +135,7 @@ void handover_listed(ph_core* core, const ph_id* capability, const struct listin
     }
     /* Routers keep a conversation with a draining provider for as long as that has the offer. */
     if (found->count != 0 && core->registration.leave_by == 0 && !core->ended &&
-        offers_hand_over(&core->offers, found->capability.capability)) {
+        changes_hand_over(core, found->capability.capability)) {
         registration_start(core, core->now);
     }
 }

@@ -28,7 +28,7 @@ struct offer* offers_find(const struct offer_list* list, const char* name) {
     return NULL;
 }
 
-static bool offer_covers(const struct offer* offer, const char* name) {
+bool offer_covers(const struct offer* offer, const char* name) {
     return offer->pattern ? pattern_matches(offer->name, name) : strcmp(offer->name, name) == 0;
 }
 
@@ -41,16 +41,26 @@ bool offers_cover(const struct offer_list* list, const char* name) {
     return false;
 }
 
-static bool put_in(struct offer_list* list, const struct offer* offer) {
-    struct offer* place = offers_find(list, offer->name);
-    const uint64_t accepted_at = place != NULL ? place->accepted_at : 0;
-    if (place == NULL) {
-        struct offer* const grown = realloc(list->each, (list->count + 1) * sizeof *grown);
+bool offers_reserve(struct offer_list* list, size_t capacity) {
+    if (capacity > list->capacity) {
+        struct offer* const grown = realloc(list->each, capacity * sizeof *grown);
         if (grown == NULL) {
             return false;
         }
         list->each = grown;
-        place = &grown[list->count++];
+        list->capacity = capacity;
+    }
+    return true;
+}
+
+bool offers_insert(struct offer_list* list, const struct offer* offer) {
+    struct offer* place = offers_find(list, offer->name);
+    const uint64_t accepted_at = place != NULL ? place->accepted_at : 0;
+    if (place == NULL) {
+        if (!offers_reserve(list, list->count + 1)) {
+            return false;
+        }
+        place = &list->each[list->count++];
     }
     *place = *offer;
     place->accepted_at = accepted_at;
@@ -64,7 +74,7 @@ bool offers_put(struct offers* offers, const struct offer* offer) {
             return false;
         }
     }
-    return put_in(&offers->wanted, offer);
+    return offers_insert(&offers->wanted, offer);
 }
 
 void offers_remove(struct offer_list* list, const char* name) {
@@ -79,22 +89,11 @@ bool offers_withdraw(struct offers* offers, const struct offer* offer) {
     if (offers->withdrawn.count == WITHDRAWN_MAX) {
         offers_remove(&offers->withdrawn, offers->withdrawn.each->name);
     }
-    if (!put_in(&offers->withdrawn, offer)) {
+    if (!offers_insert(&offers->withdrawn, offer)) {
         return false;
     }
     offers_remove(&offers->wanted, offer->name);
     return true;
-}
-
-bool offers_hand_over(struct offers* offers, const char* name) {
-    const size_t before = offers->wanted.count;
-    for (size_t i = before; i-- != 0;) {
-        const struct offer offer = offers->wanted.each[i];
-        if (offer_covers(&offer, name) && put_in(&offers->handed_over, &offer)) {
-            offers_withdraw(offers, &offer);
-        }
-    }
-    return offers->wanted.count != before;
 }
 
 bool offers_open(struct offers* offers, const char* const* capabilities) {
@@ -109,30 +108,18 @@ bool offers_open(struct offers* offers, const char* const* capabilities) {
             return false;
         }
     }
-    return true;
+    return offers_reserve(&offers->sent, offers->wanted.count);
 }
 
 void offers_close(struct offers* offers) {
     free(offers->wanted.each);
+    free(offers->sent.each);
+    free(offers->changes.log);
     free(offers->accepted.each);
     free(offers->withdrawn.each);
     free(offers->handed_over.each);
     free(offers->asked);
     request_count_release(offers->requests);
-}
-
-void offers_answered(ph_core* core, ph_error error) {
-    struct offers* const offers = &core->offers;
-    if (!offers->changing) {
-        return;
-    }
-    offers->changing = false;
-    if (error != PH_OK) {
-        const struct offer_list refused = offers->wanted;
-        offers->wanted = offers->accepted;
-        offers->accepted = refused;
-    }
-    offers->answers += core_event(core, &(ph_event){.kind = PH_CHANGED, .error = error}) ? 1 : 0;
 }
 
 uint64_t offered_time(const ph_core* core, uint64_t now) {
@@ -153,10 +140,16 @@ uint64_t offers_age(const struct offers* offers, const char* name, uint64_t now)
     return now - since;
 }
 
-void offers_accepted(struct offers* offers, size_t count, uint64_t now) {
-    for (size_t i = 0; i < earlier(count, offers->wanted.count); ++i) {
-        struct offer* const offer = &offers->wanted.each[i];
+static void mark_accepted(struct offer* offer, uint64_t now) {
+    if (offer != NULL) {
         offer->accepted_at = offer->accepted_at != 0 ? offer->accepted_at : latest(now, 1);
+    }
+}
+
+void offers_accepted(struct offers* offers, size_t count, uint64_t now) {
+    for (size_t i = 0; i < count; ++i) {
+        mark_accepted(&offers->sent.each[i], now);
+        mark_accepted(offers_find(&offers->wanted, offers->sent.each[i].name), now);
     }
 }
 
@@ -250,7 +243,8 @@ static const char* offered_name(const struct offer_list* list, const ph_id* id) 
 
 bool offers_withdrawn(const struct offers* offers, const char* name) {
     return offers_cover(&offers->withdrawn, name) && !offers_cover(&offers->wanted, name) &&
-           !(offers->changing && offers_cover(&offers->accepted, name));
+           !(has_pending_changes(offers) &&
+             (offers_cover(&offers->accepted, name) || offers_cover(&offers->sent, name)));
 }
 
 /* The name that a frame to the agent's id has, if the agent offers it. */

@@ -6,7 +6,7 @@
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
-enum { HELD_TRIES = 10 };
+enum { HELD_TRIES = 10, UPDATE_TRIES = 7 };
 
 static const uint64_t kHeartbeat = 1000 * MS; /* so that a restarted router is noticed soon */
 static const uint64_t kIdleMax = 15000 * MS;  /* between two heartbeats, whatever the router says */
@@ -120,9 +120,17 @@ static bool is_crowded(const struct registration* r) {
     return r->pace.told > kHeartbeat || r->retry_after.refusal != PH_OK;
 }
 
-/* They take 2.5 s in either case. */
+/* They take 2.5 s. An update waits for no holder, and must detect a dead router as soon as
+ * heartbeats would. Without a key, no cookie has shown that the router outlived the last heartbeat.
+ */
 unsigned pace_held_tries(const ph_core* core) {
-    return is_crowded(&core->registration) ? TRIES : HELD_TRIES;
+    if (is_crowded(&core->registration)) {
+        return TRIES;
+    }
+    if (has_session(&core->registration)) {
+        return has_key(&core->identity) ? UPDATE_TRIES : TRIES;
+    }
+    return HELD_TRIES;
 }
 
 uint64_t pace_plan_try(ph_core* core, unsigned tries, bool held, uint64_t now) {

@@ -90,6 +90,9 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
     r->state = state;
     if (ends) { /* the core ends all calls first, and then tells the program */
         r->end_error = error;
+        if (state == PH_REFUSED) {
+            changes_fail(core, error);
+        }
     } else if (r->leave_by == 0) {
         core_event(core, &(ph_event){.kind = PH_STATE, .state = state, .error = error});
     }
@@ -165,9 +168,9 @@ static void ask(ph_core* core, uint8_t type, uint64_t now) {
 }
 
 /* Adds as many capabilities as fit. A frame that replaces earlier offers announces the rest. */
-static void ask_offers(ph_core* core, uint8_t* at, bool announces, uint64_t now) {
+static void write_offers(ph_core* core, uint8_t* at, bool announces) {
     struct registration* const r = &core->registration;
-    const struct offer_list* const list = &core->offers.wanted;
+    const struct offer_list* const list = &core->offers.sent;
     const size_t room = r->narrow ? NARROW_BYTES - PROOF_ROOM : sizeof r->tlvs;
     while (r->offered < list->count &&
            (size_t)(at - r->tlvs) + offer_tlv_bytes(&list->each[r->offered]) +
@@ -179,7 +182,6 @@ static void ask_offers(ph_core* core, uint8_t* at, bool announces, uint64_t now)
         at = write_announcement(list, r->offered, at, room - earlier(room, (size_t)(at - r->tlvs)));
     }
     r->tlv_bytes = (size_t)(at - r->tlvs);
-    ask(core, TYPE_REGISTER, now);
 }
 
 static void end_trial(struct registration* r) {
@@ -208,15 +210,28 @@ static enum drain_notice choose_drain_notice(const ph_core* core, uint64_t now) 
     return defers ? DRAIN_DEFERRED : DRAIN_ANNOUNCED;
 }
 
+static void write_first_register(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    changes_select(&core->offers);
+    r->offered = r->leave_by != 0 ? core->offers.sent.count : 0;
+    r->drain = choose_drain_notice(core, now);
+    const bool tells_age = r->state != PH_NEW && has_key(&core->identity);
+    uint8_t* const at = write_settings(core, tells_age ? write_age(r, now) : r->tlvs);
+    write_offers(core, at, r->state != PH_NEW);
+}
+
+static bool register_lacks_changes(const ph_core* core) {
+    const struct registration* const r = &core->registration;
+    return r->asked == TYPE_REGISTER && !r->on_trial &&
+           core->offers.changes.sent != core->offers.changes.made;
+}
+
 static void send_register(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     end_trial(r);
     if (!retry_after_holds_back(&r->retry_after, r->router, now)) {
-        r->offered = r->leave_by != 0 ? core->offers.wanted.count : 0;
-        r->drain = choose_drain_notice(core, now);
-        const bool tells_age = r->state != PH_NEW && has_key(&core->identity);
-        uint8_t* const at = write_settings(core, tells_age ? write_age(r, now) : r->tlvs);
-        ask_offers(core, at, r->state != PH_NEW, now);
+        write_first_register(core, now);
+        ask(core, TYPE_REGISTER, now);
     } else if (r->asked == TYPE_REGISTER || !may_beat(r)) {
         r->asked = 0;
         r->next_at = r->retry_after.at;
@@ -322,12 +337,13 @@ static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
 }
 
 static void next_router(ph_core* core, bool may_be_slow, uint64_t now) {
-    ++core->registration.pace.silent;
-    retry_after_cancel(&core->registration.retry_after, core->registration.router);
-    core->registration.refusals = 0;
-    core->registration.narrow |= core->registration.request_bytes > NARROW_BYTES;
-    if (core->registration.state == PH_REGISTERED &&
-        !(may_be_slow && slow_link_suspect(core, now))) {
+    struct registration* const r = &core->registration;
+    ++r->pace.silent;
+    retry_after_cancel(&r->retry_after, r->router);
+    r->refusals = 0;
+    /* After a lost update, the next router shows whether its size was the cause. */
+    r->narrow |= r->request_bytes > NARROW_BYTES && !(has_session(r) && r->routers > 1);
+    if (r->state == PH_REGISTERED && !(may_be_slow && slow_link_suspect(core, now))) {
         changed(core, PH_LOST, PH_NO_ANSWER);
     }
     ask_next(core, 0, now);
@@ -368,7 +384,7 @@ static void hello_answered(ph_core* core, const struct frame* frame, uint64_t no
         changed(core, PH_ENDED, PH_OK);
         return;
     }
-    if (frame->type != TYPE_COOKIE ||
+    if (frame->type != TYPE_COOKIE || core->offers.draining ||
         !trials_is_better(&r->trials, condition_in(frame, CONDITION_UNKNOWN))) {
         give_up_trial(core, retry_at_of(core, frame, now), now);
         return;
@@ -397,6 +413,27 @@ static uint64_t next_due(const struct registration* r) {
     return earlier(r->next_at, r->leave_by != 0 && r->state < PH_REFUSED ? r->leave_by : NEVER);
 }
 
+static void handle_timer(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (r->asked == 0 && r->leave_by != 0 && !r->returning) {
+        deregister(core, now);
+    } else if (r->asked == 0) {
+        if (may_beat(r) && !(r->retry_after.waits && now >= r->retry_after.at)) {
+            heartbeat(core, now);
+        } else {
+            registration_start(core, now);
+        }
+    } else if (r->tries == 0 && register_lacks_changes(core)) {
+        registration_start(core, now); /* the offer that the router had no room for may be gone */
+    } else if (r->tries < tries_max(core)) {
+        try_again(core, now);
+    } else if (r->on_trial) {
+        give_up_trial(core, 0, now);
+    } else {
+        next_router(core, r->leave_by == 0, now);
+    }
+}
+
 uint64_t registration_due(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     if (must_reach_router(r) && r->state < PH_REFUSED && now >= r->leave_by) {
@@ -409,23 +446,13 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         retry_after_asks_others(&r->retry_after, now)) {
         ask_next(core, 0, now);
     }
-    if (now < r->next_at) {
-        return next_due(r);
+    if (now >= r->next_at) {
+        handle_timer(core, now);
     }
-    if (r->asked == 0 && r->leave_by != 0 && !r->returning) {
-        deregister(core, now);
-    } else if (r->asked == 0) {
-        if (may_beat(r) && !(r->retry_after.waits && now >= r->retry_after.at)) {
-            heartbeat(core, now);
-        } else {
-            registration_start(core, now);
-        }
-    } else if (r->tries < tries_max(core)) {
-        try_again(core, now);
-    } else if (r->on_trial) {
-        give_up_trial(core, 0, now);
-    } else {
-        next_router(core, r->leave_by == 0, now);
+    /* A change never replaces an open request, whose timer detects a dead router. */
+    if (has_pending_changes(&core->offers) && r->asked == 0 && has_session(r) && r->leave_by == 0 &&
+        now < r->next_at) {
+        registration_start(core, now);
     }
     return next_due(r);
 }
@@ -452,6 +479,9 @@ static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now
     if (r->asked == TYPE_HEARTBEAT || r->cookies == COOKIES_MAX ||
         !identity_take_cookie(&core->identity, &core->id, frame)) {
         return;
+    }
+    if (r->cookies == 0 && !adds_offers(r) && register_lacks_changes(core)) {
+        write_first_register(core, now); /* saves these changes a handshake of their own */
     }
     encode_request(core, now);
     if (++r->cookies == 1) {
@@ -528,8 +558,8 @@ static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uin
     struct registration* const r = &core->registration;
     const bool drains = frame->performative == DRAINING;
     /* A change of offers may wait while the router has the agent. */
-    const bool has_agent = asked == TYPE_REGISTER && r->state == PH_REGISTERED && !r->returning &&
-                           !pace_may_have_lapsed(&r->pace, now);
+    const bool has_agent =
+        asked == TYPE_REGISTER && has_session(r) && !pace_may_have_lapsed(&r->pace, now);
     ++r->delays;
     if (drains && ++r->refusals % r->routers != 0) {
         ask_next(core, 0, now); /* until all have refused: then a pause */
@@ -567,9 +597,7 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
     } else if (error == PH_TOO_LARGE && !r->narrow) {
         r->narrow = true;
         registration_start(core, now);
-    } else if (core->offers.changing) { /* the previous offers may still be welcome */
-        tell_reason(core, error, frame);
-        offers_answered(core, error);
+    } else if (!taken && changes_refused(core, frame, now)) {
         registration_start(core, now);
     } else if (taken && (r->state == PH_NEW || !is_holder_down(frame))) {
         tell_reason(core, error, frame);
@@ -577,6 +605,12 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
     } else {
         turned_away(core, frame, error, now);
     }
+}
+
+/* An update postpones no heartbeat, because only heartbeats report the load, fetch the router's
+ * condition and measure loss. */
+static uint64_t beat_after_update(const struct registration* r, uint64_t now) {
+    return trials_next_sample(&r->trials, now) != NEVER ? now : r->pace.beat_at;
 }
 
 static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
@@ -587,6 +621,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
     const uint8_t* const state = payload_tlv(frame, TLV_STATE, 1);
     const bool leaves = asked == TYPE_HEARTBEAT && state != NULL && state[0] == STATE_DRAINING;
     const bool may_try = asked == TYPE_HEARTBEAT && may_try_others(core);
+    const bool is_update = asked == TYPE_REGISTER && has_session(r);
     const enum condition condition = condition_in(frame, WELL);
     r->delays = 0;
     r->takes_marks = (frame->marks & ANSWERS_OFFER) != 0;
@@ -611,8 +646,9 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
             stats_take_token(core, frame);
         }
         offers_accepted(&core->offers, r->offered, now);
-        if (r->offered < core->offers.wanted.count) {
-            ask_offers(core, begin_tlv(r->tlvs, TLV_ADDS, 0), false, now);
+        if (r->offered < core->offers.sent.count) {
+            write_offers(core, begin_tlv(r->tlvs, TLV_ADDS, 0), false);
+            ask(core, TYPE_REGISTER, now);
             return;
         }
         r->registered_at = now;
@@ -621,12 +657,13 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         r->refusals = 0;
         r->refusal = PH_OK;
         r->retry_after = (struct retry_after){0};
-        offers_answered(core, PH_OK);
+        changes_accepted(core);
     } else {
         pace_take_interval(&r->pace, frame);
     }
-    r->next_at = earlier(pace_plan_beat(core, asked == TYPE_HEARTBEAT, now),
-                         r->retry_after.waits ? r->retry_after.at : NEVER);
+    const uint64_t beat_at =
+        is_update ? beat_after_update(r, now) : pace_plan_beat(core, asked == TYPE_HEARTBEAT, now);
+    r->next_at = earlier(beat_at, r->retry_after.waits ? r->retry_after.at : NEVER);
     changed(core, PH_REGISTERED, PH_OK);
     if (r->leave_by != 0) {
         r->next_at = r->pace.busy_at = now + kLastSession;

@@ -4,6 +4,15 @@
 
 #include "protocol/state/core.h"
 
+/* Whether the agent is registered at the router that it asks, so a register is only an update. */
+static inline bool has_session(const struct registration* registration) {
+    return registration->state == PH_REGISTERED && !registration->returning;
+}
+
+static inline bool has_pending_changes(const struct offers* offers) {
+    return offers->changes.answered != offers->changes.made;
+}
+
 /* --- refusals.c --- */
 /* Gives the text of a router's error to the program. */
 void tell_reason(ph_core* core, ph_error what, const struct frame* frame);
@@ -18,16 +27,17 @@ enum { LOAD_MAX = 1000 };
 bool offers_open(struct offers* offers, const char* const* capabilities);
 void offers_close(struct offers* offers);
 struct offer* offers_find(const struct offer_list* list, const char* name);
+bool offer_covers(const struct offer* offer, const char* name);
 /* Whether one of them is the name, or a pattern that matches it. */
 bool offers_cover(const struct offer_list* list, const char* name);
 /* Does nothing if the list has no offer with this name. */
 void offers_remove(struct offer_list* list, const char* name);
 /* Moves a wanted offer to the withdrawn ones. False: no memory. */
 bool offers_withdraw(struct offers* offers, const struct offer* offer);
-/* Withdraws the offers that cover the name, but still accepts messages for them that are addressed
- * to the agent's id. False: there was none. */
-bool offers_hand_over(struct offers* offers, const char* name);
+bool offers_reserve(struct offer_list* list, size_t capacity);
 /* Adds the offer, or replaces the one with its name. False: no memory. */
+bool offers_insert(struct offer_list* list, const struct offer* offer);
+/* The same for the wanted offers. */
 bool offers_put(struct offers* offers, const struct offer* offer);
 size_t offer_tlv_bytes(const struct offer* offer);
 uint8_t* write_offer(const struct offer* offer, uint8_t* at);
@@ -39,20 +49,36 @@ uint8_t* write_load(const ph_core* core, uint8_t* at);
 uint64_t offered_time(const ph_core* core, uint64_t now);
 /* For how long the agent has subscribed to a name, at whichever routers. */
 uint64_t offers_age(const struct offers* offers, const char* name, uint64_t now);
-/* A router has acknowledged the first `count` offers. */
+/* A router has acknowledged the first `count` offers that were sent. */
 void offers_accepted(struct offers* offers, size_t count, uint64_t now);
 /* The length of a TLV that announces the offers from `first` on, so that a router keeps them. */
 size_t announcement_bytes(const struct offer_list* list, size_t first);
 /* Announces as many of them as fit. */
 uint8_t* write_announcement(const struct offer_list* list, size_t first, uint8_t* at, size_t room);
-/* Tells the program how its changes went. After an error they are undone. */
-void offers_answered(ph_core* core, ph_error error);
 /* The name of the capability that a frame is for; empty if there is none. NULL: only a pattern can
  * cover it, and the sender must say the name; or it names one that the agent does not offer. */
 const char* offers_name_of(ph_core* core, const struct frame* frame);
 /* Whether the router has acknowledged that the capability with this name is withdrawn. */
 bool offers_withdrawn(const struct offers* offers, const char* name);
 ph_id offers_id_of(const ph_core* core, const char* name);
+
+/* --- offer_changes.c --- */
+
+/* Call it before changing the wanted offers. It reserves memory, so that no later step can fail. */
+bool changes_prepare(struct offers* offers);
+void changes_add(struct offer_changes* changes, const struct offer_change* change);
+/* Makes a withdrawal final: no refusal restores the offer. */
+void changes_forget_offer(ph_core* core, const char* name);
+/* Withdraws the offers that cover the name, but still accepts messages for them that are addressed
+ * to the agent's id. False: there was none. */
+bool changes_hand_over(ph_core* core, const char* name);
+/* Sets the offers that a registration sends. */
+void changes_select(struct offers* offers);
+void changes_accepted(ph_core* core);
+/* False: the registration had no changes, so the router refuses the agent itself. */
+bool changes_refused(ph_core* core, const struct frame* error, uint64_t now);
+/* Undoes all pending changes, and reports the error. */
+void changes_fail(ph_core* core, ph_error error);
 
 /* --- pace.c --- */
 

@@ -141,16 +141,35 @@ struct listing {
 
 struct offer_list {
     struct offer* each;
-    size_t count;
+    size_t count, capacity;
+};
+
+struct offer_change {
+    enum { CHANGE_FINAL /* no refusal undoes it */, CHANGE_OFFER, CHANGE_WITHDRAW } kind;
+    struct offer offer;
+};
+
+/* Changes are numbered from 1; see offer_changes.c. */
+struct offer_changes {
+    uint64_t made;     /* the latest change */
+    uint64_t sent;     /* the latest one in the current or last registration */
+    uint64_t answered; /* the latest one that a PH_CHANGED has covered; later ones are pending */
+    uint64_t refused;  /* the pending changes up to this one are retried in groups */
+    uint64_t group;    /* the number of changes in the next group */
+    bool are_withheld; /* from the next registration */
+    /* A PH_CHANGED covers the changes up to its ticket. In the public API, it must cover all. */
+    bool has_tickets;
+    struct offer_change* log; /* the latest pending changes; empty without tickets */
+    size_t logged;
 };
 
 struct offers {
     struct offer_list wanted;
-    struct offer_list accepted;    /* before the changes, while `changing` */
+    struct offer_list sent;        /* in the current or last registration */
+    struct offer_list accepted;    /* before the pending changes, if there are any */
     struct offer_list withdrawn;   /* the last ones; messages for them may still come */
     struct offer_list handed_over; /* withdrawn by a handover */
-    bool changing;                 /* the router has not answered a change yet */
-    uint64_t answers;              /* events PH_CHANGED so far */
+    struct offer_changes changes;
     bool draining;
     struct asked_name* asked; /* names that came with messages; NULL until there is a pattern */
     char said[NAME_MAX_BYTES + 1]; /* by the last frame to the agent's id */

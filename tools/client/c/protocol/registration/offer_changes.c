@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Changes of the offers, from the application's call until the router's response.
+ *
+ * Changes are numbered, and a registration carries the offers as of one number. A refusal does not
+ * say whether it concerns a change or the agent, so the next registration carries no change. If the
+ * router accepts that one, the changes are retried in smaller groups until one is refused alone. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/registration/registration.h"
+
+enum { CHANGE_LOG_MAX = 256, ROUTER_OFFERS_MAX = 64 };
+
+static void copy_offers(struct offer_list* to, const struct offer_list* from) {
+    assert(from->count <= to->capacity);
+    if (from->count != 0) {
+        memcpy(to->each, from->each, from->count * sizeof *to->each);
+    }
+    to->count = from->count;
+}
+
+/* Otherwise the pending changes succeed or fail together. */
+static bool has_complete_log(const struct offer_changes* changes) {
+    return changes->logged == changes->made - changes->answered;
+}
+
+static void keep_latest_changes(struct offer_changes* changes, uint64_t count) {
+    if (count < changes->logged) {
+        const struct offer_change* const first = changes->log + (changes->logged - count);
+        changes->logged = (size_t)count;
+        memmove(changes->log, first, changes->logged * sizeof *first);
+    }
+}
+
+/* Sets the list to the accepted offers with the pending changes up to `last`. */
+static void replay_changes(const struct offers* offers, uint64_t last, struct offer_list* list) {
+    copy_offers(list, &offers->accepted);
+    for (size_t i = 0; i < last - offers->changes.answered; ++i) {
+        const struct offer_change* const change = &offers->changes.log[i];
+        if (change->kind == CHANGE_OFFER) {
+            offers_insert(list, &change->offer);
+        } else if (change->kind == CHANGE_WITHDRAW) {
+            offers_remove(list, change->offer.name);
+        }
+    }
+}
+
+bool changes_prepare(struct offers* offers) {
+    struct offer_changes* const changes = &offers->changes;
+    struct offer_change* const log = realloc(changes->log, (changes->logged + 1) * sizeof *log);
+    if (log == NULL) {
+        return false;
+    }
+    changes->log = log;
+    const size_t longest =
+        latest(offers->wanted.count, latest(offers->accepted.count, offers->sent.count));
+    const size_t capacity = longest + changes->logged + 1;
+    if (!offers_reserve(&offers->wanted, capacity) || !offers_reserve(&offers->sent, capacity) ||
+        !offers_reserve(&offers->accepted, capacity)) {
+        return false;
+    }
+    if (!has_pending_changes(offers)) {
+        copy_offers(&offers->accepted, &offers->wanted);
+    }
+    return true;
+}
+
+void changes_add(struct offer_changes* changes, const struct offer_change* change) {
+    ++changes->made;
+    if (changes->has_tickets) {
+        changes->log[changes->logged++] = *change;
+        keep_latest_changes(changes, CHANGE_LOG_MAX);
+    }
+}
+
+void changes_forget_offer(ph_core* core, const char* name) {
+    struct offers* const offers = &core->offers;
+    const struct offer* const sent = offers_find(&offers->sent, name);
+    if (sent != NULL && (size_t)(sent - offers->sent.each) < core->registration.offered) {
+        --core->registration.offered;
+    }
+    offers_remove(&offers->sent, name);
+    offers_remove(&offers->accepted, name);
+    for (size_t i = 0; i < offers->changes.logged; ++i) {
+        if (strcmp(offers->changes.log[i].offer.name, name) == 0) {
+            offers->changes.log[i].kind = CHANGE_FINAL;
+        }
+    }
+}
+
+bool changes_hand_over(ph_core* core, const char* name) {
+    struct offers* const offers = &core->offers;
+    const size_t before = offers->wanted.count;
+    for (size_t i = before; i-- != 0;) {
+        const struct offer offer = offers->wanted.each[i];
+        if (offer_covers(&offer, name) && offers_insert(&offers->handed_over, &offer) &&
+            offers_withdraw(offers, &offer)) {
+            changes_forget_offer(core, offer.name);
+        }
+    }
+    return offers->wanted.count != before;
+}
+
+void changes_select(struct offers* offers) {
+    struct offer_changes* const changes = &offers->changes;
+    if (changes->are_withheld) {
+        changes->sent = changes->answered;
+    } else if (changes->refused > changes->answered && has_complete_log(changes)) {
+        changes->sent = earlier(changes->answered + changes->group, changes->refused);
+    } else {
+        changes->sent = changes->made;
+    }
+    if (changes->sent == changes->made) {
+        copy_offers(&offers->sent, &offers->wanted);
+    } else {
+        replay_changes(offers, changes->sent, &offers->sent);
+    }
+}
+
+static void answer_changes(ph_core* core, uint64_t last, ph_error error) {
+    struct offer_changes* const changes = &core->offers.changes;
+    changes->answered = changes->sent = last;
+    keep_latest_changes(changes, changes->made - last);
+    const uint64_t ticket = changes->has_tickets ? last : 0;
+    core_event(core, &(ph_event){.kind = PH_CHANGED, .error = error, .ticket = ticket});
+}
+
+static void undo_changes(ph_core* core, uint64_t last, ph_error error) {
+    answer_changes(core, last, error);
+    replay_changes(&core->offers, core->offers.changes.made, &core->offers.wanted);
+}
+
+void changes_accepted(ph_core* core) {
+    struct offers* const offers = &core->offers;
+    struct offer_changes* const changes = &offers->changes;
+    changes->are_withheld = false;
+    if (changes->sent >= changes->refused) {
+        changes->refused = 0;
+    }
+    if (changes->sent != changes->answered &&
+        (changes->has_tickets || changes->sent == changes->made)) {
+        changes->group = 2 * (changes->sent - changes->answered);
+        copy_offers(&offers->accepted, &offers->sent);
+        answer_changes(core, changes->sent, PH_OK);
+    }
+}
+
+bool changes_refused(ph_core* core, const struct frame* error, uint64_t now) {
+    struct offer_changes* const changes = &core->offers.changes;
+    const uint64_t count = changes->sent - changes->answered;
+    if (count == 0) {
+        changes->refused = 0;
+        changes->are_withheld = false;
+        return false;
+    }
+    const bool is_retry = changes->refused > changes->answered && has_session(&core->registration);
+    /* A series of refusals must not keep the agent from renewing its lease. */
+    changes->are_withheld = !is_retry || now >= core->registration.pace.beat_at;
+    changes->group = (count + 1) / 2;
+    if (core->offers.sent.count > ROUTER_OFFERS_MAX ||
+        (is_retry && (count == 1 || !has_complete_log(changes)))) {
+        const bool keeps_later = changes->made - changes->sent <= changes->logged;
+        tell_reason(core, error->performative, error);
+        undo_changes(core, keeps_later ? changes->sent : changes->made, error->performative);
+    } else if (!is_retry) {
+        changes->refused = changes->sent;
+    }
+    return true;
+}
+
+void changes_fail(ph_core* core, ph_error error) {
+    if (has_pending_changes(&core->offers)) {
+        undo_changes(core, core->offers.changes.made, error);
+    }
+}
