@@ -93,7 +93,9 @@ def test_only_the_marked_blocks_of_the_real_pages_change(bench):
         assert markdown.BLOCK.sub("", text) == markdown.BLOCK.sub("", (ROOT / page).read_text())
         assert "load balancing | 10.0 Mpps | 12.5 Mpps | 0.80× (0.64–1.00) | tie |" in text
         assert "messages | 20.0 Mpps | 12.5 Mpps | 1.60× (1.28–2.00) | Posthaste |" in text
-        assert "a queue group) | 4.00 ms | 1.00 ms | 0.25× | NATS |" in text
+        assert "| Zero-loss" not in text and "| p99 wait" not in text
+        assert bool(re.search(r"slow workers, p99 \| 4.00 ms .* 0.25× ", text)) \
+            == (page == pages.PERFORMANCE)
         assert "1,000 requests/s | 100 µs | 200 µs | 2.00× | Posthaste |" in text
         assert this_machine()["cpu"] in " ".join(text.split())
 

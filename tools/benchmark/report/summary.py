@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The description of the machine, and the headline results."""
-from benchmark.report.forward_tables import MIX, modelled, speedup_cell, throughput
-from benchmark.report.markdown import counted, number, paragraph, table
+from benchmark.report.forward_tables import MIX, speedup_cell, throughput
+from benchmark.report.markdown import counted, paragraph, table
 from benchmark.report.message_tables import NATS, lines_of, systems_of
 from benchmark.report.results import Json, Run
 
@@ -16,7 +16,6 @@ FORWARDING = {
 HEADLINES = {
     ("rate-1000", "median_us"): "Median latency at 1,000 requests/s",
     ("rate-10000", "median_us"): "Median latency at 10,000 requests/s",
-    ("slow-workers", "p99_us"): "p99 wait for 16 slow workers at 80% load (NATS: a queue group)",
     ("mixed-1300", "per_second"): "One-way messages of 700–1,300 bytes",
 }
 
@@ -49,14 +48,12 @@ def forwarding_headlines(run: Run) -> str:
     rows = [[title, throughput(forward["rows"][ours]), throughput(forward["rows"][theirs]),
              speedup_cell(forward, key), forwarding_winner(forward["ratios"][key])]
             for title, (ours, theirs, key) in FORWARDING.items()]
-    rows.append(["Zero-loss throughput of the request mix on a modelled NIC",
-                 f"{number(modelled(run)['zero_loss_mframes_per_s'])} Mpps", "", "", ""])
     return table([f"Forwarding on one core, {forward['options']['agents']:,} agents", "Posthaste",
                   "DPDK l3fwd", "Speedup (95% CI)", "Better"], rows,
                  text_columns=(0, 4)) + "\n\n" + paragraph(
         f"Measured from memory to memory, without a physical NIC, on {hardware(run)}. l3fwd makes "
         "one exact-match lookup per frame in both rows. Both programs leave checksums to the NIC. "
-        "Only the NIC model excludes the time to generate frames.")
+        "The results include the time to generate frames.")
 
 
 def headlines(run: Run) -> str:
@@ -67,5 +64,4 @@ def headlines(run: Run) -> str:
                  text_columns=(0, 4)) + "\n\n" + paragraph(
         f"Measured on loopback with {systems_of(run)[NATS]}, on {hardware(run)}. Each NATS figure "
         "is the better of two C clients: libnats and a minimal single-threaded one. In a tie, the "
-        "ranges of the runs overlap. NATS's own answer to slow workers, JetStream's pull "
-        "consumers, was not measured.")
+        "ranges of the runs overlap.")
