@@ -250,11 +250,11 @@ def test_the_serve_command_hands_over(hosts: TwoHosts) -> None:
     assert caller.line() == "a new"
 
 
-@pytest.mark.slow
+@pytest.mark.parametrize("release", releases.cases(["1.2.0", LATEST]))
 @pytest.mark.parametrize("earlier", ["old", "new", "caller"])
-def test_a_pool_works_with_a_released_client(hosts: TwoHosts, earlier: str,
+def test_a_pool_works_with_a_released_client(hosts: TwoHosts, earlier: str, release: str,
                                              request: pytest.FixtureRequest) -> None:
-    checkout = {earlier: releases.clients_of(LATEST, request)}
+    checkout = {earlier: releases.clients_of(release, request)}
     old = worker(hosts, "asyncio", "old", "handover=True" * (earlier != "old"), checkout.get("old"))
     caller = Caller(hosts, checkout=checkout.get("caller"))
     caller.call("first@chat")
@@ -264,12 +264,17 @@ def test_a_pool_works_with_a_released_client(hosts: TwoHosts, earlier: str,
     caller.call("a")
     caller.await_load(2)
     worker(hosts, "asyncio", "new", checkout=checkout.get("new"))
+    unanswered = ["hold old"]
+    if release == "1.2.0":  # its queued requests do not move
+        unanswered.append("a old")
+    else:
+        assert caller.line() == "a new"
     start_draining(hosts, old)
     if earlier != "old":
         caller.call("b@chat")
         assert caller.line() == "b new"
     old.go_on()
-    assert take(caller, 2) == ["hold old", "a old"]
+    assert take(caller, len(unanswered)) == unanswered
 
 
 @pytest.mark.parametrize("handler", ["""

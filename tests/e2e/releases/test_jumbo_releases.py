@@ -11,6 +11,7 @@ from testkit.agents.driver import Peers, earlier_programs_of, padded, programs_o
 from testkit.hosts import TwoHosts
 
 pytestmark = pytest.mark.slow
+LAST_WITHOUT_JUMBO = "1.2.0"
 
 
 class Loopback(TwoHosts):
@@ -39,12 +40,13 @@ def test_large_messages_pass_between_releases(lab, tmp_path, request, release):
     assert hosts.router.drops("too_large") == 0
 
 
-def test_large_messages_pass_after_a_rollback_and_an_upgrade(lab, tmp_path, request):
+@pytest.mark.parametrize("release", releases.cases([LAST_WITHOUT_JUMBO, LATEST]))
+def test_large_messages_pass_after_a_rollback_and_an_upgrade(lab, tmp_path, request, release):
     hosts = Loopback(lab)
     with Peers(hosts, programs_of(lab.build, tmp_path)) as peers:
         caller, provider = peers.caller("c"), peers.provider("c", "receiving")
         exchange(peers, caller, provider)
-        for build in releases.build_of(LATEST, request), lab.build:
+        for build in releases.build_of(release, request), lab.build:
             lab.processes.append(before := hosts.router.process)
             hosts.router.binary = program(build, "posthaste")
             hosts.router.launch("--replace")
