@@ -191,6 +191,7 @@ controlplane_lib = static_library(
     'routes/static_changes.cpp',
     'routes/top_talkers.cpp',
     'routes/warm_list.cpp',
+    'service/repair_escalation.cpp',
     'service/service_judge.cpp',
     'shared_address/advertisement.cpp',
     'shared_address/hearing_watch.cpp',

@@ -132,6 +132,7 @@ ports_lib = static_library(
     'ports/input_queues.cpp',
     'ports/interface_watch.cpp',
     'ports/interrupt_thread.cpp',
+    'ports/link_monitor.cpp',
     'ports/link_settings.cpp',
     'ports/packet_sockets.cpp',
     'ports/peer_queues.cpp',

@@ -52,7 +52,7 @@ Json bond_member_row(const std::string& port, dataplane::Bond& bond, std::size_t
             {"member", member.name},
             {"device", member.device},
             {"state", name_of(state)},
-            {"text", member_text(member.name, state)},
+            {"text", member_text(member)},
             {"up", is_usable(state)},
             {"link", has_link(state)},
             {"link_mbps", mbps ? Json(*mbps) : Json(nullptr)},

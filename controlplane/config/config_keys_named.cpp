@@ -191,7 +191,7 @@ constexpr KeyRow kNamedSectionKeys[] = {
     field<&PortConfig::reset_on_stall>(
         {.name = "reset_on_stall",
          .reloadable = true,
-         .help = "Reset the NIC, or a bond member, when one of its transmit queues hangs."}),
+         .help = "Restart, then reset, a NIC or bond member whose transmit queue hangs."}),
     shared_addresses_row(
         {.name = "shared_address",
          .max = 2,

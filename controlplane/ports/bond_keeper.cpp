@@ -10,9 +10,17 @@ namespace posthaste::controlplane {
 using dataplane::MemberState;
 using dataplane::MemberStep;
 
-std::string member_text(const std::string& member, MemberState state) {
-    const std::string subject = "member " + member;
-    switch (state) {
+std::string member_text(const dataplane::BondMember& member) {
+    const std::string subject = "member " + member.name;
+    if (member.is_abandoned) {
+        return subject + " is out of service: " + dataplane::kAbandonedAdvice;
+    }
+    if (member.is_excluded) {
+        return subject +
+               " is excluded, because a reset did not repair a hung transmit queue; "
+               "check the NIC and the switch's flow control, then restart the router";
+    }
+    switch (member.status.state) {
         case MemberState::active:
             return subject + " carries frames";
         case MemberState::standby:
@@ -64,7 +72,7 @@ bool BondKeeper::log_changes() {
         if (state == before) {
             continue;
         }
-        const std::string text = "port " + port_ + ": " + member_text(member.name, state);
+        const std::string text = "port " + port_ + ": " + member_text(member);
         if (is_usable(state)) {
             log_notice(text);
         } else if (is_usable(before)) {
@@ -93,11 +101,15 @@ void BondKeeper::submit(const MemberStep& step) {
         return [this, step, done = bond_->run(step)] {
             bond_->end(step, done.has_value(), parts_.clock.now_ms());
             const std::string member = "port " + port_ + ": member " + (*bond_)[step.member].name;
-            if (!done.has_value()) {
+            if (!done.has_value() && (*bond_)[step.member].is_abandoned) {
+                log_error(done.error() + "; " + member_text((*bond_)[step.member]));
+            } else if (!done.has_value()) {
                 log_at(
                     LogLevel::warning, member, member + " stays out of the bond: " + done.error());
             } else if (step.kind == MemberStep::Kind::reset) {
                 log_notice(member + " was reset");
+            } else if (step.kind == MemberStep::Kind::restart) {
+                log_notice(member + " was restarted");
             }
         };
     }));

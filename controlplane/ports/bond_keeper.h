@@ -16,8 +16,8 @@
 
 namespace posthaste::controlplane {
 
-// A sentence about a member in this state, with the cure if it needs one.
-[[nodiscard]] std::string member_text(const std::string& member, dataplane::MemberState state);
+// A sentence about a member's state, with the cure if it needs one.
+[[nodiscard]] std::string member_text(const dataplane::BondMember& member);
 
 class BondKeeper {
   public:

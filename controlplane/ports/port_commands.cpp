@@ -111,7 +111,7 @@ Json drop_row(const PortCommands::Parts& parts,
             {"lcores", lcores}};
 }
 
-// Adds a key for each problem of the port's queues, for judge_ports().
+// Adds a key for each problem of the port's device and queues, for judge_ports().
 void report_queue_problems(const PortSlot& slot, const DeviceQueues& queues, Json& port) {
     for (std::size_t worker = 0; worker < slot.tx_alarms.size(); ++worker) {
         if (slot.tx_alarms[worker].is_stalled()) {
@@ -120,6 +120,9 @@ void report_queue_problems(const PortSlot& slot, const DeviceQueues& queues, Jso
         if (slot.tx_alarms[worker].refuses_frames()) {
             port["refuses_frames"] = true;
         }
+    }
+    if (slot.bond == nullptr && slot.device->state() == dataplane::DeviceState::abandoned) {
+        port["is_abandoned"] = true;
     }
     if (slot.peer_queues && slot.peer_queues->rx > slot.device->device_rx_queues()) {
         port["has_unread_queues"] = true;

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "dataplane/ports/device_state.h"
+
 namespace posthaste::controlplane {
 
 namespace {
@@ -191,6 +193,10 @@ void judge_ports(const Json& snapshot, HealthFindings& found) {
         if (port.at("up") == true) {
             any_up = true;
             judge_queues(port, found);
+        } else if (port.contains("is_abandoned")) {
+            found.add(kPortDown,
+                      "port " + port.at("name").get<std::string>() +
+                          " is down: " + dataplane::kAbandonedAdvice);
         } else {
             found.add(kPortDown,
                       "port " + port.at("name").get<std::string>() +

@@ -26,14 +26,25 @@ const char* reason_to_pause(DeviceState state) {
         case DeviceState::recovering:
             return "the driver is recovering the device from an error; no frames pass until it is "
                    "done";
+        case DeviceState::needs_restart:
+            return "the device needs a restart; no frames pass until it is done";
         case DeviceState::needs_reset:
             return "the device needs a reset; no frames pass until it is done";
         case DeviceState::replaced:
             return "its interface was deleted and recreated; reopening it";
         case DeviceState::gone:
+        case DeviceState::abandoned:
             break;
     }
     return "the driver reports that the device is gone";
+}
+
+const char* repair_outcome(DeviceState before) {
+    if (before == DeviceState::replaced) {
+        return "its new interface is open";
+    }
+    return before == DeviceState::needs_restart ? "the device was restarted"
+                                                : "the device was reset";
 }
 
 }  // namespace
@@ -322,9 +333,10 @@ void Ports::reset_device(std::uint16_t index) {
             next->set_groups(multicast_groups(parts_.config, parts_.config.ports[index]));
             slot.reconnect.restarted(parts_.clock.now_ms(), done.has_value());
             if (done.has_value()) {
-                log_notice("port " + next->name() +
-                           (state == DeviceState::replaced ? ": its new interface is open"
-                                                           : ": the device was reset"));
+                log_notice("port " + next->name() + ": " + repair_outcome(state));
+            } else if (next->state() == DeviceState::abandoned) {
+                log_error(done.error() +
+                          "; the port is out of service: " + dataplane::kAbandonedAdvice);
             } else if (state == DeviceState::gone) {
                 log_error(done.error() +
                           "; the port is out of service until the router is started again");

@@ -26,6 +26,7 @@
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/numa/cores.h"
 #include "controlplane/process/log.h"
+#include "dataplane/ports/device_state.h"
 #include "dataplane/ports/vdev.h"
 
 namespace posthaste::controlplane {
@@ -333,7 +334,7 @@ void close_memif_listeners() {
 }
 
 Eal::~Eal() {
-    if (cleanup_) {
+    if (cleanup_ && !dataplane::has_abandoned_device()) {
         rte_eal_cleanup();
         close_memory_files();
     }

@@ -108,7 +108,7 @@ Link Device::link(std::uint64_t now_ms) {
         if (member.status.state == dataplane::MemberState::standby) {
             link.standby_members.push_back(member.name);
         } else if (member.status.state != dataplane::MemberState::active) {
-            link.idle_members.push_back(member_text(member.name, member.status.state));
+            link.idle_members.push_back(member_text(member));
         }
     }
     return link;

@@ -51,18 +51,65 @@ std::array<std::uint8_t, 60> queue_probe(const routing::Mac& mac) {
     return frame;
 }
 
+std::size_t nic_count(const PortSlot& slot) {
+    return slot.bond != nullptr ? slot.bond->size() : 1;
+}
+
+bool is_nic_in_use(const PortSlot& slot, std::size_t nic) {
+    return slot.bond != nullptr ? (*slot.bond)[nic].status.state == dataplane::MemberState::active
+                                : slot.up;
+}
+
+void repair_nic(const PortSlot& slot,
+                RepairEscalation& escalation,
+                RepairEscalation::Suspect suspect,
+                const char* symptom) {
+    using dataplane::DeviceState;
+    dataplane::Bond* const bond = slot.bond;
+    for (std::size_t i = 0; bond != nullptr && i < bond->size(); ++i) {
+        suspect.has_spare |= i != suspect.nic && is_usable((*bond)[i].status.state);
+    }
+    const auto [repair, readmit] = escalation.next(suspect);
+    constexpr std::array kVerbs = {"restarting", "resetting", "excluding"};
+    log_warning("port " + slot.applied.name + ": " + symptom + "; " +
+                kVerbs[static_cast<std::size_t>(repair)] +
+                (bond != nullptr ? " member " + (*bond)[suspect.nic].name : " the device"));
+    const DeviceState need =
+        repair == NicRepair::restart ? DeviceState::needs_restart : DeviceState::needs_reset;
+    if (bond == nullptr) {
+        dataplane::change_device_state(slot.ethdev(), DeviceState::works, need);
+        return;
+    }
+    if (readmit.has_value()) {
+        bond->set_excluded(*readmit, false);
+    }
+    if (repair == NicRepair::exclude) {
+        bond->set_excluded(suspect.nic, true);
+    } else {
+        bond->request_repair(suspect.nic, need);
+    }
+}
+
 }  // namespace
 
 void StallRecovery::poll() {
     bits_ = {};
     for (std::size_t port = 0; port < parts_.ports.size(); ++port) {
-        if (parts_.ports[port].owner == port && is_watched_for_stalls(parts_.ports[port])) {
-            const std::uint64_t seed = parts_.paths.path_tests().session() + (port << 32);
-            Device& device = devices_.try_emplace(port, seed, parts_.workers.size()).first->second;
-            watch(port, device);
-            if (spans_nics(parts_.ports[port])) {
-                watch_lacp_members(port, device);
-            }
+        const PortSlot& slot = parts_.ports[port];
+        if (slot.owner != port || !is_watched_for_stalls(slot)) {
+            continue;
+        }
+        const std::uint64_t seed = parts_.paths.path_tests().session() + (port << 32);
+        Device& device =
+            devices_.try_emplace(port, seed, parts_.workers.size(), nic_count(slot)).first->second;
+        watch(port, device);
+        const bool has_silent_member = spans_nics(slot) && watch_lacp_members(port, device);
+        const bool is_hung = has_silent_member || (bits_.hung >> port & 1U) != 0;
+        for (std::size_t nic = 0; nic < nic_count(slot); ++nic) {
+            device.escalation.observe(nic, is_nic_in_use(slot, nic), is_hung);
+        }
+        if (slot.bond != nullptr) {
+            readmit_members(port, device);
         }
     }
     parts_.paths.set_degraded_ports(bits_.degraded);
@@ -93,14 +140,13 @@ void StallRecovery::watch(std::size_t owner, Device& device) {
         device.pause_frames = pause_frames_received(slot);
     }
     const bool leaks_buffers = dataplane::traits_of(slot.device->driver()).keeps_buffers;
-    if (device.policy.observe(
-            {.is_hung = is_hung,
-             .pause_frames = device.pause_frames,
-             .may_reset = slot.applied.reset_on_stall && !leaks_buffers,
-             .nics = slot.bond != nullptr ? static_cast<unsigned>(slot.bond->size()) : 1,
-             .recovery_s =
-                 kRedetectionSeconds + slot.device->tx_descriptors() / kQueueProbesPerSecond})) {
-        reset(owner, device);
+    if (device.policy.observe({.is_hung = is_hung,
+                               .pause_frames = device.pause_frames,
+                               .may_reset = slot.applied.reset_on_stall && !leaks_buffers,
+                               .nics = static_cast<unsigned>(nic_count(slot)),
+                               .recovery_s = kRedetectionSeconds + slot.device->tx_descriptors() /
+                                                                       kQueueProbesPerSecond})) {
+        repair(owner, device);
     } else if (slot.up) {
         probe(owner, device);
     }
@@ -115,9 +161,10 @@ void StallRecovery::watch(std::size_t owner, Device& device) {
 
 // The switch drops a member that cannot send LACP frames. The bond's queues then work again, so
 // only the member's own counter shows the hang.
-void StallRecovery::watch_lacp_members(std::size_t owner, Device& device) const {
+bool StallRecovery::watch_lacp_members(std::size_t owner, Device& device) const {
     constexpr unsigned kSilentSecondsMax = 35;  // the slow LACP rate is one frame in 30 s
     const PortSlot& slot = parts_.ports[owner];
+    bool is_any_hung = false;
     for (std::size_t i = 0; i < slot.bond->size(); ++i) {
         if (i == device.members.size()) {
             device.members.push_back({StallPolicy(routing::KeyHash::random_key().words[0])});
@@ -128,6 +175,7 @@ void StallRecovery::watch_lacp_members(std::size_t owner, Device& device) const 
                                dataplane::has_link((*slot.bond)[i].status.state);
         member.silent_s = is_silent ? member.silent_s + 1 : 0;
         const bool is_hung = member.silent_s >= kSilentSecondsMax;
+        is_any_hung |= is_hung;
         if (member.silent_s + StallPolicy::kPauseQuietSeconds >= kSilentSecondsMax) {
             device.pause_frames = pause_frames_received(slot);
         }
@@ -135,9 +183,20 @@ void StallRecovery::watch_lacp_members(std::size_t owner, Device& device) const 
                                    .pause_frames = device.pause_frames,
                                    .may_reset = slot.applied.reset_on_stall})) {
             member.silent_s = 0;
-            log_warning("port " + slot.applied.name + ": member " + (*slot.bond)[i].name +
-                        " transmits no LACP frames; resetting it");
-            slot.bond->request_reset(i);
+            repair_nic(slot, device.escalation, {.nic = i}, "a member transmits no LACP frames");
+        }
+    }
+    return is_any_hung;
+}
+
+// A member with one hung queue is better than no member.
+void StallRecovery::readmit_members(std::size_t owner, Device& device) const {
+    constexpr unsigned kDownSecondsMax = 10;  // time for another member to restart and negotiate
+    const PortSlot& slot = parts_.ports[owner];
+    device.down_s = slot.up ? 0 : device.down_s + 1;
+    if (device.down_s >= kDownSecondsMax || !slot.applied.reset_on_stall) {
+        for (std::size_t i = 0; i < slot.bond->size(); ++i) {
+            slot.bond->set_excluded(i, false);
         }
     }
 }
@@ -171,24 +230,20 @@ void StallRecovery::probe(std::size_t owner, Device& device) {
     }
 }
 
-void StallRecovery::reset(std::size_t owner, Device& device) const {
+void StallRecovery::repair(std::size_t owner, Device& device) const {
     const PortSlot& slot = parts_.ports[owner];
-    const std::string text = "port " + slot.applied.name + ": a transmit queue hangs; resetting ";
     for (Queue& queue : device.queues) {
         queue.progress.clear();
     }
-    if (slot.bond == nullptr) {
-        log_warning(text + "the device");
-        dataplane::change_device_state(
-            slot.ethdev(), dataplane::DeviceState::works, dataplane::DeviceState::needs_reset);
-        return;
-    }
     // The bonding driver does not report which member refuses frames, so they take turns.
-    for (std::size_t tried = 0; tried < slot.bond->size(); ++tried) {
-        const std::size_t member = device.next_member++ % slot.bond->size();
-        if ((*slot.bond)[member].status.state == dataplane::MemberState::active) {
-            log_warning(text + "member " + (*slot.bond)[member].name);
-            slot.bond->request_reset(member);
+    const bool is_guess = slot.bond != nullptr && slot.bond->is_lacp();
+    for (std::size_t tried = 0; tried < nic_count(slot); ++tried) {
+        const std::size_t nic = device.next_member++ % nic_count(slot);
+        if (is_nic_in_use(slot, nic)) {
+            repair_nic(slot,
+                       device.escalation,
+                       {.nic = nic, .is_guess = is_guess},
+                       "a transmit queue hangs");
             return;
         }
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// StallRecovery: applies the StallPolicy to each NIC and bond. It requests resets, steers messages
+// StallRecovery: applies the StallPolicy to each NIC and bond. It requests repairs, steers messages
 // to other fabric ports, and probes stalled queues until they work again. Control thread only.
 #pragma once
 
@@ -8,6 +8,7 @@
 #include <map>
 #include <vector>
 
+#include "controlplane/service/repair_escalation.h"
 #include "controlplane/service/stall_policy.h"
 
 namespace posthaste::controlplane {
@@ -54,21 +55,26 @@ class StallRecovery {
     };
 
     struct Device {
-        Device(std::uint64_t seed, std::size_t workers) : policy(seed), queues(workers) {}
+        Device(std::uint64_t seed, std::size_t workers, std::size_t nics)
+            : policy(seed), escalation(nics), queues(workers) {}
 
         StallPolicy policy;
+        RepairEscalation escalation;
         std::vector<Queue> queues;  // by worker
         std::vector<LacpMember> members;
         std::uint64_t pause_frames = 0;
         std::size_t next_member = 0;
+        unsigned down_s = 0;
     };
 
     // `owner` is the port that has the device in its section.
     void watch(std::size_t owner, Device& device);
-    void watch_lacp_members(std::size_t owner, Device& device) const;
+    // True if a member hangs.
+    [[nodiscard]] bool watch_lacp_members(std::size_t owner, Device& device) const;
+    void readmit_members(std::size_t owner, Device& device) const;
     [[nodiscard]] QueueProgress::Totals totals_of(std::size_t owner, std::size_t worker) const;
     void probe(std::size_t owner, Device& device);
-    void reset(std::size_t owner, Device& device) const;
+    void repair(std::size_t owner, Device& device) const;
 
     Parts parts_;
     std::map<std::size_t, Device> devices_;  // by owner

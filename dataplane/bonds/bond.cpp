@@ -47,6 +47,10 @@ void discard_received(const Port& port) {
     }
 }
 
+bool is_repair(const MemberStep& step) {
+    return step.kind == MemberStep::Kind::restart || step.kind == MemberStep::Kind::reset;
+}
+
 }  // namespace
 
 Bond::Bond(const PortOptions& port, const BondOptions& options)
@@ -60,6 +64,13 @@ Bond::Bond(const PortOptions& port, const BondOptions& options)
     options_.mac = port.mac.has_value() ? port.mac : options.mac;
     options_.link_wait_ms = 0;
     options_.bond_member = true;
+}
+
+// The bonding driver stops the members when device_ is destroyed.
+Bond::~Bond() {
+    for (const auto& member : members_) {
+        member->port->finish_queries();
+    }
 }
 
 tl::expected<std::unique_ptr<Bond>, std::string> Bond::open(const PortOptions& port,
@@ -193,7 +204,7 @@ Bond::Done Bond::take_from_driver(Member& member) const {
 }
 
 bool Bond::can_work(const Member& member) noexcept {
-    return member.port->state() == DeviceState::works &&
+    return !member.shown.is_excluded && member.port->state() == DeviceState::works &&
            (!member.on_interface || !member.port->started() || member.port->link_up());
 }
 
@@ -204,8 +215,8 @@ void Bond::refresh() noexcept {
         if (member->busy) {
             status.state = member->shown.status.state == MemberState::failed ? MemberState::failed
                                                                              : MemberState::no_link;
-        } else if (member->gone || member->port->state() != DeviceState::works ||
-                   !member->port->started()) {
+        } else if (member->gone || member->shown.is_excluded ||
+                   member->port->state() != DeviceState::works || !member->port->started()) {
             status.state = MemberState::failed;
         } else if (member->joined && can_work(*member)) {
             status = device_.status_of(member->port->ethdev());
@@ -289,10 +300,14 @@ void Bond::run_timers() const noexcept {
     }
 }
 
-void Bond::request_reset(std::size_t member) noexcept {
+void Bond::request_repair(std::size_t member, DeviceState need) noexcept {
     if (const Member& one = *members_[member]; !one.busy && !one.gone) {
-        change_device_state(one.port->ethdev(), DeviceState::works, DeviceState::needs_reset);
+        change_device_state(one.port->ethdev(), DeviceState::works, need);
     }
+}
+
+void Bond::set_excluded(std::size_t member, bool excluded) noexcept {
+    members_[member]->shown.is_excluded = excluded;
 }
 
 // Leaving comes first, since frames are lost until then.
@@ -306,10 +321,16 @@ std::optional<MemberStep> Bond::next_step(std::uint64_t now_ms) const noexcept {
         if (member.joined || member.gone || now_ms < member.retry_at_ms) {
             continue;
         }
-        if (is_broken(member.port->state())) {
+        const DeviceState state = member.port->state();
+        if (state == DeviceState::needs_restart) {
+            step = MemberStep{MemberStep::Kind::restart, i};
+        } else if (is_broken(state)) {
             step = MemberStep{MemberStep::Kind::reset, i};
         } else if (can_work(member)) {
             step = MemberStep{MemberStep::Kind::join, i};
+        } else if (member.shown.is_excluded && state == DeviceState::works &&
+                   member.port->started()) {
+            step = MemberStep{MemberStep::Kind::stop, i};
         }
     }
     return step;
@@ -323,7 +344,7 @@ bool Bond::lcores_may_poll_leavers() const noexcept {
 void Bond::begin(const MemberStep& step) {
     Member& member = *members_[step.member];
     member.busy = true;
-    if (step.kind == MemberStep::Kind::reset) {
+    if (is_repair(step)) {
         member.gone = member.port->state() == DeviceState::gone;
         member.port = member.port->hand_over();  // model() must not change
     }
@@ -335,7 +356,11 @@ Bond::Done Bond::run(const MemberStep& step) {
         device_.remove(member.port->ethdev());
         return {};
     }
-    if (step.kind == MemberStep::Kind::reset) {
+    if (step.kind == MemberStep::Kind::stop) {
+        member.port->stop();
+        return {};
+    }
+    if (is_repair(step)) {
         member.hooks.clear();
         return member.port->reset();
     }
@@ -355,6 +380,7 @@ Bond::Done Bond::run(const MemberStep& step) {
 void Bond::end(const MemberStep& step, bool succeeded, std::uint64_t now_ms) {
     Member& member = *members_[step.member];
     member.busy = false;
+    member.shown.is_abandoned = member.port->state() == DeviceState::abandoned;
     member.joined = succeeded && step.kind == MemberStep::Kind::join;
     member.retry_at_ms = succeeded ? 0 : now_ms + kRetryMs;
     member.port->set_groups(options_.groups);

@@ -33,14 +33,18 @@ struct BondMember {
     std::string device;
     MemberStatus status{};
     std::uint64_t failures = 0;  // times that it ceased to be usable
+    bool is_excluded = false;    // see Bond::set_excluded()
+    bool is_abandoned = false;   // see DeviceState
 };
 
 struct MemberStep {
     enum class Kind : std::uint8_t {
         leave,
-        // These two need a grace period before, in which lcores_may_poll_leavers() is false or the
+        // The others need a grace period before, in which lcores_may_poll_leavers() is false or the
         // port is down.
+        restart,
         reset,
+        stop,  // an excluded member
         join,
     };
 
@@ -58,6 +62,9 @@ class Bond {
     // `port` has the options of each member but its device.
     [[nodiscard]] static tl::expected<std::unique_ptr<Bond>, std::string> open(
         const PortOptions& port, const BondOptions& options);
+    ~Bond();
+    Bond(const Bond&) = delete;
+    Bond& operator=(const Bond&) = delete;
 
     [[nodiscard]] std::uint16_t ethdev() const noexcept { return device_.ethdev(); }
 
@@ -94,8 +101,11 @@ class Bond {
 
     void set_groups(std::vector<routing::Mac> groups);
     void run_timers() const noexcept;
-    // The member leaves the bond, is reset and joins again. Ignored during one of its steps.
-    void request_reset(std::size_t member) noexcept;
+    // The member leaves the bond, is repaired and joins again. `need` is needs_restart or
+    // needs_reset. Ignored during one of its steps.
+    void request_repair(std::size_t member, DeviceState need) noexcept;
+    // An excluded member leaves the bond and is stopped. It rejoins when the exclusion ends.
+    void set_excluded(std::size_t member, bool excluded) noexcept;
 
     [[nodiscard]] std::optional<MemberStep> next_step(std::uint64_t now_ms) const noexcept;
     // An active-backup bond without members still polls its last one.

@@ -30,7 +30,7 @@ inline constexpr routing::Term kBondMemberStates[] = {
      "speed."},
     {"no_partner", "The member has a link, but no LACP frames arrive."},
     {"no_link", "The member has no link."},
-    {"failed", "The member's device is being reset, or is gone."},
+    {"failed", "The member's device is being reset, is gone, or could not be repaired."},
 };
 
 [[nodiscard]] constexpr std::string_view name_of(MemberState state) noexcept {

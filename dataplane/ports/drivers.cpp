@@ -220,9 +220,11 @@ constexpr auto kDrivers = std::to_array<DriverTraits>({
     other_cards("net_fm10k", "fm10k/fm10k_ethdev.c", kIntel, "fm10k", "fm10k"),
     // A poll refills only 32 descriptors; see receive_frames().
     {.prefix = "net_i40e",
-     .source = "i40e/i40e_ethdev.c: i40e_pf_set_source_prune; i40e/i40e_rxtx_vec_avx2.c; "
-               "rel_notes/known_issues.rst",
-     .habits = {.prunes_sources_until = 2307, .has_descriptor_status = true},
+     .source = "i40e/i40e_ethdev.c: i40e_pf_set_source_prune, i40e_dev_reset; "
+               "i40e/i40e_rxtx_vec_avx2.c; rel_notes/known_issues.rst",
+     .habits = {.prunes_sources_until = 2307,
+                .has_descriptor_status = true,
+                .unsafe_after_failed_reset = true},
      .cards = {.vendor = kIntel,
                .devices = kI40eIds,
                .library = "i40e",
@@ -243,8 +245,11 @@ constexpr auto kDrivers = std::to_array<DriverTraits>({
                .binding = Binding::not_uio_pci_generic}},
     // The driver allows rings of 64, but refills one only when more than 64 descriptors are used.
     {.prefix = "net_ice",
-     .source = "ice/ice_rxtx.h: ICE_RXQ_REARM_THRESH; ice/ice_ethdev.c: ice_load_pkg",
-     .habits = {.descriptors_min = 128, .has_descriptor_status = true},
+     .source =
+         "ice/ice_rxtx.h: ICE_RXQ_REARM_THRESH; ice/ice_ethdev.c: ice_load_pkg, ice_dev_reset",
+     .habits = {.descriptors_min = 128,
+                .has_descriptor_status = true,
+                .unsafe_after_failed_reset = true},
      .cards =
          {.vendor = kIntel, .library = "ice", .kernel_drivers = "ice", .firmware = kIceFirmware}},
     {.prefix = "net_igc",

@@ -79,6 +79,8 @@ struct Habits {
     // rte_eth_rx_descriptor_status() reads one descriptor, and never reports room in a full ring,
     // also with vector receive. dataplane/overload/README.md says why other drivers do not qualify.
     bool has_descriptor_status = false;
+    // A failed reset leaves dangling pointers in the driver, which even a close would follow.
+    bool unsafe_after_failed_reset = false;
 };
 
 // The most queues of a software device; 0: no limit of its own.

@@ -30,19 +30,6 @@ std::string fec_name(Fec fec) {
     return std::string(kFecNames[static_cast<std::size_t>(fec)]);
 }
 
-// Without a link, drivers report the configured modes instead of the active one.
-std::optional<Fec> active_fec(const Port& device) {
-    std::uint32_t mask = 0;
-    if (device.link_up() && rte_eth_fec_get(device.ethdev(), &mask) == 0) {
-        for (const Fec fec : {Fec::off, Fec::baser, Fec::rs}) {
-            if (mask == kFecMasks[static_cast<std::size_t>(fec)]) {
-                return fec;
-            }
-        }
-    }
-    return std::nullopt;
-}
-
 std::string speed_mismatch(const Port& device, NicSpeed speed) {
     const auto mbps = speed == NicSpeed::automatic ? std::nullopt : link_mbps_of(device);
     if (!mbps || *mbps == kNicSpeedMbps[static_cast<std::size_t>(speed)]) {
@@ -52,8 +39,7 @@ std::string speed_mismatch(const Port& device, NicSpeed speed) {
 }
 
 std::string fec_mismatch(const Port& device, Fec fec) {
-    const bool is_specific = fec != Fec::unchanged && fec != Fec::automatic;
-    const Fec active = is_specific ? active_fec(device).value_or(Fec::unchanged) : Fec::unchanged;
+    const Fec active = device.link().fec;
     const bool is_reported = active != Fec::unchanged;
     const int error = device.fec_error();
     if (is_reported ? active == fec : error == 0) {
@@ -95,12 +81,29 @@ int set_fec(std::uint16_t ethdev, Fec fec) {
                : rte_eth_fec_set(ethdev, kFecMasks[static_cast<std::size_t>(fec)]);
 }
 
-std::optional<std::uint32_t> link_mbps_of(const Port& device) noexcept {
+LinkStatus query_link(std::uint16_t ethdev) noexcept {
     rte_eth_link link{};
-    const bool known = device.link_up() && rte_eth_link_get_nowait(device.ethdev(), &link) == 0 &&
-                       link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN &&
-                       link.link_speed != RTE_ETH_SPEED_NUM_NONE;
-    return known ? std::optional(link.link_speed) : std::nullopt;
+    if (rte_eth_link_get_nowait(ethdev, &link) != 0 || link.link_status != RTE_ETH_LINK_UP) {
+        return {};
+    }
+    return {.mbps = link.link_speed == RTE_ETH_SPEED_NUM_UNKNOWN ? 0 : link.link_speed, .up = true};
+}
+
+Fec query_fec(std::uint16_t ethdev) noexcept {
+    std::uint32_t mask = 0;
+    if (rte_eth_fec_get(ethdev, &mask) == 0) {
+        for (const Fec fec : {Fec::off, Fec::baser, Fec::rs}) {
+            if (mask == kFecMasks[static_cast<std::size_t>(fec)]) {
+                return fec;
+            }
+        }
+    }
+    return Fec::unchanged;
+}
+
+std::optional<std::uint32_t> link_mbps_of(const Port& device) noexcept {
+    const std::uint32_t mbps = device.link().mbps;
+    return mbps != 0 ? std::optional(mbps) : std::nullopt;
 }
 
 std::string link_mismatch(const Port& device, NicSpeed speed, Fec fec) {

@@ -41,6 +41,16 @@ inline constexpr std::array<std::string_view, 5> kFecNames = {
 // mode (ice_phy_conf_link).
 [[nodiscard]] int set_fec(std::uint16_t ethdev, Fec fec);
 
+struct LinkStatus {
+    std::uint32_t mbps = 0;  // 0: unknown
+    bool up = false;
+    Fec fec = Fec::unchanged;  // unchanged: unknown
+};
+
+// On a NIC, both can block; see LinkMonitor. query_link() leaves `fec` unknown.
+[[nodiscard]] LinkStatus query_link(std::uint16_t ethdev) noexcept;
+[[nodiscard]] Fec query_fec(std::uint16_t ethdev) noexcept;
+
 class Port;
 
 // nullopt: the device has no link, or does not tell its speed.

@@ -21,6 +21,7 @@
 #include "dataplane/ports/driver_internals.h"
 #include "dataplane/ports/input_queues.h"
 #include "dataplane/ports/interrupt_thread.h"
+#include "dataplane/ports/link_monitor.h"
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port_text.h"
 #include "dataplane/ports/socket_device.h"
@@ -36,8 +37,9 @@ bool find_port(const char* device, std::uint16_t& ethdev) {
     }
     for (ethdev = 0; ethdev < RTE_MAX_ETHPORTS; ++ethdev) {
         rte_eth_dev_info info{};
-        if (rte_eth_dev_is_valid_port(ethdev) != 0 && rte_eth_dev_info_get(ethdev, &info) == 0 &&
-            info.device != nullptr && std::strcmp(rte_dev_name(info.device), device) == 0) {
+        if (!is_device_claimed(ethdev) && rte_eth_dev_is_valid_port(ethdev) != 0 &&
+            rte_eth_dev_info_get(ethdev, &info) == 0 && info.device != nullptr &&
+            std::strcmp(rte_dev_name(info.device), device) == 0) {
             return true;
         }
     }
@@ -80,6 +82,62 @@ std::uint64_t steady_ms() noexcept {
     const auto since = std::chrono::steady_clock::now().time_since_epoch();
     return static_cast<std::uint64_t>(
         std::chrono::duration_cast<std::chrono::milliseconds>(since).count());
+}
+
+bool wait_for_link(const Port& port, std::uint32_t timeout_ms) {
+    using Clock = std::chrono::steady_clock;
+    const auto deadline = Clock::now() + std::chrono::milliseconds(timeout_ms);
+    constexpr int kPauseMs = 5;  // drivers have no file descriptor to wait on
+    while (!port.link_up()) {
+        if (Clock::now() >= deadline) {
+            return false;
+        }
+        wait_ms(kPauseMs);
+    }
+    return true;
+}
+
+// Frees received frames, at most `frames_per_queue`, since more may arrive meanwhile.
+void drain_port(const Port& port, std::uint32_t frames_per_queue) {
+    std::array<rte_mbuf*, 64> frames;
+    for (std::uint16_t queue = 0; queue < port.rx_queues(); ++queue) {
+        std::uint16_t count = 0;
+        std::uint32_t left = frames_per_queue;
+        do {
+            count = rte_eth_rx_burst(port.ethdev(), queue, frames.data(), frames.size());
+            rte_pktmbuf_free_bulk(frames.data(), count);
+            left -= std::min<std::uint32_t>(left, count);
+        } while (count > 0 && left > 0);
+    }
+}
+
+// Returns the device's ethdev number, after probing it if necessary.
+tl::expected<std::uint16_t, std::string> attach_device(const DeviceString& device,
+                                                       std::uint16_t rx_queues) {
+    const char* name = device.name().c_str();
+    std::uint16_t ethdev = kNoEthdev;
+    if (find_port(name, ethdev)) {
+        if (device_state(ethdev) == DeviceState::abandoned) {
+            return tl::unexpected(kAbandonedAdvice);
+        }
+        // EAL has already probed the PCI devices given with -a. A virtual device of this name
+        // belongs to another port.
+        if (!device.pci() || rte_eth_dev_is_valid_port(ethdev) == 0) {
+            return tl::unexpected(std::string("the device name is already in use by another port"));
+        }
+        return ethdev;
+    }
+    const int rc = plug_in(device);
+    // EAL may report success although the driver failed, so check that the port exists.
+    if (rc == 0 && find_port(name, ethdev)) {
+        return ethdev;
+    }
+    const std::string reason = rc != 0 ? why(rc) : "the driver created no port";
+    if (rc == 0) {
+        (void)rte_eal_hotplug_remove(device.pci() ? "pci" : "vdev", name);
+    }
+    const std::string cause = too_many_xdp_queues(device, rx_queues);
+    return tl::unexpected(cause.empty() ? "no driver could open the device: " + reason : cause);
 }
 
 }  // namespace
@@ -140,7 +198,8 @@ tl::expected<std::unique_ptr<Port>, std::string> Port::open(const PortOptions& o
     // wait in vain. A card without link is used once it has link: copper takes up to 9 s, and a
     // switch may start later than the router.
     if (!patient || (port->started() && port->meets_peer_in_start())) {
-        if (!port->wait_for_link() && !patient && waits_for_peer(port->peer_loss_)) {
+        if (!wait_for_link(*port, options.link_wait_ms) && !patient &&
+            waits_for_peer(port->peer_loss_)) {
             return tl::unexpected(port->named("no link after " +
                                               std::to_string(options.link_wait_ms) +
                                               " ms (link_wait_ms); is the other end up?"));
@@ -212,27 +271,11 @@ tl::expected<void, std::string> Port::probe() {
                                         "', left by a process that exited: " + why(errno)));
         }
     }
-    const char* name = device_.name().c_str();
-    if (find_port(name, ethdev_)) {
-        // EAL has already probed the PCI devices given with -a. A virtual device of this name
-        // belongs to another port.
-        if (!device_.pci() || rte_eth_dev_is_valid_port(ethdev_) == 0) {
-            ethdev_ = kNoEthdev;
-            return tl::unexpected(named("the device name is already in use by another port"));
-        }
-    } else {
-        const int rc = plug_in(device_);
-        // EAL may report success although the driver failed, so check that the port exists.
-        if (rc != 0 || !find_port(name, ethdev_)) {
-            const std::string reason = rc != 0 ? why(rc) : "the driver created no port";
-            if (rc == 0) {
-                (void)rte_eal_hotplug_remove(device_.pci() ? "pci" : "vdev", name);
-            }
-            const std::string cause = too_many_xdp_queues(device_, rx_queues_);
-            return tl::unexpected(
-                named(cause.empty() ? "no driver could open the device: " + reason : cause));
-        }
+    const auto attached = attach_device(device_, rx_queues_);
+    if (!attached) {
+        return tl::unexpected(named(attached.error()));
     }
+    ethdev_ = *attached;
     rte_eth_dev_info info{};
     if (const int rc = rte_eth_dev_info_get(ethdev_, &info); rc != 0) {
         return tl::unexpected(named("cannot read the device information: " + why(rc)));
@@ -306,13 +349,15 @@ std::uint32_t Port::rx_ring_frames() const {
     return is_card || is_socket() ? rx_descriptors_ : receive_ring_frames(device_, rx_descriptors_);
 }
 
-bool Port::link_up() const noexcept {
-    if (!started_ || state() != DeviceState::works) {
-        return false;
+bool Port::is_nic() const {
+    return device_.pci() || traits_of(driver_).cards.vendor != 0 || !device_.pci_parts().empty();
+}
+
+LinkStatus Port::link() const noexcept {
+    if (!started_ || state() != DeviceState::works || (interface_ && !interface_->state().link)) {
+        return {};
     }
-    rte_eth_link link{};
-    return rte_eth_link_get_nowait(ethdev_, &link) == 0 && link.link_status == RTE_ETH_LINK_UP &&
-           (!interface_ || interface_->state().link);
+    return link_monitor_ != nullptr ? link_monitor_->status() : query_link(ethdev_);
 }
 
 std::uint16_t Port::mtu() const noexcept {
@@ -331,19 +376,6 @@ void Port::note_refused() noexcept {
         const std::uint32_t link_bytes = tagged ? 18 : 14;
         learned_mtu_.note_refused(bytes - link_bytes, steady_ms());
     }
-}
-
-bool Port::wait_for_link() const {
-    using Clock = std::chrono::steady_clock;
-    const auto deadline = Clock::now() + std::chrono::milliseconds(options_.link_wait_ms);
-    constexpr int kPauseMs = 5;  // drivers have no file descriptor to wait on
-    while (!link_up()) {
-        if (Clock::now() >= deadline) {
-            return false;
-        }
-        wait_ms(kPauseMs);
-    }
-    return true;
 }
 
 tl::expected<void, std::string> Port::start() {
@@ -380,8 +412,11 @@ tl::expected<void, std::string> Port::start() {
     if (traits_->has_packet_sockets && !stopped_once_) {
         // Discard frames received before all queues existed: frames of one flow may lie in
         // several queues.
-        drain(rx_descriptors_);
+        drain_port(*this, rx_descriptors_);
         sockets_.forget_received();
+    }
+    if (is_nic() && !waits_for_peer(peer_loss_)) {
+        link_monitor_ = std::make_unique<LinkMonitor>(ethdev_, options_.fec);
     }
     return {};
 }
@@ -391,7 +426,7 @@ void Port::stop() {
         return;
     }
     if (traits_->needs_draining) {
-        drain(UINT32_MAX);
+        drain_port(*this, UINT32_MAX);
     }
     sockets_.detach();
     (void)call_device(rte_eth_dev_stop);
@@ -399,21 +434,13 @@ void Port::stop() {
     stopped_once_ = true;
 }
 
-void Port::drain(std::uint32_t frames_per_queue) {
-    std::array<rte_mbuf*, 64> frames;
-    for (std::uint16_t queue = 0; queue < rx_queues_; ++queue) {
-        std::uint16_t count = 0;
-        std::uint32_t left = frames_per_queue;
-        do {
-            count = rte_eth_rx_burst(ethdev_, queue, frames.data(), frames.size());
-            rte_pktmbuf_free_bulk(frames.data(), count);
-            left -= std::min<std::uint32_t>(left, count);
-        } while (count > 0 && left > 0);
-    }
+void Port::finish_queries() {
+    link_monitor_.reset();
+    counters_.finish_reading();
 }
 
 int Port::call_device(int (*call)(std::uint16_t)) {
-    counters_.finish_reading();
+    finish_queries();
     return traits_->needs_interrupt_thread ? call_on_interrupt_thread(call, ethdev_)
                                            : call(ethdev_);
 }
@@ -426,9 +453,11 @@ void Port::close() {
     vhost_.reset();
     unwatch_device(ethdev_);
     sockets_.close();
-    (void)call_device(rte_eth_dev_close);
-    if (!device_.pci()) {
-        (void)rte_eal_hotplug_remove("vdev", device_.name().c_str());
+    if (!is_abandoned_) {
+        (void)call_device(rte_eth_dev_close);
+        if (!device_.pci()) {
+            (void)rte_eal_hotplug_remove("vdev", device_.name().c_str());
+        }
     }
     ethdev_ = kNoEthdev;
     stopped_once_ = false;
@@ -447,12 +476,10 @@ PortStats Port::stats() noexcept {
 const Xstats& Port::xstats() {
     if (started_ && !is_socket() && !habits_->unsafe_xstats &&
         device_state(ethdev_) == DeviceState::works) {
-        const bool is_nic =
-            device_.pci() || traits_of(driver_).cards.vendor != 0 || !device_.pci_parts().empty();
         counters_.update(ethdev_,
                          *habits_,
                          sockets_.counted(),
-                         is_nic ? ReadXstats::in_background : ReadXstats::now);
+                         is_nic() ? ReadXstats::in_background : ReadXstats::now);
     }
     return counters_.xstats();
 }

@@ -34,6 +34,7 @@ struct rte_ring;
 
 namespace posthaste::dataplane {
 
+class LinkMonitor;
 class SocketDevice;
 struct DeviceSetup;
 
@@ -158,8 +159,13 @@ class Port {
 
     [[nodiscard]] bool started() const noexcept { return started_; }
 
-    // True if the port is started and has link. Never blocks.
-    [[nodiscard]] bool link_up() const noexcept;
+    // Down unless the port is started and works. Never blocks.
+    [[nodiscard]] LinkStatus link() const noexcept;
+
+    [[nodiscard]] bool link_up() const noexcept { return link().up; }
+
+    // Waits for the threads that query the driver. Call it before another driver stops the device.
+    void finish_queries();
     // Both are idempotent. start() fails without side effects while the peer is absent; call it
     // again later.
     [[nodiscard]] tl::expected<void, std::string> start();
@@ -175,7 +181,8 @@ class Port {
     // reset() fails.
     [[nodiscard]] std::unique_ptr<Port> hand_over();
     // Resets, configures and starts the device, or opens it again if its interface was replaced. A
-    // device that was removed is closed.
+    // device that was removed is closed, and one that needs only a restart is stopped instead of
+    // reset. After a failure, state() tells whether to retry.
     [[nodiscard]] tl::expected<void, std::string> reset();
     // Runs DPDK's timers, which some drivers use to check their device (ena). Call it often, on the
     // main lcore.
@@ -205,6 +212,7 @@ class Port {
 
     [[nodiscard]] bool is_vhost() const noexcept { return traits_->prefix == "net_vhost"; }
 
+    [[nodiscard]] bool is_nic() const;
     [[nodiscard]] bool backend_present() const;
     [[nodiscard]] bool meets_peer_in_start() const;
     [[nodiscard]] tl::expected<void, std::string> prepare_absent();
@@ -225,13 +233,10 @@ class Port {
 
     [[nodiscard]] tl::expected<void, std::string> open_sockets();
     [[nodiscard]] tl::expected<void, std::string> create_handoff();
-    [[nodiscard]] tl::expected<void, std::string> reset_device();
+    [[nodiscard]] tl::expected<void, std::string> reset_device(bool only_restart);
     // Closes the device and makes it again, with the transmit queues that workers were set up with.
     [[nodiscard]] tl::expected<void, std::string> remake();
-    [[nodiscard]] bool wait_for_link() const;
     [[nodiscard]] std::string named(const std::string& text) const;
-    // Frees received frames, at most `frames_per_queue`, since more may arrive meanwhile.
-    void drain(std::uint32_t frames_per_queue);
     void close();
     // Calls rte_eth_dev_start, _stop or _close on the thread that the driver needs.
     int call_device(int (*call)(std::uint16_t));
@@ -258,7 +263,9 @@ class Port {
     bool started_ = false;
     bool stopped_once_ = false;
     bool has_spare_queues_ = false;
-    std::unique_ptr<VhostQueues> vhost_;  // only for vhost ports
+    bool is_abandoned_ = false;
+    std::unique_ptr<LinkMonitor> link_monitor_;  // only for started NICs
+    std::unique_ptr<VhostQueues> vhost_;         // only for vhost ports
     DeviceCounters counters_;
     PacketSockets sockets_;                    // only for af_packet ports
     LearnedMtu learned_mtu_;                   // from the same

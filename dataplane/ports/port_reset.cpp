@@ -1,17 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Port: resets the device when its driver asks for it.
+// Port: restarts, resets or reopens a device that has failed.
 #include <rte_ethdev.h>
 #include <rte_timer.h>
 
 #include <cerrno>
 #include <utility>
 
+#include "dataplane/ports/link_monitor.h"
 #include "dataplane/ports/port.h"
 #include "dataplane/ports/port_text.h"
 
 namespace posthaste::dataplane {
 
 DeviceState Port::state() const noexcept {
+    if (is_abandoned_) {
+        return DeviceState::abandoned;
+    }
     const InterfaceState interface = interface_ ? interface_->state() : InterfaceState{};
     if (interface.exists && interface.life != interface_life_) {
         // A driver that loses its buffers when it closes a device would empty the pool in time.
@@ -32,6 +36,7 @@ std::unique_ptr<Port> Port::hand_over() {
     next->habits_ = habits_;
     next->driver_ = driver_;
     next->counters_.take_over(counters_);
+    next->link_monitor_ = std::move(link_monitor_);
     next->mac_ = mac_;
     next->tx_queues_ = tx_queues_;
     next->rx_descriptors_ = rx_descriptors_;
@@ -47,8 +52,15 @@ std::unique_ptr<Port> Port::hand_over() {
 }
 
 tl::expected<void, std::string> Port::reset() {
+    if (state() == DeviceState::recovering) {  // reported after a restart was requested
+        return tl::unexpected(named("the driver is recovering the device"));
+    }
     // Changed before the reset, so that a report during the reset leads to another reset.
-    change_device_state(ethdev_, DeviceState::needs_reset, DeviceState::works);
+    const bool only_restart =
+        change_device_state(ethdev_, DeviceState::needs_restart, DeviceState::works);
+    if (!only_restart) {
+        change_device_state(ethdev_, DeviceState::needs_reset, DeviceState::works);
+    }
     if (state() == DeviceState::gone) {
         stop();
         close();
@@ -59,7 +71,7 @@ tl::expected<void, std::string> Port::reset() {
         auto made = remake();
         return made ? start() : made;
     }
-    auto done = reset_device();
+    auto done = reset_device(only_restart);
     if (!done) {
         change_device_state(ethdev_, DeviceState::works, DeviceState::needs_reset);
     }
@@ -84,14 +96,19 @@ tl::expected<void, std::string> Port::remake() {
     return made;
 }
 
-tl::expected<void, std::string> Port::reset_device() {
-    int rc = call_device(rte_eth_dev_reset);
+tl::expected<void, std::string> Port::reset_device(bool only_restart) {
+    int rc = call_device(only_restart ? rte_eth_dev_stop : rte_eth_dev_reset);
+    started_ = false;
     if (rc == -ENOTSUP) {
         rc = call_device(rte_eth_dev_stop);  // igbvf resets its device when it starts
+    } else if (rc != 0 && !only_restart && habits_->unsafe_after_failed_reset) {
+        is_abandoned_ = true;
+        set_device_state(ethdev_, DeviceState::abandoned);
+        close();
     }
-    started_ = false;
     if (rc != 0) {
-        return tl::unexpected(named("the reset failed: " + why(rc)));
+        return tl::unexpected(
+            named((only_restart ? "cannot stop the device: " : "the reset failed: ") + why(rc)));
     }
     // The driver keeps only the port number, so configure everything again.
     const std::uint16_t promised = tx_queues_;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The functions of DPDK that a stand-in card replaces. For other devices they call DPDK's own.
-#include <poll.h>
 #include <rte_alarm.h>
 #include <rte_dev.h>
+#include <rte_eal.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -18,6 +18,7 @@
 namespace {
 
 using posthaste::support::CardMac;
+using posthaste::support::QueueFault;
 using posthaste::support::SetupStep;
 using posthaste::support::stand_in;
 using posthaste::support::StandInCard;
@@ -64,7 +65,8 @@ constexpr auto transmit_functions(std::index_sequence<Ethdev...> /*all*/) {
     return std::array<eth_tx_burst_t, sizeof...(Ethdev)>{
         [](void* queue, rte_mbuf** frames, std::uint16_t count) {
             const StandInCard& card = *cards_by_ethdev[Ethdev];
-            const bool hangs = card.queue_hangs && queue == rte_eth_fp_ops[Ethdev].txq.data[0];
+            const bool hangs =
+                card.queue_fault != QueueFault::none && queue == rte_eth_fp_ops[Ethdev].txq.data[0];
             return hangs || card.paused ? std::uint16_t{0} : card.transmit(queue, frames, count);
         }...};
 }
@@ -116,22 +118,11 @@ int set_mode(std::uint16_t ethdev, int (*own)(std::uint16_t), bool StandInCard::
         });
 }
 
-// Blocks while the host hangs, and returns whether it did.
-bool waited_for_host(StandInCard& card) {
-    if (!card.host_hangs) {
-        return false;
+void abort_if_freed(const std::shared_ptr<StandInCard>& nic) {
+    if (nic != nullptr && nic->model->reset_frees_state && nic->half_reset) {
+        std::fputs("mock NIC: use after free\n", stderr);
+        std::abort();
     }
-    ++card.waiting_for_host;
-    std::fputs("stand-in card: waiting for the host\n", stderr);
-    constexpr unsigned kPatienceMs = 20'000;  // longer than a driver's, for busy machines
-    for (unsigned waited = 0; card.host_hangs && waited < kPatienceMs; ++waited) {
-        poll(nullptr, 0, 1);
-    }
-    --card.waiting_for_host;
-    if (card.host_hangs) {
-        std::fputs("stand-in card: the host timed out\n", stderr);
-    }
-    return true;
 }
 
 // A vhost device always has 128 receive queues, which is not how the router configures a NIC.
@@ -167,6 +158,7 @@ StandInCard* posthaste::support::stand_in(std::uint16_t ethdev) {
             rte_eal_alarm_set(1, follow_orders, std::exchange(orders, nullptr));
         }
     }
+    abort_if_freed(card);
     return card.get();
 }
 
@@ -181,7 +173,14 @@ int rte_eth_dev_get_port_by_name(const char* name, std::uint16_t* ethdev) {
     return DPDK_OWN(rte_eth_dev_get_port_by_name)(device_for(name).c_str(), ethdev);
 }
 
+// It closes every device that is still open.
+int rte_eal_cleanup() {
+    std::ranges::for_each(cards_by_ethdev, abort_if_freed);
+    return DPDK_OWN(rte_eal_cleanup)();
+}
+
 int rte_eth_dev_close(std::uint16_t ethdev) {
+    abort_if_freed(cards_by_ethdev.at(ethdev));
     const std::string name = name_of_ethdev(ethdev);
     const int rc = DPDK_OWN(rte_eth_dev_close)(ethdev);
     if (name.starts_with(kLoopDevice) || name.starts_with(kNullDevice)) {
@@ -310,6 +309,9 @@ int rte_eth_dev_stop(std::uint16_t ethdev) {
     if (StandInCard* const card = stand_in(ethdev)) {
         const std::lock_guard guard(card->lock);
         card->started = false;
+        if (card->queue_fault == QueueFault::until_stop) {
+            card->queue_fault = QueueFault::none;
+        }
         if (card->model->vlan_needs_start) {
             card->vlans.clear();
         }
@@ -332,7 +334,9 @@ int rte_eth_dev_reset(std::uint16_t ethdev) {
     card->vlans.clear();
     card->lost = 0;
     card->crc_errors = 0;
-    card->queue_hangs = false;
+    if (card->queue_fault == QueueFault::until_reset) {
+        card->queue_fault = QueueFault::none;
+    }
     card->link_speeds = 0;
     card->half_reset = card->resets_fail;
     return card->half_reset ? -EAGAIN : 0;
@@ -449,7 +453,7 @@ int rte_eth_xstats_get(std::uint16_t ethdev, rte_eth_xstat* xstats, unsigned siz
     if (card == nullptr) {
         return DPDK_OWN(rte_eth_xstats_get)(ethdev, xstats, size);
     }
-    if (waited_for_host(*card)) {
+    if (card->wait_for_host("xstats")) {
         return -EIO;
     }
     const std::lock_guard guard(card->lock);
@@ -471,7 +475,7 @@ int rte_eth_stats_get(std::uint16_t ethdev, rte_eth_stats* stats) {
     if (card == nullptr) {
         return DPDK_OWN(rte_eth_stats_get)(ethdev, stats);
     }
-    if (card->model->asks_host && waited_for_host(*card)) {
+    if (card->model->asks_host && card->wait_for_host("stats")) {
         return -EIO;
     }
     const std::lock_guard guard(card->lock);

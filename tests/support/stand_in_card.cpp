@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/support/stand_in_card.h"
 
+#include <poll.h>
 #include <rte_mbuf.h>
 #include <rte_version.h>
 
@@ -31,7 +32,8 @@ constexpr auto kCardModels = std::to_array<CardModel>({
      .queues_max = 64,
      .refuses_queues_at = SetupStep::queue_setup,
      .rewrites_autoneg = true,
-     .vector_thresh = 32},
+     .vector_thresh = 32,
+     .reset_frees_state = true},
     {.name = "iavf",
      .driver = "net_iavf",
      .refill = 32,
@@ -43,7 +45,12 @@ constexpr auto kCardModels = std::to_array<CardModel>({
      .refill = 32,
      .untrusted = true,
      .asks_host = true},
-    {.name = "ice", .driver = "net_ice", .refill = 64, .sets_fec = true, .vector_thresh = 32},
+    {.name = "ice",
+     .driver = "net_ice",
+     .refill = 64,
+     .sets_fec = true,
+     .vector_thresh = 32,
+     .reset_frees_state = true},
     {.name = "ice_22_11", .driver = "net_ice", .refill = 64, .ignores_speed = true},
     {.name = "ixgbe",
      .driver = "net_ixgbe",
@@ -114,7 +121,13 @@ void StandInCard::obey(std::string_view order) {
     } else if (order == "switch-needs-rs") {
         switch_needs_rs = true;
     } else if (order == "queue-hangs") {
-        queue_hangs = true;
+        queue_fault = QueueFault::until_reset;
+    } else if (order == "queue-stalls") {
+        queue_fault = QueueFault::until_stop;
+    } else if (order == "queue-breaks") {
+        queue_fault = QueueFault::permanent;
+    } else if (order == "firmware-hangs") {
+        link_asks_host = host_hangs = true;
     } else if (order == "pause" || order == "resume") {
         paused = order == "pause";
     } else if (order == "link-uses-baser") {
@@ -199,6 +212,23 @@ bool StandInCard::accepts(const std::uint8_t* frame) const {
         return all_multicast || groups.contains(to) || std::ranges::count(to, 0xff) == 6;
     }
     return !knows_own_mac || to == own || macs.contains(to);
+}
+
+bool StandInCard::wait_for_host(const char* request) {
+    if (!host_hangs) {
+        return false;
+    }
+    ++waiting_for_host;
+    std::fprintf(stderr, "stand-in card: waiting for the host (%s)\n", request);
+    constexpr unsigned kPatienceMs = 20'000;  // longer than a driver's, for busy machines
+    for (unsigned waited = 0; host_hangs && waited < kPatienceMs; ++waited) {
+        ::poll(nullptr, 0, 1);
+    }
+    --waiting_for_host;
+    if (host_hangs) {
+        std::fputs("stand-in card: the host timed out\n", stderr);
+    }
+    return true;
 }
 
 bool StandInCard::refuses_calls() {

@@ -30,6 +30,7 @@
 namespace posthaste::support {
 
 enum class SetupStep : std::uint8_t { configure, queue_setup, start };
+enum class QueueFault : std::uint8_t { none, until_stop, until_reset, permanent };
 
 struct CardModel {
     std::string_view name;
@@ -57,6 +58,7 @@ struct CardModel {
     bool rewrites_autoneg = false;  // start replaces link_speeds = 0 with a list of speeds
     // The default rx_free_thresh, and the minimum for vector receive. 0: reports no burst modes.
     std::uint16_t vector_thresh = 0;
+    bool reset_frees_state = false;  // after a failed reset, any call aborts the program
 
     [[nodiscard]] bool refuses(SetupStep step, unsigned queues) const {
         return step == refuses_queues_at && queues > queues_max;
@@ -80,6 +82,8 @@ struct StandInCard {
     // "link-uses-baser": the link has BASE-R FEC, whatever was set.
     // After "host-hangs", the xstats of every model hang.
     // "queue-hangs": transmit queue 0 accepts nothing until a reset.
+    // "queue-stalls": the same, until a stop. "queue-breaks": the same, permanently.
+    // "firmware-hangs": like "host-hangs", but link queries hang too.
     // "pause", "resume": in between, no queue accepts frames, and rx_xoff_packets rises.
     // Takes the lock itself.
     void obey(std::string_view order);
@@ -89,6 +93,8 @@ struct StandInCard {
     [[nodiscard]] bool accepts(const std::uint8_t* frame) const;
     // Counts the call if the driver forbids calls now.
     [[nodiscard]] bool refuses_calls();
+    // Blocks while the host hangs, and returns whether it did. Call it without the lock.
+    bool wait_for_host(const char* request);
 
     std::mutex lock;
     std::uint16_t ethdev = 0;
@@ -101,7 +107,7 @@ struct StandInCard {
     bool started = false;
     bool recovering = false;
     bool resets_fail = false;
-    bool half_reset = false;  // a reset has failed
+    std::atomic<bool> half_reset{false};  // a reset has failed
 
     CardMac own{};
     std::set<CardMac> macs;
@@ -124,11 +130,12 @@ struct StandInCard {
     std::vector<std::pair<rte_eth_event_type, std::pair<rte_eth_dev_cb_fn, void*>>> listeners;
 
     eth_tx_burst_t transmit = nullptr;  // of the software device
-    std::atomic<bool> queue_hangs{false};
+    std::atomic<QueueFault> queue_fault{QueueFault::none};
     std::atomic<bool> paused{false};
     std::uint64_t pause_frames = 0;
 
     std::atomic<bool> host_hangs{false};
+    std::atomic<bool> link_asks_host{false};
     std::atomic<unsigned> waiting_for_host{0};  // threads
     std::atomic<unsigned> forbidden_calls{0};
 };

@@ -29,6 +29,9 @@ extern "C" {
 int rte_eth_link_get_nowait(std::uint16_t ethdev, rte_eth_link* link) {
     const int rc = DPDK_OWN(rte_eth_link_get_nowait)(ethdev, link);
     if (StandInCard* const card = stand_in(ethdev)) {
+        if (card->link_asks_host) {
+            card->wait_for_host("link");
+        }
         const std::lock_guard guard(card->lock);
         static_cast<void>(card->refuses_calls());
         // The highest requested speed. Otherwise that of the software device: 10 Gbit/s.

@@ -185,10 +185,12 @@ TEST_P(AllCardHabits, each_lost_frame_is_counted_once_and_outlives_a_reset) {
     ASSERT_EQ(open(GetParam()), "");
     card().obey("lose 1000");
     ASSERT_TRUE(has_missed(1'000));
-    card().obey("resets-fail");
-    EXPECT_FALSE(reset());
-    EXPECT_EQ(port_->stats().rx_missed, 1'000U);
-    card().obey("resets-work");
+    if (!card().model->reset_frees_state) {
+        card().obey("resets-fail");
+        EXPECT_FALSE(reset());
+        EXPECT_EQ(port_->stats().rx_missed, 1'000U);
+        card().obey("resets-work");
+    }
     ASSERT_TRUE(reset());
     card().obey("lose 7");
     EXPECT_TRUE(has_missed(1'007));

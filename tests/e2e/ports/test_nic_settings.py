@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Driver statistics (xstats), link speed and FEC; see tests/support/stand_in_card.h."""
+"""Driver statistics (xstats), link settings and failed resets; see support/stand_in_card.h."""
 import pytest
 
 from lab.laboratory import program
@@ -85,6 +85,41 @@ def test_commands_are_answered_while_a_driver_hangs_in_its_xstats(lab):
     assert "the host timed out" not in router.log_text()
     router.order_card("host-answers")
     await_crc_errors(router, 4)
+
+
+@ON_BOTH
+def test_commands_are_answered_while_a_link_query_hangs(lab, device):
+    router = router_on(lab, "ice", {**device, "link_speed": "25G", "fec": "rs"}).start()
+    await_speed(router, device, 25_000)
+    router.order_card("firmware-hangs")
+    router.await_logged("waiting for the host (link)")
+    await_speed(router, device, 25_000)
+    assert "link_mismatch" not in router.findings()
+    assert "the host timed out" not in router.log_text()
+    router.order_card("host-answers")
+
+
+@pytest.mark.parametrize("card, device", [("i40e", SINGLE), ("ice", BOND)], ids=["single", "bond"])
+def test_an_intel_nic_is_left_alone_after_a_failed_reset(lab, card, device):
+    """Any later call to its driver aborts the router."""
+    other = ("port other", {"device": af_packet("e2"), "addresses": "10.8.0.1/24"})
+    router = router_on(lab, card, device, other)
+    peer = lab.namespace("peer")
+    link(router.namespace, "e2", peer, "e2")
+    router.start()
+    router.order_card("resets-fail")
+    router.order_card("reset")
+    router.await_logged("is out of service")
+    code = "bond_member_down" if device is BOND else "port_down"
+    wait_until(lambda: "restart the router" in router.findings().get(code, ""))
+    wait_until(lambda: router.ports()["lan"]["up"] == (device is BOND))
+    router.configure([*router.sections, ("port lan", {"addresses": "10.7.0.1/24, fd07::1/64"})])
+    router.command("reload")
+    assert router.http("/metrics")[0] == 200
+    peer.ip("link", "delete", "e2")  # reopening a port searches all devices
+    link(router.namespace, "e2", peer, "e2")
+    router.await_logged("its new interface is open")
+    assert router.stop() == 0
 
 
 @ON_BOTH

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Resets of emulated NICs and bond members whose transmit queue hangs."""
+"""Repairs of emulated NICs and bond members whose transmit queue hangs."""
 from __future__ import annotations
 
 import pytest
@@ -34,16 +34,41 @@ def router_with_peer(lab: Laboratory, bond: str | None) -> Router:
 
 
 @pytest.mark.parametrize("bond", ["active-backup", "lacp"])
-def test_a_hung_bond_member_is_reset_and_rejoins(lab: Laboratory, bond: str) -> None:
+def test_a_hung_bond_member_is_restarted_and_rejoins(lab: Laboratory, bond: str) -> None:
     router = router_with_peer(lab, bond)
 
     def is_whole() -> bool:
         return {row["state"] for row in router.command("show", "bonds")} <= {"active", "standby"}
     wait_until(is_whole)
-    router.order_card("queue-hangs")
-    router.await_logged("member e0 was reset", seconds=120)
+    router.order_card("queue-stalls")
+    router.await_logged("member e0 was restarted", seconds=120)
     wait_until(lambda: is_whole() and "tx_stalled" not in router.findings(), what=router.findings)
-    assert "member e1 was reset" not in router.log_text()
+    assert "member e1 was" not in router.log_text() and "was reset" not in router.log_text()
+
+
+def test_an_unrepairable_member_stays_out_while_another_works(lab: Laboratory) -> None:
+    space, switch = lab.namespace("r"), lab.namespace("switch")
+    for member in MEMBERS:
+        link(space, member, switch, member)
+    router = lab.router("r", [
+        ("port fabric", {"bond": "active-backup", "members": list(map(af_packet, MEMBERS)),
+                         "role": "fabric", "addresses": "10.0.0.1/24"}),
+        ("router other", {"address": "10.0.0.2"})], space, card="ice").start()
+
+    def await_states(*states: str) -> None:
+        wait_until(lambda: tuple(row["state"] for row in router.command("show", "bonds")) == states,
+                   pause=0.2)
+    switch.ip("link", "set", "dev", "e1", "down")  # so that e0 is active again after each repair
+    await_states("active", "no_link")
+    router.order_card("queue-breaks")
+    router.await_logged("member e0 was restarted")
+    router.await_logged("member e0 was reset")
+    await_states("active", "no_link")
+    switch.ip("link", "set", "dev", "e1", "up")
+    await_states("failed", "active")
+    assert "member e0 is excluded" in router.findings()["bond_member_down"]
+    switch.ip("link", "set", "dev", "e1", "down")
+    await_states("active", "no_link")
 
 
 def test_a_nic_is_reset_only_after_pause_frames_stop(lab: Laboratory) -> None:
@@ -56,7 +81,8 @@ def test_a_nic_is_reset_only_after_pause_frames_stop(lab: Laboratory) -> None:
         flushes.add(router.ports()["fabric"]["tx_flushed"])
         return len(flushes) > 11
     wait_until(has_stalled_for_long, pause=0.2)
-    assert "resetting" not in router.log_text()
+    assert "a transmit queue hangs" not in router.log_text()
     router.order_card("resume")
+    router.await_logged("the device was restarted")
     router.await_logged("the device was reset")
     await_path(router)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -40,8 +41,12 @@ class BusySite:
         self.clock.let_pass(2.5)
         return {call.outcome for call in calls}
 
+    def repairs(self, number: int) -> list[str]:
+        return re.findall("the device was (restarted|reset)", self.site.routers[number].log_text())
+
     def resets(self) -> list[int]:
-        return [each.log_text().count("was reset") for each in self.site.routers.values()]
+        """Including restarts."""
+        return [len(self.repairs(number)) for number in self.site.routers]
 
     def readiness(self) -> list[bool]:
         return [each.command("check")["ready"] for each in self.site.routers.values()]
@@ -77,13 +82,14 @@ def site_factory(build: Path) -> Iterator[Start]:
 
 @ON_BOTH_PORTS
 @pytest.mark.parametrize("queue", [0, 1])
-def test_a_reset_repairs_a_hung_queue(start: Start, port: str, queue: int) -> None:
+def test_a_restart_repairs_a_hung_queue(start: Start, port: str, queue: int) -> None:
     busy = start()
     busy.faults.hang_queue(1, port, queue)
     busy.clock.let_pass(30)
     assert busy.outcomes() == {"ok"}
     busy.await_recovery()
     assert busy.resets() == [1, 0] and not busy.has_failed_over()
+    assert busy.repairs(1) == ["restarted"]
 
 
 @pytest.mark.parametrize("resets", [True, False])
@@ -121,6 +127,7 @@ def test_a_single_router_keeps_serving_and_backs_off(start: Start) -> None:
         times.append(busy.clock.now())
     for least, (earlier, later) in zip((10, 20, 40), itertools.pairwise(times)):
         assert later - earlier > least - 1
+    assert busy.repairs(1) == ["restarted", "reset", "reset", "reset"]
     busy.clock.let_pass(2)
     assert busy.readiness() == [True] and not busy.has_failed_over()
 

@@ -107,6 +107,7 @@ test(
       'selftest/facts_test.cpp',
       'selftest/plan_test.cpp',
       'selftest/probe_test.cpp',
+      'service/repair_escalation_test.cpp',
       'service/service_judge_test.cpp',
       'shared_address/advertisement_test.cpp',
       'shared_address/shared_addresses_test.cpp',

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The only transmit queue of a fabric NIC hangs until the router resets the device."""
+"""The only transmit queue of a fabric NIC hangs until the router restarts the device."""
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from history.faults import Kind, links_of
@@ -18,9 +19,9 @@ RESET_SECONDS = 120.0
 
 def hang(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     def resets() -> int:
-        return int(site.routers[2].log_text().count("the device was reset"))
+        return len(re.findall("the device was (?:restarted|reset)", site.routers[2].log_text()))
     before, fault = resets(), site.faults.hang_queue(2, "fabric", 0)
-    agents.expect("reset", RESET_SECONDS, lambda: resets() > before, "r2 resets its NIC")
+    agents.expect("reset", RESET_SECONDS, lambda: resets() > before, "r2 repairs its NIC")
     return fault
 
 

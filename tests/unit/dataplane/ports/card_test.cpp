@@ -382,6 +382,21 @@ TEST_F(cards, a_reset_that_fails_is_still_needed) {
     EXPECT_TRUE(next->link_up());
 }
 
+TEST_F(cards, a_restart_resets_only_if_the_driver_also_requests_it) {
+    auto port = open({});
+    ASSERT_NE(port, nullptr);
+    for (const unsigned requests : {0U, 1U}) {
+        set_device_state(port->ethdev(), DeviceState::needs_restart);
+        if (requests > 0) {
+            card.report(RTE_ETH_EVENT_INTR_RESET);
+        }
+        port = port->hand_over();
+        EXPECT_TRUE(port->reset().has_value());
+        EXPECT_EQ(card.resets, requests);
+        EXPECT_TRUE(port->link_up());
+    }
+}
+
 TEST_F(cards, a_driver_without_a_reset_is_stopped_and_started) {
     const auto port = open({});
     ASSERT_NE(port, nullptr);
