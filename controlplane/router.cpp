@@ -309,7 +309,8 @@ void Router::add_agents() {
                         neighbours.neighbours(),
                         maintenance,
                         routes.router_table(),
-                        agents.patterns()});
+                        agents.patterns(),
+                        get<SilenceModule>().outage_notices()});
     add<CapabilityCommands>({config_,
                              clock_,
                              tables.fib(),

@@ -396,6 +396,10 @@ Reply AgentCommands::set_state(const AgentId& agent, routing::AgentState state) 
     if (auto why = parts_.store.not_storable(agent); why.has_value()) {
         return {tl::unexpected(std::move(*why))};
     }
+    const routing::AgentRecord* const held = parts_.rib.find_agent(agent);
+    if (held != nullptr && held->drained && state == routing::AgentState::running) {
+        parts_.outage_notices.notify(*held, parts_.clock.now_ms());  // publishers have skipped it
+    }
     const auto changed = parts_.rib.set_state(agent, state);
     if (!changed.has_value()) {
         return {tl::unexpected(error_of(changed.error()))};

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "controlplane/agents/outage_notices.h"
 #include "controlplane/agents/patterns.h"
 #include "controlplane/core/control_clock.h"
 #include "controlplane/core/module.h"
@@ -42,6 +43,7 @@ class AgentCommands final : public Module {
         const FibMaintenance& fib_maintenance;
         RouterTable& router_table;
         Patterns& patterns;
+        OutageNotices& outage_notices;
     };
 
     static const ModuleInterface kInterface;
