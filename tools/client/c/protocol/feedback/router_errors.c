@@ -126,11 +126,11 @@ static void retry_with_ping(ph_core* core, struct path* peer) {
         peer->pinged_at = 0;
         provider_ping(core, peer);
     }
-    struct delivery* const former = peer->retried;
+    struct delivery* const former = peer->retried; /* NULL: the new ping has displaced it */
     if (peer->ping != NULL && peer->ping != former) {
         peer->retried = peer->ping;
         delivery_back_off(core, peer->ping, REPEATING);
-        if (former->state != IN_HAND) {
+        if (former != NULL && former->state != IN_HAND) {
             delivery_resend(core, former, true);
         }
     }
