@@ -90,6 +90,8 @@ enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5
 
 enum { TLV_LIMIT = 9 }; /* in the error too-large, and in the ack of a register */
 
+enum { TLV_DRAINED = 58 }; /* in the ack of a register or heartbeat */
+
 enum { TLV_STRUCK = 12, TLV_BEGIN_AGAIN, TLV_STANDING }; /* in the errors of policies */
 
 enum { TLV_RETRY = 51 }; /* in the errors rate-limited and overloaded */

@@ -85,8 +85,8 @@ void slots_note_reply(ph_core* core, struct job* job, bool failed) {
 
 static bool wants_requests(ph_core* core, const struct sender* caller, const struct frame* probe) {
     const char* const name = offers_name_of(core, probe);
-    if (core->closing || core->leaving || core->offers.draining || core->slots.is_stalled ||
-        (probe->flags & REPEATED) != 0 || name == NULL ||
+    if (core->closing || core->leaving || core->offers.draining || core->slots.is_drained ||
+        core->slots.is_stalled || (probe->flags & REPEATED) != 0 || name == NULL ||
         !offers_cover(&core->offers.wanted, name)) {
         return false;
     }

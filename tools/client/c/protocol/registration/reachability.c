@@ -54,6 +54,7 @@ void reachability_take_ack(ph_core* core, const struct frame* ack, uint8_t asked
     const uint64_t gap =
         now - earlier(now, r->pace.renewed_at + r->pace.round_trip) + take_suspended_time(state);
     const bool was_removed = take_removal(state, ack, gap);
+    core->slots.is_drained = has_tlv(ack, TLV_DRAINED);
     if (r->state == PH_NEW) {
         return;
     }

@@ -78,6 +78,7 @@ struct slots {
     size_t count;         /* if the inbox has no `handlers_max`: threads or waiting receive calls */
     struct link occupied; /* jobs that count against ph_set_slots() */
     bool is_stalled;      /* the program does not use its free slots */
+    bool is_drained;      /* the router no longer selects this agent, so callers must not either */
     bool are_fast;        /* the last handler was */
     size_t promised;      /* to callers that have probed */
     uint64_t promised_until;
