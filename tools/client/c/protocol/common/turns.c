@@ -135,6 +135,15 @@ static bool asks_for_parts(const struct stored* stored) {
     return stored->block->job != NULL && stored->block->job->takes_parts;
 }
 
+/* Routers have removed the caller, perhaps for a revoked secret. Its requests wait until it is
+ * heard again, or until they fail for its absence. */
+static bool is_removed(const ph_core* core, const struct sender* caller) {
+    const struct path* const path = path_of(caller);
+    return path->code == PH_UNKNOWN_AGENT && path->denied_at != NEVER && !path->unreachable &&
+           !list_is_empty(&caller->unanswered) &&
+           core->now >= caller->frame_at + CALLER_SILENT_MS * MS;
+}
+
 /* A sender misses its turn while it has its share of the handlers, or of the answers. */
 static bool may_begin(ph_core* core, const struct sender* sender, unsigned account) {
     const struct stored* const next = sender->waiting[account].first;
@@ -146,7 +155,7 @@ static bool may_begin(ph_core* core, const struct sender* sender, unsigned accou
         return false;
     }
     return next->message.performative != REQUEST ||
-           may_answer(core, sender, asks_for_parts(next)) ||
+           (may_answer(core, sender, asks_for_parts(next)) && !is_removed(core, sender)) ||
            !is_wanted(next->block->job, core->now);
 }
 

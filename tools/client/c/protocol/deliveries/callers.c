@@ -5,8 +5,9 @@
 
 enum { LOOKS_MAX = 16 }; /* at jobs, for one that may lose its place */
 
-static const uint64_t kSilent = 1000 * MS; /* a caller that waits pings twice in this time */
+static const uint64_t kSilent = CALLER_SILENT_MS * MS;
 static const uint64_t kPingMissed = 560 * MS;
+static const uint64_t kAuthorized = 2000 * MS; /* a changed access rule must hold within 3 s */
 static const uint64_t kLapsed = 10000 * MS; /* of silence, for a caller that routers do not know */
 static const uint64_t kHeldUp = 1 * MS;     /* without a batch, while messages wait */
 /* Without progress, for a stream that holds up others; and after its tenant has had such a one. */
@@ -38,6 +39,10 @@ static bool needs_ping(const ph_core* core,
     const struct path* const path = path_of(caller);
     if (silence >= kPingMissed && !path->basic && path->pinged_at <= caller->frame_at) {
         return true;
+    }
+    if (core->now >=
+        latest(latest(job->came_at, caller->authorized_at), path->pinged_at) + kAuthorized) {
+        return true; /* its ACKs pass even if an access rule no longer accepts it */
     }
     return core->now >= latest(job->came_at, path->pinged_at) + kSilent &&
            (silence >= kSilent || job->came_at >= caller->confirmed_at);

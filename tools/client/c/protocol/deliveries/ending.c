@@ -171,6 +171,9 @@ static void answer_ended(ph_core* core, const struct delivery* answer, ph_error 
          answer->code == PH_TOO_LARGE)) {
         tell_blocked(
             core, job, answer->code, answer->role == AN_ANSWER ? answer->copies.attempt : 0);
+        if (answer->code == PH_FORBIDDEN) { /* its error ends the caller's other requests */
+            caller_ping(core, answer->origin);
+        }
     }
     note_given_up(core, answer, error);
     if (job != NULL && answer->role == AN_ANSWER) {

@@ -129,6 +129,7 @@ static void taken(ph_core* core, struct delivery* delivery, const struct report*
         delivery->redirect.has_former = false;
     }
     delivery_bind(core, delivery, r->peer);
+    r->peer->sender.was_called |= delivery->role <= A_REQUEST;
     const struct sequence* const sequence = delivery->sequence;
     if (sequence != NULL && r->bytes == RUN_BYTES && sequence->direct &&
         same_id(&sequence->receiver, &r->peer->id) && read32(r->details) == sequence->run) {
@@ -150,6 +151,7 @@ void reports_answered(ph_core* core,
                       struct delivery* request,
                       struct path* peer,
                       ph_message* answer) {
+    peer->sender.was_called = true;
     if (request->state == IN_HAND && answer != NULL && answer->performative == INFORM) {
         pool_replied(core, request);
     }

@@ -77,7 +77,12 @@ struct sender {
     struct link unreported;       /* jobs whose answers may still take the place of a report */
     uint64_t confirmed_at;        /* its incarnation has reported a ping of this time */
     uint64_t no_streams_until;
+    uint64_t
+        authorized_at; /* of its last frame that an access rule against it would have stopped */
+    bool was_called;   /* by this agent, so its pings pass under a reply permission */
 };
+
+enum { CALLER_SILENT_MS = 1000 }; /* a caller that waits pings twice in this time */
 
 struct shares {
     struct sums sums;
