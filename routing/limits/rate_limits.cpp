@@ -40,6 +40,38 @@ struct RatePayer {
     AgentMeter* meter = nullptr;  // null: it has no limit
 };
 
+// An empty probe with which a caller looks for a free slot, or recalls a queued request.
+bool is_move_signal(const WireHeader& header) noexcept {
+    constexpr auto kSignalTlv = static_cast<Tlv>(61);
+    return header.flags == (flag::extended | flag::acknowledge | flag::probe) &&
+           header.payload_length == 0 && header.performative == kInform &&
+           static_cast<Addressing>(header.addressing()) != Addressing::capability_all &&
+           has_tlv(header, kSignalTlv);
+}
+
+std::uint64_t highest_message_limit(const RateSection* section) noexcept {
+    const auto limit = [&](RateScope scope) {
+        return section->limits[RateSection::index_of(scope, RateMeasure::messages)].per_second;
+    };
+    return section == nullptr
+               ? 0
+               : std::max(limit(RateScope::agent_of_tenant), limit(RateScope::tenant));
+}
+
+// The application does not send these signals, so a few of them do not count as its messages.
+// False: the allowance of the tenant, or else of the port, is used up.
+[[gnu::cold]] bool take_signal_allowance(const RatePayer& payer, RateTicks now) noexcept {
+    constexpr std::uint64_t kPerSecondMax = 50;
+    const RateSection* const section =
+        highest_message_limit(payer.of_tenant) != 0 ? payer.of_tenant : payer.of_port;
+    const std::uint64_t per_second = std::min(highest_message_limit(section), kPerSecondMax);
+    if (per_second == 0 || section->state->move_signals.wait(now) != 0) {
+        return false;
+    }
+    section->state->move_signals.take(1, rate_ticks_each(per_second), now);
+    return true;
+}
+
 // The buckets that one frame draws on.
 class RateBill {
   public:
@@ -183,7 +215,8 @@ RateVerdict RateLimits::judge(const MeteredFrame& frame,
         return {};
     }
     FrameCost cost(frame, ledger->fragments);
-    RateBill bill(payer, cost.messages(), frame.bytes(), now, worker);
+    const bool is_allowed = is_move_signal(frame.header) && take_signal_allowance(payer, now);
+    RateBill bill(payer, is_allowed ? 0 : cost.messages(), frame.bytes(), now, worker);
     if (bill.refusing() == nullptr) [[likely]] {
         bill.pay();
         cost.settle();

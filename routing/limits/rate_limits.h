@@ -42,6 +42,7 @@ struct RateSection {
         // Of a port: shared by senders that are not registered here. Of a tenant: `of_tenant` has
         // its limits as a whole.
         AgentMeter common;
+        RateBucket move_signals;  // the allowance that all its senders share
         PerWorker<WorkerState> workers;
     };
 
