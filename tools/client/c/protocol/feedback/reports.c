@@ -212,6 +212,7 @@ static void partial(ph_core* core,
                     const struct received* has) {
     if (fragments_arrived(core, delivery, has, r->attempt, r->delay)) {
         ++core->deliveries.progress;
+        pool_upload_progressed(core, delivery);
     }
     if (!is_redirected(delivery)) {
         delivery_bind(core, delivery, r->peer);

@@ -55,6 +55,8 @@ uint64_t recalls_due(ph_core* core);
 void pool_accepted(ph_core* core, struct delivery* request);
 /* Its provider has replied successfully, and so has freed a slot. */
 void pool_replied(ph_core* core, const struct delivery* request);
+/* A receiver has acknowledged further fragments of a message. */
+void pool_upload_progressed(ph_core* core, const struct delivery* upload);
 /* The first takes an ACK frame's flags, before its entries. The second takes its queue status and
  * any signal, after them. */
 void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame);

@@ -11,11 +11,16 @@ enum {
     BURST = 4,         /* probes between two pauses */
     SOLE_MISSES = 8,   /* so many in a row at the request's own provider suggest that it is alone */
     CROWD_CALLERS = 8, /* if more wait at one provider, each of them probes less often */
+    COUNTED_MAX = 32,  /* requests of a pool; more do not make its caller probe faster */
+    LARGE_BYTES = 64 << 10,
 };
 
 static const uint64_t kPauseFirst = 50 * MS, kPauseMax = 400 * MS, kCrowdedPauseMax = 5000 * MS;
-static const uint64_t kPausePerPool = 20 * MS; /* bounds the probes for many capabilities */
-static const uint64_t kLook = 25 * MS;         /* at a pool that has no queued request */
+static const uint64_t kPausePerPool = 20 * MS;   /* bounds the probes for many capabilities */
+static const uint64_t kLook = 25 * MS;           /* at a pool that has no queued request */
+static const uint64_t kSlowUpload = 50 * MS;     /* plus four RTTs for slow start */
+static const uint64_t kSparingPause = 1000 * MS; /* half the rate of the pings for one request */
+static const uint64_t kLimitLasts = 30000 * MS;  /* after a rate limit has refused a frame */
 static const uint64_t kReported =
     4 * QUEUED_MS * MS; /* by then a queued request is known as such */
 
@@ -56,6 +61,26 @@ static void enter_pool(ph_core* core, struct delivery* request, bool is_oldest) 
     }
 }
 
+static void note_upload(ph_core* core, const struct delivery* upload, uint64_t until) {
+    core->moves.uploading_until = latest(core->moves.uploading_until, until);
+    core->moves.upload_bytes = upload->bytes;
+}
+
+void pool_upload_progressed(ph_core* core, const struct delivery* upload) {
+    const struct path* const path = upload->path;
+    if (core->now > upload->copies.first_at + kSlowUpload + 4 * (uint64_t)path->trip.least) {
+        note_upload(core, upload, core->now + path_timeout(core, path));
+    }
+}
+
+/* A move sends the payload again. While uploads of a similar size wait for the uplink, that delays
+ * them by as much as it gains. A draining provider may not run the request at all. */
+static bool would_delay_uploads(const ph_core* core, const struct delivery* request) {
+    return core->now < core->moves.uploading_until && request->fragments.count > 1 &&
+           request->bytes >= earlier(core->moves.upload_bytes / 8, LARGE_BYTES) &&
+           (request->path->queue.flags & IS_DRAINING) == 0;
+}
+
 /* Also drops the requests that seem to have started. If that is wrong, their provider names them
  * later as the head of its queue. NULL: none is queued. */
 static struct delivery* oldest_queued(const ph_core* core, struct pool* pool) {
@@ -71,15 +96,32 @@ static struct delivery* oldest_queued(const ph_core* core, struct pool* pool) {
                 list_remove(at);
             }
         } else if (may_move(request) && !request->path->queue.awaits_recall &&
-                   is_responsive(core, request->path)) {
+                   is_responsive(core, request->path) && !would_delay_uploads(core, request)) {
             return request;
         }
     }
     return NULL;
 }
 
+/* The callers that wait at a provider all probe, so they divide one probe per kPauseMax among them,
+ * in proportion to their requests. No pause is longer than the wait so far. */
+static uint64_t contended_pause(const ph_core* core,
+                                const struct pool* pool,
+                                const struct delivery* oldest,
+                                uint64_t callers) {
+    uint64_t requests = 1;
+    for (const struct link* at = oldest->mobility.in_pool.next;
+         at != &pool->requests && requests < COUNTED_MAX;
+         at = at->next) {
+        ++requests;
+    }
+    const uint64_t waited = core->now - earlier(core->now, oldest->mobility.accepted_at);
+    return earlier(earlier(kPauseMax * callers / requests, kSparingPause), waited);
+}
+
 /* `callers`: how many wait at the provider that has responded. */
-static void count_miss(ph_core* core, struct pool* pool, uint64_t callers) {
+static void count_miss(ph_core* core, struct pool* pool, uint64_t callers, uint64_t least_pause) {
+    const uint64_t limited_at = core->deliveries.paused_until;
     uint64_t pause = 0;
     pool->probe = 0;
     if (callers > CROWD_CALLERS) {
@@ -89,6 +131,8 @@ static void count_miss(ph_core* core, struct pool* pool, uint64_t callers) {
     } else if (++pool->misses % BURST == 0) {
         pause = earlier(kPauseFirst << earlier(pool->misses / BURST - 1, 8), kPauseMax);
     }
+    const bool is_limited = limited_at != 0 && core->now < limited_at + kLimitLasts;
+    pause = latest(pause, is_limited ? kSparingPause : least_pause);
     if (pause != 0) {
         pause = jitter(core, latest(pause, core->moves.searching * kPausePerPool));
     }
@@ -102,7 +146,7 @@ static void set_hint(struct pool* pool, const struct delivery* request, const st
 }
 
 static void send_probe(ph_core* core, struct pool* pool, const struct delivery* request) {
-    if (core->now > pool->probed_at + 2 * kPauseMax) {
+    if (core->now > pool->probed_at + kSparingPause + kPauseMax) {
         pool->misses = 0;
     }
     pool->probe = random_id(core) | 1;
@@ -119,7 +163,7 @@ static void send_probe(ph_core* core, struct pool* pool, const struct delivery* 
 
 static void serve_pool(ph_core* core, struct pool* pool) {
     if (pool->probe != 0) { /* it is lost, or an older provider has it */
-        count_miss(core, pool, 0);
+        count_miss(core, pool, 0, 0);
         if (core->now < pool->next_at) {
             return;
         }
@@ -183,7 +227,10 @@ static void probe_responded(ph_core* core, struct path* peer, const struct signa
         (response->kind == SLOTS_FULL && (request->path->queue.flags & IS_DRAINING) != 0);
     pool->holder_misses = peer == request->path ? pool->holder_misses + 1 : 0;
     if (!is_better || peer == request->path) {
-        count_miss(core, pool, response->kind == SLOT_FREE ? 0 : response->value);
+        const uint64_t callers = response->kind == SLOT_FREE ? 0 : response->value;
+        const bool is_contended = callers > (peer->in_hand != 0 ? 1U : 0U) && pool->misses != 0;
+        count_miss(
+            core, pool, callers, is_contended ? contended_pause(core, pool, request, callers) : 0);
         return;
     }
     pool->probe = pool->misses = 0;

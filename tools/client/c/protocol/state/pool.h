@@ -61,6 +61,8 @@ struct moves {
     uint64_t pools_at, recalls_at; /* nothing is due before */
     uint64_t backlog_until;        /* a provider has recently reported a queued request */
     size_t searching;              /* pools that are probing */
+    uint64_t uploading_until;      /* a message that the uplink delays is making progress */
+    size_t upload_bytes;           /* of that message */
 };
 
 /* --- provider --- */
