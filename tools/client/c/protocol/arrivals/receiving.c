@@ -166,6 +166,13 @@ static void take_unacknowledged(ph_core* core, struct arrival* arrival) {
     }
 }
 
+static void take_fragment(ph_core* core, struct arrival* fragment) {
+    if (fragment->frame.performative == REQUEST && core->now < core->slots.promised_until) {
+        slots_renew_promise(core);
+    }
+    transfer_fragment(core, fragment);
+}
+
 void arrivals_frame(ph_core* core,
                     const struct frame* frame,
                     struct sender* sender,
@@ -208,7 +215,7 @@ void arrivals_frame(ph_core* core,
     }
     if (!arrival_is_known(core, frame, arrival.hash)) {
         if ((frame->flags & FRAGMENT) != 0) {
-            transfer_fragment(core, &arrival);
+            take_fragment(core, &arrival);
         } else if (arrival_admit(core, &arrival)) {
             if (core->arrivals.transfers.count != 0) { /* a failure takes the place of an answer */
                 transfer_end(core, transfer_find(core, frame, arrival.hash));

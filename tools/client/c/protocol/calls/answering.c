@@ -40,6 +40,15 @@ static ph_error answer_error(const ph_core* core, size_t bytes, const ph_header*
     return bytes > MESSAGE_MAX ? PH_TOO_LARGE : PH_OK;
 }
 
+static enum reply_kind failure_kind(const ph_header* headers) {
+    for (; headers != NULL && headers->name != NULL; ++headers) {
+        if (strcmp(headers->name, PH_CODE_HEADER) == 0) {
+            return REPLY_CODED_FAILURE;
+        }
+    }
+    return REPLY_FAILURE;
+}
+
 /* The program may have kept only a copy of the request, so the job is found by its ids. */
 ph_error reply_start(ph_core* core,
                      const ph_message* request,
@@ -55,7 +64,7 @@ ph_error reply_start(ph_core* core,
     }
     answers_make_room(core, bytes); /* it is sent in any case, since its work is done */
     struct job* const job = job_find(core, &request->from, request->conversation, request->number);
-    slots_note_reply(core, job, performative == FAILURE);
+    slots_note_reply(core, job, performative == FAILURE ? failure_kind(headers) : REPLY_OK);
     if (was_recalled(job)) {
         return PH_OK;
     }

@@ -65,13 +65,17 @@ uint64_t pools_due(ph_core* core);
 
 /* --- slots.c: the provider's capacity and health --- */
 
+enum reply_kind { REPLY_OK, REPLY_CODED_FAILURE, REPLY_FAILURE };
+
 /* The program of a C agent receives these messages. */
 void slots_occupy(ph_core* core, const struct stored* messages);
 /* Frees the slots of requests that the program has dropped without a reply. Returns the number of
  * free slots. */
 size_t slots_count_free(ph_core* core);
 /* The program replies to the job, which may be NULL. */
-void slots_note_reply(ph_core* core, struct job* job, bool failed);
+void slots_note_reply(ph_core* core, struct job* job, enum reply_kind reply);
+/* A moved request is still arriving, so the slots that were promised stay reserved. */
+void slots_renew_promise(ph_core* core);
 void slots_probed(ph_core* core,
                   struct sender* caller,
                   const struct frame* probe,

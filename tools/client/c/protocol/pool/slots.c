@@ -9,6 +9,9 @@ static const uint64_t kFast = 20 * MS;        /* slower handlers get their reque
 static const uint64_t kImmediate = 1000 * MS; /* an earlier failure counts against the health */
 static const uint64_t kPromise = 20 * MS;     /* plus four RTTs to the router */
 static const uint64_t kPenaltyFirst = 4000 * MS, kPenaltyMax = 32000 * MS;
+static const uint64_t kPauseFirst = 25 * MS; /* each further pause is four times as long */
+
+enum { PAUSES_MAX = 5 }; /* the longest lasts 6.4 s */
 
 void ph_core_set_slots(ph_core* core, unsigned slots) {
     core->inbox.serves_id = true; /* a C program has one queue for all messages */
@@ -54,12 +57,32 @@ size_t slots_count_free(ph_core* core) {
     return account->loans != 0 ? 0 : slots - earlier(slots, core->shares.sums.held[HANDLERS]);
 }
 
-/* Two immediate failures in a row mark a capability as failing, and successes clear that. */
-static void update_health(struct health* health, uint8_t bucket, bool failed, uint64_t now) {
+/* Only a success clears the failures, so the provider must take a request again after a pause. The
+ * pause grows with each failed attempt, but not with a burst of invalid requests. */
+static void pause_moves(struct health* health, uint8_t bucket, uint64_t now) {
+    uint8_t* const pauses = &health->pauses[bucket];
+    *pauses += now >= health->paused_until[bucket] && *pauses < PAUSES_MAX ? 1 : 0;
+    health->paused_until[bucket] = now + (kPauseFirst << 2 * (*pauses - 1));
+}
+
+/* Two immediate failures in a row mark a capability as failing, and successes clear that. An error
+ * code usually blames the request, so it takes eight of those. */
+static void update_health(struct health* health,
+                          uint8_t bucket,
+                          enum reply_kind reply,
+                          uint64_t now) {
+    static const uint8_t kWeights[] = {
+        [REPLY_OK] = 0, [REPLY_CODED_FAILURE] = 28, [REPLY_FAILURE] = 64};
+    const bool failed = reply != REPLY_OK;
     uint8_t* const score = &health->score[bucket];
     health->failing -= *score >= FAILING_SCORE ? 1 : 0;
-    *score = (uint8_t)(*score * 3 / 4 + (failed ? 64 : 0));
+    *score = (uint8_t)(*score * 3 / 4 + kWeights[reply]);
     health->failing += *score >= FAILING_SCORE ? 1 : 0;
+    if (!failed) {
+        health->paused_until[bucket] = health->pauses[bucket] = 0;
+    } else if (*score >= FAILING_SCORE) {
+        pause_moves(health, bucket, now);
+    }
     if (health->failing == 0) {
         health->penalty = health->penalty_until = 0;
     } else if (failed && *score >= FAILING_SCORE && now >= health->penalty_until) {
@@ -69,13 +92,14 @@ static void update_health(struct health* health, uint8_t bucket, bool failed, ui
     }
 }
 
-void slots_note_reply(ph_core* core, struct job* job, bool failed) {
+void slots_note_reply(ph_core* core, struct job* job, enum reply_kind reply) {
     if (job == NULL || job->started_at == 0) { /* of a basic caller */
         core->slots.are_fast = true;
     } else if (is_running(job)) {
         core->slots.are_fast = core->now < job->started_at + kFast;
-        if (job->capability != 0 && (!failed || core->now < job->started_at + kImmediate)) {
-            update_health(&core->health, job->capability % HEALTH_BUCKETS, failed, core->now);
+        if (job->capability != 0 &&
+            (reply == REPLY_OK || core->now < job->started_at + kImmediate)) {
+            update_health(&core->health, job->capability % HEALTH_BUCKETS, reply, core->now);
         }
     }
     if (job != NULL && is_running(job)) {
@@ -91,8 +115,13 @@ static bool wants_requests(ph_core* core, const struct sender* caller, const str
         return false;
     }
     const ph_id capability = offers_id_of(core, name);
-    return core->health.score[capability_digest(&capability) % HEALTH_BUCKETS] < FAILING_SCORE &&
+    return core->now >=
+               core->health.paused_until[capability_digest(&capability) % HEALTH_BUCKETS] &&
            inbox_admits(core, caller, name, 0) && may_answer(core, caller, true);
+}
+
+void slots_renew_promise(ph_core* core) {
+    core->slots.promised_until = core->now + kPromise + 4 * core->registration.pace.round_trip;
 }
 
 void slots_probed(ph_core* core,
@@ -102,7 +131,7 @@ void slots_probed(ph_core* core,
     struct slots* const slots = &core->slots;
     if (core->now >= slots->promised_until || slots->promised == 0) {
         slots->promised = 0;
-        slots->promised_until = core->now + kPromise + 4 * core->registration.pace.round_trip;
+        slots_renew_promise(core);
     }
     const size_t unused = slots_count_free(core);
     signal.value = (uint32_t)core->inbox.account[FOR_HANDLERS].senders;

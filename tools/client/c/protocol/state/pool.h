@@ -71,7 +71,11 @@ enum { HEALTH_BUCKETS = 64, FAILING_SCORE = 100 };
 
 /* Recent immediate failures of the handlers. */
 struct health {
-    uint8_t score[HEALTH_BUCKETS];   /* by capability: their moving average, up to 255 */
+    uint8_t score[HEALTH_BUCKETS]; /* by capability: their moving average, up to 255 */
+    /* By capability: until when a failing one takes no moved request, and how many such pauses have
+     * begun since its last success. */
+    uint64_t paused_until[HEALTH_BUCKETS];
+    uint8_t pauses[HEALTH_BUCKETS];
     unsigned failing;                /* buckets at FAILING_SCORE or above */
     uint64_t penalty, penalty_until; /* for which the reported load is raised */
 };
