@@ -176,6 +176,18 @@ def test_the_loss_of_one_subscriber_costs_the_others_nothing(world):
     assert world.frames["to all"] == 20 and 1 <= world.frames["repeated"] <= 3
 
 
+def test_the_backlog_of_a_few_laggards_is_not_sent_to_all(world):
+    publish(world.begin(7), 20, 1)
+    cut(world, [each.down for each in world.listeners[:3]], 3)
+    for _ in range(30):
+        world.sender.send([1_000] * 15)
+        world.clock.run(0.1)
+    world.frames.clear()
+    publish(world, 20, 1)
+    world.seconds_until_all_have_all()
+    assert world.frames["to all"] < 350  # of 470; only the last 256 are no backlog
+
+
 @pytest.mark.parametrize("topics, error_rate", [(1, 0), (3_000, 0), (15_000, 10_000)])
 @pytest.mark.sampled
 def test_topics_without_subscribers_are_cheap_and_no_error(world, topics, error_rate):
@@ -219,3 +231,17 @@ def test_a_message_after_a_long_pause_reports_the_gap_before_it(world, pause, ou
     world.clock.run(200)
     publish(world, 1, 1)
     assert (subscriber.taken, subscriber.told, subscriber.core.missed()) == (11, 1, 1)
+
+
+def test_a_feed_is_retained_after_an_outage_while_a_later_one_is_released(world):
+    """A release limits how far back the subscriber counts the gaps of unknown feeds."""
+    subscriber, later = world.begin(1).listeners[0], world.start("c")
+    publish(world, 10, 1)
+    cut(world, [subscriber.up, subscriber.down], 45)
+    world.clock.run(40)
+    world.sender.send([8])
+    world.clock.run(20)
+    later.send([8])
+    world.clock.run(140)
+    publish(world, 1, 1)
+    assert (subscriber.taken, subscriber.told, subscriber.core.missed()) == (12, 1, 1)
