@@ -44,6 +44,8 @@ enum { ATTEMPT_SHIFT = 12, ATTEMPT_MAX = 7, ATTEMPT_BITS = ATTEMPT_MAX << ATTEMP
 
 enum { OFFERS_SHARING = 512, ACCEPTS_PADDING = 2048 }; /* flags of a register or heartbeat */
 
+enum { ACCEPTS_TRACED_BATCHES = 16384 }; /* a flag of an ACK frame */
+
 /* Bits beside the priority. */
 enum {
     FOLLOWS = 1,       /* a redirect */
@@ -313,6 +315,12 @@ bool trace_from_text(struct trace* trace, const char* text);
 /* False: there is none, and the text is empty. */
 bool trace_to_text(const struct trace* trace, char text[PH_TRACEPARENT_BYTES]);
 void trace_from_frame(struct trace* trace, const struct frame* frame);
+uint32_t trace_digest(const struct trace* trace);
+
+static inline bool same_trace(const struct trace* a, const struct trace* b) {
+    return a->present == b->present &&
+           (!a->present || memcmp(a->value, b->value, sizeof a->value) == 0);
+}
 
 static inline size_t trace_tlv_bytes(const struct trace* trace) {
     return trace->present ? 2 + sizeof trace->value : 0;

@@ -55,6 +55,11 @@ void trace_from_frame(struct trace* trace, const struct frame* frame) {
     }
 }
 
+/* The trace id and the parent id both end with random bytes. */
+uint32_t trace_digest(const struct trace* trace) {
+    return read32(trace->value + 14) + read32(trace->value + 23);
+}
+
 bool trace_to_text(const struct trace* trace, char text[PH_TRACEPARENT_BYTES]) {
     if (trace->present) {
         const uint8_t* at = trace->value + 1;

@@ -207,6 +207,9 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
     if (frame->tlv_bytes != 0 && !peer->flow.has_led) {
         peer->flow.has_led = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_LEAD, &bytes) != NULL;
     }
+    if (frame->tlv_bytes != 0 && !peer->flow.has_traced) {
+        peer->flow.has_traced = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_TRACE, &bytes) != NULL;
+    }
     if ((frame->flags & REPORT) != 0) {
         reports_frame(core, frame, peer);
     } else if (!datagrams_frame(core, frame)) {

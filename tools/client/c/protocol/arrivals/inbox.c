@@ -181,6 +181,9 @@ static bool accept_packed(ph_core* core, const struct arrival* pack) {
         }
         message_in(block, index++, &one, record.data, record.bytes);
     }
+    if (pack->message != NULL) { /* a held or reassembled frame no longer has its TLVs */
+        block->trace = block_of(pack->message)->trace;
+    }
     struct stored_list kept = {NULL, NULL};
     size_t kept_count = 0;
     for (index = 0; index < count; ++index) {

@@ -13,9 +13,11 @@ enum { RECORD_ROOM = 20, ORDER_ROOM = 16, FILLER_SHARE = 3 /* at most this part 
 static const uint64_t kAskPeer = 1000 * MS; /* between two questions whether an agent reports */
 
 /* The router may ask for tags before a pack has arrived. */
-static size_t pack_room(const ph_core* core, const struct path* peer, bool acknowledge) {
-    return (acknowledge ? size_of(core, peer) - ORDER_ROOM : size_safe(core, peer)) - HEADER -
-           TAG_ROOM;
+static size_t pack_room(const ph_core* core,
+                        const struct path* peer,
+                        const struct outgoing* message) {
+    return (message->acknowledge ? size_of(core, peer) - ORDER_ROOM : size_safe(core, peer)) -
+           HEADER - TAG_ROOM - padded(trace_tlv_bytes(&message->trace));
 }
 
 /* Takes over an acknowledged message. */
@@ -39,6 +41,7 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge) {
             delivery->conversation = pack->conversation;
             delivery->number = pack->number;
             delivery->priority = pack->priority;
+            delivery->trace = pack->trace;
             delivery->flags |= PACKED;
             delivery->records = pack->records;
         }
@@ -50,15 +53,19 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge) {
         core->deliveries.packed_bytes -= pack->used;
     } else {
         path_note_priority(peer, pack->priority);
-        const uint16_t flags = HEADER + TAG_ROOM + pack->used > DATAGRAM_MIN
+        uint8_t tlvs[TLVS_MAX];
+        const size_t tlv_bytes = write_trace(&pack->trace, tlvs);
+        const uint16_t flags = HEADER + TAG_ROOM + padded(tlv_bytes) + pack->used > DATAGRAM_MIN
                                    ? size_sent_once(core, peer, pack->conversation, pack->number)
                                    : 0;
         const struct frame frame = {.to = peer->id,
                                     .conversation = pack->conversation,
                                     .number = pack->number,
-                                    .flags = PACKED | EXTENDED | flags,
+                                    .flags = PACKED | EXTENDED | flags | trace_flag(&pack->trace),
                                     .type = TYPE_MESSAGE,
                                     .priority = pack->priority,
+                                    .tlvs = tlvs,
+                                    .tlv_bytes = tlv_bytes,
                                     .data = pack->bytes,
                                     .bytes = pack->used};
         output_frame(core, &frame);
@@ -83,7 +90,7 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
     const size_t bytes = message->bytes;
     const bool acknowledge = message->acknowledge;
     struct pack* const pack = &peer->pack[acknowledge];
-    const size_t room = pack_room(core, peer, acknowledge);
+    const size_t room = pack_room(core, peer, message);
     if (pack->bytes == NULL && (pack->bytes = malloc(core->deliveries.datagram_max)) == NULL) {
         return PH_NO_MEMORY;
     }
@@ -91,7 +98,7 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
     const size_t kept = core->out.pads && (pack->uneven || differs) ? RECORD_HEAD : 0;
     if (pack->records != 0 &&
         (pack->used + bytes + 2 + kept > room || pack->conversation != message->conversation ||
-         pack->priority != message->priority ||
+         pack->priority != message->priority || !same_trace(&pack->trace, &message->trace) ||
          (acknowledge && !is_same_timeout(pack->timeout, message->timeout)))) {
         fill_pack(core, pack, room, acknowledge);
         send_pack(core, peer, acknowledge);
@@ -103,6 +110,7 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
         pack->conversation = message->conversation;
         pack->timeout = message->timeout;
         pack->priority = message->priority;
+        pack->trace = message->trace;
         pack->due_at = now - peer->packed_at < PACK_GAP ? now + PACK_WAIT : now;
     }
     peer->packed_at = now;
@@ -159,9 +167,14 @@ static const struct path* provider_of(ph_core* core, const ph_address* to, uint6
     return peer;
 }
 
+static bool can_unpack(const struct path* peer, const struct outgoing* message) {
+    return peer->unpacks && keeps_batch_trace(peer, &message->trace);
+}
+
 /* The first message asks whether the agent reports messages, and so unpacks them. */
-static uint16_t question_flag(struct path* peer, uint64_t now) {
-    if (peer == NULL || peer->unpacks || (peer->asked_at != 0 && now - peer->asked_at < kAskPeer)) {
+static uint16_t question_flag(struct path* peer, const struct outgoing* message, uint64_t now) {
+    if (peer == NULL || can_unpack(peer, message) ||
+        (peer->asked_at != 0 && now - peer->asked_at < kAskPeer)) {
         return 0;
     }
     peer->asked_at = now;
@@ -220,8 +233,8 @@ static ph_error send_alone(ph_core* core, struct outgoing* message, struct path*
         }
         return error;
     }
-    uint16_t flags =
-        (uint16_t)(EXTENDED | question_flag(peer, core->now) | trace_flag(&message->trace));
+    uint16_t flags = (uint16_t)(EXTENDED | question_flag(peer, message, core->now) |
+                                trace_flag(&message->trace));
     flags |= is_long ? size_sent_once(core, path, conversation, number) : 0;
     const bool follows = message->has_conversation && (to->addressing & 15) == TO_ANY;
     const struct path* const provider = follows ? provider_of(core, to, conversation) : NULL;
@@ -239,6 +252,17 @@ static ph_error send_alone(ph_core* core, struct outgoing* message, struct path*
     return output_frame(core, &frame) ? PH_OK : PH_NO_MEMORY;
 }
 
+/* Most contexts have a single message, so only the second one starts a batch. */
+static bool may_batch_traced(ph_core* core, const struct outgoing* message) {
+    struct path* const path = path_get(core, &message->to->id);
+    if (path == NULL) {
+        return false;
+    }
+    const uint32_t previous = path->flow.last_trace;
+    path->flow.last_trace = trace_digest(&message->trace);
+    return path->flow.last_trace == previous && core->now >= path->flow.traced_alone_until;
+}
+
 static ph_error send_message(ph_core* core, struct outgoing* message) {
     const ph_address* const to = message->to;
     const ph_error error = core->ended ? PH_CLOSED : message_error(to, message->bytes);
@@ -249,7 +273,8 @@ static ph_error send_message(ph_core* core, struct outgoing* message) {
         return message->acknowledge || message->headers != NULL ? PH_INVALID
                                                                 : feeds_send(core, message);
     }
-    const bool is_plain = !message->trace.present && message->headers == NULL && !message->waits;
+    const bool is_plain = message->headers == NULL && !message->waits &&
+                          (!message->trace.present || may_batch_traced(core, message));
     if (to->addressing != TO_AGENT) {
         if (is_plain && batch_add(core, message)) {
             return PH_OK;
@@ -260,8 +285,8 @@ static ph_error send_message(ph_core* core, struct outgoing* message) {
     message->conversation = message->has_conversation ? message->conversation : core->own;
     message->has_conversation = true;
     struct path* const peer = path_get(core, &to->id);
-    if (peer != NULL && peer->unpacks && is_plain && !is_for_offer(to) &&
-        message->bytes + RECORD_ROOM <= pack_room(core, peer, message->acknowledge)) {
+    if (peer != NULL && can_unpack(peer, message) && is_plain && !is_for_offer(to) &&
+        message->bytes + RECORD_ROOM <= pack_room(core, peer, message)) {
         return pack_message(core, peer, message);
     }
     if (peer != NULL) {

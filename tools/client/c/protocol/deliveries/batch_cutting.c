@@ -15,14 +15,22 @@ bool takes_packs(const struct path* peer) {
     return peer != NULL && peer->incarnation != 0 && peer->incarnation == peer->flow.packs_of;
 }
 
+bool keeps_batch_trace(const struct path* peer, const struct trace* trace) {
+    return !trace->present ||
+           (peer->incarnation != 0 && peer->incarnation == peer->flow.traced_batches_of);
+}
+
 void pause_packs(struct path* capability, uint64_t time, uint64_t now) {
     capability->flow.alone_until = latest(capability->flow.alone_until, now + time);
 }
 
 /* The router may ask for tags before a pack has arrived. */
-size_t batch_room(const ph_core* core, const struct path* path, const ph_address* to) {
+size_t batch_room(const ph_core* core,
+                  const struct path* path,
+                  const ph_address* to,
+                  const struct trace* trace) {
     return size_of(core, path) - HEADER - TAG_ROOM -
-           padded(2 + strlen(to->capability) + 2 + ORDER_BYTES);
+           padded(2 + strlen(to->capability) + trace_tlv_bytes(trace) + 2 + ORDER_BYTES);
 }
 
 /* Returns the end of the records from `first` on that fit the room; at least one does. */
@@ -54,6 +62,7 @@ static struct delivery* piece_new(
     piece->batching.state = BATCHED;
     piece->repeat = batch->repeat;
     piece->priority = batch->priority;
+    piece->trace = batch->trace;
     piece->patience = batch->patience;
     piece->deadline = batch->deadline;
     piece->sequence = batch->sequence;
@@ -88,15 +97,17 @@ static void cut_up(
 /* Sends a message without acknowledgement as if it had never been in a batch. */
 static void send_unacknowledged(ph_core* core, struct delivery* message) {
     uint8_t tlvs[TLVS_MAX];
+    size_t tlv_bytes = write_name(&message->to, tlvs);
+    tlv_bytes += write_trace(&message->trace, tlvs + tlv_bytes);
     const struct frame frame = {.to = message->to.id,
                                 .conversation = message->conversation,
                                 .number = message->number,
-                                .flags = EXTENDED,
+                                .flags = EXTENDED | trace_flag(&message->trace),
                                 .type = TYPE_MESSAGE,
                                 .addressing = message->to.addressing,
                                 .priority = message->priority,
                                 .tlvs = tlvs,
-                                .tlv_bytes = write_name(&message->to, tlvs),
+                                .tlv_bytes = tlv_bytes,
                                 .data = message->data,
                                 .bytes = message->bytes};
     if (!message->copies.maybe_elsewhere) {
@@ -150,7 +161,9 @@ static bool cut_in_sequence(ph_core* core, struct delivery* batch, struct path* 
     struct sequence* const sequence = batch->sequence;
     const bool packs = may_pack(batch->origin, core->now) && !sequence->basic;
     const bool leads = packs && !takes_packs(peer);
-    const size_t room = packs && !leads ? batch_room(core, peer, &batch->to) : kSingle;
+    const size_t room = packs && !leads && keeps_batch_trace(peer, &batch->trace)
+                            ? batch_room(core, peer, &batch->to, &batch->trace)
+                            : kSingle;
     if (batch->records > 1 && batch->bytes <= room) {
         return false;
     }
@@ -174,9 +187,12 @@ bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver) {
         send_lead(core, batch);
     } else if (!takes_packs(peer) || core->now < batch->origin->flow.alone_until) {
         batch_send_singly(core, batch, batch->copies.maybe_elsewhere ? receiver : NULL);
-    } else if (batch->bytes > batch_room(core, peer, &batch->to)) {
+    } else if (!keeps_batch_trace(peer, &batch->trace)) {
+        batch->origin->flow.traced_alone_until = core->now + ALONE_MS * MS;
+        batch_send_singly(core, batch, batch->copies.maybe_elsewhere ? receiver : NULL);
+    } else if (batch->bytes > batch_room(core, peer, &batch->to, &batch->trace)) {
         struct link pieces;
-        const size_t room = batch_room(core, peer, &batch->to);
+        const size_t room = batch_room(core, peer, &batch->to, &batch->trace);
         cut_up(core, batch, room, room, &pieces);
         for (struct delivery* piece; (piece = take_picked(&pieces)) != NULL;) {
             delivery_send(

@@ -34,6 +34,7 @@ struct batch {
     uint64_t number;       /* of the first message */
     bool acknowledge;
     uint8_t priority;
+    struct trace trace;
     uint64_t timeout;
     uint64_t due_at;
     size_t records, records_max, used, room;
@@ -60,6 +61,7 @@ static void start_batch(ph_core* core, struct batch* batch) {
         delivery->number = read64(batch->bytes + 11);
         delivery->flags |= PACKED;
         delivery->priority = batch->priority;
+        delivery->trace = batch->trace;
         delivery->records = (unsigned)batch->records;
         delivery->batching.state = BATCHED;
         delivery->repeat = batch->acknowledge ? PH_IF_GONE : PH_NEVER;
@@ -158,14 +160,16 @@ bool batch_add(ph_core* core, struct outgoing* message) {
                                .conversation = conversation,
                                .acknowledge = message->acknowledge,
                                .priority = message->priority,
+                               .trace = message->trace,
                                .timeout = message->acknowledge ? message->timeout : 0,
-                               .room = batch_room(core, origin, to)};
+                               .room = batch_room(core, origin, to, &message->trace)};
     if (2 * size > like.room) {
         return false;
     }
     size_t others = 0;
     struct batch* batch = find_batch(core, &like, &others);
     if (batch != NULL && (batch->used + size > batch->room || batch->priority != like.priority ||
+                          !same_trace(&batch->trace, &like.trace) ||
                           !is_same_timeout(batch->timeout, like.timeout))) {
         start_batch(core, batch);
         batch = NULL;

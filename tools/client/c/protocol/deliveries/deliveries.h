@@ -47,9 +47,14 @@ void release_fragments(ph_core* core, const struct delivery* delivery, const ph_
 enum { ALONE_MS = 10000 }; /* without packs, after a provider or a policy has taken none */
 
 bool takes_packs(const struct path* peer);
+/* Whether a batch for the agent may carry this context. Releases before 1.4.0 can lose it. */
+bool keeps_batch_trace(const struct path* peer, const struct trace* trace);
 void pause_packs(struct path* capability, uint64_t time, uint64_t now);
 /* The payload of a pack on this path. */
-size_t batch_room(const ph_core* core, const struct path* path, const ph_address* to);
+size_t batch_room(const ph_core* core,
+                  const struct path* path,
+                  const ph_address* to,
+                  const struct trace* trace);
 /* Called before a batch is sent to a provider; NULL: to the capability. True: it has ended, and
  * its pieces have taken its place. */
 bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver);

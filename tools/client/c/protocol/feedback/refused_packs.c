@@ -25,6 +25,7 @@ static void add_single(ph_core* core,
         single->number = next_ticket(core);
         single->repeat = pack->repeat;
         single->priority = pack->priority;
+        single->trace = pack->trace;
         single->patience = pack->patience;
         single->deadline = pack->deadline;
         single->copies.maybe_elsewhere = !is_undelivered(pack);

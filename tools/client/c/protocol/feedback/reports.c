@@ -465,6 +465,9 @@ void reports_frame(ph_core* core, const struct frame* frame, struct path* peer) 
     if (is_extended && (frame->flags & PACKED) != 0) {
         peer->flow.packs_of = peer->incarnation;
     }
+    if (is_extended && (frame->flags & ACCEPTS_TRACED_BATCHES) != 0) {
+        peer->flow.traced_batches_of = peer->incarnation;
+    }
     for (size_t at = 0; is_extended && at + REPORT_BYTES <= frame->bytes;) {
         const uint8_t* const report = frame->data + at;
         delivery_prefetch(core, read64(report), read64(report + 8));

@@ -48,11 +48,13 @@ bool history_add(ph_core* core, struct feed* feed, const struct outgoing* messag
     const uint64_t conversation =
         message->has_conversation ? message->conversation : feed->conversation;
     const bool is_long = bytes > core->deliveries.datagram_bytes;
-    const bool is_alone = is_long || message->trace.present;
     struct bundle* bundle = feed->newest;
-    if (bundle == NULL || bundle->used + 2 + bytes > bundle->size || is_alone ||
-        bundle->long_bytes != 0 || bundle->trace.present || bundle->conversation != conversation ||
+    const bool is_new_trace = bundle == NULL || !same_trace(&bundle->trace, &message->trace);
+    if (is_new_trace || bundle->used + 2 + bytes > bundle->size || is_long ||
+        bundle->long_bytes != 0 || bundle->conversation != conversation ||
         bundle->priority != message->priority) {
+        /* Spare room would be wasted if each context has a single message. */
+        const bool is_alone = is_long || (is_new_trace && !feed->repeats_trace);
         if ((bundle = add_bundle(core, feed, 2 + bytes, is_alone)) == NULL) {
             return false;
         }
@@ -64,6 +66,7 @@ bool history_add(ph_core* core, struct feed* feed, const struct outgoing* messag
     uint8_t* const at = write16(bundle->data + bundle->used, is_long ? 0 : (uint16_t)bytes);
     write_bytes(at, message->data, bytes);
     bundle->used += 2 + bytes;
+    feed->repeats_trace = !is_new_trace;
     ++feed->messages;
     feed->queued += 2 + bytes;
     core->feeds.queued += 2 + bytes;
@@ -150,7 +153,7 @@ static bool cut_pack(const struct feed* feed,
                      struct cursor* cursor,
                      uint64_t until,
                      struct frame* frame) {
-    const size_t room = history_pack_room(feed);
+    const size_t room = payload_room(feed, frame->tlv_bytes);
     struct cursor end = *cursor;
     size_t bytes = 0;
     while (end.bundle == cursor->bundle && end.at < end.bundle->used && end.position < until &&

@@ -247,7 +247,8 @@ struct feed {
     /* A router of an earlier release is on the way. All repetitions then go to the capability. */
     uint64_t old_router_until;
 
-    bool hurried; /* the program waits until it is settled */
+    bool hurried;       /* the program waits until it is settled */
+    bool repeats_trace; /* the last two messages have the same trace context, or none */
 };
 
 /* See feeds/feed_budget.c. */

@@ -16,6 +16,7 @@ struct pack {
     size_t used;
     unsigned records;
     uint8_t priority;
+    struct trace trace;
     uint64_t conversation, timeout;
     uint64_t number;   /* of the first message */
     size_t last_bytes; /* of the last message, also of an earlier pack */
@@ -28,12 +29,16 @@ struct flow {
     /* Of the capability. */
     uint64_t last_at, count; /* the messages of the present stream */
     uint64_t leads;          /* of that stream, which providers have reported */
-    uint64_t alone_until;
+    uint64_t alone_until, traced_alone_until;
     size_t overdue; /* leads */
     /* Of an agent. */
     uint32_t packs_of; /* the incarnation that takes such packs */
     bool has_packs;    /* it has reported one */
     bool has_led;      /* it has sent a lead, so reports tell it that packs are taken */
+    bool has_traced;   /* it has sent a trace context, so ACKs have ACCEPTS_TRACED_BATCHES */
+    uint32_t traced_batches_of; /* the incarnation that has sent that flag */
+    /* Of either. */
+    uint32_t last_trace; /* a digest of the last context that was sent to it */
 };
 
 /* A provider, and when a query last had it. */

@@ -31,13 +31,14 @@ struct frame ack_frame_for(ph_core* core, struct path* peer, uint8_t priority) {
     queue->told_status = queue_status(core, &peer->sender);
     queue->told_flags = queue_flags(core);
     core->backlog.needs_look |= queue->told_status > NONE_QUEUED;
-    return (struct frame){
-        .to = peer->id,
-        .conversation = core->incarnation,
-        .number = queue->told_status,
-        .flags = REPORT | EXTENDED | queue->told_flags | (peer->flow.has_led ? PACKED : 0),
-        .type = TYPE_MESSAGE,
-        .priority = priority};
+    return (struct frame){.to = peer->id,
+                          .conversation = core->incarnation,
+                          .number = queue->told_status,
+                          .flags = REPORT | EXTENDED | queue->told_flags |
+                                   (peer->flow.has_led ? PACKED : 0) |
+                                   (peer->flow.has_traced ? ACCEPTS_TRACED_BATCHES : 0),
+                          .type = TYPE_MESSAGE,
+                          .priority = priority};
 }
 
 static void send_written(ph_core* core, struct path* peer) {

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Messages that share a trace context share frames, and each keeps its own context."""
+import contextlib
+import ctypes
+
+import pytest
+
+from sim.clients.c_core import OK, Address, Context, Id, micro
+from sim.clients.calls import data_of, number_of
+from sim.clients.processes import Process, World
+from sim.clients.wire import PACKED, flags_of
+from sim.protocol.test_client_packs import frames_to, without
+
+SAMPLED, ACCEPTS_TRACED_BATCHES = 2, 16_384
+COUNT = 2_000
+UNICAST = [("id", False), ("id", True), ("any", False), ("any", True), ("conversation", True)]
+
+
+def context_of(number):
+    """Runs of a sampled context, the same one unsampled, another one, and none."""
+    run = number // 97 % 4
+    return b"00-%032x-%016x-%02x" % (7, 1 + run // 2, run == 0) if run < 3 else b""
+
+
+class TracingProcess(Process):
+    def _handle(self, message):
+        text = ctypes.create_string_buffer(64)
+        self.core.c.ph_traceparent(ctypes.c_void_p(message.handle), text)
+        self.received.append((number_of(message.data), text.value))
+        self.core.release(message.handle)
+
+
+@pytest.fixture(name="world")
+def sender_and_receiver(core):
+    with contextlib.closing(World(1, {"c": core}, TracingProcess, routers=1)) as world:
+        world.sender, world.receiver = world.start("c"), world.start("c", ["job"])
+        world.clock.run(3)
+        yield world
+
+
+def send_and_check(world, kind, acknowledge):
+    """Returns the frames that have arrived."""
+    core, frames = world.sender.core, frames_to(world.receiver)
+    to = Address(Id(*world.receiver.id)) if kind == "id" else \
+        core.c.ph_to_all(b"job") if kind == "all" else core.c.ph_to_any(b"job", 0)
+
+    def send(first):
+        for number in range(first, first + 20):
+            context = Context(kind == "conversation", context_of(number))
+            assert core.c.ph_core_send_in(
+                core.core, ctypes.byref(to), data_of(number, 8) + bytes(32), 40,
+                ctypes.byref(context), acknowledge, micro(world.clock.now)) == OK
+    for first in range(0, COUNT, 20):
+        world.sender.later(first * 0.000_005, send, first)
+    world.clock.run(10, lambda: len(world.receiver.received) == COUNT)
+    assert sorted(world.receiver.received) == [(each, context_of(each)) for each in range(COUNT)]
+    return frames
+
+
+@pytest.mark.parametrize("kind, acknowledge", [*UNICAST, ("all", False)])
+def test_messages_with_one_context_are_batched(world, kind, acknowledge):
+    frames = send_and_check(world, kind, acknowledge)
+    assert len(frames) < (0.55 if kind == "any" else 0.2) * COUNT
+    assert any(flags_of(frame) & PACKED and flags_of(frame) & SAMPLED for frame in frames)
+
+
+@pytest.mark.parametrize("kind", ["id", "conversation", "all"])
+def test_contexts_survive_loss_and_a_shrinking_path(world, kind):
+    world.receiver.down.loss = 0.1
+    world.clock.after(0.008, setattr, world.script, "datagram_bytes", 600)
+    send_and_check(world, kind, kind != "all")
+
+
+@pytest.mark.parametrize("kind, acknowledge", UNICAST)
+def test_an_earlier_receiver_gets_only_untraced_batches(world, kind, acknowledge):
+    frames_to(world.sender, without(ACCEPTS_TRACED_BATCHES))
+    batches = [each for each in send_and_check(world, kind, acknowledge) if flags_of(each) & PACKED]
+    assert batches and not any((7).to_bytes(16, "big") + b"\1" in each for each in batches)
