@@ -99,6 +99,19 @@ def test_a_changing_agent_fails_over_and_back(sites, per_second, crash_at, optio
     assert {*site.errors} == {OK}
 
 
+@pytest.mark.parametrize("datagram_bytes, delay_max", [(1_472, 0.3), (600, 1.2)])
+def test_registers_stay_short_after_an_outage_only_on_a_narrow_path(sites, datagram_bytes,
+                                                                    delay_max):
+    site = sites(offers=SEVERAL_FRAMES)
+    site.agent.up.datagram_bytes = 0
+    site.clock.run(3.5)
+    site.agent.up.datagram_bytes = datagram_bytes
+    site.change(10, "first")
+    site.change(20, "second")
+    site.clock.run(22)
+    assert site.errors == [OK, OK] and site.delays[1] < delay_max
+
+
 @pytest.mark.parametrize("fault, seconds", [("drain", 1.2), ("cut_off", 3)])
 def test_a_changing_agent_leaves_a_router_that_still_responds(sites, fault, seconds):
     site = sites(routers=3)

@@ -342,7 +342,8 @@ static void next_router(ph_core* core, bool may_be_slow, uint64_t now) {
     retry_after_cancel(&r->retry_after, r->router);
     r->refusals = 0;
     /* After a lost update, the next router shows whether its size was the cause. */
-    r->narrow |= r->request_bytes > NARROW_BYTES && !(has_session(r) && r->routers > 1);
+    r->narrow |=
+        r->request_bytes > NARROW_BYTES && !(r->has_wide_path && has_session(r) && r->routers > 1);
     if (r->state == PH_REGISTERED && !(may_be_slow && slow_link_suspect(core, now))) {
         changed(core, PH_LOST, PH_NO_ANSWER);
     }
@@ -596,6 +597,7 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
         registration_start(core, now);
     } else if (error == PH_TOO_LARGE && !r->narrow) {
         r->narrow = true;
+        r->has_wide_path = false;
         registration_start(core, now);
     } else if (!taken && changes_refused(core, frame, now)) {
         registration_start(core, now);
@@ -645,11 +647,15 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         if (!adds_offers(r)) {
             stats_take_token(core, frame);
         }
+        r->has_wide_path |= !r->narrow && r->request_bytes > NARROW_BYTES;
         offers_accepted(&core->offers, r->offered, now);
         if (r->offered < core->offers.sent.count) {
             write_offers(core, begin_tlv(r->tlvs, TLV_ADDS, 0), false);
             ask(core, TYPE_REGISTER, now);
             return;
+        }
+        if (r->narrow && r->has_wide_path) {
+            r->narrow = r->has_wide_path = false; /* the next registration tests the path again */
         }
         r->registered_at = now;
         r->joined_at = r->returning ? now : r->joined_at;

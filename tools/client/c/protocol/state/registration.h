@@ -108,6 +108,7 @@ struct registration {
     ph_error last_code; /* of the last error whose reason the program has got */
     ph_error end_error; /* why it has ended */
     bool narrow;        /* a long register has not arrived, so all are short now */
+    bool has_wide_path; /* a long one was acknowledged, so an outage is the likelier cause */
     struct trials trials;
     enum drain_notice drain;
     bool may_try;  /* the program sends each datagram to its own router */
