@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Changes of the offers, from the application's call until the router's response.
  *
- * Changes are numbered, and a registration carries the offers as of one number. A refusal does not
+ * Changes are numbered, and a registration carries the offers as of one number. A refusal may not
  * say whether it concerns a change or the agent, so the next registration carries no change. If the
  * router accepts that one, the changes are retried in smaller groups until one is refused alone. */
 #include <stdlib.h>
@@ -157,8 +157,11 @@ bool changes_refused(ph_core* core, const struct frame* error, uint64_t now) {
     /* A series of refusals must not keep the agent from renewing its lease. */
     changes->are_withheld = !is_retry || now >= core->registration.pace.beat_at;
     changes->group = (count + 1) / 2;
+    const bool may_concern_agent = error->performative == PH_UNAUTHORISED ||
+                                   error->performative == SUPERSEDED ||
+                                   !has_session(&core->registration);
     if (core->offers.sent.count > ROUTER_OFFERS_MAX ||
-        (is_retry && (count == 1 || !has_complete_log(changes)))) {
+        ((is_retry || !may_concern_agent) && (count == 1 || !has_complete_log(changes)))) {
         const bool keeps_later = changes->made - changes->sent <= changes->logged;
         tell_reason(core, error->performative, error);
         undo_changes(core, keeps_later ? changes->sent : changes->made, error->performative);
