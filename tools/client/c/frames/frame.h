@@ -84,6 +84,8 @@ enum { REPORT_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 /* microseconds */ };
 
 enum { ASK = 1, CANCEL, PROBE_BYTES = 9 }; /* what a probe wants, and its payload */
 
+enum { CLOSING_PING = 1 }; /* its conversation id; other pings have 0 */
+
 enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4 }; /* flags of a query */
 
 enum { FAILURE = 0x07, INFORM = 0x08, PROXY = 0x0e, REQUEST = 0x13 }; /* FIPA00069 */

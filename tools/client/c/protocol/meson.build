@@ -37,6 +37,7 @@ client_sources += files(
   'deliveries/batches.c',
   'deliveries/binding.c',
   'deliveries/callers.c',
+  'deliveries/closing_pings.c',
   'deliveries/departures.c',
   'deliveries/ending.c',
   'deliveries/moving.c',

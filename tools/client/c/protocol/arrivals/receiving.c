@@ -47,14 +47,20 @@ static void probe(ph_core* core, struct arrival* arrival) {
         core->backlog.selected_at = core->now;
     }
     struct signal signal;
-    if (signal_read(frame, &signal)) {
+    const bool has_signal = signal_read(frame, &signal);
+    if (has_signal ? signal.kind == FIND_SLOT : !same_id(&frame->to, &core->id)) {
+        arrival->sender->selected_at = core->now;
+    }
+    if (has_signal) {
         if (signal.kind == RECALL_DONE) { /* its job no longer keeps out a late copy */
             seen_add(core, hash_key(core, &frame->from, signal.conversation, signal.number));
         }
         backlog_probed(core, arrival->sender, frame, &signal);
         return;
     }
-    if (size_declines(core, frame)) {
+    const bool is_closing_ping = (frame->flags & PART) != 0 && frame->conversation == CLOSING_PING;
+    if (size_declines(core, frame) ||
+        (is_closing_ping && !closing_ping_accept(path_of(arrival->sender)))) {
         return;
     }
     if (frame->bytes < PROBE_BYTES) {

@@ -14,6 +14,7 @@
 static const uint64_t kSlow = 1000 * MS;
 static const uint64_t kNoProgress = 3000 * MS; /* a change of routers is shorter */
 static const uint64_t kLingerMax = 500 * MS;
+static const uint64_t kPingWait = 4000 * MS;   /* for a failover and the next retransmission */
 static const uint64_t kSearching = 15000 * MS; /* a search waits no longer for routers to settle */
 
 size_t ph_core_unreported(const ph_core* core) {
@@ -87,6 +88,33 @@ static uint64_t linger_for_turns(ph_core* core) {
         }
     }
     return core->now < core->end.lingers_until ? core->end.lingers_until : 0;
+}
+
+/* The wait restarts while this agent has no router. Returns when to check again, or 0 at its end.
+ */
+static uint64_t await_closing_pings(ph_core* core) {
+    struct ending* const end = &core->end;
+    if (!core->offers.draining || core->ended || !will_deregister(core)) {
+        return 0;
+    }
+    if (end->pings_until == 0) {
+        end->pings_until = core->now + kPingWait;
+        closing_pings_send(core);
+        return closing_pings_are_pending(core) ? core->now : 0;
+    }
+    if (core->registration.state == PH_LOST) {
+        end->pings_until = core->now + kPingWait;
+    }
+    return core->now < end->pings_until && closing_pings_are_pending(core) ? end->pings_until : 0;
+}
+
+/* The steps after the last message. Returns when to check again, or 0 once they are complete. */
+static uint64_t prepare_exit(ph_core* core) {
+    const uint64_t turns_at = linger_for_turns(core), pings_at = await_closing_pings(core);
+    if (pings_at != 0) {
+        return pings_at;
+    }
+    return turns_at != 0 ? turns_at : stats_finish(core);
 }
 
 void ph_core_end(ph_core* core, uint64_t now) {
@@ -174,8 +202,7 @@ uint64_t closing_due(ph_core* core) {
     }
     const uint64_t give_up_at = earlier(end->deadline, patience_ends_at(core));
     if (now >= give_up_at || all_sent(core)) {
-        const uint64_t turns_at = now < give_up_at ? linger_for_turns(core) : 0;
-        const uint64_t next = turns_at != 0 || now >= give_up_at ? turns_at : stats_finish(core);
+        const uint64_t next = now < give_up_at ? prepare_exit(core) : 0;
         if (next != 0) {
             return earlier(give_up_at, next);
         }

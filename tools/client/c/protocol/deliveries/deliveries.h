@@ -206,3 +206,11 @@ static inline bool has_stalled(const ph_core* core) {
 
 uint64_t deliveries_due(ph_core* core);
 void deliveries_close(ph_core* core);
+
+/* --- closing_pings.c --- */
+
+/* Pings the callers that may have sent a request to this provider's id. */
+void closing_pings_send(ph_core* core);
+bool closing_pings_are_pending(const ph_core* core);
+/* Handles such a ping at the caller. Returns false if it must not be acknowledged yet. */
+bool closing_ping_accept(struct path* provider);

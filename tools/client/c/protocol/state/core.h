@@ -34,6 +34,7 @@ struct ending {
     uint64_t begun_at, deadline;
     uint64_t progress, progress_at; /* as last seen in the deliveries */
     uint64_t lingers_until;         /* see linger_for_turns() */
+    uint64_t pings_until;           /* see await_closing_pings(); 0: none was sent yet */
 };
 
 /* Beyond these limits, and ALL_ON_THE_WAY_MAX, the program waits before it sends. */

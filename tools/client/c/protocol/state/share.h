@@ -71,6 +71,7 @@ struct sender {
     /* As a caller. */
     size_t jobs;
     struct link calling;
+    uint64_t selected_at; /* its last probe for a provider or a free slot; 0: none */
     struct caller_queue queue;
     bool has_conversation;        /* a named one, with a capability of this agent */
     struct link unanswered, owed; /* jobs; the second list has those that hold answer bytes */

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A lost request that must not be retried can go to another provider only if the first one refuses
+ * it. A drained provider therefore pings its callers before it exits, and a caller withholds the
+ * ACK of that ping while it has such a request. */
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kOutageMax = 15000 * MS; /* that the pings outlast */
+
+static bool may_send_request(const ph_core* core, const struct path* peer) {
+    const struct sender* const caller = &peer->sender;
+    return !peer->gone && !peer->basic &&
+           (caller->has_conversation ||
+            (caller->selected_at != 0 && core->now < caller->selected_at + kOutageMax));
+}
+
+void closing_pings_send(ph_core* core) {
+    const struct link* const paths = &core->deliveries.paths_by_age;
+    for (struct link *at = paths->previous, *previous; at != paths; at = previous) {
+        const struct path* const peer = OWNER(at, struct path, by_age);
+        previous = at->previous; /* a ping moves the path to the end */
+        if (!may_send_request(core, peer)) {
+            continue;
+        }
+        const struct delivery about = {.conversation = CLOSING_PING, .priority = peer->priority};
+        struct delivery* const ping = probe_new(core, NOTICE, &about, &peer->id, 0);
+        if (ping != NULL) {
+            ping->flags |= PART;
+            ping->deadline = core->now + kOutageMax;
+            probe_start(core, ping);
+        }
+    }
+}
+
+bool closing_pings_are_pending(const ph_core* core) {
+    const struct link* const open = &core->deliveries.open;
+    for (const struct link* at = open->previous; at != open; at = at->previous) {
+        const struct delivery* const each = OWNER(at, struct delivery, in_core);
+        if (each->role == NOTICE && (each->flags & PART) != 0 &&
+            each->conversation == CLOSING_PING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool closing_ping_accept(struct path* provider) {
+    provider->gone = true; /* later turns select another provider */
+    const struct link* const all = &provider->deliveries;
+    for (const struct link* at = all->next; at != all; at = at->next) {
+        const struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        const bool needs_refusal =
+            !is_repeatable(each) || (each->repeat == PH_NEVER && is_for_any(each));
+        if (each->role == A_REQUEST && each->state != IN_HAND && needs_refusal) {
+            return false;
+        }
+    }
+    return true;
+}
