@@ -21,6 +21,9 @@ void keep_provider(const struct delivery* delivery, const struct path* peer) {
 void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer) {
     struct path* const before = delivery->path;
     if (before == peer) {
+        if (is_numbered(delivery)) { /* see replace_provider() */
+            keep_provider(delivery, peer);
+        }
         return;
     }
     if (!is_direct(delivery) &&

@@ -191,9 +191,12 @@ static void ask(ph_core* core, struct search* search, const struct listing* list
     }
 }
 
-/* Sends a request to another provider, although the first one may live. */
+/* Sends a request to another provider, although the first one may live. The first turn of a
+ * conversation keeps its place, or the next turn could overtake it at the same provider. */
 static void replace_provider(ph_core* core, struct delivery* request, const ph_id* agent) {
-    sequence_detach(core, request);
+    if (!is_numbered(request) || request->sequence->direct) {
+        sequence_detach(core, request);
+    }
     delivery_reset(core, request);
     request->route.start = WHEN_RECEIVER_IS_KNOWN;
     request->copies.first_at = core->now;
