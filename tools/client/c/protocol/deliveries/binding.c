@@ -7,6 +7,7 @@
 
 /* To the router; then a second round trip for the name is too slow. */
 static const uint64_t kNameAtOnce = 50 * MS;
+static const uint64_t kIncarnationLasts = 3000 * MS;
 
 void join_path(struct delivery* delivery, struct path* path) {
     assert(delivery->path == NULL && !is_listed(&delivery->route.in_path));
@@ -14,6 +15,14 @@ void join_path(struct delivery* delivery, struct path* path) {
     list_append(&path->deliveries, &delivery->route.in_path);
     path_note_priority(path, delivery->priority);
     ++path->delivery_count;
+}
+
+/* After an unnoticed restart, a lost request would seem to have reached the previous process. */
+static bool knows_incarnation(const ph_core* core,
+                              const struct delivery* delivery,
+                              const struct path* peer) {
+    return peer->incarnation != 0 &&
+           (delivery->repeat != PH_NEVER || core->now < peer->incarnation_at + kIncarnationLasts);
 }
 
 /* Without memory for a path or a probe, the message waits until its deadline. */
@@ -33,7 +42,7 @@ void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiv
     join_path(delivery, path);
     path->named |= receiver == NULL && core->registration.pace.round_trip > kNameAtOnce;
     if (delivery->route.start == WHEN_RECEIVER_IS_KNOWN &&
-        (receiver == NULL || path->incarnation == 0)) {
+        (receiver == NULL || !knows_incarnation(core, delivery, path))) {
         struct delivery* const probe = probe_new(core, FINDER, delivery, receiver, 0);
         if (probe != NULL) {
             probe->retry.bounces = delivery->retry.bounces;

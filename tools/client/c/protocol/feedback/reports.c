@@ -31,6 +31,7 @@ static struct delivery* find(ph_core* core,
 
 bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     if (incarnation == peer->incarnation) {
+        peer->incarnation_at = core->now;
         return incarnation != 0;
     }
     if (incarnation == peer->previous_incarnation || incarnation == 0) {
@@ -38,6 +39,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     }
     peer->previous_incarnation = peer->incarnation;
     peer->incarnation = incarnation;
+    peer->incarnation_at = core->now;
     peer->closed_at = 0;
     peer->queue = (struct remote_queue){.accepted_at = peer->queue.accepted_at};
     if (peer->previous_incarnation == 0) {

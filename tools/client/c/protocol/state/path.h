@@ -114,6 +114,7 @@ struct path {
     bool unpacks;
     uint8_t priority;                           /* of its probes */
     uint32_t incarnation, previous_incarnation; /* 0: not known */
+    uint64_t incarnation_at;                    /* when the agent last stated it */
     bool named;                                 /* frames to the capability need its name */
     uint64_t packed_at;                         /* the last message */
     uint64_t asked_at;                          /* whether it unpacks */
