@@ -47,9 +47,9 @@ class Story:
         self.start(f"{name}.1", at)
 
     def call(self, at, outcome, *arrivals, sender="py-shared", kind="send", to="c-list",
-             conversation=0, seconds=0.5, state="intact"):
+             conversation=0, seconds=0.5, state="intact", retries=""):
         label = f"{sender}.0:{kind}:{to}:{conversation}:{next(self.numbers)}:100"
-        self.record.add_line(f"{sender}.0", at, "call", f"{label} 8")
+        self.record.add_line(f"{sender}.0", at, "call", f"{label} 8 {retries}")
         if outcome:
             self.record.add_line(f"{sender}.0", at + seconds, "done", f"{label} {outcome}")
         for process, when in arrivals:
@@ -93,6 +93,31 @@ def test_an_acknowledged_message_must_arrive_once(story, sender):
     story.call(21.0, "ok", sender=sender)
     story.call(22.0, "ok", ("c-list.0", 22.1), ("c-list.0", 22.2), sender=sender)
     assert story.found() == ["lost", "twice"]
+
+
+def test_a_request_gets_no_more_retries_than_its_caller_allows(story):
+    story.restart("c-list", 21.2)
+    arrivals = ("c-list.0", 21.1), ("c-list.1", 21.3)
+    story.call(21.0, "ok", *arrivals, kind="request", retries="1")
+    assert story.found() == []
+    story.call(21.0, "ok", *arrivals, kind="request", retries="0")
+    assert story.found() == ["twice"]
+
+
+@pytest.mark.parametrize("retries, seconds, found", [
+    ("2 if-silent", 2.5, []), ("2 if-silent", 1.5, ["twice"]), ("2", 2.5, ["twice"])])
+def test_a_caller_may_allow_a_retry_after_silence(story, retries, seconds, found):
+    story.call(21.0, "ok", ("c-list.0", 21.1), ("py-list.0", 20.9 + seconds), kind="request",
+               to="a/work", seconds=seconds, retries=retries)
+    assert story.found() == found
+
+
+@pytest.mark.parametrize("retries, crash, found", [
+    ("0", 60.2, []), ("1", 60.2, ["gave up"]), ("0", 61.0, ["gave up"])])
+def test_a_request_may_fail_once_crashes_have_used_up_its_retries(story, retries, crash, found):
+    story.restart("c-list", crash)
+    story.call(60.0, "failed", ("c-list.0", 60.1), kind="request", to="a/work", retries=retries)
+    assert story.found() == found
 
 
 def test_only_a_basic_subscriber_may_get_a_message_twice(story):

@@ -13,8 +13,8 @@ Each line begins with its time. A process of an agent writes NAME.NUMBER.agent:
     warned                    the library has given an outage notice
     gap LABEL COUNT           this message states that so many before it were missed
     ping SENDER               a ping has come; pings are sent once, ten times a second
-    call LABEL TIMEOUT        a call begins
-    done LABEL OUTCOME TEXT   ok, damaged, undelivered, failed or unsure; to all: sent
+    call LABEL TIMEOUT        a call begins; "RETRIES" or "RETRIES if-silent" may follow
+    done LABEL OUTCOME TEXT   ok, damaged, undelivered, failed, cancelled or unsure; to all: sent
     got LABEL intact|damaged  the program has got a message
     paused LABEL SECONDS      a stream goes on after so long without a part
     dropped LABEL             the provider stops its work, since the caller waits no longer
@@ -44,6 +44,8 @@ from .schedule import AND
 LINE = re.compile(r"^(\d+\.\d+) (\w+) ?(.*)$", re.M)
 # Findings that outlast their cause, and for how many seconds the pages say that they do.
 LINGERING = {"overloaded": 60.0, "frames_missed": 60.0, "foreign_vrrp_group": 600.0}
+DEFAULT_RETRIES = 2  # further providers that may get a request
+IF_SILENT_SECONDS = 2.0
 
 
 class Span(NamedTuple):
@@ -114,6 +116,8 @@ class Call:
     barred: bool  # an access rule must refuse it; all providers accept everyone
     begin: float = math.inf
     timeout: float = 0.0
+    retries: int = DEFAULT_RETRIES
+    if_silent: bool = False  # the caller allows a retry while the provider may be alive
     end: float = math.inf
     outcome: str = ""
     error: str = ""
@@ -123,6 +127,10 @@ class Call:
     @property
     def span(self) -> Span:
         return Span(self.begin, self.end)
+
+    @property
+    def may_have_left_silent_provider(self) -> bool:
+        return self.if_silent and self.retries > 0 and self.span.seconds >= IF_SILENT_SECONDS
 
     @property
     def forbidden(self) -> bool:
@@ -251,6 +259,8 @@ class Record:
         call = self.calls[label]
         if word == "call":
             call.begin, call.timeout = at, float(value)
+            if text:
+                call.retries, call.if_silent = int(text.split()[0]), text.endswith("if-silent")
             process.calls.append(call)
             self.open_calls.add(call)
         elif word == "done":

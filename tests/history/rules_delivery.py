@@ -72,6 +72,11 @@ def twice(record: Record) -> Iterator[Violation]:
                 yield about(call, "twice", f"reached {process.name} twice")
         if call.kind == "all" or not among_current(record, call):
             continue
+        if not call.kind.endswith("send") and len(counts) > call.retries + 1:
+            yield about(call, "twice", f"reached {len(counts)} processes, although its caller "
+                        f"allowed only {call.retries} retries")
+        if call.may_have_left_silent_provider:
+            continue
         for first, second in itertools.combinations(sorted(call.arrivals, key=time_of), 2):
             if first.process is not second.process and second.at < first.process.ended:
                 yield about(call, "twice", f"reached {second.process.name}, although "
@@ -143,7 +148,8 @@ def strayed(record: Record) -> Iterator[Violation]:
     """After a call has failed, its conversation may go to another provider."""
     revoked = revocations(record)
     for calls in conversations(record):
-        failures = [call.span for call in calls if call.outcome != "ok"]
+        failures = [call.span for call in calls
+                    if call.outcome != "ok" or call.may_have_left_silent_provider]
         for before, call in itertools.pairwise(each for each in calls if each.arrivals):
             left, came = max(before.arrivals, key=time_of), min(call.arrivals, key=time_of)
             span = Span(before.begin, came.at)
@@ -182,6 +188,13 @@ def lacked_receiver(record: Record, call: Call) -> bool:
     return any(since < each.ended < call.end and went_silent(record, each) for each in processes)
 
 
+def used_up_retries(record: Record, call: Call) -> bool:
+    """Whether more providers have crashed that may have had the request than it has retries."""
+    since = call.begin - SILENT_SECONDS
+    return not call.kind.endswith("send") and call.retries < sum(
+        since < each.ended <= min(call.end, each.closing) for each in record.processes_of(call.to))
+
+
 def went_silent(record: Record, process: Process) -> bool:
     """Whether it has exited without a router learning of that. One that closes must find a router
     if it has connectivity."""
@@ -209,7 +222,7 @@ def failed(record: Record) -> Iterator[Violation]:
     for call in record.calls.values():
         if (not has_failed(call) or call.sender.may_fail or call.kind in MEANT_TO_FAIL
                 or call.sender.closing <= call.end or not among_current(record, call)
-                or lacked_receiver(record, call)):
+                or lacked_receiver(record, call) or used_up_retries(record, call)):
             continue
         ends = (call.sender.agent, *record.agents_of(call.to))
         outages = [span for agent in ends for span in wayless[agent.name]]

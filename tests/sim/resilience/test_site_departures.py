@@ -5,9 +5,9 @@ import signal
 import pytest
 
 from lab.site import R1, R2, R3, SHARED
-from sim.sites.agents import Traffic
+from sim.sites.agents import Repeat, Traffic
 from sim.sites.run import opened
-from sim.sites.scenario import Scenario
+from sim.sites.scenario import DISTANT_HOST, Scenario
 
 HOST = 22  # of the provider that leaves
 WORK = "a/work"
@@ -278,3 +278,30 @@ def test_a_search_asks_a_provider_that_was_too_new_for_its_first_list(build):
             agents.clock.let_pass(0.2)
         agents.clock.let_pass(3)
         assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1)}
+
+
+@pytest.mark.parametrize("conversation", [0, 1], ids=["after a probe", "next turn"])
+@pytest.mark.parametrize("cut", [(3,), (1, 2, 3)], ids=["the caller's router", "all routers"])
+@pytest.mark.sampled
+def test_a_draining_provider_stays_to_refuse_a_request_lost_in_a_power_cut(
+        build, cut, conversation):
+    """The request must never be retried, so only that refusal lets it go to another provider."""
+    with opened(build, 1, Scenario(distance=0.02)) as (site, agents):
+        site.start()
+        provider = agents.guest("provider", R1, R2, capability=WORK, slots=1)
+        caller = agents.guest("caller", R3, R2, host=DISTANT_HOST)
+        request = Traffic("request", (WORK,), conversations=(conversation,), turns=1, timeout=20.0,
+                          repeat=Repeat.NEVER)
+        for _ in range(2):
+            agents.clock.let_pass(2)
+            caller.add(request)
+        agents.clock.let_pass(0.005 if conversation else 0.045)  # the request is on its way
+        provider.process.send_signal(signal.SIGTERM)
+        agents.guest("provider", R2, capability=WORK)
+        agents.clock.let_pass(0.012)
+        with site.faults.cut_power(*cut):
+            agents.clock.let_pass(6)
+        agents.clock.let_pass(6)
+        lost = caller.calls[1]
+        assert (lost.outcome, len(lost.arrivals), provider.process.poll()) == ("ok", 1, 0)
+        assert lost.arrivals[0].process is not provider.recorded

@@ -13,7 +13,7 @@ SITE = Scenario(agents=8, distance=0.01)
 
 @pytest.mark.parametrize("fault", [
     "rolling deploy + kill r2", "rolling deploy with handover",
-    "5% loss + rolling deploy with handover"])
+    "5% loss + rolling deploy with handover", "agent drain in a busy pool"])
 def test_a_deploy_fails_no_call(build: pathlib.Path, fault: str) -> None:
     run(build, 1, [fault], scenario=SITE).check()
 

@@ -50,6 +50,23 @@ def test_idle_subscribers_vanish_from_a_busy_router_and_return(opened_site, rout
     assert staying.recorded.received and not staying.recorded.outage_notices
 
 
+@pytest.mark.parametrize("end", ["undrain", "failover"])
+def test_a_drained_subscriber_gets_a_notice_when_its_drain_ends(build, end):
+    """The undrain comes before the next heartbeat, so only the router knows of that drain."""
+    with opened(build, 1, Scenario(routers=2)) as (site, agents):
+        site.start()
+        agents.clock.let_pass(3)
+        subscriber, publisher = subscribe(agents, R1, R2), agents.guest("publisher", R1)
+        site.routers[1].command("agent", "drain", subscriber.id)
+        publish_and_close(agents, publisher)
+        if end == "undrain":
+            site.routers[1].command("agent", "undrain", subscriber.id)
+        else:
+            site.faults.stop(1)
+        agents.clock.let_pass(4)
+        assert (subscriber.recorded.received, len(subscriber.recorded.outage_notices)) == ([], 1)
+
+
 def test_a_subscriber_whose_port_seemed_closed_gets_a_notice(opened_site):
     site, agents = opened_site
     site.start()

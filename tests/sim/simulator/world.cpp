@@ -187,15 +187,20 @@ Json World::start_gate(const Json& command) {
 Json World::start_agent(const Json& command) {
     const Handlers handlers{.forges = command.value("forges", false),
                             .slots = command.value("slots", 0U),
-                            .duration = span_of(command.value("duration", 0.0))};
-    const auto agent = std::make_shared<Agent>(AgentSettings{command.at("id"),
-                                                             command.at("routers"),
-                                                             command.at("key_file"),
-                                                             command.at("secret_file"),
-                                                             command.at("capability"),
-                                                             span_of(command.value("lease", 0.0)),
-                                                             handlers,
-                                                             command.value("hands_over", false)});
+                            .duration = span_of(command.value("duration", 0.0)),
+                            .failures = command.value("failures", 0.0),
+                            .failure_code = command.value("failure_code", ""),
+                            .load = command.value("load", 0U)};
+    const auto agent =
+        std::make_shared<Agent>(AgentSettings{command.at("id"),
+                                              command.at("routers"),
+                                              command.at("key_file"),
+                                              command.at("secret_file"),
+                                              command.at("offer"),
+                                              span_of(command.value("lease", 0.0)),
+                                              handlers,
+                                              command.value("hands_over", false),
+                                              command.value("mtu", std::uint16_t{0})});
     const int pid = start(command, [agent] { return agent->run(); }).pid();
     agents_[pid] = agent;
     return pid;
@@ -215,9 +220,15 @@ Json World::add_traffic(const Json& command) {
                       .delay = span_of(command.value("delay", 0.0)),
                       .then = command.value("then", ""),
                       .strategy = command.value("strategy", PH_STICKY),
-                      .repeat = command.value("repeats", true) ? PH_IF_GONE : PH_NEVER,
+                      .repeat = command.at("repeat"),
+                      .retries = command.at("retries"),
                       .priority = command.value("priority", PH_MESSAGE_NORMAL),
-                      .round_robin = command.value("round_robin", false)});
+                      .round_robin = command.value("round_robin", false),
+                      .waits = command.at("waits"),
+                      .capability = command.at("capability"),
+                      .traceparent = command.at("traceparent"),
+                      .header_bytes = command.at("header_bytes"),
+                      .cancels = command.at("cancels")});
     process_of(command).main_thread().wake();
     return {};
 }

@@ -11,7 +11,7 @@ from typing import Any
 
 from history.agents import Agent, Processes, Roster
 from history.faults import Kind
-from history.record import Call, Process, Record
+from history.record import DEFAULT_RETRIES, Call, Process, Record
 from lab.site import edge_address
 from lab.site_faults import Fault
 
@@ -38,6 +38,13 @@ class Priority(enum.IntEnum):
     CRITICAL = 10
 
 
+class Repeat(enum.IntEnum):
+    """The values of ph_repeat."""
+    IF_GONE = 0
+    NEVER = 1
+    IF_SILENT = 2
+
+
 @dataclasses.dataclass(frozen=True)
 class Traffic:
     """Calls of one kind; simulator/programs/provider.h has those beyond history/record.py.
@@ -56,9 +63,15 @@ class Traffic:
     delay: float = 0.0  # before the first turn
     then: str = ""  # after the last turn: "flush", or "close" with the timeout
     strategy: Strategy = Strategy.STICKY
-    repeats: bool = True  # False: PH_NEVER
+    repeat: Repeat = Repeat.IF_GONE
+    retries: int = DEFAULT_RETRIES  # ph_repeat_up_to()
     priority: Priority = Priority.NORMAL
     round_robin: bool = False  # use the destinations in order
+    waits: bool = False  # ph_wait_for()
+    capability: str = ""  # ph_to_provider(), for destinations that are agents
+    traceparent: str = ""
+    header_bytes: int = 0  # of a header that the provider copies into its reply
+    cancels: float = 0.0  # the probability that a turn cancels the previous request
 
 
 class VirtualRecord(Record):
@@ -138,13 +151,14 @@ class Running:
 
 class VirtualProcesses(Processes):
     def __init__(self, site: VirtualSite, record: VirtualRecord,
-                 traffic: Mapping[str, Sequence[Traffic]]) -> None:
+                 traffic: Mapping[str, Sequence[Traffic]],
+                 settings: Mapping[str, Mapping[str, object]]) -> None:
         super().__init__(site, record.roster)
         self.record = record
         self.clock = site.lab.clock
         self.running: dict[str, Running] = {}  # the newest process of each agent
         self.after_recovery: list[Callable[[], None]] = []  # run once, when all faults are undone
-        self._traffic = traffic
+        self._traffic, self._settings = traffic, settings
 
     def launch(self, name: str, may_fail: bool = False, **settings: object) -> Running:
         """Starts a further process. `settings` replace those of simulator/programs/agent.h."""
@@ -153,7 +167,7 @@ class VirtualProcesses(Processes):
             "name": process, "host": self.space_of(self.hosts[name]).name,
             "id": self.roster.id_of(name), "routers": self.routers_of(agent),
             "key_file": self.key_file(name), "secret_file": self._site.secret_files[agent.tenant],
-            "capability": agent.capability, **settings})
+            "offer": agent.capability, **self._settings.get(name, {}), **settings})
         self.running[name] = Running(self, VirtualProcess(self.clock, pid),
                                      self.record.process_named(process))
         self.running[name].recorded.may_fail = may_fail

@@ -77,7 +77,8 @@ def opened(build: pathlib.Path, seed: int, scenario: Scenario
         record = VirtualRecord(lab, scenario.roster(dice), kinds_for(scenario))
         record.write("run", seed, 0.0)
         site = scenario.site(lab)
-        yield site, VirtualProcesses(site, record, scenario.traffic(dice, record.roster))
+        yield site, VirtualProcesses(site, record, scenario.traffic(dice, record.roster),
+                                     scenario.settings(dice, record.roster))
 
 
 def run(build: pathlib.Path, seed: int, faults: Sequence[str] | None = None,

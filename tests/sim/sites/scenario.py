@@ -12,6 +12,7 @@ from lab.site import R1, R2, R3, SHARED, edge_address
 
 from .agents import Traffic
 from .laboratory import CARD_TICK, KERNEL_TICK, VirtualLaboratory
+from .swarm import Swarm, options_of
 from .virtual_site import VirtualSite, existing
 
 WORK = "a/work"
@@ -22,6 +23,7 @@ RING = (Agent("worker1", (SHARED,), 1, WORK), Agent("worker2", (R2, R3, R1), 1, 
         Agent("moving", (R1, R2, R3), MOVING_HOSTS[0]), Agent("third", (R3, R2, R1), 2),
         Agent("hidden", (R2, R1, R3), NAT, tenant="b"), Agent("sharing", (SHARED,), 2, tenant="b"))
 PEERS_MAX = 12
+CHANGING_AGENTS = 3  # may change their offers; few, since registrations are slow to simulate
 WORKERS = 12 * (1,) + 4 * (2,) + (3, 3, 4, 8)  # mostly few, since each one slows the simulation
 CLUSTER_SIZES = 2 * (1,) + 3 * (2,) + 6 * (3,) + (4, 5, 6, 7)
 DISTANT_HOST = 5
@@ -50,6 +52,7 @@ class Scenario:
     routers: int = 3
     distance: float = 0.0  # of DISTANT_HOST
     publishers: int = 0  # short-lived ones in each round
+    options: tuple[str, ...] = ()  # the enabled ones of swarm.py
 
     @classmethod
     def of(cls, seed: int) -> Scenario:
@@ -61,7 +64,8 @@ class Scenario:
         routers = dice.choice(CLUSTER_SIZES)
         sockets = range(1, routers + 1) if 3 in site.sockets else site.sockets[:routers]
         return dataclasses.replace(site, routers=routers, sockets=tuple(sockets), publishers=2,
-                                   distance=dice.choice((0.0, 0.0, 0.0, *DISTANCES)))
+                                   distance=dice.choice((0.0, 0.0, 0.0, *DISTANCES)),
+                                   options=options_of(seed))
 
     @classmethod
     def with_few_workers(cls, seed: int) -> Scenario:
@@ -115,11 +119,21 @@ class Scenario:
         return Roster({agent.name: agent for agent in agents}, pairs, "worker3", "moving",
                       ("sharing", "guarded"), ACCEPTED if self.rules else {}, self.routers)
 
+    def _swarm(self, dice: random.Random) -> Swarm:
+        """Large payloads are left to the pools, whose timeouts allow for them."""
+        return Swarm(self.options, dice).without("large_payloads")
+
+    def settings(self, dice: random.Random, roster: Roster) -> dict[str, dict[str, Any]]:
+        swarm = self._swarm(dice)
+        return {name: swarm.settings(agent.capability) for name, agent in roster.agents.items()}
+
     def traffic(self, dice: random.Random, roster: Roster) -> dict[str, list[Traffic]]:
         def every(percent: int, burst: int = 1) -> float:
             return self.agents * burst * 100 / percent / self.calls_per_second
 
         distant = {name for name, agent in roster.agents.items() if agent.host == DISTANT_HOST}
+        swarm = self._swarm(dice)
+        changing = dice.sample(roster.names[:len(RING)], CHANGING_AGENTS) if self.options else []
 
         def with_distance(name: str, traffic: Traffic) -> Traffic:
             """Retransmission timers grow with the RTT, so distant calls get longer timeouts."""
@@ -139,6 +153,11 @@ class Scenario:
                     Traffic("paced", (*peers, WORK), every(1), (2_000,), timeout=30.0)]
             made += [Traffic(kind, (*peers, WORK), every(2), SIZES)
                      for kind in ("forbidden", "forbidden-send") if self.policy]
+            if swarm.uses("to_provider"):
+                providers = [other for other in others if roster.agents[other].capability]
+                made.append(Traffic("request", providers, every(10), SIZES, capability=WORK))
+            made = [*map(swarm.vary, made)]
+            made += swarm.offer_changes(roster.agents[name].tenant) if name in changing else []
             return made + [Traffic("ping", (to,), 0.1) for one, to in roster.pinged_pairs
                            if one == name]
         return {name: [with_distance(name, each) for each in of(name)] for name in roster.agents}

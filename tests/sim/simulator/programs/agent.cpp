@@ -9,12 +9,13 @@
 namespace posthaste::sim {
 
 ph_sockets* Agent::open() const {
-    const std::array<const char*, 2> offers{
-        settings_.capability.empty() ? nullptr : settings_.capability.c_str()};
+    const std::array<const char*, 2> offers{settings_.offer.empty() ? nullptr
+                                                                    : settings_.offer.c_str()};
     ph_options options{};
     options.id = ph_to(settings_.id.c_str()).id;
     options.name = Process::running().name().c_str();
     options.lease_ms = static_cast<std::uint32_t>(settings_.lease / kMillisecond);
+    options.mtu = settings_.mtu;
     options.capabilities = offers.data();
     const auto notify = [](void* /*context*/, ph_error what, const char* text) {
         Process::running().say(std::string("state ") + ph_error_text(what) + ": " + text);

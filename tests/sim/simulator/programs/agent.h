@@ -14,10 +14,11 @@ struct AgentSettings {
     std::string routers;
     std::string key_file;
     std::string secret_file;
-    std::string capability;  // may be empty
-    Time lease = 0;          // 0: the router's default
+    std::string offer;  // as in ph_options; may be empty
+    Time lease = 0;     // 0: the router's default
     Handlers handlers;
     bool hands_over = false;
+    std::uint16_t mtu = 0;  // 0: discovered
 };
 
 class Agent {

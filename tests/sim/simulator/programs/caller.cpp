@@ -2,6 +2,7 @@
 #include "tests/sim/simulator/programs/caller.h"
 
 #include <algorithm>
+#include <array>
 
 #include "routing/base/check.h"
 #include "tests/sim/clients/inspection.h"
@@ -20,17 +21,35 @@ std::string seconds_of(Time span) {
     return std::to_string(span / kMillisecond) + "e-3";
 }
 
+ph_address address_of(const Traffic& traffic, const char* text) {
+    ph_address to = ph_to(text);
+    const bool is_agent = to.capability[0] == 0;
+    if (traffic.kind == "all") {
+        to = ph_to_all(text);
+    } else if (is_agent && !traffic.capability.empty()) {
+        to = ph_to_provider(to.id, traffic.capability.c_str());
+    } else if (!is_agent && traffic.strategy != PH_STICKY) {
+        to = ph_to_any(text, traffic.strategy);
+    }
+    to = traffic.waits ? ph_wait_for(to) : to;
+    return traffic.priority == PH_MESSAGE_NORMAL ? to : ph_with_priority(to, traffic.priority);
+}
+
+// The end of a `call` line. It is empty for the default policy.
+std::string retry_policy_of(const Traffic& traffic) {
+    if (traffic.repeat == PH_IF_GONE && traffic.retries == kDefaultRetries) {
+        return "";
+    }
+    return ' ' + std::to_string(traffic.repeat == PH_NEVER ? 0 : traffic.retries) +
+           (traffic.repeat == PH_IF_SILENT ? " if-silent" : "");
+}
+
 }  // namespace
 
 void Caller::add(Traffic traffic) {
     Series& added = series_.emplace_back(Series{std::move(traffic)});
     for (const auto& [name, address] : added.to) {
-        const ph_address to = added.kind == "all" ? ph_to_all(address.c_str())
-                              : added.strategy == PH_STICKY
-                                  ? ph_to(address.c_str())
-                                  : ph_to_any(address.c_str(), added.strategy);
-        added.addresses.push_back(
-            added.priority == PH_MESSAGE_NORMAL ? to : ph_with_priority(to, added.priority));
+        added.addresses.push_back(address_of(added, address.c_str()));
     }
     added.due = now() + added.delay +
                 (added.turns == 1 || added.kind == "ping" ? 0 : dice().between(0, added.every));
@@ -68,6 +87,9 @@ void Caller::take_turn(ph_core* core, Series& series) {
         const auto change = series.turns % 2 == 0 ? ph_core_offer : ph_core_withdraw;
         change(core, series.to[destination].second.c_str(), now_us());
     } else {
+        if (series.cancels > 0 && dice().chance(series.cancels)) {
+            cancel(core, series.last_ticket);
+        }
         for (unsigned i = 0; i < series.burst && series.open < series.open_max; ++i) {
             call(core, series, destination);
         }
@@ -105,32 +127,60 @@ void Caller::call(ph_core* core, Series& series, std::size_t destination) {
     const ph_address* const to = &series.addresses[destination];
     ph_context context{};
     context.conversation = any_of(series.conversations);
-    context.repeat = series.repeat;
+    context.repeat = series.retries == kDefaultRetries
+                         ? series.repeat
+                         : ph_repeat_up_to(series.repeat, series.retries);
+    context.traceparent = series.traceparent.empty() ? nullptr : series.traceparent.c_str();
     const std::string label = process.name() + ':' + kind + ':' + series.to[destination].first +
                               ':' + std::to_string(context.conversation) + ':' +
                               std::to_string(next_number_++) + ':' +
                               std::to_string(any_of(series.sizes));
     const std::string data = payload_of(label);
-    process.say("call " + label + ' ' + seconds_of(series.timeout));
+    process.say("call " + label + ' ' + seconds_of(series.timeout) + retry_policy_of(series));
     if (kind == "all") {
-        const ph_error error = ph_core_send(core, to, data.data(), data.size(), PH_ONCE, now_us());
+        const ph_error error = ph_core_send_traced(
+            core, to, data.data(), data.size(), context.traceparent, PH_ONCE, now_us());
         process.say("done " + label + (error == PH_OK ? " sent" : " failed"));
         return;
     }
+    const std::string header =
+        series.header_bytes == 0 ? "" : label + std::string(series.header_bytes, 'h');
+    const std::array<ph_header, 2> headers{{{kEchoHeader, header.c_str()}}};
+    context.headers = header.empty() ? nullptr : headers.data();
     const bool has_parts = kind == "stream" || kind == "paced" || kind == "endless";
     const auto start = kind.ends_with("send") ? send_with_receipt
                        : has_parts            ? ph_core_stream
                                               : ph_core_request_in;
     const std::uint64_t ticket = start(
         core, to, data.data(), data.size(), &context, series.timeout / kMicrosecond, now_us());
-    CHECK(ticket != 0 && calls_.emplace(ticket, Call{&series, label}).second);
+    CHECK(ticket != 0 &&
+          calls_.emplace(ticket, Call{.series = &series, .label = label, .header = header}).second);
     ++series.open;
+    series.last_ticket = ticket;
+}
+
+void Caller::cancel(ph_core* core, std::uint64_t ticket) {
+    if (const auto call = calls_.extract(ticket)) {
+        ph_core_forget(core, ticket, now_us());
+        --call.mapped().series->open;
+        Process::running().say("done " + call.mapped().label + " cancelled");
+    }
+}
+
+void Caller::Call::add(ph_message* message, ph_error error) {
+    if (error != PH_OK) {
+        answer.clear();
+    }
+    if (message != nullptr) {
+        answer += data_of(*message);
+        echo += echo_header_of(*message);
+        ph_free(message);
+    }
 }
 
 void Caller::take(ph_core* core, const ph_event& event, bool is_undelivered) {
     if (event.kind == PH_ANSWER) {
-        calls_.at(event.ticket).answer = event.message == nullptr ? "" : data_of(*event.message);
-        ph_free(event.message);
+        calls_.at(event.ticket).add(event.message, event.error);
         end(event.ticket, event.error, is_undelivered);
         return;
     }
@@ -149,8 +199,7 @@ void Caller::take(ph_core* core, const ph_event& event, bool is_undelivered) {
             Process::running().say("paused " + call.label + ' ' + seconds_of(now() - before));
         }
         const bool is_last = error != PH_OK || part == nullptr;
-        call.answer += is_last ? "" : data_of(*part);
-        ph_free(part);
+        call.add(part, error);
         if (is_last) {
             end(event.ticket, error, false);
             return;
@@ -163,9 +212,11 @@ void Caller::end(std::uint64_t ticket, ph_error error, bool is_undelivered) {
     --call.series->open;
     std::string outcome;
     if (error == PH_OK) {
-        outcome = call.series->kind.ends_with("send") || call.answer == payload_of(call.label)
-                      ? "ok"
-                      : "damaged";
+        const bool is_intact = call.series->kind.ends_with("send") ||
+                               (call.answer == payload_of(call.label) && call.echo == call.header);
+        outcome = is_intact ? "ok" : "damaged";
+    } else if (error == PH_FAILED && call.answer == call.label) {
+        outcome = "ok the handler failed";
     } else {
         outcome = is_undelivered || !ph_may_have_arrived(error) ? "undelivered " : "failed ";
         outcome += ph_error_text(error);

@@ -12,6 +12,8 @@
 
 namespace posthaste::sim {
 
+inline constexpr unsigned kDefaultRetries = 2;
+
 // Calls of one kind. Traffic in tests/sim/sites/agents.py describes the members.
 struct Traffic {
     std::string kind;
@@ -27,8 +29,14 @@ struct Traffic {
     std::string then;
     ph_strategy strategy = PH_STICKY;
     ph_repeat repeat = PH_IF_GONE;
+    unsigned retries = kDefaultRetries;
     ph_message_priority priority = PH_MESSAGE_NORMAL;
     bool round_robin = false;
+    bool waits = false;
+    std::string capability;
+    std::string traceparent;
+    std::size_t header_bytes = 0;
+    double cancels = 0;
 };
 
 class Caller {
@@ -49,17 +57,24 @@ class Caller {
         Time due = 0;
         unsigned open = 0;
         std::size_t next_destination = 0;
+        std::uint64_t last_ticket = 0;
     };
 
     struct Call {
         Series* series;
         std::string label;
         std::string answer{};
+        std::string header{};  // of the request
+        std::string echo{};    // that header in the reply
         Time part_at = 0;
+
+        // Takes over a reply, a part or a failure, which may be null.
+        void add(ph_message* message, ph_error error);
     };
 
     void take_turn(ph_core* core, Series& series);
     void call(ph_core* core, Series& series, std::size_t destination);
+    void cancel(ph_core* core, std::uint64_t ticket);
     void end(std::uint64_t ticket, ph_error error, bool is_undelivered);
 
     std::list<Series> series_;

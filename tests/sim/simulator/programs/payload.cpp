@@ -27,4 +27,9 @@ std::string payload_of(const std::string& label) {
     return data;
 }
 
+std::string_view echo_header_of(const ph_message& message) {
+    const char* const value = ph_header_value(&message, kEchoHeader);
+    return value == nullptr ? "" : value;
+}
+
 }  // namespace posthaste::sim

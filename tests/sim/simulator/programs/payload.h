@@ -11,6 +11,9 @@
 
 namespace posthaste::sim {
 
+// Providers copy this header of a request into the reply.
+inline constexpr const char* kEchoHeader = "echo";
+
 // The time of a ph_core: CLOCK_MONOTONIC of the running process.
 [[nodiscard]] inline std::uint64_t now_us() noexcept {
     return (now() - Process::running().host().suspended_time) / kMicrosecond;
@@ -23,5 +26,7 @@ namespace posthaste::sim {
 [[nodiscard]] std::string_view kind_of(std::string_view label);
 // The label, with filling up to the length that it states.
 [[nodiscard]] std::string payload_of(const std::string& label);
+// Empty: the message has no such header.
+[[nodiscard]] std::string_view echo_header_of(const ph_message& message);
 
 }  // namespace posthaste::sim

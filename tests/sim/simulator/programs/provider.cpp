@@ -2,15 +2,19 @@
 #include "tests/sim/simulator/programs/provider.h"
 
 #include <algorithm>
+#include <array>
 
 #include "routing/base/check.h"
 #include "tests/sim/simulator/kernel/process.h"
 
 namespace posthaste::sim {
 
-Provider::Provider(ph_core* core, Handlers handlers) : core_(core), handlers_(handlers) {
+Provider::Provider(ph_core* core, const Handlers& handlers) : core_(core), handlers_(handlers) {
     if (handlers.slots != 0) {
         ph_core_set_slots(core, handlers.slots);
+    }
+    if (handlers.load != 0) {
+        CHECK(ph_core_set_load(core, handlers.load, 0) == PH_OK);
     }
 }
 
@@ -52,6 +56,23 @@ void Provider::forge_after(ph_message seen) {
     }
 }
 
+void Provider::reply(const Job& job, std::string_view data) {
+    if (handlers_.failures > 0 && dice().chance(handlers_.failures)) {
+        const std::string& code = handlers_.failure_code;
+        ph_core_fail(
+            core_, job.request, job.label.c_str(), code.empty() ? nullptr : code.c_str(), now_us());
+        return;
+    }
+    const char* const echo = ph_header_value(job.request, kEchoHeader);
+    const std::array<ph_header, 2> headers{{{kEchoHeader, echo}}};
+    ph_core_reply_with(core_,
+                       job.request,
+                       data.data(),
+                       data.size(),
+                       echo == nullptr ? nullptr : headers.data(),
+                       now_us());
+}
+
 bool Provider::advance(Job& job) {
     if (ph_core_deadline(job.request) <= now_us()) {
         Process::running().say("dropped " + job.label);
@@ -76,7 +97,7 @@ bool Provider::advance(Job& job) {
         job.due = kind == "paced" ? now() + 100 * kMillisecond : 0;
     }
     if (kind != "stuck") {
-        ph_core_reply(core_, job.request, &data[job.sent], data.size() - job.sent, false, now_us());
+        reply(job, data.substr(job.sent));
     }
     return kind != "stuck";
 }

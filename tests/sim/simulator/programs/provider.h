@@ -13,14 +13,17 @@
 namespace posthaste::sim {
 
 struct Handlers {
-    bool forges = false;  // also answers the requests that its callers might make next
-    unsigned slots = 0;   // 0: no limit
-    Time duration = 0;    // the mean time until a reply or its first part, +/- 50%
+    bool forges = false;       // also answers the requests that its callers might make next
+    unsigned slots = 0;        // 0: no limit
+    Time duration = 0;         // the mean time until a reply or its first part, +/- 50%
+    double failures = 0;       // the fraction of requests that fail, with their label as the reason
+    std::string failure_code;  // may be empty
+    unsigned load = 0;         // per mille; 0: the library computes it
 };
 
 class Provider {
   public:
-    Provider(ph_core* core, Handlers handlers);
+    Provider(ph_core* core, const Handlers& handlers);
 
     // Takes over the message.
     void take(ph_message* message);
@@ -40,6 +43,7 @@ class Provider {
 
     // True: it is over.
     [[nodiscard]] bool advance(Job& job);
+    void reply(const Job& job, std::string_view data);
     void forge_after(ph_message seen);
 
     ph_core* core_;
