@@ -48,17 +48,26 @@ static bool take_removal(struct reachability* state, const struct frame* ack, ui
     return (uint64_t)state->unknown_until_ms * MS >= gap;
 }
 
+/* Returns whether an operator's drain has ended, during which publishers skipped the agent. */
+static bool take_drain(ph_core* core, const struct frame* ack) {
+    const bool was_drained = core->slots.is_drained;
+    core->slots.is_drained = has_tlv(ack, TLV_DRAINED);
+    return was_drained && !core->slots.is_drained && !core->offers.draining;
+}
+
 void reachability_take_ack(ph_core* core, const struct frame* ack, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     struct reachability* const state = &r->reachability;
     const uint64_t gap =
         now - earlier(now, r->pace.renewed_at + r->pace.round_trip) + take_suspended_time(state);
     const bool was_removed = take_removal(state, ack, gap);
-    core->slots.is_drained = has_tlv(ack, TLV_DRAINED);
+    /* The router reports an undrain, but cannot know that a failover has ended a drain. */
+    const bool drain_has_ended =
+        take_drain(core, ack) && asked == TYPE_REGISTER && now >= state->repeats_until;
     if (r->state == PH_NEW) {
         return;
     }
-    if (was_removed || gap >= gap_limit(r, ack, asked)) {
+    if (was_removed || drain_has_ended || gap >= gap_limit(r, ack, asked)) {
         note_outage(core, now);
     }
     if (asked == TYPE_HEARTBEAT) {
