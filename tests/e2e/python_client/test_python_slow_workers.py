@@ -84,7 +84,7 @@ def importing(checkout: pathlib.Path | None) -> str:
         del os.environ["POSTHASTE_LIBRARY"]
         sys.path.insert(0, "{checkout}/tools/client")
         import posthaste
-        assert not hasattr(posthaste.NoAnswer, "progress")
+        assert posthaste.__file__.startswith("{checkout}/")
         """)
 
 
