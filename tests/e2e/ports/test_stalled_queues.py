@@ -10,6 +10,8 @@ from lab.router import Router, af_packet
 
 pytestmark = pytest.mark.slow
 MEMBERS = ("e0", "e1")
+# With a polled port, an idle worker sleeps even while it has a transmit backlog. This saves CPU.
+POLLED_PORT = ("port polled", {"device": "net_null0,no-rx=1", "addresses": "10.9.0.1/24"})
 
 
 def await_path(router: Router) -> None:
@@ -27,7 +29,8 @@ def router_with_peer(lab: Laboratory, bond: str | None) -> Router:
               else {"device": af_packet("e0")})
     routers: list[Router] = [lab.router(f"r{number}", [
         ("port fabric", {**device, "role": "fabric", "addresses": f"10.0.0.{number}/24"}),
-        ("router other", {"address": f"10.0.0.{3 - number}"})], space, card="ice").start()
+        ("router other", {"address": f"10.0.0.{3 - number}"}),
+        *([POLLED_PORT] if number == 1 else [])], space, card="ice").start()
         for number, space in enumerate(spaces, 1)]
     await_path(routers[0])
     return routers[0]
@@ -53,7 +56,7 @@ def test_an_unrepairable_member_stays_out_while_another_works(lab: Laboratory) -
     router = lab.router("r", [
         ("port fabric", {"bond": "active-backup", "members": list(map(af_packet, MEMBERS)),
                          "role": "fabric", "addresses": "10.0.0.1/24"}),
-        ("router other", {"address": "10.0.0.2"})], space, card="ice").start()
+        ("router other", {"address": "10.0.0.2"}), POLLED_PORT], space, card="ice").start()
 
     def await_states(*states: str) -> None:
         wait_until(lambda: tuple(row["state"] for row in router.command("show", "bonds")) == states,
