@@ -44,15 +44,12 @@ std::uint32_t granted_lease_ms(const RibLimits& limits, const Registration& regi
 }
 
 // A client registers again whenever its offers change, which must not undo an operator's drain.
-// Returns whether that drain still applies.
-bool keep_drain(const AgentRecord& record, Registration& wanted) noexcept {
-    const Registration& held = record.registration;
-    const bool applies = record.drained && wanted.credentials.process != 0 &&
-                         wanted.credentials.process == held.credentials.process;
-    if (applies && wanted.state == AgentState::running) {
+Registration keep_drain(const AgentRecord& record, Registration wanted) noexcept {
+    if (record.drained && wanted.state == AgentState::running && wanted.credentials.process != 0 &&
+        wanted.credentials.process == record.registration.credentials.process) {
         wanted.state = AgentState::draining;
     }
-    return applies;
+    return wanted;
 }
 
 }  // namespace
@@ -90,12 +87,7 @@ tl::expected<RegisterOutcome, RibError> Rib::register_agent(Registration registr
     if (held == agents_.end()) {
         return add(std::move(registration), now_ms);
     }
-    const bool drained = keep_drain(held->second, registration);
-    Outcome outcome = renew(held->second, std::move(registration), now_ms);
-    if (outcome) {
-        held->second.drained = drained;
-    }
-    return outcome;
+    return renew(held->second, keep_drain(held->second, std::move(registration)), now_ms);
 }
 
 Rib::Outcome Rib::add(Registration&& registration, std::uint64_t now_ms) {
@@ -213,6 +205,7 @@ void Rib::replace_registration(AgentRecord& record, Registration&& wanted) {
     held = std::move(wanted);
     endpoints_.add(record);
     record.silent = false;
+    record.drained &= held.state == AgentState::draining;
     if (std::exchange(record.unreachable, false)) {
         unreachable_.erase(held.agent);
     }

@@ -364,7 +364,9 @@ class TwoRouters {
         routing::FibEntry entry = edge_agent(number);
         entry.endpoint.mac = mac(static_cast<std::uint8_t>(100 + draw.below(3)));
         entry.endpoint.port = draw.of({kEdge, kEdge, kEdge, kEdge, kIpv4Only, kTagged, kFabric});
-        entry.state = draw.one_in(8) ? routing::AgentState::stopped : routing::AgentState::running;
+        entry.state = draw.one_in(8)   ? routing::AgentState::stopped
+                      : draw.one_in(8) ? routing::AgentState::draining
+                                       : routing::AgentState::running;
         entry.endpoint.source = draw.of<std::uint8_t>({0, 0, 0, 0, 0, 1, 2, routing::kAnySource});
         if (draw.one_in(3)) {  // so many hosts with one address that the HostTable has no room
             entry.endpoint.ip = ipv6(200);
