@@ -101,13 +101,14 @@ static size_t records_allowed(const struct path* origin,
     return share >= BATCH_RECORDS_MIN ? share : 0;
 }
 
-/* NULL: there is none. Then `count` tells how many others there are. */
+/* NULL: there is none. Then `count` tells how many others there are. A conversation has one
+ * open batch whatever its strategies, or its messages would overtake each other. */
 static struct batch* find_batch(ph_core* core, const struct batch* like, size_t* count) {
     const struct link* const all = &core->deliveries.batches;
     for (struct link* at = all->next; at != all; at = at->next, ++*count) {
         struct batch* const batch = OWNER(at, struct batch, link);
         if (batch->origin == like->origin && batch->conversation == like->conversation &&
-            batch->to.addressing == like->to.addressing &&
+            (batch->to.addressing == like->to.addressing || like->conversation != 0) &&
             batch->acknowledge == like->acknowledge) {
             return batch;
         }
