@@ -157,7 +157,7 @@ static const struct path* provider_of(ph_core* core, const ph_address* to, uint6
     struct sequence* const sequence = sequence_find(core, &to->id, conversation);
     struct path* const peer =
         sequence != NULL && sequence->direct ? path_get(core, &sequence->receiver) : NULL;
-    if (peer != NULL && peer->gone && first_open(sequence) == NULL) {
+    if (peer != NULL && sequence_may_leave(sequence, peer)) {
         sequence->direct = false;
         return NULL;
     }

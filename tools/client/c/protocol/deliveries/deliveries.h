@@ -72,6 +72,8 @@ void delivery_dispatch(ph_core* core, struct delivery* delivery, const ph_id* re
 void batch_dismiss_lead(ph_core* core, struct delivery* lead);
 /* Takes over the delivery. False: no memory. */
 bool delivery_start(ph_core* core, struct delivery* delivery);
+/* Whether its provider is gone, and holds no request that the next message would overtake. */
+bool sequence_may_leave(const struct sequence* sequence, const struct path* provider);
 /* Sends the messages whose turn it is. */
 void sequence_advance(ph_core* core, struct sequence* sequence);
 void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived);

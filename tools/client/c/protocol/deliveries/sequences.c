@@ -42,6 +42,19 @@ static bool may_send_next(const struct sequence* sequence) {
             list_is_empty(&sequence->parked));
 }
 
+bool sequence_may_leave(const struct sequence* sequence, const struct path* provider) {
+    if (!provider->gone || first_open(sequence) != NULL) {
+        return false;
+    }
+    const struct link* const all = &provider->deliveries;
+    for (const struct link* at = all->next; at != all; at = at->next) {
+        if (OWNER(at, struct delivery, route.in_path)->sequence == sequence) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void sequence_advance(ph_core* core, struct sequence* sequence) {
     while (!list_is_empty(&sequence->waiting) && may_send_next(sequence)) {
         struct delivery* const delivery =
@@ -51,8 +64,8 @@ void sequence_advance(ph_core* core, struct sequence* sequence) {
             sequence->direct ? path_find(core, &sequence->receiver) : NULL;
         if (peer != NULL) {
             sequence->basic = peer->basic;
-            sequence->direct = !is_for_any(delivery) ||
-                               !(peer->basic || (peer->gone && first_open(sequence) == NULL));
+            sequence->direct =
+                !is_for_any(delivery) || !(peer->basic || sequence_may_leave(sequence, peer));
         }
         if (is_batch(delivery) &&
             batch_cut(core, delivery, sequence->direct ? &sequence->receiver : NULL)) {

@@ -241,8 +241,11 @@ static void probe_responded(ph_core* core, struct path* peer, const struct signa
     recall_start(core, request, &peer->id);
 }
 
+/* After a withdrawal, later turns may be at another provider already. This one then stays. */
 static void recall_turn(ph_core* core, struct delivery* request) {
-    if (request->sequence != NULL && may_move(request)) {
+    const struct sequence* const sequence = request->sequence;
+    if (sequence != NULL && may_move(request) && sequence->direct &&
+        same_id(&sequence->receiver, &request->path->id)) {
         recall_start(core, request, NULL);
     }
 }
