@@ -290,7 +290,7 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
         each->copies.maybe_elsewhere |= may_have_arrived(each) && !is_final;
         each->copies.open = 0;
     }
-    deliveries_move(core, &picked, delivery->path, code, false);
+    deliveries_move(core, &picked, delivery->path, code, !is_for_any(delivery));
 }
 
 static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
@@ -309,6 +309,10 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
         delivery_finish(core, delivery, code, NULL);
     } else if (code == DRAINING && is_for_offer(&delivery->to) && is_handed_over(delivery)) {
         delivery_fail(core, delivery, code); /* it names this provider, so it cannot follow */
+    } else if (code == DRAINING && !is_for_any(delivery) && is_handed_over(delivery) && is_next &&
+               delivery->retry.bounces == 0) {
+        /* An earlier turn has named a capability. This one stays, in a new sequence. */
+        leave(core, delivery, code);
     } else if (chosen && is_direct(delivery) &&
                (code != OVERLOADED ? is_next
                                    : delivery->sequence == NULL && !may_have_arrived(delivery) &&
