@@ -215,8 +215,10 @@ static struct subscription* subscription_for(ph_core* core,
             return same ? known : NULL;
         }
     }
+    /* An agent that deregisters has forgotten its feeds, so it could not detect a duplicate. */
+    const bool is_open = !core->ended && core->registration.leave_by == 0;
     struct subscription* const subscription =
-        is_name(name, length) && !core->ended ? new_subscription(core, frame, name, length) : NULL;
+        is_name(name, length) && is_open ? new_subscription(core, frame, name, length) : NULL;
     if (subscription != NULL) {
         table_add(&all->table, &subscription->entry, hash);
     }
