@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The client's core, as processes.py drives it. released_core.py has the same methods."""
 import ctypes
+import dataclasses
 from ctypes import POINTER, byref, c_bool, c_char_p, c_int, c_size_t, c_uint, c_uint64, c_void_p
 
 from .calls import Received
 
 OK, CLOSED, PENDING, MESSAGE, ANSWER, ACKNOWLEDGE, NEVER = 0, 102, 114, 0, 1, 1, 2**64 - 1
-STATE = 2  # the kind of an event
+STATE, CHANGED = 2, 3  # kinds of events
 ERRORS = {1: "UnknownAgent", 2: "NoProvider", 3: "NoProvider", 7: "Refused", 100: "NoAnswer",
           101: "Failed", 102: "Closed", 110: "Gone", 111: "NoAnswer"}
 REPEATS = ("if-gone", "never", "if-silent")
@@ -22,8 +23,10 @@ Address = structure(id=Id, addressing=ctypes.c_ubyte, capability=ctypes.c_char *
 Header = structure(name=c_char_p, value=c_char_p)
 Context = structure(conversation=c_uint64, traceparent=c_char_p, headers=POINTER(Header),
                     repeat=c_int)
-Options = structure(id=Id, name=c_char_p, capabilities=POINTER(c_char_p), lease=ctypes.c_uint32,
-                    port=ctypes.c_uint16, mtu=ctypes.c_uint16)
+Options = structure(id=Id, name=c_char_p, capabilities=POINTER(c_char_p),
+                    lease_ms=ctypes.c_uint32, port=ctypes.c_uint16, mtu=ctypes.c_uint16)
+Notify = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_char_p)
+Identity = structure(key_file=c_char_p, secret_file=c_char_p, notify=Notify, context=c_void_p)
 Message = structure(source=Id, to=Id, conversation=c_uint64, number=c_uint64,
                     performative=ctypes.c_ubyte, bytes=c_size_t, data=c_void_p)
 Event = structure(kind=c_int, error=c_int, ticket=c_uint64, state=c_int, message=POINTER(Message))
@@ -65,6 +68,12 @@ PROTOTYPES = {
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
     "connection_step": (c_int, P, P, c_uint, P), "connection_used": (None, P, P, TIME),
     "connection_heard": (None, P), "connection_changed": (None, P, P, c_uint, c_int, TIME),
+    "ph_core_new_as": (P, P, P, c_uint, TIME), "ph_core_id": (IdValue, P),
+    "ph_to_provider": (Address, IdValue, c_char_p), "ph_capability": (c_char_p, P),
+    "ph_traceparent": (c_bool, P, P), "ph_core_conversation": (c_uint64, P, c_char_p),
+    "ph_core_tenant_of": (TIME, P, IdValue, TIME, TIME), "ph_core_receive_datagrams": (None, P, P),
+    "ph_core_send_datagram": (c_int, P, P, TIME), "ph_core_datagram_bytes": (SIZE, P, IdValue),
+    "ph_core_datagrams_wait_until": (TIME, P, TIME), "begin_flush": (None, P, TIME),
     "window_after_loss": (ctypes.c_double, ctypes.c_double, ctypes.c_double)}
 
 
@@ -86,18 +95,36 @@ def header_list(headers):
                                            for name, value in headers.items()))
 
 
+@dataclasses.dataclass
+class AgentOptions:
+    """Members of ph_options and ph_identity."""
+    name: bytes | None = None
+    lease_ms: int = 0
+    mtu: int = 0
+    key_file: bytes | None = None  # the agent then has the id of its key
+    secret_file: bytes | None = None
+    notify: object = dataclasses.field(default_factory=Notify)
+
+
 class CCore:
     tells_each_outcome = True  # of messages, by receipts. False: they are sent as by ph_send()
+    is_draining = False
 
-    def __init__(self, agent, offers, routers, seed, now):
+    def __init__(self, agent, offers, routers, seed, now, options=AgentOptions()):
         self.c.seed_entropy(seed)
         names = (c_char_p * (len(offers) + 1))(*(name.encode() for name in offers))
-        self.core = self.c.ph_core_new(byref(Options(Id(*agent), None, names)), routers, micro(now))
+        self.core = self.c.ph_core_new_as(
+            byref(Options(Id() if options.key_file else Id(*agent), options.name, names,
+                          options.lease_ms, 0, options.mtu)),
+            byref(Identity(options.key_file, options.secret_file, options.notify)), routers,
+            micro(now))
+        assert self.core, f"no core can be opened with {options}"
         self.c.offer_sharing(self.core)
         self.c.set_jumbo_bytes(self.core, 8_972)
         self.requests = {}  # by ticket; also gatherings, and messages with receipts
         self.messages = []  # other acknowledged ones on their way
         self.states = []  # as reported to the program
+        self.change_results = []  # of the events PH_CHANGED
         self.held = set()  # addresses of messages
 
     def input(self, datagram, now, waited):
@@ -167,6 +194,8 @@ class CCore:
                 self._end(self.requests[event.ticket], event.error, event.message, undelivered)
             elif event.kind == STATE:
                 self.states.append(event.state)
+            elif event.kind == CHANGED:
+                self.change_results.append(event.error)
             elif event.kind != MESSAGE:
                 self.c.ph_free(event.message)
             else:
@@ -182,11 +211,17 @@ class CCore:
         self.held.remove(message)
         self.c.ph_free(message)
 
+    def _address(self, call):
+        if isinstance(call.to, str):
+            return self.c.ph_to_any(call.to.encode(), STRATEGIES.index(call.strategy))
+        if call.capability:
+            return self.c.ph_to_provider(IdValue(Id(*call.to)), call.capability.encode())
+        return Address(Id(*call.to))
+
     def _arguments(self, call):
-        to = Address(Id(*call.to)) if isinstance(call.to, bytes) else \
-            self.c.ph_to_any(call.to.encode(), STRATEGIES.index(call.strategy))
+        to = self._address(call)
         to = self.c.ph_with_priority(self.c.ph_wait_for(to) if call.waits else to, call.priority)
-        context = Context(call.conversation or 0, None,
+        context = Context(call.conversation or 0, call.traceparent.encode() or None,
                           header_list(call.headers) if call.headers else None,
                           REPEATS.index(call.repeat))
         if call.repeats_max is not None:
@@ -234,15 +269,20 @@ class CCore:
         if not call.once:
             self.messages.append(call)
 
-    def send_to_all(self, name, data, now):
-        assert self.c.ph_core_send_in(self.core, byref(self.c.ph_to_all(name.encode())), data,
-                                      len(data), None, 0, micro(now)) == OK
+    def send_to_all(self, name, data, now, priority=5, traceparent=""):
+        to = self.c.ph_with_priority(self.c.ph_to_all(name.encode()), priority)
+        context = byref(Context(0, traceparent.encode())) if traceparent else None
+        assert self.c.ph_core_send_in(self.core, byref(to), data, len(data), context, 0,
+                                      micro(now)) == OK
 
     def failure(self):
         return self.c.ph_core_failure(self.core)
 
     def offer(self, name, now):
         assert self.c.ph_core_offer(self.core, name.encode(), micro(now)) == OK
+
+    def withdraw(self, name, now):
+        return self.c.ph_core_withdraw(self.core, name.encode(), micro(now))
 
     def missed(self):
         return self.c.ph_core_missed(self.core)
@@ -255,11 +295,17 @@ class CCore:
         assert send(self.core, request, data, len(data), header_list(headers), micro(now)) == \
             (CLOSED if self.has_ended() else OK)
 
+    def fail(self, request, code, now):
+        assert self.c.ph_core_fail(self.core, request, b"failed", code.encode(), micro(now)) == \
+            (CLOSED if self.has_ended() else OK)
+
     def has_room(self, request):
         return self.c.ph_core_has_room(self.core, request)
 
-    def drain(self, now):
-        assert self.c.ph_core_drain(self.core, micro(now)) == (CLOSED if self.has_ended() else OK)
+    def drain(self, now, handover=False):
+        self.is_draining = True
+        drain = self.c.ph_core_hand_over if handover else self.c.ph_core_drain
+        assert drain(self.core, micro(now)) == (CLOSED if self.has_ended() else OK)
 
     def set_load(self, per_mille):
         assert self.c.ph_core_set_load(self.core, per_mille, per_mille) == OK

@@ -41,6 +41,9 @@ class Call:
     repeat: str = "if-gone"
     repeats_max: int | None = None
     headers: dict = dataclasses.field(default_factory=dict)
+    traceparent: str = ""
+    capability: str = ""  # of the agent whose id is in `to`
+    failure: str | None = None  # the handler fails with this code, which may be empty
     work: float = 0.0  # seconds of the handler
     answer_size: int = 8
     parts: int = 0

@@ -2,6 +2,7 @@
 """A history in which agents start late and finish, while C cores wait for them and gather."""
 from .calls import Call, data_of
 from .history import JOB, LONG, SECONDS, SLACK, History
+from .processes import LOOK_SECONDS
 
 LATE = "late"
 HEADERS = {"number": "1", "text": "ä b"}
@@ -107,7 +108,9 @@ class ChangingHistory(History):
 
     def check_waiting(self):
         for call in (call for call in self.world.calls if call.waits and call.outcome != "ok"):
-            if call.outcome != "Closed" and not self.late.lapsed:
+            has_failed = call.outcome == "Failed" and call.failure is not None
+            if call.to == LATE and call.outcome != "Closed" and not has_failed and \
+                    not self.late.lapsed:
                 assert call.timeout != LONG, f"{call} has ended with {call.outcome}"
                 assert call.ended_at >= call.started_at + call.timeout - SLACK, \
                     f"{call} has not waited"
@@ -116,7 +119,8 @@ class ChangingHistory(History):
         deadline = self.deadlines[self.leaver]
         for call in self.world.calls:
             if call.process is self.leaver:
-                assert call.ended_at <= deadline, f"{call} has outlasted its agent"
+                assert call.ended_at <= deadline + LOOK_SECONDS * bool(call.parts), \
+                    f"{call} has outlasted its agent"
             if call.outcome == "Closed":
                 assert call.process is self.leaver
                 assert call.is_request or call.ended_at >= deadline - 2 * SLACK, \

@@ -18,7 +18,7 @@ JOB = "job"
 
 class History:
     def __init__(self, seed, cores, process=None, lease=LEASE_SECONDS):
-        self.world = world = World(seed, cores, process, lease=lease)
+        self.world = world = self._make_world(seed, cores, process, lease)
         self.clock, self.random = world.clock, world.clock.random
         self.kinds = sorted(cores)
         self.callers = [self._start() for _ in range(2)]
@@ -31,6 +31,9 @@ class History:
             self.clock.after(self.random.uniform(0, SECONDS), self._fault)
         for _ in range(40):
             self.clock.after(self.random.uniform(0, SECONDS), self._burst)
+
+    def _make_world(self, seed, cores, process, lease):
+        return World(seed, cores, process, lease=lease)
 
     def crowd(self):
         """Routers tell the longest interval that the lease allows, and are full for a while."""
@@ -148,9 +151,16 @@ class History:
     @staticmethod
     def _conversation(call):
         """None: the call is a conversation of its own."""
-        if call.conversation is None and (call.is_request or isinstance(call.to, str)):
+        if call.conversation is None and (call.is_request or isinstance(call.to, str) or
+                                          call.capability):
             return None
         return call.process, call.to, call.conversation
+
+    def _was_queued_at_restart(self, call):
+        """Whether an earlier process of its provider has died with it, so that it was retried."""
+        provider = call.begun[0][1]
+        return any(each.id == provider.id and call in each.queued_at_death
+                   for each in self.providers)
 
     def check_order(self):
         """But for requests that are done again: they have had their turn."""
@@ -158,7 +168,7 @@ class History:
             last = {}
             for call in process.received:
                 if (key := self._conversation(call)) and call.begun[0][1] is process and \
-                        call.repeat != "if-silent":
+                        call.repeat != "if-silent" and not self._was_queued_at_restart(call):
                     assert last.get(key, -1) < call.number, f"{last[key]} has overtaken {call}"
                     last[key] = call.number
 
@@ -175,7 +185,7 @@ class History:
         for call in self.world.calls:
             processes = [process for _, process in call.begun]
             assert len(set(processes)) == len(processes), f"a process got {call} twice"
-            assert call.repeat != "never" or len(processes) < 2, f"{call} was repeated"
+            assert len(processes) <= 1 + self._retries_of(call), f"{call} was retried too often"
             if call.repeat == "if-silent":
                 continue
             for (_, first), (at, _) in zip(call.begun, call.begun[1:]):
@@ -186,13 +196,15 @@ class History:
         for begun in conversations.values():
             for ((_, first), _), ((at, second), call) in zip(begun, begun[1:]):
                 assert first is second or first.gone_at <= at or first.lapsed or \
-                    second.gone_at < math.inf or self._is_taken_for_gone(second, call), \
+                    first.gave_up_offer or second.gone_at < math.inf or \
+                    self._is_taken_for_gone(second, call), \
                     f"{call} has changed its conversation's provider"
 
     def check_errors(self):
         for call in self.world.calls:
             unread = not call.is_request and any(
-                not each.alive and each.gone_at > call.started_at for each in self.providers)
+                not each.alive and each.gone_at > call.started_at or call in each.queued_at_death
+                for each in self.providers)
             assert call.begun or call.outcome != "ok" or unread, f"{call} is said to have arrived"
             assert not call.begun or call.delivered is not False, \
                 f"{call} was delivered, and has ended with {call.outcome}"
@@ -213,15 +225,27 @@ class History:
                 assert call.outcome != "NoAnswer" or seconds >= call.timeout - 0.01, \
                     f"{call} was given up early"
 
+    @staticmethod
+    def _retries_of(call):
+        if call.repeat == "never":
+            return 0
+        return math.inf if call.repeats_max is None else call.repeats_max
+
     def check_progress(self):
         """A call with enough time fails only if a provider has gone, or does not exist. An agent
         whose lease has ended does not exist."""
         gone = {process.id for process in self.providers if process.gone_at < math.inf}
+        departures = sum(process.gone_at < math.inf for process in self.providers)
         # A death that no router has seen is silence.
         lapsed = any(each.lapsed and not each.seen_dead for each in self.world.processes)
         for call in self.world.calls:
             if call.to == "mistyped":
                 assert call.outcome != "ok"
+            elif call.outcome == "Failed" and call.failure is not None:
+                assert call.begun, f"{call} has failed without its handler"
+            elif call.capability and any(each.id == call.to and each.gave_up_offer
+                                         for each in self.providers):
+                pass  # that offer no longer exists
             elif any(each.id == call.to and each.registered_at > call.started_at
                      for each in self.providers):
                 pass  # it did not exist yet
@@ -234,7 +258,8 @@ class History:
                 assert call.begun or lapsed or call.to in gone or gone and call.to == JOB, \
                     f"{call} has not arrived"
             elif call.timeout == LONG and call.outcome not in ("ok", "cancelled") and not lapsed:
-                assert call.to in gone or gone and (call.repeat == "never" or call.parts), \
+                assert call.to in gone or gone and call.parts or \
+                    departures > self._retries_of(call), \
                     f"{call} has ended with {call.outcome}"
 
     def check_memory(self):

@@ -22,7 +22,8 @@ size_t leftovers_of(const ph_core* core) {
                  (core->queries != NULL ? 1 : 0) + core->receipts.table.count +
                  core->receipts.unawaited + core->gatherings.all.count +
                  core->gatherings.calls.count + core->backlog.jobs +
-                 core->shares.sums.held[HANDLERS] + (list_is_empty(&core->moves.recalls) ? 0 : 1);
+                 (core->ended ? 0 : core->shares.sums.held[HANDLERS]) +
+                 (list_is_empty(&core->moves.recalls) ? 0 : 1);
     for (const struct link* at = all->paths_by_age.next; at != &all->paths_by_age; at = at->next) {
         const struct path* const path = OWNER(at, struct path, by_age);
         sum += path->in_flight + path->in_hand + path->delivery_count;

@@ -10,12 +10,12 @@ LOOK_SECONDS = 0.005  # a program that waits for room or for a part looks again
 
 
 class World:
-    """`cores`: classes by the name of their kind."""
+    """`cores`: classes by the name of their kind. `settings`: for Cluster."""
 
-    def __init__(self, seed, cores, process=None, routers=2, lease=LEASE_SECONDS):
+    def __init__(self, seed, cores, process=None, routers=2, lease=LEASE_SECONDS, **settings):
         self.process = process or Process
         self.clock = Clock(seed)
-        self.cluster = Cluster(self.clock, seed, routers, lease)
+        self.cluster = Cluster(self.clock, seed, routers, lease, **settings)
         self.script = self.cluster.script
         self.cores = cores
         self.calls = []
@@ -43,6 +43,8 @@ class World:
 
 
 class Process:
+    lease = 0  # the seconds that it asks for; 0: the routers' default
+
     def __init__(self, world, core, offers, like, link):
         self.world, self.clock, self.offers = world, world.clock, offers
         random = self.clock.random
@@ -54,12 +56,14 @@ class Process:
         self.lapsed = False  # routers have forgotten it, without a deregistration
         self.forgotten = False  # it has lapsed because its router has restarted
         self.seen_dead = False  # a caller was told that it is stopped
+        self.gave_up_offer = False  # by a withdrawal or a handover
         self.stalled_until = 0.0
         self.stalls = []  # (from, until)
         self.reads_at = 0.0  # its program takes no message before
         self.read_pause = 0.0
         self.socket = []
         self.received = []  # calls
+        self.queued_at_death = []  # calls that it had accepted, but not begun
         self.wake_at = math.inf
         self.core = core(self.id, offers, len(world.cluster.up), random.getrandbits(32),
                          self.clock.now)
@@ -168,9 +172,15 @@ class Process:
         call.begun.append((self.clock.now, self))
         self.received.append(call)
         if call.is_request:
-            self.later(call.work, self._answer, call, message.handle, 0)
+            self.later(self._work_seconds(call), self._answer, call, message.handle, 0)
         else:
             self.core.release(message.handle)
+
+    def _work_seconds(self, call):
+        return call.work
+
+    def _failure_code(self, call):
+        return call.failure
 
     def _answer(self, call, request, sent):
         now = self.clock.now
@@ -182,5 +192,35 @@ class Process:
             call.parts_sent = sent = sent + 1
             call.parts_ahead = max(call.parts_ahead, sent - call.parts_taken)
         call.was_wanted = self.core.is_wanted(request, now)
-        self.core.reply(request, data_of(call.number, call.answer_size), call.headers, True, now)
+        if (code := self._failure_code(call)) is None:
+            self.core.reply(request, data_of(call.number, call.answer_size), call.headers, True,
+                            now)
+        else:
+            self.core.fail(request, code, now)
         self.core.release(request)
+
+
+class SlottedProcess(Process):
+    """A program that may limit how many requests it handles at once."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.most_running = 0
+
+    @property
+    def running(self):
+        return len(self.core.held)
+
+    def set_slots(self, slots):
+        self.core.c.ph_core_set_slots(self.core.core, slots)
+
+    def _settle(self):
+        """A reply or an expired request may have freed a slot."""
+        now = self.clock.now
+        while self.offers and now >= self.reads_at and (message := self.core.receive(now)):
+            self._handle(message)
+        super()._settle()
+
+    def _handle(self, message):
+        super()._handle(message)
+        self.most_running = max(self.most_running, self.running)

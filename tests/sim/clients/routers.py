@@ -7,6 +7,7 @@ import uuid
 from functools import partial
 from typing import NamedTuple
 
+from lab.router import AdminError
 from lab.site import R1, R2, R3
 from sim.sites.laboratory import VirtualLaboratory
 from sim.sites.virtual_site import VirtualSite
@@ -23,6 +24,11 @@ OPEN_SITE = {"port edge": dict.fromkeys(("identity", "source_check", "gateway", 
                                          "shared_address_priority")),
              "cluster": {"routers_max": 4}, "dataplane": {"rx_descriptors": 512},
              **dict.fromkeys(("store", "policy passwords", "tenant a", "tenant b"))}
+# With tokens and tags. Tenant b is for callers, and tenant a for providers.
+SECURED_SITE = {**OPEN_SITE,
+                "port edge": {**OPEN_SITE["port edge"], "identity": "token", "source_check": "tag"},
+                "tenant a": {"ids": None, "capabilities": None, "accept_from": "a, b"},
+                "tenant b": {"ids": None, "capabilities": None, "accept_from": "b"}}
 
 
 @dataclasses.dataclass
@@ -45,7 +51,7 @@ class Cluster:
     build = None  # the folder with the simulator; conftest.py sets it
     mtu = 1_500  # of the routers and their networks
 
-    def __init__(self, clock, seed, routers, lease):
+    def __init__(self, clock, seed, routers, lease, changes=OPEN_SITE):
         self.clock, self.lease = clock, lease
         self.script = Script()
         self.up = [True] * routers
@@ -60,11 +66,12 @@ class Cluster:
         self._destinations = {}  # of messages, by conversation and number
         self._lab = lab = VirtualLaboratory(self.build, seed)
         lab.clock.do("set_switch", latency=1e-6)
-        changes = {**OPEN_SITE, "agents": {"lease_default_ms": round(1_000 * lease)}}
+        changes = {**changes, "agents": {"lease_default_ms": round(1_000 * lease)}}
         self._site = VirtualSite(lab, changes, routers)
         if self.mtu != 1_500:
             self._set_mtu()
         self._site.start()
+        self.folder, self.secret_files = lab.folder, self._site.secret_files
         self._routers = [*self._site.routers.values()]
         self._ahead = lab.clock.now() - clock.now
         clock.advance_routers = self._advance
@@ -132,6 +139,17 @@ class Cluster:
         self._catch_up()
         router = self._routers[self.sessions[process.id].router]
         router.command("agent", verb, uuid.UUID(bytes=process.id))
+
+    def try_command(self, verb, process):
+        """False: the agent's router is down, or does not have it."""
+        session = self.sessions.get(process.id)
+        if session is None or not self.up[session.router]:
+            return False
+        try:
+            self.command(verb, process)
+        except AdminError:
+            return False
+        return True
 
     def metrics(self):
         """The text of all routers that are up."""
@@ -202,8 +220,9 @@ class Cluster:
     def _watch_lease(self, session):
         if self.sessions.get(session.process.id) is not session:
             return
-        if self.clock.now < session.renewed_at + self.lease:
-            self.clock.at(session.renewed_at + self.lease, self._watch_lease, session)
+        ends_at = session.renewed_at + (session.process.lease or self.lease)
+        if self.clock.now < ends_at:
+            self.clock.at(ends_at, self._watch_lease, session)
         elif self.up[session.router]:
             del self.sessions[session.process.id]
             session.process.lapsed = True

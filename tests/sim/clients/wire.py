@@ -9,6 +9,7 @@ UNKNOWN_CAPABILITY, NO_PROVIDER, MALFORMED, UNAUTHORISED, OVERLOADED, TOO_LARGE 
 WANT_ERROR, FRAGMENT, PACKED, REPORT, EXTENDED, PROBE, ATTEMPT = 1, 16, 32, 128, 256, 1024, 0x7000
 TO_ALL, TO_PROVIDER = 2, 0x80
 RUNNING, DRAINING = 1, 2
+TLV_DRAINED = 58  # it has no value
 
 
 def flags_of(datagram):
@@ -25,7 +26,8 @@ def tlvs_of(datagram):
 
 
 def _frame(header, tlvs):
-    payload = b"".join(bytes((kind, len(value))) + value for kind, value in tlvs.items() if value)
+    payload = b"".join(bytes((kind, len(value))) + value for kind, value in tlvs.items()
+                       if value or kind == TLV_DRAINED)
     return HEADER.pack(*header[:8], len(payload), *header[9:]) + payload
 
 

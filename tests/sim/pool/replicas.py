@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Providers with limited slots, and a record of the signals with which requests move."""
 import collections
+from functools import partial
 
 from frames import read_tlvs
-from sim.clients.c_core import micro
-from sim.clients.calls import Call, number_of
-from sim.clients.processes import Process, World
+from sim.clients.c_core import AgentOptions
+from sim.clients.calls import Call
+from sim.clients.processes import SlottedProcess, World
+from sim.clients.routers import OPEN_SITE, SECURED_SITE
 from sim.clients.wire import MESSAGE
 
 JOB, TLV_SIGNAL = "job", 61
@@ -18,22 +20,17 @@ def signal_of(datagram):
     return tlvs[TLV_SIGNAL][0] if TLV_SIGNAL in tlvs else None
 
 
-class Replica(Process):
+class Replica(SlottedProcess):
     """Its handlers end at the caller's deadline, as cancellable ones do."""
-    speed, fails = 1.0, False
+    speed, fails, code = 1.0, False, ""
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
         self.sent = collections.Counter()  # message frames, by their signal
-        self.running = self.most_running = 0
-
-    def set_slots(self, slots):
-        self.core.c.ph_core_set_slots(self.core.core, slots)
 
     def leave(self, handover, after=0.5):
         """Drains, and closes once it is idle after so many seconds."""
-        drain = self.core.c.ph_core_hand_over if handover else self.core.c.ph_core_drain
-        assert drain(self.core.core, micro(self.clock.now)) == 0
+        self.core.drain(self.clock.now, handover)
         self._settle()
         self.later(after, self._close_if_idle)
 
@@ -49,36 +46,23 @@ class Replica(Process):
             self.sent[signal_of(datagram)] += 1
         super()._carry_up(router, datagram)
 
-    def _settle(self):
-        """A reply or an expired request may have freed a slot."""
-        now = self.clock.now
-        while self.offers and now >= self.reads_at and (message := self.core.receive(now)):
-            self._handle(message)
-        super()._settle()
+    def _work_seconds(self, call):
+        left = call.started_at + (call.timeout or 0) - self.clock.now
+        return 0 if self.fails else min(call.work / self.speed, left + 0.01)
 
-    def _handle(self, message):
-        call = self.world.calls[number_of(message.data)]
-        if call.is_request:
-            self.running += 1
-            self.most_running = max(self.most_running, self.running)
-        work, left = call.work, call.started_at + (call.timeout or 0) - self.clock.now
-        call.work = 0 if self.fails else min(work / self.speed, left + 0.01)
-        super()._handle(message)
-        call.work = work
-
-    def _answer(self, call, request, sent):
-        if self.fails:
-            self.core.c.ph_core_fail(self.core.core, request, b"", None, micro(self.clock.now))
-            self.core.release(request)
-        else:
-            super()._answer(call, request, sent)
-        self.running -= request not in self.core.held
+    def _failure_code(self, call):
+        return self.code if self.fails else call.failure
 
 
 class Pool(World):
-    def __init__(self, core, seed=1, callers=1, routers=1):
-        super().__init__(seed, {"c": core}, Replica, routers, lease=30)
-        self.callers = [self.start("c") for _ in range(callers)]
+    def __init__(self, core, seed=1, callers=1, routers=1, secured=False):
+        """If it is `secured`, callers belong to tenant b, and replicas to tenant a."""
+        super().__init__(seed, {"c": core, "caller": core}, Replica, routers, lease=30,
+                         changes=SECURED_SITE if secured else OPEN_SITE)
+        for kind, tenant in (("c", "a"), ("caller", "b")) * secured:
+            secret_file = bytes(self.cluster.secret_files[tenant])
+            self.cores[kind] = partial(core, options=AgentOptions(secret_file=secret_file))
+        self.callers = [self.start("caller") for _ in range(callers)]
         self.caller = self.callers[0]
         self.clock.run(3)
 
@@ -90,6 +74,14 @@ class Pool(World):
 
     def ask(self, work, to=JOB, **options):
         return self.caller.call(Call(to, work=work, **options))
+
+    def keep_asking(self, caller, work, to=JOB, pause=0.02):
+        """The caller sends each request soon after its previous one has ended."""
+        def ask(call):
+            if call is None or call.outcome:
+                call = caller.call(Call(to, work=work * self.clock.random.uniform(0.5, 1.5)))
+            self.clock.after(pause, ask, call)
+        ask(None)
 
     def count(self, signal):
         return sum(process.sent[signal] for process in self.processes)

@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Streams of small messages to a capability: cores against each other, in virtual time."""
 import collections
+import contextlib
 
 import pytest
 
+from sim.clients.calls import Call
 from sim.clients.history import History
 from sim.clients.mixes import HISTORIES, PAIRS, seeds_in_parts
+from sim.clients.processes import World
+from sim.clients.swarm.history import swarm
 from sim.clients.wire import PACKED, flags_of
 from sim.protocol.test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
 
@@ -176,7 +180,15 @@ def test_a_stream_to_a_mistyped_name_fails_soon(scenes):
 @pytest.mark.slow
 def test_histories_with_streams_keep_the_contract(cores, seeds):
     for seed in seeds:
-        try:
-            History(seed, cores).stream().run()
-        except AssertionError as error:
-            raise AssertionError(f"seed {seed}: {error}") from error
+        with swarm(History, seed, cores) as history:
+            history.stream().run()
+
+
+def test_a_conversation_that_mixes_strategies_keeps_its_order(cores):
+    with contextlib.closing(World(1, cores)) as world:
+        caller, provider = world.start("c"), world.start("c", ["job"])
+        world.clock.run(3)
+        for strategy in ("sticky", "weighted") * 30:
+            caller.call(Call("job", is_request=False, conversation=7, strategy=strategy))
+        world.settle()
+        assert provider.received == world.calls

@@ -15,6 +15,7 @@ from sim.clients.history import History
 from sim.clients.mixes import ALONE_AND_MIXED, HISTORIES, PAIRS, cores_for, seeds_in_parts
 from sim.clients.processes import World
 from sim.clients.routers import SETTLE_SECONDS
+from sim.clients.swarm.history import swarm
 
 MIB = 2**20
 
@@ -68,11 +69,10 @@ def maker_of_scenes(request):
 def test_seeded_histories_keep_the_contract(cores, seeds):
     outcomes = set()
     for seed in seeds:
-        try:
-            history = History(seed, cores) if seed % 3 else History(seed, cores).without_receipts()
+        with swarm(History, seed, cores) as history:
+            if seed % 3 == 0:
+                history.without_receipts()
             outcomes.update(call.outcome for call in history.run().world.calls)
-        except AssertionError as error:
-            raise AssertionError(f"seed {seed}: {error}") from error
     assert {"ok", "NoAnswer", "cancelled"} <= outcomes
 
 
@@ -81,30 +81,24 @@ def test_seeded_histories_keep_the_contract(cores, seeds):
 def test_histories_with_gathering_waiting_and_closing_keep_the_contract(cores, seeds):
     outcomes = set()
     for seed in seeds:
-        try:
-            outcomes.update(call.outcome for call in ChangingHistory(seed, cores).run().all_calls)
-        except AssertionError as error:
-            raise AssertionError(f"seed {seed}: {error}") from error
+        with swarm(ChangingHistory, seed, cores) as history:
+            outcomes.update(call.outcome for call in history.run().all_calls)
     assert {"ok", "NoProvider", "Closed", "cancelled"} <= outcomes
 
 
 @seeds_in_parts(HISTORIES // 6)
 def test_histories_at_crowded_routers_keep_the_contract(cores, seeds):
     for seed in seeds:
-        try:
-            History(seed, cores, lease=6).crowd().run()
-        except AssertionError as error:
-            raise AssertionError(f"seed {seed}: {error}") from error
+        with swarm(History, seed, cores, lease=6) as history:
+            history.crowd().run()
 
 
 @seeds_in_parts(HISTORIES // 5, mixed=False)
 @pytest.mark.slow
 def test_histories_behind_gates_keep_the_contract(cores, seeds):
     for seed in seeds:
-        try:
-            processes = GatedHistory(seed, cores).run().world.processes
-        except AssertionError as error:
-            raise AssertionError(f"seed {seed}: {error}") from error
+        with swarm(GatedHistory, seed, cores) as history:
+            processes = history.run().world.processes
         assert all(process.opened for process in processes[:5])
 
 

@@ -9,6 +9,7 @@ from sim.clients.history import History
 from sim.clients.mixes import HISTORIES, OLD_CORE, seeds_in_parts
 from sim.clients.policies import DIVERTED, DROPPED, SCAN, PolicedHistory, Policies
 from sim.clients.routers import Cluster
+from sim.clients.swarm.history import swarm
 from sim.clients.wire import PROBE, flags_of
 from sim.pool.replicas import Pool, providers_of
 from sim.protocol.test_client_simulation import Scene
@@ -231,14 +232,11 @@ class NearAgents:
 def test_histories_keep_the_contract_while_jumbo_paths_shrink(cores, seeds, kind):
     longest = 0
     for seed in seeds:
-        history = type("NearHistory", (NearAgents, kind), {})(seed, cores)
-        random = history.random
-        for process in random.sample(history.world.processes, 2):
-            history.clock.after(random.uniform(0, 6), narrow, process, STANDARD,
-                                [random.choice(("up", "down"))])
-        try:
+        with swarm(type("NearHistory", (NearAgents, kind), {}), seed, cores) as history:
+            random = history.random
+            for process in random.sample(history.world.processes, 2):
+                history.clock.after(random.uniform(0, 6), narrow, process, STANDARD,
+                                    [random.choice(("up", "down"))])
             history.run()
-        except AssertionError as error:
-            raise AssertionError(f"seed {seed}: {error}") from error
         longest = max(longest, *(each.down.longest for each in history.providers))
     assert longest == JUMBO

@@ -9,6 +9,7 @@ from sim.clients.damage import run_damaged
 from sim.clients.feeds import NAME, Audience, Malformed
 from sim.clients.mixes import HISTORIES, KINDS, PAIRS, cores_for, seeds_in_parts
 from sim.clients.policies import DIVERTED, DROPPED, SCAN, PolicedHistory, Policies
+from sim.clients.swarm.history import swarm
 from sim.clients.wire import FRAGMENT, OVERLOADED, PROBE, UNAUTHORISED, flags_of, read_tlvs
 from sim.protocol.test_client_packs import frames_to
 from sim.protocol.test_client_simulation import MIB, maker_of_scenes  # noqa: F401  (a fixture)
@@ -34,11 +35,8 @@ def address(scene, by):
 def test_seeded_histories_with_policies_keep_the_contract(cores, seeds, faults):
     outcomes = set()
     for seed in seeds:
-        try:
-            history = PolicedHistory(seed, cores, faults=faults).run()
-            outcomes.update(call.outcome for call in history.matched)
-        except AssertionError as error:
-            raise AssertionError(f"seed {seed}: {error}") from error
+        with swarm(PolicedHistory, seed, cores, faults=faults) as history:
+            outcomes.update(call.outcome for call in history.run().matched)
     assert {"ok", "Refused"} <= outcomes
 
 
