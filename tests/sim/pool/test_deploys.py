@@ -46,6 +46,15 @@ def test_a_successor_that_starts_late_gets_the_remaining_turns(pool):
     assert (old.received, new.received) == (turns[:2], turns[2:])
 
 
+def test_a_caller_that_has_the_same_offer_is_no_successor(pool):
+    old, caller = pool.add(), pool.add()
+    turns = [caller.call(Call(JOB, work=1, conversation=7)) for _ in range(3)]
+    pool.clock.run(0.1)
+    old.leave(handover=True)
+    pool.settle()
+    assert (old.received, {turn.outcome for turn in turns}) == (turns, {"ok"})
+
+
 def test_providers_that_stop_together_serve_their_own_turns(pool):
     replicas = pool.add(), pool.add()
     turns = [pool.ask(0.5, conversation=1 + number % 6) for number in range(18)]
@@ -117,6 +126,40 @@ def test_a_turn_that_crosses_the_exit_of_its_provider_moves(pool, after):
     turn = pool.ask(0, conversation=7, repeat="never")
     pool.settle()
     assert (turn.outcome, providers_of(turn)) == ("ok", [new])
+
+
+def test_no_turn_overtakes_one_that_was_queued_at_a_provider_that_has_ended(pool):
+    old = pool.add()
+    turns = [pool.ask(2, conversation=7) for _ in range(2)]
+    new = pool.add(wait=0.1)
+    old.later(0, old.core.end, pool.clock.now)
+    pool.clock.run(0.05)
+    turns.append(pool.ask(0, conversation=7))
+    pool.settle()
+    assert new.received == turns
+
+
+def test_a_handover_moves_no_turn_behind_later_ones_that_left_at_a_withdrawal(pool):
+    old = pool.add()
+    turns = [pool.ask(2, conversation=7) for _ in range(2)]
+    pool.clock.run(0.1)
+    new = pool.add()
+    old.later(0, old.core.withdraw, JOB, pool.clock.now)
+    pool.clock.run(0.1)
+    later = pool.ask(0, conversation=7)
+    pool.clock.run(0.1)
+    old.core.offer(JOB, pool.clock.now)
+    old.leave(handover=True)
+    pool.settle()
+    assert (old.received, new.received) == (turns, [later])
+
+
+def test_messages_to_an_id_continue_after_one_that_names_a_handed_over_capability(pool):
+    old, _ = pool.add(), pool.add()
+    old.leave(handover=True, after=60)
+    calls = [pool.ask(0, old.id, is_request=False, capability=name) for name in (JOB, "", "")]
+    pool.settle(3)
+    assert old.received == calls[1:] and calls[0].delivered is False
 
 
 def roll_under_load(pool):

@@ -9,7 +9,8 @@ from sim.clients.calls import Call
 from sim.clients.policies import DIVERTED, SCAN, Policies
 from sim.clients.wire import HEARTBEAT
 from sim.pool.replicas import (
-    FIND_SLOT, FREE, JOB, RECALL, RECALL_DONE, RECALLED, Pool, providers_of, signal_of, wait_of)
+    FIND_SLOT, FREE, FULL, JOB, NOT_RECALLED, RECALL, RECALL_DONE, RECALLED, Pool, providers_of,
+    signal_of, wait_of)
 
 TLV_LOAD = 35
 
@@ -73,6 +74,119 @@ def test_a_standby_gets_nothing(pool):
     calls = [pool.ask(1, strategy="priority") for _ in range(5)]
     pool.settle()
     assert (primary.received, standby.received) == (calls, [])
+
+
+def test_a_primary_that_has_become_a_standby_gets_nothing_more(pool):
+    former = pool.add(offer="job@10")
+    first = pool.ask(1, strategy="priority")
+    primary = pool.add(offer="job@90")
+    calls = [pool.ask(2, strategy="priority") for _ in range(3)]
+    pool.settle()
+    assert (former.received, primary.received) == ([first], calls)
+
+
+def test_a_free_slot_is_promised_to_one_probe(pool):
+    queued_behind(pool, 10)
+    probes = []
+    pool.script.lose = lambda datagram: signal_of(datagram) == FIND_SLOT and \
+        not probes.append(datagram)
+    second = pool.add(slots=2, wait=1)
+    for _ in range(3):
+        second.carry_down(0, probes[0])
+    pool.clock.run(0.01)
+    assert (second.sent[FREE], second.sent[FULL]) == (2, 1)
+
+
+def test_a_recall_that_names_another_capability_is_refused(pool):
+    """Routers apply the rules of the capability that a frame names."""
+    first, call = queued_behind(pool, 3)
+    first.later(0, first.core.offer, "joy", pool.clock.now)
+
+    def rename(datagram):
+        if signal_of(datagram) == RECALL:
+            pool.cluster.send(pool.caller, 0, datagram.replace(b"job", b"joy"))
+        return signal_of(datagram) == RECALL
+    pool.script.lose = rename
+    pool.add()
+    pool.settle()
+    assert (first.sent[NOT_RECALLED], providers_of(call)) == (1, [first])
+
+
+def test_the_router_selects_again_after_a_slow_recall(pool):
+    first, call = queued_behind(pool, 5)
+    pool.script.lose = lambda datagram: signal_of(datagram) == RECALLED
+    target = pool.add(wait=0)
+    assert pool.clock.run(3, lambda: first.sent[RECALLED])
+    pool.cluster.command("drain", target)
+    pool.clock.run(1.5)
+    pool.script.lose = lambda datagram: False
+    pool.settle()
+    assert (call.outcome, providers_of(call)) == ("ok", [first])
+
+
+@pytest.mark.parametrize("kind", [{"conversation": 7}, {"conversation": 7, "is_request": False},
+                                  {"capability": JOB}], ids=str)
+def test_a_call_that_waits_for_its_provider_continues_when_that_dies(pool, kind):
+    first = pool.add()
+    to = first.id if "capability" in kind else JOB
+    running = pool.ask(2, conversation=7, waits=True)
+    pool.add(wait=0.6)
+    first.kill()
+    waiting = pool.ask(0, to, waits=True, **kind)
+    pool.clock.run(0.3)
+    pool.start("c", [JOB], first)
+    pool.settle()
+    assert (running.outcome, waiting.outcome) == ("ok", "ok")
+
+
+@pytest.mark.parametrize("size, bits_per_second", [(150_000, 7.5e6), (20_000, 1e6)])
+@pytest.mark.sampled
+def test_few_large_requests_move_while_the_uplink_is_busy(pool, size, bits_per_second):
+    """The inboxes of the simulation hold few large requests, so they arrive at a steady rate."""
+    for _ in range(8):
+        pool.add(wait=0.05)
+    uplink, random = pool.caller.up, pool.clock.random
+    uplink.bits_per_second, uplink.queue = bits_per_second, 0.1
+    for number in range(50):
+        pool.clock.after(number * 0.17, pool.caller.call,
+                         Call(JOB, size, work=random.uniform(0.5, 1.5)))
+    pool.clock.run(9)
+    pool.settle()
+    assert {call.outcome for call in pool.calls} == {"ok"}
+    assert pool.count(RECALL_DONE) <= 10
+
+
+def test_an_upload_to_a_silent_agent_stops_no_move(pool):
+    silent = pool.add(offer="other")
+    _, call = queued_behind(pool, 10, size=100_000)
+    silent.down.cut = True
+    pool.ask(0, silent.id, size=150_000)
+    second = pool.add()
+    assert pool.clock.run(6, lambda: providers_of(call) == [second])
+
+
+@pytest.mark.parametrize("code", ["not-found", ""])
+def test_invalid_requests_idle_no_healthy_replica(pool, code):
+    pool.add()
+    calls = [pool.ask(0, failure=code) if pool.clock.random.random() < 0.3 else pool.ask(0.25)
+             for _ in range(150)]
+    pool.clock.run(0.1)
+    begin = pool.clock.now
+    for _ in range(3):
+        pool.add(wait=0)
+    pool.settle()
+    assert pool.clock.now - begin < 1.5 * sum(call.work for call in calls) / 4
+
+
+def test_a_replica_that_always_fails_with_a_code_does_not_consume_a_backlog(pool):
+    pool.add()
+    for _ in range(100):
+        pool.ask(0.1)
+    pool.clock.run(0.1)
+    failing = pool.add(wait=0)
+    failing.fails, failing.code = True, "database-down"
+    pool.settle()
+    assert 8 <= len(failing.received) <= 13
 
 
 def test_a_redirected_request_stays(pool):

@@ -245,3 +245,15 @@ def test_a_feed_is_retained_after_an_outage_while_a_later_one_is_released(world)
     world.clock.run(140)
     publish(world, 1, 1)
     assert (subscriber.taken, subscriber.told, subscriber.core.missed()) == (12, 1, 1)
+
+
+def test_a_subscriber_that_is_deregistering_delivers_no_duplicate(cores):
+    with contextlib.closing(Audience(1, cores, "c", ["c"])) as world:
+        subscriber, frames = world.begin(1, delay=0.02).listeners[0], []
+        world.script.lose = frames.append
+        world.sender.send([8])
+        world.clock.run(0.1)
+        subscriber.core.end(world.clock.now)
+        subscriber.carry_down(0, frames[0])
+        world.clock.run(1)
+        assert subscriber.taken == 1
