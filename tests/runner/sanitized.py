@@ -2,7 +2,8 @@
 """Runs the end-to-end tests of the gate, the link and the C library under ASan and UBSan.
 
 The tests get an overlay of build-test, in which scripts start the programs of build-asan. The
-router, and the library that Python loads, remain those of build-test.
+router, and the library that Python loads, remain those of build-test. Some client histories run
+with the core of build-asan.
 """
 from __future__ import annotations
 
@@ -10,6 +11,7 @@ import pathlib
 import re
 import shlex
 import shutil
+import subprocess
 from collections.abc import Sequence
 
 from runner.builds import ADDRESS, OPTIMIZED, PYTHON_SUITE
@@ -20,6 +22,8 @@ from runner.suites import PARALLEL, run_pytest
 PROGRAM = re.compile(r".*/(posthaste-(gate|link)|c-client-\w+|client-adapter|example-[\w-]+)")
 LIBRARY = "tools/client/c"
 POSIX_LIBRARY = "tests/e2e/c_client/posix"  # its tests select it with LD_LIBRARY_PATH
+SIMULATED_CORE = "tests/sim/libclient-simulation.so"
+HISTORIES = "tests/sim/protocol/test_client_simulation.py"
 SAMPLE = ("gate/test_gate.py", "link/test_link_streams.py", "link/test_link_trust.py",
           *(f"c_client/test_c_{name}.py"
             for name in ("calls", "closing", "offers", "transport", "wakeups")))
@@ -40,6 +44,7 @@ REPORT_LINE = re.compile(r"^.*(Sanitizer|runtime error:).*", re.M)
 def sanitized_targets(sample: bool) -> list[str]:
     """What the tests need from build-asan, which must be configured."""
     programs = [name for name in ADDRESS.targets([PYTHON_SUITE]) if PROGRAM.fullmatch(name)]
+    programs.append(SIMULATED_CORE)
     if sample:
         return [name for name in programs if not name.startswith("tools/client/")]
     return [*programs, f"{POSIX_LIBRARY}/libposthaste.so.1"]
@@ -93,6 +98,19 @@ def check_reports(report: Report, part: str, reports: pathlib.Path) -> None:
             report.count(f"{part}: sanitizer report", Cases(failed=1, failures=(failure,)), log)
 
 
+def run_histories(report: Report, part: str, count: int, reports: pathlib.Path) -> None:
+    """Python is not instrumented, so it must preload the runtime, and its leaks do not count."""
+    runtime = subprocess.run([ADDRESS.compiler, "-print-file-name=libclang_rt.asan-x86_64.so"],
+                             check=True, capture_output=True, text=True).stdout.strip()
+    options = [f'{name}={value}:detect_leaks=0:log_path="{reports}/report"'
+               for name, value in SANITIZERS.items()]
+    run_pytest(report, f"{part}: client histories", f"{part}-histories",
+               ["-k", "keep_the_contract and first", HISTORIES], privileged=False,
+               inside=["env", f"LD_PRELOAD={runtime}", *options, "POSTHASTE_FIRST_SEED=1000",
+                       f"POSTHASTE_HISTORIES={count}",
+                       f"POSTHASTE_SIMULATED_CORE={ADDRESS.folder / SIMULATED_CORE}"])
+
+
 def run_sanitized(report: Report, part: str) -> None:
     """Runs asan-e2e, or asan-sample, which shares the CPUs with other steps."""
     sample, overlay = part == "asan-sample", ADDRESS.folder / part
@@ -102,4 +120,5 @@ def run_sanitized(report: Report, part: str) -> None:
     run_pytest(report, f"{part}: Python tests", part,
                [*selection, "-k", f"not ({' or '.join(EXCLUDED)})",
                 *(f"tests/e2e/{path}" for path in (SAMPLE if sample else ALL))], build=overlay)
+    run_histories(report, part, 24 if sample else 240, reports)
     check_reports(report, part, reports)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The site and the client cores that simulations run. See tests/README.md."""
+import os
 
 import pytest
 
@@ -18,7 +19,8 @@ def default_site(build):
 @pytest.fixture(name="core", scope="session")
 def class_of_the_cores(build):
     routers.Cluster.build = build
-    return c_core.core_of(build / "tests/sim/libclient-simulation.so")
+    return c_core.core_of(os.environ.get("POSTHASTE_SIMULATED_CORE") or
+                          build / "tests/sim/libclient-simulation.so")
 
 
 @pytest.fixture(name="earlier_core", scope="session")
