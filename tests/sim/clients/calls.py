@@ -47,6 +47,7 @@ class Call:
     work: float = 0.0  # seconds of the handler
     answer_size: int = 8
     parts: int = 0
+    joined_bytes: int = 0  # of a reply without parts, which the handler sends ahead of the rest
     part_pause: float = 0.0  # of the caller
     text: bytes = b""  # that a policy looks for
     text_at: int = 8

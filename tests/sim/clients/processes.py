@@ -193,8 +193,10 @@ class Process:
             call.parts_ahead = max(call.parts_ahead, sent - call.parts_taken)
         call.was_wanted = self.core.is_wanted(request, now)
         if (code := self._failure_code(call)) is None:
-            self.core.reply(request, data_of(call.number, call.answer_size), call.headers, True,
-                            now)
+            data = data_of(call.number, call.answer_size)
+            if ahead := call.joined_bytes * (call.was_wanted and not call.parts):
+                self.core.reply(request, data[:ahead], {}, False, now)
+            self.core.reply(request, data[ahead:], call.headers, True, now)
         else:
             self.core.fail(request, code, now)
         self.core.release(request)

@@ -16,7 +16,8 @@ CALL_OPTIONS = {
     "headers": ({"empty": ""}, {"long": "x" * 3_000}), "size": SIZES, "conversation": (1, 3)}
 REQUEST_OPTIONS = {
     "repeat": REPEATS, "repeats_max": (0, 1, 5), "failure": ("", "not-found"),
-    "work": (0.002, 0.07, 0.3, 2.5), "answer_size": SIZES[:-3], "parts": (1, 5)}
+    "work": (0.002, 0.07, 0.3, 2.5), "answer_size": SIZES[:-3], "parts": (1, 5),
+    "joined_bytes": (4, 2_000)}
 AGENT_OPTIONS = {
     "name": (b"agent", "ä".encode() * 127), "lease_ms": (5_000, 60_000),
     "mtu": (1_280, 1_500, 9_216), "key_file": (True,), "notify": (True,), "binding": (True,),
@@ -25,7 +26,8 @@ AGENT_OPTIONS = {
 # One value applies to the whole history.
 SHARED_OPTIONS = {
     "slots": (1, 1, 2, 5), "pattern": ("j*", "j?[a-c]"), "secret_file": (True,),
-    "rate_limit": (1_000, 5_000), "to_provider": (True,), "conversation_names": (True,)}
+    "rate_limit": (1_000, 5_000), "to_provider": (True,), "conversation_names": (True,),
+    "old_routers": (True, False)}
 OPTIONS = CALL_OPTIONS | REQUEST_OPTIONS | AGENT_OPTIONS | SHARED_OPTIONS
 
 

@@ -18,6 +18,7 @@ class Swarm:
         steps = ACTIVITIES + (DISRUPTIONS + OPERATIONS) * options.get("faults", True)
         self.draws = Draws(seed, [step.__name__ for step in steps], density)
         super().__init__(seed, cores, **options)
+        self.world.script.is_old = bool(self.draws.shared["old_routers"])
         for step in steps:
             if step.__name__ in self.draws:
                 step(self)

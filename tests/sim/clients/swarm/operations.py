@@ -2,11 +2,13 @@
 """What an operator may do to agents and routers during a history, and what must follow."""
 import math
 
+from ..calls import Call
 from ..history import JOB, SECONDS
 from ..wire import REGISTER
+from .program import BLOCKED
 
 PROBE_SECONDS = 0.1  # for the response to a slot probe to reach its caller
-FAILOVER_SECONDS = 2.5
+FAILOVER_SECONDS, REVOCATION_SECONDS = 2.5, 3
 
 
 def agent_drain(history):
@@ -58,10 +60,36 @@ def router_outage(history):
     clock.after(random.uniform(0, SECONDS / 2), stop)
 
 
-def reload(history):
-    cluster = history.world.cluster
-    history.clock.after(history.random.uniform(0, SECONDS), cluster.reload,
-                        {"policy unused": {"expression": "<never sent>", "action": "drop"}})
+def new_policy(history):
+    """It drops some published messages."""
+    history.clock.after(history.random.uniform(0, SECONDS), history.world.cluster.reload,
+                        {"policy blocked": {"expression": BLOCKED.decode(), "action": "drop"}})
 
 
-OPERATIONS = (agent_drain, agent_remove, router_outage, reload)
+def throttling(history):
+    """For a while, the rate limit is far below the traffic."""
+    at, history.had_silence = history.random.uniform(0, SECONDS), True
+    for after, limit in ((at, 30), (at + 1.5, history.draws.shared["rate_limit"])):
+        history.clock.after(after, history.world.cluster.reload,
+                            {"port edge": {"agent_messages_per_second": limit}})
+
+
+def revocation(history):
+    """The tenant of one more caller is removed from `accept_from` while its requests are open."""
+    clock, calls = history.clock, []
+
+    def ask(caller):
+        calls.extend(caller.call(Call(JOB, timeout=10, work=0.7)) for _ in range(12))
+        clock.after(0.5, history.world.cluster.reload, {"tenant a": {"accept_from": "a"}})
+        clock.after(10, check, clock.now + 0.5)
+
+    def check(since):
+        for call in calls:
+            for at, provider in call.begun:
+                assert at < since + REVOCATION_SECONDS or not provider.was_undisturbed(since) or \
+                    history.world.cluster.crashed_at, f"{call} has started although it is forbidden"
+    if history.draws.shared["secret_file"]:
+        history.plan(ask, [history.world.start("c", tenant="b")])
+
+
+OPERATIONS = (agent_drain, agent_remove, router_outage, new_policy, throttling, revocation)

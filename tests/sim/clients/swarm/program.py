@@ -13,6 +13,7 @@ from .draws import CALL_OPTIONS, REQUEST_OPTIONS
 
 TOPIC = "news"
 UNRELIABLE = b"unreliable"  # begins a message that may be lost or duplicated
+BLOCKED = b"<blocked>"  # an operator may add a policy against it
 BUSY_UNTIL = 14.0  # then handlers take no time, so that each backlog ends before the long timeouts
 LARGE_BYTES = 500_000  # of drawn payloads for one caller, which keeps a history quick
 
@@ -23,7 +24,8 @@ class Program(SlottedProcess):
     def __init__(self, world, core, offers, like, link):
         draws = self.draws
         self.job_offer = draws.shared["pattern"] or JOB
-        self.options = like.options if like else self._draw_options(world, "a" if offers else "b")
+        tenant = link.pop("tenant", "a" if offers or "revocation" in draws else "b")
+        self.options = like.options if like else self._draw_options(world, tenant)
         self.lease = self.options.lease_ms / 1_000
         self.disturbed_at = -math.inf  # when its links or gates last lost a frame
         self.renewals = []  # (sent, acknowledged): the times of its registers and heartbeats
@@ -110,6 +112,7 @@ class Program(SlottedProcess):
         context = self.draws.value("priority", 5), self.draws.value("traceparent", "")
         for size in sizes:
             data = data_of(100_000 * self.world.processes.index(self) + len(self.published), size)
+            data += BLOCKED * (self.draws.random.random() < 0.02)
             self.published.append((data, *context))
             self.core.send_to_all(TOPIC, data, self.clock.now, *context)
 
