@@ -256,7 +256,6 @@ void Router::add_agents() {
     auto& workers = get<Workers>();
     auto& io = get<FrameIo>();
     auto& store = get<StoreModule>();
-    const auto& ports = get<Ports>();
     auto& neighbours = get<NeighboursModule>();
     auto& routes = get<RoutesModule>();
     FibMaintenance& maintenance = get<LookupModule>().fib_maintenance();
@@ -267,7 +266,7 @@ void Router::add_agents() {
                                           workers,
                                           io,
                                           events_,
-                                          ports,
+                                          get<Ports>(),
                                           neighbours,
                                           store,
                                           spare_threads_});
