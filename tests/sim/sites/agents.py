@@ -152,7 +152,7 @@ class Running:
 class VirtualProcesses(Processes):
     def __init__(self, site: VirtualSite, record: VirtualRecord,
                  traffic: Mapping[str, Sequence[Traffic]],
-                 settings: Mapping[str, Mapping[str, object]]) -> None:
+                 settings: Mapping[str, dict[str, Any]]) -> None:
         super().__init__(site, record.roster)
         self.record = record
         self.clock = site.lab.clock

@@ -76,6 +76,7 @@ void Provider::reply(const Job& job, std::string_view data) {
 bool Provider::advance(Job& job) {
     if (ph_core_deadline(job.request) <= now_us()) {
         Process::running().say("dropped " + job.label);
+        slots_free_at_ = handlers_.slots == 0 ? 0 : now() + 50 * kMillisecond;
         return true;
     }
     if (now() < job.ready_at) {
@@ -112,7 +113,7 @@ Time Provider::work() {
         due = std::min(due, job.due > now() ? job.due : now() + 100 * kMillisecond);
         return false;
     });
-    return due;
+    return now() < slots_free_at_ ? std::min(due, slots_free_at_) : due;
 }
 
 }  // namespace posthaste::sim

@@ -30,7 +30,7 @@ class Provider {
     // Returns when to call it again.
     [[nodiscard]] Time work();
 
-    [[nodiscard]] bool is_idle() const { return jobs_.empty(); }
+    [[nodiscard]] bool is_idle() const { return jobs_.empty() && now() >= slots_free_at_; }
 
   private:
     struct Job {
@@ -49,6 +49,7 @@ class Provider {
     ph_core* core_;
     Handlers handlers_;
     std::list<Job> jobs_;
+    Time slots_free_at_ = 0;  // the library polls for requests that were freed without a reply
 };
 
 }  // namespace posthaste::sim
