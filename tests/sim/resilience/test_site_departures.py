@@ -305,3 +305,21 @@ def test_a_draining_provider_stays_to_refuse_a_request_lost_in_a_power_cut(
         lost = caller.calls[1]
         assert (lost.outcome, len(lost.arrivals), provider.process.poll()) == ("ok", 1, 0)
         assert lost.arrivals[0].process is not provider.recorded
+
+
+def test_turns_that_a_closing_provider_has_refused_survive_a_later_loss(build):
+    """The first refusal moves all turns, while the copies of the others are still unanswered."""
+    with opened(build, 1, Scenario(routers=1, distance=0.05)) as (site, agents):
+        site.start()
+        provider = agents.guest("provider", capability=WORK, slots=1).opened()
+        turns = Traffic("request", (WORK,), sizes=(300,), conversations=(1,), burst=3, turns=1,
+                        repeat=Repeat.NEVER)
+        caller = agents.guest("caller", host=DISTANT_HOST).opened().add(turns)
+        agents.clock.let_pass(2)
+        agents.guest("provider", capability=WORK, host=HOST).opened()
+        with site.faults.impair(f"h{HOST}", loss=1.0, longer_than=350):
+            caller.add(turns)
+            provider.process.send_signal(signal.SIGTERM)
+            agents.clock.let_pass(1.5)
+        agents.clock.let_pass(5)
+        assert [(call.outcome, len(call.arrivals)) for call in caller.calls] == [("ok", 1)] * 6

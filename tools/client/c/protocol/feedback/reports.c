@@ -279,6 +279,7 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     struct link picked;
     list_clear(&picked);
     const bool is_final = is_handed_over(delivery);
+    const bool is_closing = code == DRAINING && (delivery->path->queue.flags & IS_DRAINING) != 0;
     ++delivery->retry.bounces;
     if (is_numbered(delivery)) {
         pick_open(&picked, delivery->sequence);
@@ -287,7 +288,9 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     }
     for (struct link* at = picked.next; at != &picked; at = at->next) {
         struct delivery* const each = OWNER(at, struct delivery, picked);
-        each->copies.maybe_elsewhere |= may_have_arrived(each) && !is_final;
+        /* All copies of such a request went to this provider, which accepts nothing any more. */
+        const bool is_refused = is_closing && each->role == A_REQUEST && each->repeat == PH_NEVER;
+        each->copies.maybe_elsewhere |= may_have_arrived(each) && !is_final && !is_refused;
         each->copies.open = 0;
     }
     deliveries_move(core, &picked, delivery->path, code, !is_for_any(delivery));
