@@ -36,7 +36,7 @@ def traceparent(dice: random.Random) -> str:
 
 
 # The settings of simulator/programs/agent.h and provider.h.
-AGENT: Draws = {"lease": one_of(20.0, 60.0, 300.0), "mtu": one_of(1_280, 1_400, 1_500, 9_000)}
+AGENT: Draws = {"lease": one_of(20.0, 60.0, 300.0), "mtu": one_of(1_280, 1_400, 1_452, 1_500)}
 HANDLERS: Draws = {"duration": one_of(0.002, 0.02, 0.3), "failures": one_of(0.02, 0.2, 1.0),
                    "failure_code": one_of("not-found"), "load": one_of(1, 500, 1_000)}
 # The fields of Traffic.
