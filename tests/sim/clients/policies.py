@@ -83,7 +83,9 @@ class PolicedHistory(History):
                 continue
             if call.text == DIVERTED and call.repeat != "never":
                 assert len(takers) == 1, f"{call} was not redirected once"
-                assert call.outcome in ("ok", "some failed"), f"{call} ended with {call.outcome}"
+                expected = "ok" if call.failure is None else "Failed"
+                assert call.outcome in (expected, "some failed"), \
+                    f"{call} ended with {call.outcome}"
             elif call.text == DROPPED and call.timeout:
                 # A pack that goes apart may have had a verdict on its way.
                 outcomes = ("Refused", "Gone")[:1 + (not self.world.script.struck_max)]
