@@ -199,6 +199,17 @@ def test_dropped_long_messages_leave_room_for_a_harmless_one(scene):
     assert scene.seconds("job", 2 * MIB) < 0.2
 
 
+@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
+@pytest.mark.parametrize("size", [100, 100_000])
+def test_a_restarted_message_with_headers_gets_its_verdict(scene, size):
+    """The router holds a first fragment with a match until it knows where the headers begin."""
+    scene.seconds(scene.provider.id)
+    scene.script.datagram_bytes = 1_300  # after `too-large`, only the first fragment is sent
+    call = scene.ask(scene.provider.id, size, text=DIVERTED, headers={"long": "x" * 3_000})
+    scene.settle()
+    assert call.outcome == "ok" and scene.scanner.received == [call]
+
+
 @pytest.mark.parametrize("text", [b"", DIVERTED])
 def test_a_long_message_begins_again_after_each_reload(scene, text):
     scene.caller.up.bits_per_second = 2e7

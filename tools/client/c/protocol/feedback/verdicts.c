@@ -149,6 +149,10 @@ static void begin_again(ph_core* core, struct delivery* delivery, const struct f
     if (!delivery_divide(core, delivery)) {
         delivery->fragments.bytes = before;
     }
+    /* The router may hold the first fragment until it knows where the headers begin. */
+    if (delivery->header_bytes != 0 && attempt_of(error) != 0) {
+        delivery->fragments.mode = SEND_ALL;
+    }
 }
 
 bool verdicts_error(ph_core* core, struct delivery* delivery, const struct frame* error) {
