@@ -6,7 +6,7 @@ import pytest
 
 from sim.clients.calls import Call
 from sim.clients.mixes import HISTORIES, seeds_in_parts
-from sim.pool.replicas import JOB, RECALLED, Pool, providers_of, signal_of
+from sim.pool.replicas import JOB, RECALL, RECALLED, Pool, providers_of, signal_of
 
 
 def test_the_queue_of_a_draining_provider_moves_even_to_a_full_one(pool):
@@ -152,6 +152,25 @@ def test_a_handover_moves_no_turn_behind_later_ones_that_left_at_a_withdrawal(po
     old.leave(handover=True)
     pool.settle()
     assert (old.received, new.received) == (turns, [later])
+
+
+@pytest.mark.parametrize("starts_at_old", [False, True])
+def test_a_conversation_that_loses_its_provider_waits_for_its_recalls(pool, starts_at_old):
+    old = pool.add()
+    turns = [pool.ask(1.5 if starts_at_old else 5, conversation=7), pool.ask(0, conversation=7)]
+    pool.clock.run(0.1)
+    new = pool.add(wait=0.1)
+    pool.script.lose = lambda datagram: signal_of(datagram) == RECALL
+    old.leave(handover=True, after=60)
+    pool.clock.run(0.6)
+    old.up.cut = True
+    pool.cluster.command("remove", old)
+    turns.append(pool.ask(0, conversation=7))
+    pool.clock.run(1)
+    pool.script.lose, old.up.cut = lambda datagram: False, False
+    pool.settle()
+    assert old.received + new.received == turns
+    assert providers_of(turns[1]) == [old if starts_at_old else new]
 
 
 def test_messages_to_an_id_continue_after_one_that_names_a_handed_over_capability(pool):

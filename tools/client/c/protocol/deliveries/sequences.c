@@ -32,6 +32,24 @@ bool delivery_start(ph_core* core, struct delivery* delivery) {
     return true;
 }
 
+/* A turn that the former provider gives back must still precede the waiting ones. */
+static bool awaits_recall(ph_core* core, const struct sequence* sequence) {
+    const struct path* const former = sequence->direct || list_is_empty(&core->moves.recalls)
+                                          ? NULL
+                                          : path_find(core, &sequence->receiver);
+    if (former == NULL) {
+        return false;
+    }
+    for (const struct link* at = former->deliveries.next; at != &former->deliveries;
+         at = at->next) {
+        const struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        if (each->sequence == sequence && is_being_recalled(each)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* One message after the other gets into the window, so that other conversations get their turns.
  * All wait until the first one has found a provider. */
 static bool may_send_next(const struct sequence* sequence) {
@@ -56,7 +74,8 @@ bool sequence_may_leave(const struct sequence* sequence, const struct path* prov
 }
 
 void sequence_advance(ph_core* core, struct sequence* sequence) {
-    while (!list_is_empty(&sequence->waiting) && may_send_next(sequence)) {
+    while (!list_is_empty(&sequence->waiting) && may_send_next(sequence) &&
+           !awaits_recall(core, sequence)) {
         struct delivery* const delivery =
             OWNER(list_take(&sequence->waiting), struct delivery, place.link);
         assert(delivery->sequence == sequence && !is_numbered(delivery));

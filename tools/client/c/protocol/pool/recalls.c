@@ -71,6 +71,9 @@ struct delivery* recall_responded(ph_core* core, struct path* peer, const struct
     delivery_forget_recall(request);
     if (response->kind == NOT_RECALLED || has_parts(request)) {
         request->mobility.kept_by = peer->incarnation;
+        if (request->sequence != NULL) {
+            sequence_advance(core, request->sequence);
+        }
         return request;
     }
     send_signal(core, request, RECALL_DONE);
