@@ -88,5 +88,6 @@ class PolicedHistory(History):
                     f"{call} ended with {call.outcome}"
             elif call.text == DROPPED and call.timeout:
                 # A pack that goes apart may have had a verdict on its way.
-                outcomes = ("Refused", "Gone")[:1 + (not self.world.script.struck_max)]
+                script = self.world.script
+                outcomes = ("Refused", "Gone")[:1 + (script.is_old or not script.struck_max)]
                 assert call.outcome in outcomes, f"{call} has ended with {call.outcome}"
