@@ -70,6 +70,9 @@ class Settling {
         }
     }
 
+    // Agents also leave a cut-off router that knows of no better one, if they cannot reach it.
+    void note_cut_off(std::uint64_t now_ms) noexcept { knows_moves_at_ms_ = now_ms + kSettleMs; }
+
     // The control thread runs. If it has stood still, agents may have left for other routers.
     void note_cycle(std::uint64_t now_ms) noexcept {
         if (cycle_ms_ && now_ms >= *cycle_ms_ + kPauseMs) {

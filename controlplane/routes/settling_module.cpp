@@ -19,6 +19,9 @@ bool SettlingModule::poll(Phase phase, std::uint64_t now_ms) {
         const dataplane::ForwardingState& state = parts_.publisher.state();
         settling_.note_service(
             state.gives_agents_away, state.condition == routing::RouterCondition::no_moves, now_ms);
+        if (state.condition == routing::RouterCondition::cut_off) {
+            settling_.note_cut_off(now_ms);
+        }
         update(now_ms);
     }
     return false;

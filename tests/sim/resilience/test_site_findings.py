@@ -180,6 +180,25 @@ def test_an_agent_that_has_moved_to_a_masked_router_does_not_count_as_stopped(bu
         assert stream.outcome == "ok"
 
 
+def test_an_agent_that_has_moved_in_a_partition_does_not_count_as_stopped_after_it(build):
+    """Both routers were cut off, so neither gave its agents away. Paths return before claims."""
+    with opened(build, 1, Scenario(routers=2)) as (site, agents):
+        site.start()
+        provider, caller = agents.guest("provider", R1, R2), agents.guest("caller", R1, host=22)
+        agents.clock.let_pass(3)
+        with site.faults.cut(1, "fabric", "mgmt"):
+            with site.faults.drop('iifname "e1" oifname "h9"'):
+                agents.restart(provider.name)
+                agents.clock.let_pass(3)
+            caller.call("send", provider.name, timeout=0.5)  # r1 finds its former port closed
+            agents.clock.let_pass(9)
+        agents.clock.wait_until(lambda: "answers at" in site.routers[1].log_text()[-400:],
+                                pause=0.005)
+        request = caller.call("request", provider.name)
+        agents.clock.wait_until(lambda: request.outcome, pause=0.1)
+        assert request.outcome == "ok"
+
+
 @pytest.mark.parametrize("seconds", [9, 20, 40])
 def test_a_path_returns_soon_to_a_router_that_started_without_its_fabric(build, seconds):
     with opened(build, 1, Scenario()) as (site, agents):
