@@ -41,6 +41,17 @@ def test_a_provider_that_has_closed_is_gone_also_if_pings_get_lost(scene, repeat
     assert (call.outcome, len(call.begun)) == (outcome, begun) and seconds_of(call) < 6
 
 
+def test_a_message_that_awaits_its_second_provider_ends_as_closed(scene):
+    call = scene.ask(is_request=False, headers={"needs": "a probe"})
+    scene.script.lose = lambda datagram: call.begun and datagram[16:32] == scene.caller.id
+    scene.await_begun(call).kill()
+    for provider in scene.providers:
+        provider.stall(10)
+    finish(scene, scene.caller, 2)
+    scene.settle()
+    assert call.outcome == "Closed"
+
+
 @pytest.mark.parametrize("by, conversation", [("id", None), ("id", 1), ("name", 1), ("name", None)])
 def test_each_message_of_a_stream_has_its_own_timeout(scene, by, conversation):
     to = "job" if by == "name" else scene.providers[0].id

@@ -284,7 +284,9 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
 
 void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code) {
     delivery->code = code;
-    delivery_finish(core, delivery, is_undelivered(delivery) ? code : PH_GONE, NULL);
+    const bool is_accurate =
+        is_undelivered(delivery) || (code != PH_OK && ph_may_have_arrived(code));
+    delivery_finish(core, delivery, is_accurate ? code : PH_GONE, NULL);
 }
 
 void questions_fail(ph_core* core, const struct path* peer) {
