@@ -112,6 +112,15 @@ def test_a_recall_that_names_another_capability_is_refused(pool):
     assert (first.sent[NOT_RECALLED], providers_of(call)) == (1, [first])
 
 
+def test_a_request_without_retries_fails_if_its_provider_dies_during_a_recall(pool):
+    first, call = queued_behind(pool, 5, repeat="never")
+    pool.script.lose = lambda datagram: signal_of(datagram) == RECALL
+    pool.add(wait=0.5)
+    first.kill()
+    pool.settle()
+    assert (pool.caller.sent[RECALL] != 0, call.outcome, call.begun) == (True, "Gone", [])
+
+
 def test_the_router_selects_again_after_a_slow_recall(pool):
     first, call = queued_behind(pool, 5)
     pool.script.lose = lambda datagram: signal_of(datagram) == RECALLED

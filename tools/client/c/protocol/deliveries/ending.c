@@ -238,7 +238,7 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
         return;
     }
     struct path* const path = delivery->path;
-    const bool in_hand = delivery->state == IN_HAND, has_recall = is_being_recalled(delivery);
+    const bool in_hand = delivery->state == IN_HAND, has_recall = delivery->mobility.recall != NULL;
     delivery->route.last_receiver = last_receiver_of(delivery); /* also if that has refused it */
     delivery_close(core, delivery, error == PH_OK);
     if (delivery->sequence != NULL) {
