@@ -204,7 +204,11 @@ FragmentDecision Examiner::decide(LongMessage& message,
             is_unsearched && (arrival.is_new || message.is_enforced)
                 ? search_.search_early(message, fragment.index, fragment.frame.payload())
                 : 0;
-        arrival.is_suspect = suspected != 0;
+        // Only its headers delay the search of such a fragment. A certain match passes as it would
+        // without them, since held fragments could fill the sender's window.
+        const bool is_in_order =
+            has_library_headers(message.form) && fragment.index < message.ready;
+        arrival.is_suspect = (suspected & ~(is_in_order ? message.matched : 0)) != 0;
         judge(message);
         // The rest may never come. After the refusal, each record comes alone for its own verdict.
         if (arrival.is_suspect && !arrival.is_new && awaits_first_report(fragment) &&
