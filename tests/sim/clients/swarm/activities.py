@@ -90,6 +90,18 @@ def handover(history):
     history.plan(hand_over, history.providers[1:3])
 
 
+def graceful_exit(history):
+    def drain(process):
+        process.core.drain(history.clock.now)
+        process.later(history.random.choice((0, 0.05, 1)), close, process)
+
+    def close(process):
+        if process.is_open():
+            process.gone_at = history.clock.now
+            process.core.finish(LONG, history.clock.now)
+    history.plan(drain, history.providers[1:3])
+
+
 def abrupt_end(history):
     def end(process):
         process.gone_at = history.clock.now
@@ -183,4 +195,4 @@ def slow_reader(history):
 
 ACTIVITIES = (busy_pool, changing_offers, publish, flush, send_once, datagrams, queries,
               slow_reader)
-DISRUPTIONS = (withdrawal, handover, abrupt_end, crash)
+DISRUPTIONS = (withdrawal, handover, graceful_exit, abrupt_end, crash)
