@@ -39,6 +39,18 @@ def test_packs_streams_and_headers_pass_a_black_hole_that_opens_later(scenes):
     assert [call for call in scene.providers[0].received if not call.is_request] == posted
 
 
+@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
+def test_a_backlog_that_is_fragmented_anew_completes_one_message_after_another(scenes):
+    scene = scenes(delay=0.03)
+    to = scene.providers[0].id
+    scene.seconds(to)
+    narrow(scene.caller, 1_300)
+    before = scene.caller.up.datagrams
+    calls = [scene.ask(to, 3_000) for _ in range(300)]
+    assert scene.clock.run(10, lambda: calls[29].begun)
+    assert scene.caller.up.datagrams - before < len(calls)
+
+
 @pytest.mark.parametrize("by_id", [True, False])
 def test_a_larger_size_is_found_again(scenes, by_id):
     scene = scenes()

@@ -231,7 +231,9 @@ static void send_more(ph_core* core,
                       const struct received* has) {
     delivery->fragments.limit =
         (unsigned)latest(delivery->fragments.limit, earlier(limit, delivery->fragments.count));
-    if (delivery->fragments.mode == SEND_FIRST_ONLY ||
+    /* It has had its turn. At the end of the queue, all messages would be half sent at once. */
+    const bool resumes = delivery->fragments.mode == SEND_FIRST_ONLY;
+    if (resumes ||
         (delivery->fragments.in_flight == 0 && list_is_empty(&delivery->fragments.lost) &&
          delivery->fragments.first == FIRST_NOT_DUE &&
          delivery->fragments.sent >= delivery->fragments.limit)) {
@@ -247,7 +249,7 @@ static void send_more(ph_core* core,
         }
     }
     delivery->retry.wait = 0;
-    delivery_enqueue(core, delivery, false);
+    delivery_enqueue(core, delivery, resumes);
 }
 
 static void not_seen(ph_core* core, struct delivery* delivery, const struct report* r) {
