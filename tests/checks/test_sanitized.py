@@ -54,6 +54,7 @@ def test_a_defect_in_the_library_fails_the_step(builds, monkeypatch, capsys, def
     monkeypatch.setattr(sanitized, "ADDRESS", builds[1])
     monkeypatch.setattr(Build, "targets", lambda *_: [PROGRAM, "controlplane/posthaste"])
     monkeypatch.setattr(sanitized, "run_pytest", careless_test)
+    monkeypatch.setattr(sanitized, "run_histories", lambda *_: None)
     report = Report()
     sanitized.run_sanitized(report, "asan-sample")
     assert report.end() == status
