@@ -41,7 +41,8 @@ inline constexpr std::array<std::string_view, 5> kFecNames = {
 // mode (ice_phy_conf_link).
 [[nodiscard]] int set_fec(std::uint16_t ethdev, Fec fec);
 
-struct LinkStatus {
+// Aligned, since clang otherwise needs libatomic for an atomic of it.
+struct alignas(8) LinkStatus {
     std::uint32_t mbps = 0;  // 0: unknown
     bool up = false;
     Fec fec = Fec::unchanged;  // unchanged: unknown
