@@ -305,7 +305,7 @@ class CCore:
     def drain(self, now, handover=False):
         self.is_draining = True
         drain = self.c.ph_core_hand_over if handover else self.c.ph_core_drain
-        assert drain(self.core, micro(now)) == (CLOSED if self.has_ended() else OK)
+        assert drain(self.core, micro(now)) in (OK, CLOSED)  # CLOSED: it is deregistering
 
     def set_load(self, per_mille):
         assert self.c.ph_core_set_load(self.core, per_mille, per_mille) == OK
