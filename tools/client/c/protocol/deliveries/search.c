@@ -211,7 +211,7 @@ static void choose_another(ph_core* core, struct search* search, const struct li
         chosen = is_other(core, search, &provider->id) ? provider : NULL;
     }
     search_end(core, search);
-    if (chosen != NULL) {
+    if (chosen != NULL && !has_parts(request)) { /* a part may have arrived during the query */
         replace_provider(core, request, &chosen->id);
     }
 }
