@@ -6,7 +6,7 @@ import pytest
 
 from sim.clients.calls import data_of
 from sim.clients.network import Link
-from sim.clients.wire import DRAINING
+from sim.clients.wire import DRAINING, QUERY
 from sim.protocol.test_client_simulation import Scene
 
 
@@ -39,6 +39,17 @@ def test_a_provider_that_has_closed_is_gone_also_if_pings_get_lost(scene, repeat
     scene.clock.after(0.7, setattr, scene.caller.up, "cut", False)
     scene.settle()
     assert (call.outcome, len(call.begun)) == (outcome, begun) and seconds_of(call) < 6
+
+
+def test_a_stream_that_resumes_during_the_search_for_another_provider_stays(scene):
+    call = scene.ask(work=3.2, parts=600, part_pause=0.005, repeat="if-silent")
+    provider = scene.await_begun(call)
+    provider.up.cut = True
+    scene.script.answers = lambda _, frame: [] if frame[3] == QUERY and not call.parts_taken \
+        else None
+    scene.clock.after(3, setattr, provider.up, "cut", False)
+    scene.settle()
+    assert (call.outcome, len(call.begun)) == ("ok", 1)
 
 
 def test_a_message_that_awaits_its_second_provider_ends_as_closed(scene):
