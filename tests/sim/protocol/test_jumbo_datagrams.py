@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Datagrams grow to 9,000 bytes where the path allows, and nothing is lost where it does not."""
 import contextlib
+import itertools
 
 import pytest
 
 from sim.clients.feeds import Audience
-from sim.clients.history import History
+from sim.clients.calls import Call
+from sim.clients.history import LONG, History
 from sim.clients.mixes import HISTORIES, OLD_CORE, seeds_in_parts
 from sim.clients.policies import DIVERTED, DROPPED, SCAN, PolicedHistory, Policies
 from sim.clients.routers import Cluster
@@ -237,6 +239,8 @@ def test_histories_keep_the_contract_while_jumbo_paths_shrink(cores, seeds, kind
             for process in random.sample(history.world.processes, 2):
                 history.clock.after(random.uniform(0, 6), narrow, process, STANDARD,
                                     [random.choice(("up", "down"))])
+            for caller, step in itertools.product(history.callers, range(3)):  # despite few bursts
+                caller.later(step * 0.05, caller.call, Call(history.steady.id, LARGE, timeout=LONG))
             history.run()
         longest = max(longest, *(each.down.longest for each in history.providers))
     assert longest == JUMBO
