@@ -49,7 +49,7 @@ const Ini kBase = {
      {{"device", "net_null0,no-rx=1"},
       {"addresses", "10.0.0.1/24, 2001:db8::1/64"},
       {"shared_address", "10.0.0.100"},
-      {"shared_address_interval_ms", "40000"}}},
+      {"shared_address_interval_ms", "100"}}},
     {"port edge1", {{"device", "net_null1,no-rx=1"}, {"addresses", "10.0.1.1/24"}}},
     {"port fabric0",
      {{"device", "net_null2,no-rx=1"}, {"role", "fabric"}, {"addresses", "172.16.0.1/24"}}},
@@ -127,7 +127,7 @@ const std::map<std::string, Change> kChanges = {
     {"port enforce", {"no", {{"agent_bytes_per_second", "777"}}}},
     {"port regex_patterns", {"yes"}},
     {"port shared_address_priority", {"77"}},
-    {"port shared_address_interval_ms", {"30000"}},
+    {"port shared_address_interval_ms", {"70"}},
     {"port shared_address_preempt", {"no"}},
     {"port shared_address_pseudo_header", {"no"}},
     {"port path_timeout_ms", {"7777", {}, "port fabric0"}},
@@ -261,7 +261,8 @@ Json worker_settings(LiveRouter& router) {
         {"state", {state.local_first, state.fan_out_max, state.priority_caps.lowest()}},
         {"ttls", {lifetimes.local_ms, lifetimes.remote_ms, worker.negatives_.ttl_ms_.load()}}};
     for (const dataplane::PortView& port : state.ports) {
-        all["ports"].push_back({port.rules.ipv4[0].to_text(),
+        // The port's own address is the last. The shared one precedes it once the router is master.
+        all["ports"].push_back({port.rules.ipv4.at(port.rules.ipv4_count - 1U).to_text(),
                                 port.rules.ipv6_count,
                                 port.rules.verify_checksum,
                                 static_cast<int>(port.source_check),
