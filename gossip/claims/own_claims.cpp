@@ -305,12 +305,14 @@ bool OwnClaims::is_newer(const Winner& claim, const ClaimBody& own, std::uint64_
                      there.mobility > own.mobility);
 }
 
-// Whether the claim that ended our session was withdrawn, and the agent has not returned here.
+// Whether the claim that ended our session was withdrawn or is draining, and the agent has not
+// returned here. Our claim would then win again.
 bool OwnClaims::has_left(const routing::AgentId& agent, const Superseded& session) const {
     const auto own = store_.own(agent);
     const auto there = store_.find(session.by, agent);
     return session.newer && own && own->body.since == session.since &&
-           store_.is_eligible(session.by) && (!there || there->gone);
+           store_.is_eligible(session.by) &&
+           (!there || there->gone || there->body.state == routing::AgentState::draining);
 }
 
 // A move raises both the count and the time, if the router knows the last claim. So a session that

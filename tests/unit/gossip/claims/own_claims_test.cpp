@@ -140,4 +140,22 @@ TEST(own_claims, a_stopped_session_ends_for_a_later_one_with_its_key) {
     EXPECT_EQ(own.take_superseded(2'000), agents) << "without a grace time";
 }
 
+TEST(own_claims, a_superseded_session_does_not_return_when_the_agent_drains_at_its_new_router) {
+    ClaimStore store(room_for(100), RouterId{1}, {1, 1}, hash_key(1));
+    OwnClaims own(store, {});
+    const std::vector agents{numbered_id(1)};
+    ASSERT_TRUE(own.attach(numbered_id(1), {.owner = kAgentKey}, 1'000));
+    claim_elsewhere(store, 1, 2'000);
+    own.note_changes(agents, 2'000);
+    ASSERT_TRUE(own.take_superseded(2'100).empty());
+
+    Entry drained = *store.find(RouterId{2}, numbered_id(1));
+    drained.body.state = posthaste::routing::AgentState::draining;
+    drained.version = 2;
+    ASSERT_TRUE(posthaste::support::put_snapshot(store, RouterId{2}, {{1, 1}, 2}, {drained}));
+    own.note_changes(agents, 2'200);
+    EXPECT_TRUE(own.is_over(numbered_id(1)));
+    EXPECT_EQ(own.take_superseded(2'200), agents);
+}
+
 }  // namespace
