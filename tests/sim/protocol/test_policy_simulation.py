@@ -110,6 +110,25 @@ def test_only_the_messages_of_a_pack_that_match_are_taken_out(scene, by, convers
             ["Refused" if call.text == DROPPED else "ok" for call in calls]
 
 
+@pytest.mark.parametrize("scenes", PAIRS[:2], indirect=True)  # this core sends
+@pytest.mark.parametrize("is_request", [False, True])
+def test_a_late_fragment_at_the_first_provider_does_not_end_a_redirect(scene, is_request):
+    scene.seconds(conversation=7)
+    scene.scanner.down.cut = True
+    frames = frames_to(scene.provider)
+    call = scene.ask(size=5_000, is_request=is_request, conversation=7, text=DIVERTED,
+                     text_at=5_000)
+    scene.clock.run(0.01)
+    fragment = next(frame for frame in frames if flags_of(frame) & FRAGMENT)
+    later = scene.ask(conversation=7)
+    scene.await_begun(later)
+    scene.provider.carry_down(0, fragment)
+    scene.clock.run(0.01)
+    scene.scanner.down.cut = False
+    scene.settle()
+    assert (call.outcome, scene.scanner.received) == ("ok", [call])
+
+
 def test_a_pack_that_has_arrived_before_its_policy_is_not_taken_again(scene):
     scene.seconds(scene.provider.id)
     scene.policies.remove()

@@ -416,11 +416,13 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report) {
     send_more(core, delivery, read16(report + 18), &has);
 }
 
-/* A request that was given back twice knows the earlier provider only by its sequence. */
+/* A request that was given back twice knows the earlier provider only by its sequence. A receiver
+ * also acknowledges a turn that it has skipped because that had left the sequence. */
 static bool is_from_former_provider(const struct delivery* delivery, const struct report* r) {
     return delivery->returned_by == r->peer->incarnation ||
-           (delivery->returned_by != 0 && delivery->sequence != NULL && r->bytes == RUN_BYTES &&
-            read32(r->details) != delivery->sequence->run);
+           (r->bytes == RUN_BYTES &&
+            (delivery->sequence == NULL ||
+             (delivery->returned_by != 0 && read32(r->details) != delivery->sequence->run)));
 }
 
 static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
