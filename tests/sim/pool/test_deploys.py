@@ -139,19 +139,39 @@ def test_no_turn_overtakes_one_that_was_queued_at_a_provider_that_has_ended(pool
     assert new.received == turns
 
 
-def test_a_handover_moves_no_turn_behind_later_ones_that_left_at_a_withdrawal(pool):
+def test_a_handover_moves_no_turn_behind_later_ones_that_have_left(pool):
     old = pool.add()
-    turns = [pool.ask(2, conversation=7) for _ in range(2)]
+    turns = [pool.ask(6, conversation=7) for _ in range(2)]
     pool.clock.run(0.1)
     new = pool.add()
-    old.later(0, old.core.withdraw, JOB, pool.clock.now)
-    pool.clock.run(0.1)
+    old.up.cut = True
+    pool.cluster.command("remove", old)
     later = pool.ask(0, conversation=7)
-    pool.clock.run(0.1)
-    old.core.offer(JOB, pool.clock.now)
+    assert pool.clock.run(1, lambda: later.begun)
+    old.up.cut = False
+    pool.clock.run(1.5)
     old.leave(handover=True)
     pool.settle()
     assert (old.received, new.received) == (turns, [later])
+
+
+@pytest.mark.parametrize("end", ["close", "crash", None])
+def test_after_a_withdrawal_a_conversation_leaves_behind_its_queued_turns(pool, end):
+    old = pool.add()
+    turns = [pool.ask(2, conversation=7) for _ in range(2)]
+    pool.clock.run(0.1)
+    new = pool.add(wait=0.1)
+    old.later(0, old.core.withdraw, JOB, pool.clock.now)
+    pool.clock.run(0.1)
+    turns.append(pool.ask(0, conversation=7))
+    pool.clock.run(0.5)
+    if end == "close":
+        old.core.finish(0.1, pool.clock.now)
+    elif end == "crash":
+        old.kill()
+    pool.settle()
+    assert new.received == (turns if end else turns[2:])
+    assert turns[1].begun[0][0] <= turns[2].begun[0][0]
 
 
 @pytest.mark.parametrize("starts_at_old", [False, True])

@@ -77,6 +77,16 @@ void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code) {
     }
 }
 
+static bool has_queued_turn(const ph_core* core, const struct order* order) {
+    for (const struct link* at = order->jobs.next; at != &order->jobs; at = at->next) {
+        const struct job* const job = OWNER(at, struct job, in_order);
+        if (job->stage == JOB_QUEUED && is_wanted(job, core->now)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool arrival_admit(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     if ((frame->flags & REPEATED) != 0 ||
@@ -90,6 +100,11 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
     }
     ph_error code = inbox_refusal(core, arrival);
     if (code == PH_OK && is_early(arrival) && !orders_have_room(core, arrival)) {
+        code = OVERLOADED;
+    }
+    /* After a withdrawal, the conversation stays while an earlier turn could still follow it. */
+    if (code == PH_UNKNOWN_CAPABILITY && arrival->order != NULL &&
+        has_queued_turn(core, arrival->order)) {
         code = OVERLOADED;
     }
     if (code != PH_OK) {
