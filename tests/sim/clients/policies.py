@@ -81,7 +81,7 @@ class PolicedHistory(History):
             assert all(each in allowed for each in takers), f"{call} has passed its policy"
             if self.faults or call.outcome == "cancelled" or call.timeout not in (LONG, None):
                 continue
-            if call.text == DIVERTED and call.repeat != "never":
+            if call.text == DIVERTED and self._retries_of(call):
                 assert len(takers) == 1, f"{call} was not redirected once"
                 expected = "ok" if call.failure is None else "Failed"
                 assert call.outcome in (expected, "some failed"), \
