@@ -20,7 +20,7 @@ class History:
     def __init__(self, seed, cores, process=None, lease=LEASE_SECONDS):
         self.world = world = self._make_world(seed, cores, process, lease)
         self.clock, self.random = world.clock, world.clock.random
-        self.kinds = sorted(cores)
+        self.kinds, self.is_mixed = sorted(cores), len(set(cores.values())) > 1
         self.callers = [self._start() for _ in range(2)]
         self.providers = [self._start([JOB]) for _ in range(3)]
         self.steady = self.providers[0]  # is never killed or drained
@@ -163,14 +163,17 @@ class History:
                    for each in self.providers)
 
     def check_order(self):
-        """But for requests that are done again: they have had their turn."""
+        """But for requests that are done again: they have had their turn. One that leaves a silent
+        provider may pass those that must stay, and with an earlier release also the others."""
         for process in self.providers:
-            last = {}
+            last = collections.defaultdict(lambda: -1)
             for call in process.received:
+                may_leave = call.repeat == "if-silent" and self._retries_of(call) != 0
                 if (key := self._conversation(call)) and call.begun[0][1] is process and \
-                        call.repeat != "if-silent" and not self._was_queued_at_restart(call):
-                    assert last.get(key, -1) < call.number, f"{last[key]} has overtaken {call}"
-                    last[key] = call.number
+                        not (may_leave and self.is_mixed or self._was_queued_at_restart(call)):
+                    latest = max(last[key, False], last[key, may_leave])
+                    assert latest < call.number, f"{latest} has overtaken {call}"
+                    last[key, may_leave] = call.number
 
     def _is_taken_for_gone(self, provider, call):
         """0.2.0 takes a provider that a restarted router lacks for deregistered. No caller knows of

@@ -123,6 +123,9 @@ void delivery_unbind(ph_core* core, struct delivery* delivery) {
     if (may_have_arrived(delivery)) {
         delivery->route.last_receiver = last_receiver_of(delivery);
     }
+    if (delivery->state == IN_HAND) {
+        list_remove(&delivery->place.link);
+    }
     flight_discard(core, delivery);
     delivery->fragments.mode = SEND_ALL;
     if (delivery->path != NULL) {

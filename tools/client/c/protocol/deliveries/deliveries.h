@@ -79,6 +79,11 @@ void sequence_advance(ph_core* core, struct sequence* sequence);
 void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived);
 /* Takes it out of its conversation's order. */
 void sequence_detach(ph_core* core, struct delivery* delivery);
+/* Whether it may leave a silent provider now. The turns of a conversation do so one at a time. */
+bool sequence_may_depart(const struct delivery* request);
+void sequence_depart(ph_core* core, struct delivery* request);
+/* Another provider has the request, or it has ended. */
+void sequence_end_departure(ph_core* core, struct delivery* request);
 /* Its provider has reported it, and will answer. */
 void take_in_hand(ph_core* core, struct delivery* request);
 

@@ -54,7 +54,7 @@ void search_replacement(ph_core* core, struct delivery* request) {
         has_repeats(request)) {
         search_end(core, request->search.running); /* the silent one will not say what it has */
     }
-    if (request->search.running == NULL && has_repeats(request) && !has_parts(request)) {
+    if (request->search.running == NULL && sequence_may_depart(request)) {
         add(core, request, is_direct(request) ? &request->path->id : NULL, 0);
     }
 }
@@ -195,7 +195,7 @@ static void ask(ph_core* core, struct search* search, const struct listing* list
  * conversation keeps its place, or the next turn could overtake it at the same provider. */
 static void replace_provider(ph_core* core, struct delivery* request, const ph_id* agent) {
     if (!is_numbered(request) || request->sequence->direct) {
-        sequence_detach(core, request);
+        sequence_depart(core, request);
     }
     delivery_reset(core, request);
     request->route.start = WHEN_RECEIVER_IS_KNOWN;
@@ -211,7 +211,8 @@ static void choose_another(ph_core* core, struct search* search, const struct li
         chosen = is_other(core, search, &provider->id) ? provider : NULL;
     }
     search_end(core, search);
-    if (chosen != NULL && !has_parts(request)) { /* a part may have arrived during the query */
+    /* A part may have arrived during the query, or an earlier turn may have departed. */
+    if (chosen != NULL && sequence_may_depart(request)) {
         replace_provider(core, request, &chosen->id);
     }
 }

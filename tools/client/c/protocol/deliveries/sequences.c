@@ -33,17 +33,12 @@ bool delivery_start(ph_core* core, struct delivery* delivery) {
 }
 
 /* A turn that the former provider gives back must still precede the waiting ones. */
-static bool awaits_recall(ph_core* core, const struct sequence* sequence) {
-    const struct path* const former = sequence->direct || list_is_empty(&core->moves.recalls)
-                                          ? NULL
-                                          : path_find(core, &sequence->receiver);
-    if (former == NULL) {
+static bool awaits_recall(const ph_core* core, const struct sequence* sequence) {
+    if (sequence->direct || list_is_empty(&core->moves.recalls)) {
         return false;
     }
-    for (const struct link* at = former->deliveries.next; at != &former->deliveries;
-         at = at->next) {
-        const struct delivery* const each = OWNER(at, struct delivery, route.in_path);
-        if (each->sequence == sequence && is_being_recalled(each)) {
+    for (const struct link* at = sequence->in_hand.next; at != &sequence->in_hand; at = at->next) {
+        if (is_being_recalled(OWNER(at, struct delivery, place.link))) {
             return true;
         }
     }
@@ -75,7 +70,7 @@ bool sequence_may_leave(const struct sequence* sequence, const struct path* prov
 
 void sequence_advance(ph_core* core, struct sequence* sequence) {
     while (!list_is_empty(&sequence->waiting) && may_send_next(sequence) &&
-           !awaits_recall(core, sequence)) {
+           sequence->departed == NULL && !awaits_recall(core, sequence)) {
         struct delivery* const delivery =
             OWNER(list_take(&sequence->waiting), struct delivery, place.link);
         assert(delivery->sequence == sequence && !is_numbered(delivery));
@@ -143,6 +138,60 @@ void sequence_detach(ph_core* core, struct delivery* delivery) {
     }
 }
 
+static bool may_replace_provider(const struct delivery* delivery) {
+    return delivery->repeat == PH_IF_SILENT && has_repeats(delivery) && !has_parts(delivery);
+}
+
+/* Returns the earliest turn at this provider that may leave it after silence, or NULL. */
+static struct delivery* next_to_depart(const struct sequence* sequence, const struct path* from) {
+    const struct link* const lists[] = {&sequence->in_hand, &sequence->open};
+    for (size_t i = 0; i < 2; ++i) {
+        for (struct link* at = lists[i]->next; at != lists[i]; at = at->next) {
+            struct delivery* const each = OWNER(at, struct delivery, place.link);
+            if (each->path == from && may_replace_provider(each)) {
+                return each;
+            }
+        }
+    }
+    return NULL;
+}
+
+bool sequence_may_depart(const struct delivery* request) {
+    const struct sequence* const sequence = request->sequence;
+    return may_replace_provider(request) &&
+           (sequence == NULL || sequence->basic ||
+            (sequence->departed == NULL && next_to_depart(sequence, request->path) == request));
+}
+
+void sequence_depart(ph_core* core, struct delivery* request) {
+    struct sequence* const sequence = request->sequence;
+    if (sequence != NULL && !sequence->basic) {
+        sequence->departed = request;
+        request->place.left = sequence;
+        ++sequence->users;
+    }
+    sequence_detach(core, request);
+}
+
+void sequence_end_departure(ph_core* core, struct delivery* request) {
+    struct sequence* const sequence = request->place.left;
+    if (sequence == NULL) {
+        return;
+    }
+    request->place.left = NULL;
+    sequence->departed = NULL;
+    --sequence->users;
+    struct delivery* const first = first_open(sequence);
+    if (first != NULL && first->state == EARLY) { /* its provider has woken up, and holds it */
+        delivery_repeat(core, first, EARLY, true);
+    }
+    struct delivery* const next = next_to_depart(sequence, path_find(core, &sequence->receiver));
+    if (next != NULL) {
+        timer_set(&core->deliveries.timers, &next->timer, core->now);
+    }
+    sequence_advance(core, sequence);
+}
+
 void take_in_hand(ph_core* core, struct delivery* request) {
     list_remove(&request->route.ready);
     delivery_set_state(request, IN_HAND);
@@ -154,5 +203,7 @@ void take_in_hand(ph_core* core, struct delivery* request) {
     ++core->deliveries.progress;
     if (request->sequence != NULL) {
         leave_sequence(core, request, true);
+        list_append(&request->sequence->in_hand, &request->place.link);
     }
+    sequence_end_departure(core, request);
 }

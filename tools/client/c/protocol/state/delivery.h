@@ -66,6 +66,7 @@ struct place {
 
     uint32_t turn;
     struct link link, parked;
+    struct sequence* left; /* the one whose `departed` it is */
 };
 
 /* The part that a delivery has in a batch. */
@@ -370,7 +371,9 @@ struct sequence {
     ph_id receiver;
     bool basic; /* the provider's client keeps no order, and takes nothing by its id */
     uint32_t run, next_turn;
-    struct link waiting, open;
+    struct link waiting, open, in_hand;
+    /* A request that has left a silent provider. The later turns wait until another has it. */
+    struct delivery* departed;
     /* Open ones that were refused for lack of room. Each that arrives lets two of them go. */
     struct link parked;
     uint64_t heard_at;

@@ -25,9 +25,13 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
         at = begin_tlv(at, TLV_LEAD, 0);
     }
     if (is_numbered(delivery)) {
+        const struct sequence* const sequence = delivery->sequence;
+        const uint32_t first = first_open(sequence)->place.turn;
+        const uint32_t departed =
+            sequence->departed != NULL ? sequence->departed->place.turn : first;
         at = begin_tlv(at, TLV_ORDER, ORDER_BYTES);
-        at = write32(write32(at, delivery->sequence->run), delivery->place.turn);
-        at = write32(at, first_open(delivery->sequence)->place.turn);
+        at = write32(write32(at, sequence->run), delivery->place.turn);
+        at = write32(at, precedes(departed, first) ? departed : first);
     }
     return (size_t)(at - tlvs);
 }

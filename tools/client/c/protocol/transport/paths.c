@@ -113,6 +113,7 @@ void sequence_open(ph_core* core, struct sequence* sequence, const ph_address* t
                                   .run = (uint32_t)random_id(core)};
     list_clear(&sequence->waiting);
     list_clear(&sequence->open);
+    list_clear(&sequence->in_hand);
     list_clear(&sequence->parked);
 }
 

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Requests that are retried after silence keep the order of their conversation."""
+import contextlib
+
+import pytest
+
+from sim.clients.wire import MESSAGE
+from sim.protocol.test_client_simulation import Scene
+
+
+@pytest.fixture(name="scene")
+def conversation_with_a_provider(cores):
+    with contextlib.closing(Scene(cores, ("c", "c")).begin(2)) as scene:
+        scene.silent = scene.await_begun(ask(scene))
+        scene.other, = (each for each in scene.providers if each is not scene.silent)
+        scene.silent.received.clear()
+        yield scene
+
+
+def ask(scene, repeat="if-silent", **options):
+    return scene.ask(conversation=7, repeat=repeat, timeout=20, **options)
+
+
+def lose_frames_for(scene, process, call, seconds):
+    until, label = scene.clock.now + seconds, b"%07d:" % call.number
+    scene.script.lose = lambda frame: (frame[3] == MESSAGE and frame[16:32] == process.id
+                                       and label in frame and scene.clock.now < until)
+
+
+@pytest.mark.parametrize("first_is_acknowledged", [False, True])
+def test_turns_reach_the_next_provider_in_order(scene, first_is_acknowledged):
+    scene.silent.down.cut = not first_is_acknowledged
+    turns = [ask(scene, work=1)]
+    scene.clock.run(0.1)
+    scene.silent.down.cut = scene.silent.up.cut = True
+    turns += [ask(scene) for _ in range(30)]
+    lose_frames_for(scene, scene.other, turns[0], 3)
+    scene.clock.run(5)
+    assert scene.other.received == turns
+
+
+def test_a_provider_that_resumes_starts_no_turn_while_an_earlier_one_is_on_its_way(scene):
+    scene.silent.down.cut = True
+    first, second = ask(scene), ask(scene, "if-gone")
+    lose_frames_for(scene, scene.other, first, 20)
+    scene.clock.after(2.8, setattr, scene.silent.down, "cut", False)
+    scene.settle()
+    assert scene.silent.received == [first, second]
+
+
+def test_a_turn_does_not_wait_for_one_that_must_stay_with_the_silent_provider(scene):
+    scene.silent.down.cut = scene.silent.up.cut = True
+    _, second = ask(scene, "if-gone"), ask(scene)
+    scene.clock.run(3)
+    assert (scene.other.received, second.outcome) == ([second], "ok")
