@@ -13,6 +13,7 @@ SECONDS = 6.0  # of calls and faults
 LONG = 25.0  # a timeout that outlasts all faults
 SLACK = 0.002  # seconds by which a timer may be late
 REPORT_SECONDS = 0.04  # until a report has passed the router, at most
+DEFAULT_RETRIES = 2
 JOB = "job"
 
 
@@ -232,7 +233,7 @@ class History:
     def _retries_of(call):
         if call.repeat == "never":
             return 0
-        return math.inf if call.repeats_max is None else call.repeats_max
+        return DEFAULT_RETRIES if call.repeats_max is None else call.repeats_max
 
     def check_progress(self):
         """A call with enough time fails only if a provider has gone, or does not exist. An agent
