@@ -7,12 +7,12 @@ import pytest
 from sim.clients.c_core import STRATEGIES
 from sim.clients.calls import Call
 from sim.clients.policies import DIVERTED, SCAN, Policies
-from sim.clients.wire import HEARTBEAT
+from sim.clients.wire import HEARTBEAT, PROBE, flags_of
 from sim.pool.replicas import (
     FIND_SLOT, FREE, FULL, JOB, NOT_RECALLED, RECALL, RECALL_DONE, RECALLED, Pool, providers_of,
     signal_of, wait_of)
 
-TLV_LOAD = 35
+TLV_LOAD, INFORM = 35, 8
 
 
 def queued_behind(pool, seconds, offer=JOB, **options):
@@ -45,6 +45,21 @@ def test_each_kind_of_request_moves(pool, options):
     second = pool.add(offer=options.get("offer", JOB))
     pool.settle()
     assert (call.outcome, providers_of(call)) == ("ok", [second])
+
+
+def test_a_request_does_not_move_back_to_a_silent_provider_that_has_run_it(pool):
+    first = pool.add()
+    call = pool.ask(1, repeat="if-silent")
+    pool.clock.run(0.1)
+    second = pool.add(wait=0.1)
+    pool.ask(10, second.id)
+    first.up.cut = True
+    pool.clock.run(2.7)
+    pool.script.lose = lambda frame: frame[32:48] == first.id and frame[4] == INFORM and \
+        not flags_of(frame) & PROBE
+    first.up.cut = False
+    pool.clock.run(5)
+    assert first.received == [call]
 
 
 def test_a_conversation_and_a_request_to_an_id_stay(pool):

@@ -198,6 +198,7 @@ static void replace_provider(ph_core* core, struct delivery* request, const ph_i
         sequence_depart(core, request);
     }
     delivery_reset(core, request);
+    request->has_left_silent_provider = true;
     request->route.start = WHEN_RECEIVER_IS_KNOWN;
     request->copies.first_at = core->now;
     delivery_dispatch(core, request, agent);

@@ -32,9 +32,11 @@ static struct pool* pool_of(const struct delivery* request) {
     return request->origin->pools[strategy_of(request)];
 }
 
+/* A standalone request moves with new ids, so a silent provider could run it again. */
 static bool may_move(const struct delivery* request) {
     return request->state == IN_HAND && is_for_any(request) && !is_redirected(request) &&
-           !has_parts(request) && !recall_was_tried(request);
+           !has_parts(request) && !recall_was_tried(request) &&
+           !(request->is_standalone && request->has_left_silent_provider);
 }
 
 static void probe_at(ph_core* core, struct pool* pool, uint64_t at) {

@@ -171,6 +171,7 @@ struct delivery {
     uint8_t performative;
     uint8_t priority;
     bool is_standalone; /* a request without a named conversation */
+    bool has_left_silent_provider;
     uint16_t flags;
     unsigned records; /* messages in it, if it is packed */
     ph_address to;
