@@ -45,6 +45,8 @@ inline constexpr std::uint64_t kReapEveryMs = 15'000;
 inline constexpr std::uint64_t kConflictEveryMs = 5'000;
 inline constexpr std::size_t kUnreadableMax = 16;
 inline constexpr std::size_t kSeedsAtOnce = 8;
+// Below this size, members relay a message only a few times, so gossip occasionally misses one.
+inline constexpr std::size_t kSmallCluster = 10;
 // Routers of one rack start together, so a seed that does not answer yet is tried again soon.
 inline constexpr std::uint64_t kSeedWaitMs = 250;
 // A lone member then starts a new connection to its seed, because TCP doubles its pauses.

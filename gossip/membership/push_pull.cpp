@@ -106,8 +106,11 @@ bool MembershipState::merge_rows(const PushPull& remote,
     if (!remote.user_state.empty() && (progress.fitting > 0 || progress.foreign == 0)) {
         layer_->merge_user_state(remote.user_state, remote.join, now_ms);
     }
-    if (progress.has_moved && !leaving()) {
-        tell_all(own_life());  // nobody relays it before the old address has failed
+    // Nobody relays a move before the old address has failed. A member that missed the gossip about
+    // a restart would learn of it only from our next ping.
+    const bool has_restarted = progress.then_joins && self().incarnation > 1;
+    if ((progress.has_moved || (has_restarted && known_count() < kSmallCluster)) && !leaving()) {
+        tell_all(own_life());
     }
     if (progress.then_joins && !leaving()) {
         layer_->announce_join();

@@ -300,10 +300,9 @@ void MembershipState::dead(const Dead& message, std::uint64_t now_ms) {
     }
 }
 
-// Below ten members, each relays a message only a few times, so gossip occasionally misses one.
-// If that member has also missed a confirmation, its own suspicion would last much longer.
+// A small cluster is told directly. If a member misses the gossip and a confirmation, its own
+// suspicion would last much longer.
 void MembershipState::end_suspicions(std::uint64_t now_ms) {
-    constexpr std::size_t kSmallCluster = 10;
     while (!suspicions_.empty() && suspicions_.begin()->first <= heard_ms_) {
         const Member& member = table_.at(suspicions_.begin()->second);
         const Dead failure{

@@ -90,6 +90,18 @@ TEST(membership, a_member_that_left_is_alive_again_after_a_restart) {
     EXPECT_TRUE(world.all_say(2, "alive", 1));
 }
 
+TEST(membership, a_small_cluster_learns_of_a_restart_without_gossip) {
+    SerfWorld world(9);
+    world.at(8).leave(world.now());
+    ASSERT_TRUE(world.run_until([&] { return world.at(8).left(); }, 12'000));
+    world.crash(8);
+    ASSERT_TRUE(world.all_say(8, "left", 5'000));
+    MembershipOptions options = MemberWorld::options_of(8);
+    options.seeds = {MemberWorld::address_of(1)};
+    world.restart(8, options);
+    EXPECT_TRUE(world.all_say(8, "alive", options.timing.gossip_interval_ms / 2));
+}
+
 TEST(membership, a_failed_member_is_taken_for_left_by_all_when_one_says_so) {
     SerfWorld world(4);
     world.crash(3);
