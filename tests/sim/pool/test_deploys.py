@@ -6,6 +6,7 @@ import pytest
 
 from sim.clients.calls import Call
 from sim.clients.mixes import HISTORIES, seeds_in_parts
+from sim.clients.wire import ATTEMPT, FRAGMENT, flags_of
 from sim.pool.replicas import JOB, RECALL, RECALLED, Pool, providers_of, signal_of
 
 
@@ -199,6 +200,18 @@ def test_messages_to_an_id_continue_after_one_that_names_a_handed_over_capabilit
     calls = [pool.ask(0, old.id, is_request=False, capability=name) for name in (JOB, "", "")]
     pool.settle(3)
     assert old.received == calls[1:] and calls[0].delivered is False
+
+
+def test_a_large_message_to_an_id_arrives_between_two_that_name_a_handed_over_capability(pool):
+    old, _ = pool.add(), pool.add()
+    old.leave(handover=True, after=60)
+    calls = [pool.ask(0, old.id, is_request=False, capability=name, size=size)
+             for name, size in ((JOB, 8), ("", 5_000), (JOB, 8))]
+    until = pool.clock.now + 0.5
+    pool.script.lose = lambda frame: flags_of(frame) & (FRAGMENT | ATTEMPT) == FRAGMENT and \
+        pool.clock.now < until
+    pool.settle(5)
+    assert old.received == [calls[1]]
 
 
 def roll_under_load(pool):

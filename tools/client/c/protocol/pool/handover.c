@@ -112,7 +112,9 @@ ph_error handover_refusal(ph_core* core, const struct arrival* arrival) {
             return PH_OK;
         }
     }
-    if (handover_must_wait(core, arrival->sender, order, NULL)) {
+    /* An earlier turn that is still on its way may be one that cannot move. */
+    if (handover_must_wait(core, arrival->sender, order, NULL) ||
+        (!order->is_handed_over && arrival->turn != order->next)) {
         return OVERLOADED;
     }
     order->is_handed_over = true;
