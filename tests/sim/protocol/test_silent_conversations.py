@@ -48,8 +48,32 @@ def test_a_provider_that_resumes_starts_no_turn_while_an_earlier_one_is_on_its_w
     assert scene.silent.received == [first, second]
 
 
-def test_a_turn_does_not_wait_for_one_that_must_stay_with_the_silent_provider(scene):
+def test_a_turn_does_not_wait_for_one_that_runs_at_the_silent_provider(scene):
+    scene.await_begun(ask(scene, "if-gone", work=10))
     scene.silent.down.cut = scene.silent.up.cut = True
-    _, second = ask(scene, "if-gone"), ask(scene)
+    second = ask(scene)
     scene.clock.run(3)
     assert (scene.other.received, second.outcome) == ([second], "ok")
+
+
+def test_a_turn_waits_for_a_message_that_may_still_go_to_another_provider(scene):
+    scene.script.lose = lambda frame: frame[3] == MESSAGE and frame[16:32] == scene.silent.id
+    turns = [ask(scene, "if-gone", is_request=False), ask(scene)]
+    scene.clock.run(3)
+    scene.script.lose = lambda frame: False
+    scene.silent.kill()
+    scene.settle()
+    assert scene.other.received == turns
+
+
+@pytest.mark.parametrize("returns", [False, True])
+def test_a_conversation_that_loses_its_provider_waits_for_a_turn_that_will_follow(scene, returns):
+    first = ask(scene, work=10)
+    scene.await_begun(first)
+    scene.silent.up.cut = True
+    scene.cluster.command("remove", scene.silent)
+    second = ask(scene, "if-gone")
+    scene.clock.after(0.7, setattr, scene.silent.up, "cut", not returns)
+    scene.clock.run(4)
+    assert second.outcome == "ok"
+    assert first.begun[-1][0] <= second.begun[0][0] and len(first.begun) == 2 - returns

@@ -238,14 +238,14 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
         return;
     }
     struct path* const path = delivery->path;
-    const bool in_hand = delivery->state == IN_HAND, has_recall = delivery->mobility.recall != NULL;
+    const bool in_hand = delivery->state == IN_HAND;
     delivery->route.last_receiver = last_receiver_of(delivery); /* also if that has refused it */
     delivery_close(core, delivery, error == PH_OK);
     sequence_end_departure(core, delivery);
     if (delivery->sequence != NULL) {
         if (!in_hand) {
             leave_sequence(core, delivery, error == PH_OK);
-        } else if (has_recall) {
+        } else {
             sequence_advance(core, delivery->sequence);
         }
         assert(delivery->sequence->users != 0);

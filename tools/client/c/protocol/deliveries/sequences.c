@@ -32,17 +32,21 @@ bool delivery_start(ph_core* core, struct delivery* delivery) {
     return true;
 }
 
-/* A turn that the former provider gives back must still precede the waiting ones. */
-static bool awaits_recall(const ph_core* core, const struct sequence* sequence) {
-    if (sequence->direct || list_is_empty(&core->moves.recalls)) {
-        return false;
-    }
-    for (const struct link* at = sequence->in_hand.next; at != &sequence->in_hand; at = at->next) {
-        if (is_being_recalled(OWNER(at, struct delivery, place.link))) {
+static bool may_replace_provider(const struct delivery* delivery) {
+    return delivery->repeat == PH_IF_SILENT && has_repeats(delivery) && !has_parts(delivery);
+}
+
+/* Whether a turn is about to leave its provider, and must still precede the waiting ones. */
+static bool awaits_earlier_turn(const struct sequence* sequence) {
+    const struct link* const turns = &sequence->in_hand;
+    for (const struct link* at = turns->next; !sequence->direct && !sequence->basic && at != turns;
+         at = at->next) {
+        const struct delivery* const each = OWNER(at, struct delivery, place.link);
+        if (is_being_recalled(each) || (may_replace_provider(each) && each->path->code != PH_OK)) {
             return true;
         }
     }
-    return false;
+    return sequence->departed != NULL;
 }
 
 /* One message after the other gets into the window, so that other conversations get their turns.
@@ -70,7 +74,7 @@ bool sequence_may_leave(const struct sequence* sequence, const struct path* prov
 
 void sequence_advance(ph_core* core, struct sequence* sequence) {
     while (!list_is_empty(&sequence->waiting) && may_send_next(sequence) &&
-           sequence->departed == NULL && !awaits_recall(core, sequence)) {
+           !awaits_earlier_turn(sequence)) {
         struct delivery* const delivery =
             OWNER(list_take(&sequence->waiting), struct delivery, place.link);
         assert(delivery->sequence == sequence && !is_numbered(delivery));
@@ -138,22 +142,16 @@ void sequence_detach(ph_core* core, struct delivery* delivery) {
     }
 }
 
-static bool may_replace_provider(const struct delivery* delivery) {
-    return delivery->repeat == PH_IF_SILENT && has_repeats(delivery) && !has_parts(delivery);
-}
-
-/* Returns the earliest turn at this provider that may leave it after silence, or NULL. */
+/* Returns the turn that is next to leave this provider after silence, or NULL. It cannot pass a
+ * turn without an ACK, which another provider may still get. */
 static struct delivery* next_to_depart(const struct sequence* sequence, const struct path* from) {
-    const struct link* const lists[] = {&sequence->in_hand, &sequence->open};
-    for (size_t i = 0; i < 2; ++i) {
-        for (struct link* at = lists[i]->next; at != lists[i]; at = at->next) {
-            struct delivery* const each = OWNER(at, struct delivery, place.link);
-            if (each->path == from && may_replace_provider(each)) {
-                return each;
-            }
+    for (struct link* at = sequence->in_hand.next; at != &sequence->in_hand; at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, place.link);
+        if (each->path == from && may_replace_provider(each)) {
+            return each;
         }
     }
-    return NULL;
+    return first_open(sequence);
 }
 
 bool sequence_may_depart(const struct delivery* request) {

@@ -99,6 +99,8 @@ static void wake(ph_core* core, struct delivery* delivery) {
             latest(is_direct(delivery) ? delivery->path->heard_at : 0, delivery->copies.first_at) +
                 IF_SILENT_MS * MS) {
         search_replacement(core, delivery);
+    } else if (delivery->state == IN_HAND && delivery->sequence != NULL) {
+        sequence_advance(core, delivery->sequence); /* its provider may have returned */
     }
     delivery_set_timer(core, delivery);
 }

@@ -26,12 +26,11 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
     }
     if (is_numbered(delivery)) {
         const struct sequence* const sequence = delivery->sequence;
-        const uint32_t first = first_open(sequence)->place.turn;
-        const uint32_t departed =
-            sequence->departed != NULL ? sequence->departed->place.turn : first;
+        const struct delivery* const first =
+            sequence->departed != NULL ? sequence->departed : first_open(sequence);
         at = begin_tlv(at, TLV_ORDER, ORDER_BYTES);
         at = write32(write32(at, sequence->run), delivery->place.turn);
-        at = write32(at, precedes(departed, first) ? departed : first);
+        at = write32(at, first->place.turn);
     }
     return (size_t)(at - tlvs);
 }
