@@ -125,6 +125,18 @@ def test_a_request_ends_few_providers(scene, crashes_after, options, deaths):
     assert (call.outcome, call.delivered, len(call.begun)) == ("Gone", None, deaths)
 
 
+def test_a_lost_frame_after_a_crash_costs_no_further_retry(scene):
+    scene.cluster.set_lease(30)
+    scene.join()
+    scene.clock.run(5)
+    call, lost = scene.ask(work=2, repeats_max=1), []
+    scene.await_begun(call).kill()
+    scene.script.lose = lambda frame: frame.endswith(call.data) and not lost and \
+        not lost.append(frame)
+    scene.settle()
+    assert (call.outcome, len(call.begun), len(lost)) == ("ok", 2, 1)
+
+
 @pytest.mark.parametrize("fate, work, wanted", [
     ("dies", 4, False), ("restarts", 4, False), ("vanishes", 15, False), ("stalls", 9, True)])
 def test_work_stops_only_if_its_caller_is_gone(scene, fate, work, wanted):

@@ -60,7 +60,7 @@ static void probe(ph_core* core, struct arrival* arrival) {
     }
     const bool is_closing_ping = (frame->flags & PART) != 0 && frame->conversation == CLOSING_PING;
     if (size_declines(core, frame) ||
-        (is_closing_ping && !closing_ping_accept(path_of(arrival->sender)))) {
+        (is_closing_ping && !closing_ping_accept(path_of(arrival->sender), core->now))) {
         return;
     }
     if (frame->bytes < PROBE_BYTES) {

@@ -44,8 +44,8 @@ bool closing_pings_are_pending(const ph_core* core) {
     return false;
 }
 
-bool closing_ping_accept(struct path* provider) {
-    provider->gone = true; /* later turns select another provider */
+bool closing_ping_accept(struct path* provider, uint64_t now) {
+    path_set_gone(provider, true, now); /* later turns select another provider */
     const struct link* const all = &provider->deliveries;
     for (const struct link* at = all->next; at != all; at = at->next) {
         const struct delivery* const each = OWNER(at, struct delivery, route.in_path);

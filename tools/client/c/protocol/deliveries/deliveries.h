@@ -220,4 +220,4 @@ void deliveries_close(ph_core* core);
 void closing_pings_send(ph_core* core);
 bool closing_pings_are_pending(const ph_core* core);
 /* Handles such a ping at the caller. Returns false if it must not be acknowledged yet. */
-bool closing_ping_accept(struct path* provider);
+bool closing_ping_accept(struct path* provider, uint64_t now);

@@ -39,6 +39,9 @@ void deliveries_move(
             list_append(&failed, at);
             continue;
         }
+        if (delivery->state == IN_HAND) {
+            delivery->search.retried_at = core->now;
+        }
         delivery_reset(core, delivery);
         if (sequence != NULL) {
             list_remove(&delivery->place.parked);

@@ -138,7 +138,11 @@ void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
         return;
     }
     const ph_error code = error == PH_GONE ? probe->code : error;
-    search->gone += code != PH_OK ? (uint32_t)(hash_id(&probe->to.id, 0) >> 32) | 1U : 0;
+    /* A provider that was already gone at the last retry does not cost another one. */
+    if (code != PH_OK && !(probe->origin->gone &&
+                           probe->origin->gone_since <= search->delivery->search.retried_at)) {
+        search->gone += (uint32_t)(hash_id(&probe->to.id, 0) >> 32) | 1U;
+    }
     if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && has_been_silent(search->delivery) &&
                                   departure_of(core, probe->origin) != PEER_GONE)) {
         search_end(core, search);

@@ -436,7 +436,7 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
     if (delivery == NULL) {
         if (r.state == RETURNED && read64(report) == 0 && read64(report + 8) == 0) {
             peer->closed_at = core->now;
-            peer->gone = true;
+            path_set_gone(peer, true, core->now);
             questions_fail(core, peer);
         }
         probe_reported(core, report, peer);

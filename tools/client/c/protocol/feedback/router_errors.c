@@ -54,7 +54,7 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
     struct link failed, moved;
     list_clear(&failed);
     list_clear(&moved);
-    path->gone = sure;
+    path_set_gone(path, sure, core->now);
     const bool keeps_answers = !core->closing && (core->now < path->denied_at + kAnswerGrace ||
                                                   caller_outlives_errors(core, path));
     for (struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
@@ -156,7 +156,7 @@ static void leave_if_gone(ph_core* core, struct path* peer) {
         peer->sender.frame_at > peer->departure.gone_at + kLastFrame) {
         return;
     }
-    peer->gone = true;
+    path_set_gone(peer, true, core->now);
     struct link moved;
     list_clear(&moved);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {

@@ -104,6 +104,7 @@ struct searching {
 
     bool unobserved;       /* this process stalled before it could list the providers */
     uint32_t gone_counted; /* `gone` of the search that used up the last retry, or 0 */
+    uint64_t retried_at;   /* when it last left a provider that had acknowledged it, or 0 */
     struct inquiry* inquiry;
     struct search* running; /* of a QUESTION: the search that asks */
     struct link link;       /* of a QUESTION, in that search or in a survey */

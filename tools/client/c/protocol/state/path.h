@@ -154,6 +154,7 @@ struct path {
     /* Routers have forgotten it, but it may live: its lease has ended, or its router has failed. */
     bool lapsed;
     struct departure departure;
+    uint64_t gone_since;
     uint64_t closed_at;    /* it has said that it deregisters, so it has not lapsed; or 0 */
     uint64_t troubled_at;  /* it last searched for a message here, or was unreachable; or 0 */
     struct listed* listed; /* providers, sorted by id */
@@ -169,6 +170,11 @@ struct path {
 
 static inline struct path* path_of(const struct sender* sender) {
     return OWNER(sender, struct path, sender);
+}
+
+static inline void path_set_gone(struct path* path, bool gone, uint64_t now) {
+    path->gone_since = path->gone ? path->gone_since : now;
+    path->gone = gone;
 }
 
 /* Probes serve all messages of a path, so they have the highest priority since it was last idle. */
