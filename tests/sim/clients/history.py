@@ -219,6 +219,8 @@ class History:
             if call.is_request:
                 deadline = call.started_at + call.timeout
                 slack = SLACK + LOOK_SECONDS * bool(call.parts)
+                if call.outcome == "ok":  # a slow reader takes parts that have arrived in time
+                    slack += call.parts * call.part_pause
                 assert call.ended_at <= deadline + slack, f"{call} is late"
                 for at, _ in call.begun:  # the way there may take 0.11 s
                     assert at <= deadline + 0.12, f"{call} was begun when nobody waited for it"
