@@ -125,3 +125,16 @@ def test_histories_keep_the_contract_while_paths_become_narrow(cores, seeds):
             history.clock.after(random.uniform(0, 2), narrow, process,
                                 random.choice((1_372, 1_172, 900)), [random.choice(("up", "down"))])
         history.run()
+
+
+@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
+def test_a_retried_request_does_not_lower_the_datagram_size_to_the_minimum(scenes):
+    scene = scenes(2)
+    scene.script.datagram_bytes = 1_300
+    call = scene.ask(size=1_300, headers={"needs": "a probe"}, work=1)
+    scene.await_begun(call).kill()
+    scene.settle()
+    second = call.begun[1][1]
+    second.down.longest = 0
+    scene.seconds(second.id, 5_000)
+    assert second.down.longest > 1_200

@@ -249,7 +249,8 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) 
     struct path* const path = delivery->path;
     jumbo_fall_back(core, delivery);
     size_lower(core, path, limit);
-    const bool fits = delivery->fragments.bytes != 0 &&
+    /* A message that was divided for an earlier provider may have gone to this one whole. */
+    const bool fits = frames_fit(core, delivery) && delivery->fragments.bytes != 0 &&
                       delivery->fragments.bytes <= fragment_bytes_of(core, delivery);
     if (fits && core->now <= delivery->fragments.divided_at + kStale) {
         if (delivery->state != BACKING_OFF) {
