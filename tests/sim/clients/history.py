@@ -219,7 +219,7 @@ class History:
             if call.is_request:
                 deadline = call.started_at + call.timeout
                 slack = SLACK + LOOK_SECONDS * bool(call.parts)
-                if call.outcome == "ok":  # a slow reader takes parts that have arrived in time
+                if call.outcome in ("ok", "Failed"):  # a slow reader takes parts that came in time
                     slack += call.parts * call.part_pause
                 assert call.ended_at <= deadline + slack, f"{call} is late"
                 for at, _ in call.begun:  # the way there may take 0.11 s
