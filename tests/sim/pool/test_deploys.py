@@ -20,6 +20,16 @@ def test_the_queue_of_a_draining_provider_moves_even_to_a_full_one(pool):
     assert len(old.received) == 4
 
 
+def test_a_core_that_has_finished_starts_no_queued_request(pool):
+    old = pool.add()
+    running, queued = (pool.ask(1, conversation=7) for _ in range(2))
+    pool.clock.run(0.1)
+    new = pool.add(wait=0.1)
+    old.later(0, old.core.finish, 0, pool.clock.now)
+    pool.clock.run(5)
+    assert old.received == [running] and providers_of(queued) == [new]
+
+
 @pytest.mark.parametrize("handover, has_successor", [(True, True), (True, False), (False, True)])
 def test_turns_move_only_with_a_handover_and_a_successor(pool, handover, has_successor):
     old = pool.add()

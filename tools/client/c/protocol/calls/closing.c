@@ -117,9 +117,22 @@ static uint64_t prepare_exit(ph_core* core) {
     return turns_at != 0 ? turns_at : stats_finish(core);
 }
 
+/* Their callers retry them once this agent has deregistered, so they must not start here. */
+static void drop_queued_requests(ph_core* core) {
+    const struct link* const jobs = &core->arrivals.jobs_by_age;
+    for (struct link *at = jobs->next, *next; at != jobs; at = next) {
+        struct job* const job = OWNER(at, struct job, by_age);
+        next = at->next;
+        if (job->stage == JOB_QUEUED && job->extended) {
+            job_cancel(core, job);
+        }
+    }
+}
+
 void ph_core_end(ph_core* core, uint64_t now) {
     core->now = now;
     tell_waiting_callers(core);
+    drop_queued_requests(core);
     if (will_deregister(core)) {
         packs_due(core, NEVER, now);
         feeds_end(core);
