@@ -77,3 +77,24 @@ def test_a_conversation_that_loses_its_provider_waits_for_a_turn_that_will_follo
     scene.clock.run(4)
     assert second.outcome == "ok"
     assert first.begun[-1][0] <= second.begun[0][0] and len(first.begun) == 2 - returns
+
+
+@pytest.mark.parametrize("loss", ["crash", "silence"])
+def test_a_turn_that_has_left_one_provider_keeps_its_place_when_the_next_is_lost(scene, loss):
+    scene.other.reads_at = 1_000
+    scene.silent.down.cut = True
+    first = ask(scene)
+    scene.clock.run(3)
+    scene.silent.down.cut = False
+    scene.silent.kill()
+    second = ask(scene, "if-gone" if loss == "crash" else "if-silent")
+    scene.clock.run(2)
+    third = scene.join()
+    scene.clock.run(1)
+    lose_frames_for(scene, third, first, 4)
+    if loss == "crash":
+        scene.other.kill()
+    else:
+        scene.other.down.cut = scene.other.up.cut = True
+    scene.settle()
+    assert third.received == [first, second]

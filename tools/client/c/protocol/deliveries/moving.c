@@ -19,6 +19,13 @@ static void restart_sequence(ph_core* core, struct sequence* sequence, bool same
     sequence->run = (uint32_t)random_id(core);
 }
 
+/* The request has left a silent provider, at which its conversation may still be. */
+static bool must_avoid_receiver(const struct delivery* request, const struct path* gone) {
+    const struct sequence* const sequence = request->sequence;
+    return request->state == IN_HAND && request->has_left_silent_provider && sequence != NULL &&
+           sequence->direct && !same_id(&sequence->receiver, &gone->id);
+}
+
 void deliveries_move(
     ph_core* core, struct link* picked, struct path* gone, ph_error code, bool same) {
     struct link failed;
@@ -42,8 +49,12 @@ void deliveries_move(
         if (delivery->state == IN_HAND) {
             delivery->search.retried_at = core->now;
         }
+        const bool goes_alone = must_avoid_receiver(delivery, gone);
         delivery_reset(core, delivery);
-        if (sequence != NULL) {
+        if (goes_alone) {
+            --sequence->users;
+            delivery->sequence = NULL;
+        } else if (sequence != NULL) {
             list_remove(&delivery->place.parked);
             delivery->place.state = UNNUMBERED;
             list_prepend(&sequence->waiting, &delivery->place.link);

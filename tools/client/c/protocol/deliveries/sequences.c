@@ -201,6 +201,11 @@ void take_in_hand(ph_core* core, struct delivery* request) {
     ++core->deliveries.progress;
     if (request->sequence != NULL) {
         leave_sequence(core, request, true);
+    } else if (request->place.left != NULL) { /* it must keep its place if it moves again */
+        request->sequence = request->place.left;
+        ++request->sequence->users;
+    }
+    if (request->sequence != NULL) {
         list_append(&request->sequence->in_hand, &request->place.link);
     }
     sequence_end_departure(core, request);
