@@ -6,7 +6,7 @@ import pytest
 
 from sim.clients.calls import Call
 from sim.clients.mixes import HISTORIES, seeds_in_parts
-from sim.clients.wire import ATTEMPT, FRAGMENT, flags_of
+from sim.clients.wire import ATTEMPT, FRAGMENT, REPORT, flags_of
 from sim.pool.replicas import JOB, RECALL, RECALLED, Pool, providers_of, signal_of
 
 
@@ -100,6 +100,36 @@ def test_recalled_turns_move_when_their_provider_closes_at_once(pool):
     old.later(0, old.core.finish, 0, pool.clock.now)
     pool.settle()
     assert new.received == turns
+
+
+def test_a_recalled_turn_does_not_pass_a_queued_one_when_the_provider_closes(pool):
+    old = pool.add()
+    _, pinned = [pool.ask(5, conversation=7) for _ in range(2)]
+    pool.ask(0, conversation=7, is_request=False)
+    recalled = pool.ask(0, conversation=7)
+    pool.clock.run(0.1)
+    new = pool.add()
+    old.leave(handover=True, after=60)
+    pool.clock.run(1)
+    old.later(0, old.core.end, pool.clock.now)
+    pool.settle()
+    assert new.received[-2:] == [pinned, recalled]
+
+
+def test_a_new_turn_does_not_pass_a_queued_one_at_a_closing_provider(pool):
+    old = pool.add()
+    # A reply without an ACK keeps the closing provider from deregistering.
+    pool.script.lose = lambda datagram: datagram[16:32] == old.id and flags_of(datagram) & REPORT
+    pool.ask(0)
+    pool.clock.run(0.1)
+    old.reads_at = 1_000
+    queued = pool.ask(0, conversation=7)
+    pool.clock.run(0.1)
+    new = pool.add()
+    old.later(0, old.core.finish, 3, pool.clock.now)
+    later = pool.ask(0, conversation=7)
+    pool.clock.run(10)
+    assert new.received == [queued, later]
 
 
 def test_an_idle_conversation_leaves_a_provider_that_has_drained(pool):

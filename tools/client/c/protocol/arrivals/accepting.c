@@ -102,8 +102,9 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
     if (code == PH_OK && is_early(arrival) && !orders_have_room(core, arrival)) {
         code = OVERLOADED;
     }
-    /* After a withdrawal, the conversation stays while an earlier turn could still follow it. */
-    if (code == PH_UNKNOWN_CAPABILITY && arrival->order != NULL &&
+    /* After a withdrawal, and while this agent closes, the conversation stays as long as an earlier
+     * turn could still follow it. */
+    if ((code == PH_UNKNOWN_CAPABILITY || code == DRAINING) && arrival->order != NULL &&
         has_queued_turn(core, arrival->order)) {
         code = OVERLOADED;
     }

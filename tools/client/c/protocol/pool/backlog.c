@@ -117,11 +117,27 @@ void backlog_probed(ph_core* core,
     }
 }
 
+/* Whether an earlier turn has neither started nor been recalled. */
+static bool follows_unstarted_turn(const ph_core* core, const struct job* turn) {
+    for (const struct link* at = turn->order->jobs.next; at != &turn->in_order; at = at->next) {
+        const struct job* const job = OWNER(at, struct job, in_order);
+        if (is_wanted(job, core->now) && (job->stage == JOB_QUEUED || is_unstarted(core, job))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void backlog_close(ph_core* core) {
     const struct link* const jobs = &core->arrivals.jobs_by_age;
-    for (struct link* at = jobs->next; core->backlog.unconfirmed != 0 && at != jobs;
-         at = at->next) {
+    for (struct link *at = jobs->next, *next; core->backlog.unconfirmed != 0 && at != jobs;
+         at = next) {
         struct job* const job = OWNER(at, struct job, by_age);
+        next = at->next;
+        if (job->stage == JOB_RECALLED && job->order != NULL && follows_unstarted_turn(core, job)) {
+            job_forget(core, job); /* its caller retries both, in order, once this agent is gone */
+            continue;
+        }
         if (job->stage == JOB_RECALLED && !job->returned) {
             const struct signal response = {
                 RECALLED, job->key.conversation, job->key.number, core->incarnation};
