@@ -585,8 +585,11 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
         !may_send_error(ingress, frame, view, now_ms)) {
         return outcome;
     }
+    const bool is_interrupted = header.type == static_cast<std::uint8_t>(Type::register_agent) &&
+                                refusal.cause == routing::RefusalCause::not_registered;
     const std::uint16_t reasons =
         (is_query || routing::is_about_destination(refusal.code) ? unsettled_flag() : 0) |
+        (is_interrupted && can_wait ? answer_flag::unsettled : 0) |
         (refusal.is_taken ? answer_flag::taken : 0) |
         (refusal.holder_is_down ? answer_flag::unreachable : 0);
     outcome.answer_bytes =

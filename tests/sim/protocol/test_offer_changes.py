@@ -8,7 +8,8 @@ import pytest
 from sim.clients.c_core import OK, Event, micro
 from sim.clients.gates import GatedProcess
 from sim.clients.wire import (
-    ERROR, HEARTBEAT, OVERLOADED, REGISTER, UNAUTHORISED, answer_to, payload_of, read_tlvs)
+    ERROR, HEARTBEAT, OVERLOADED, REGISTER, UNAUTHORISED, answer_to, payload_of, read_tlvs,
+    tlvs_of)
 from sim.protocol.test_client_pace import TLV_LOAD, Site, gaps
 
 CHANGED, TLV_OFFER, TLV_ADDS, TLV_COOKIE = 3, 36, 42, 44
@@ -152,6 +153,22 @@ def test_changes_outlast_a_refusal_of_the_agent(sites, seconds, binding):
     site.clock.after(0.3, site.churn, 40, int(seconds))
     site.clock.run(seconds + 3)
     assert site.errors == [OK] * len(site.made_at) and site.registered == {"job", "new"}
+
+
+def test_an_offer_outlasts_two_removals_between_the_frames_of_its_registration(sites):
+    site, removals = sites(offers=SEVERAL_FRAMES), []
+
+    def remove_before_the_offer(_, datagram):
+        if datagram[3] == REGISTER and b"unlucky" in datagram and len(removals) < 2 and \
+                TLV_COOKIE in tlvs_of(datagram) and datagram[56:64] not in removals:
+            removals.append(datagram[56:64])
+            site.clock.after(0, site.cluster.command, "remove", site.agent)
+            return []  # its retransmission finds the agent removed
+        return None
+    site.script.answers = remove_before_the_offer
+    site.change(0, "unlucky")
+    site.clock.run(8)
+    assert (len(removals), site.errors) == (2, [OK])
 
 
 @pytest.mark.parametrize("code, name", [(UNAUTHORISED, SEVERAL_FRAMES[-1]), (OVERLOADED, "new")])

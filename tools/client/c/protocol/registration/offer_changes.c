@@ -148,6 +148,9 @@ void changes_accepted(ph_core* core) {
 bool changes_refused(ph_core* core, const struct frame* error, uint64_t now) {
     struct offer_changes* const changes = &core->offers.changes;
     const uint64_t count = changes->sent - changes->answered;
+    if (count != 0 && error->performative == PH_UNAUTHORISED && (error->flags & UNSETTLED) != 0) {
+        return true; /* the router has lost the agent between two frames, whatever it offers */
+    }
     if (count == 0) {
         changes->refused = 0;
         changes->are_withheld = false;
