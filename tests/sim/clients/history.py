@@ -198,7 +198,9 @@ class History:
             if (key := self._conversation(call)) and call.outcome == "ok" and call.begun:
                 conversations[key].append((call.begun[-1], call))
         for begun in conversations.values():
-            for ((_, first), _), ((at, second), call) in zip(begun, begun[1:]):
+            for (before, earlier), (after, call) in zip(begun, begun[1:]):
+                is_late_retry = len(earlier.begun) > 1 and before[0] > after[0]
+                (_, first), (at, second) = (after, before) if is_late_retry else (before, after)
                 assert first is second or first.gone_at <= at or first.lapsed or \
                     first.gave_up_offer or second.gone_at < math.inf or \
                     self._is_taken_for_gone(second, call), \
