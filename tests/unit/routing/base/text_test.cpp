@@ -3,6 +3,11 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
+#include <vector>
+
+#include "routing/base/characters.h"
+
 #include <string_view>
 
 using posthaste::routing::is_printable_utf8;
@@ -65,4 +70,33 @@ TEST(text, the_utf8_prefix_ends_before_the_first_byte_that_is_none) {
     EXPECT_EQ(prefix("12345678\x80"sv), 8U);
     EXPECT_EQ(prefix("1234567\xed\xa0\x80"sv), 7U);  // a surrogate
     EXPECT_EQ(prefix("\xf0\x9f\x98\x80\xf0\x9f\x98"sv), 4U);
+}
+
+TEST(text, the_utf8_prefix_is_that_of_one_character_after_the_other) {
+    const std::string_view kValid[] = {"a",
+                                       "plain ASCII of some length",
+                                       "\xd0\xb6",
+                                       "\xe0\xa0\x80",
+                                       "\xed\x9f\xbf",
+                                       "\xef\xbf\xbf",
+                                       "\xf0\x90\x80\x80",
+                                       "\xf3\xbf\xbf\xbf",
+                                       "\xf4\x8f\xbf\xbf",
+                                       "\xc2\x80"};
+    std::mt19937 random(1);
+    for (unsigned round = 0; round < 20'000; ++round) {
+        std::vector<std::uint8_t> bytes;
+        while (bytes.size() < round % 70) {
+            const std::string_view piece = kValid[random() % std::size(kValid)];
+            bytes.insert(bytes.end(), piece.begin(), piece.end());
+        }
+        if (!bytes.empty() && round % 8 != 0) {
+            bytes[random() % bytes.size()] = static_cast<std::uint8_t>(random());
+        }
+        std::size_t valid = 0;
+        for (std::size_t step = 1; valid < bytes.size() && step != 0; valid += step) {
+            step = posthaste::routing::first_character(std::span(bytes).subspan(valid)).bytes;
+        }
+        ASSERT_EQ(utf8_prefix(bytes), valid) << "round " << round;
+    }
 }
