@@ -48,10 +48,32 @@ constexpr Metric kAccessMetrics[] = {
      "Capacity of the reply permission table."},
     {"access_ways_back_replaced", kCounter, kOfWaysBack, "replaced",
      "Reply permissions evicted early to make room for new ones."},
+    {"access_reply_permissions_evicted_young", kCounter, kOfWaysBack, "evicted_young",
+     "Reply permissions evicted within about 30 s of their caller's last frame."},
 };
 // clang-format on
 
 constexpr MetricGroup kAccessMetricGroups[] = {{117, kAccessMetrics}};
+
+constexpr std::uint64_t kEvictionAlertMs = 60'000;
+
+constexpr FindingKind kReplyPermissionsEvicted{
+    "reply_permissions_evicted",
+    Severity::warning,
+    Fails::check_only,
+    "The full reply permission table evicted recently used entries in the last minute."};
+constexpr FindingKind kAccessFindings[] = {kReplyPermissionsEvicted};
+
+void check_reply_permissions(const Json& snapshot, HealthFindings& found) {
+    const Json table = snapshot.value("/access/ways_back"_json_pointer, Json::object());
+    if (table.value("evicts_young", false)) {
+        found.add(kReplyPermissionsEvicted,
+                  "the reply permission table of " + table.at("capacity").dump() +
+                      " entries evicted recently used entries in the last minute, so replies to "
+                      "pending calls may be rejected and retransmitted; raise [agents] "
+                      "reply_permissions_max and restart the router");
+    }
+}
 
 Json access_row(TenantIndex tenant, const AccessRules& rules, const routing::AccessCounts& counts) {
     const routing::AccessRule* const rule = rules.rule_of(tenant);
@@ -74,7 +96,9 @@ Json access_row(TenantIndex tenant, const AccessRules& rules, const routing::Acc
 }  // namespace
 
 const ModuleInterface AccessModule::kInterface{.commands = kAccessCommands,
-                                               .metrics = kAccessMetricGroups};
+                                               .metrics = kAccessMetricGroups,
+                                               .health = check_reply_permissions,
+                                               .findings = kAccessFindings};
 
 tl::expected<void, std::string> AccessModule::configure(const Config& config,
                                                         std::uint64_t /*now_ms*/) {
@@ -90,8 +114,7 @@ tl::expected<void, std::string> AccessModule::configure(const Config& config,
         std::uint64_t secret = 0;
         const routing::KeyHash::Key key = routing::KeyHash::random_key();
         std::memcpy(&secret, &key, sizeof secret);
-        ways_ = routing::WaysBack::create(routing::WaysBack::entries_for(config.agents.agents_max),
-                                          secret);
+        ways_ = routing::WaysBack::create(reply_permissions_of(config.agents), secret);
         if (ways_ == nullptr) {
             return tl::unexpected(std::string("no memory for the reply permission table"));
         }
@@ -116,6 +139,11 @@ tl::expected<void, std::string> AccessModule::configure(const Config& config,
 bool AccessModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
     if (ways_ != nullptr) {
         ways_->sweep(kWaysSweptPerSecond, static_cast<std::uint32_t>(now_ms));
+        if (const std::uint64_t evicted = ways_->evicted_young(); evicted != evicted_young_) {
+            evicted_young_ = evicted;
+            alert_ends_ms_ = now_ms + kEvictionAlertMs;
+        }
+        evicts_young_ = now_ms < alert_ends_ms_;
     }
     return false;
 }
@@ -131,7 +159,9 @@ void AccessModule::report(Json& snapshot) {
                           {"ways_back",
                            {{"used", has_ways ? ways_->used() : 0},
                             {"capacity", has_ways ? ways_->capacity() : 0},
-                            {"replaced", has_ways ? ways_->replaced() : 0}}}};
+                            {"replaced", has_ways ? ways_->replaced() : 0},
+                            {"evicted_young", has_ways ? ways_->evicted_young() : 0},
+                            {"evicts_young", evicts_young_}}}};
 }
 
 tl::expected<std::string, routing::RibError> AccessModule::tenant_of(

@@ -55,6 +55,9 @@ class AccessModule final : public Module {
     std::shared_ptr<routing::WaysBack> ways_;            // null until there is a rule
     std::shared_ptr<const routing::AccessTable> table_;  // null while there is none
     std::shared_ptr<const routing::NameOwners> owners_;  // null while no name is exclusive
+    std::uint64_t evicted_young_ = 0;                    // at the last poll()
+    std::uint64_t alert_ends_ms_ = 0;
+    bool evicts_young_ = false;
 };
 
 }  // namespace posthaste::controlplane

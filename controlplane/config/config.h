@@ -93,7 +93,8 @@ struct AgentsConfig {                       // [agents]
     std::uint32_t lease_max_ms = 3'600'000;
     std::uint32_t registrations_per_second = 100'000;
     std::uint32_t heartbeats_per_second = 50'000;
-    std::uint32_t owner_hold_ms = 300'000;  // for the ids of a router that is down
+    std::uint32_t owner_hold_ms = 300'000;    // for the ids of a router that is down
+    std::uint32_t reply_permissions_max = 0;  // 0: computed from agents_max
 
     friend bool operator==(const AgentsConfig&, const AgentsConfig&) = default;
 };

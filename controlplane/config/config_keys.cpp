@@ -170,6 +170,13 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = 16'000'000,
          .reloadable = true,
          .help = "Maximum number of registered agents per port. 0: same as agents_max."}),
+    field<&AgentsConfig::reply_permissions_max>(
+        {.name = "reply_permissions_max",
+         .min = 0,
+         .max = 67'108'864,
+         .help = "Capacity of the reply permission table, rounded up to a power of two. One-way "
+                 "access rules need an entry of 9 bytes for each pair of caller and provider. 0: "
+                 "four times agents_max, and at least 2097152."}),
     field<&AgentsConfig::reserve_percent>(
         {.name = "reserve_percent",
          .min = 0,

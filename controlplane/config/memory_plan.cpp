@@ -19,6 +19,7 @@
 #include "dataplane/stages/name_check.h"
 #include "gossip/claims/claim_store.h"
 #include "gossip/claims/keyspace.h"
+#include "routing/access/ways_back.h"
 #include "routing/capability/flow_cache.h"
 #include "routing/lookup/fib.h"
 #include "routing/lookup/negative_cache.h"
@@ -199,6 +200,10 @@ void add_tables(const Config& config, MemoryPlan& plan) {
     plan.names_said = config.dataplane.workers * dataplane::NameCheck::memory_bytes();
     plan.heap = estimate.heap_bytes() + plan.claims + plan.capability_lists + plan.conversations +
                 plan.negative_caches + plan.names_said;
+    // The default table takes memory only as it fills, and does not prevent a start.
+    if (config.agents.reply_permissions_max != 0) {
+        plan.heap += routing::WaysBack::bytes_for(config.agents.reply_permissions_max);
+    }
     plan.reserve = 0;
     plan.reserve = reserve_beside(plan.total_bytes());
 }

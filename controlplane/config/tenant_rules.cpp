@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "routing/access/ways_back.h"
 #include "routing/identity/credentials.h"
 
 namespace posthaste::controlplane {
@@ -88,6 +89,11 @@ std::string exclusive_refusal(const routing::ExclusiveNames& names,
         }
     }
     return {};
+}
+
+std::size_t reply_permissions_of(const AgentsConfig& agents) noexcept {
+    return agents.reply_permissions_max != 0 ? agents.reply_permissions_max
+                                             : routing::WaysBack::entries_for(agents.agents_max);
 }
 
 }  // namespace posthaste::controlplane

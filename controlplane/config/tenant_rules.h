@@ -38,4 +38,7 @@ inline constexpr std::string_view kKeyIdBeginning = "5048";
                                             std::span<const routing::Offer> offers,
                                             std::uint64_t tenant);
 
+// The capacity of the reply permission table, before it is rounded up.
+[[nodiscard]] std::size_t reply_permissions_of(const AgentsConfig& agents) noexcept;
+
 }  // namespace posthaste::controlplane

@@ -19,12 +19,15 @@ WaysBack::Namer::Namer(std::uint64_t secret) noexcept {
 }
 
 std::size_t WaysBack::entries_for(std::uint32_t agents_max) noexcept {
-    return std::max<std::size_t>(65'536, std::size_t{4} * agents_max);
+    return std::max<std::size_t>(std::size_t{1} << 21, std::size_t{4} * agents_max);
+}
+
+std::size_t WaysBack::bytes_for(std::size_t entries) noexcept {
+    return std::bit_ceil(std::clamp(entries, kEntriesMin, kEntriesMax)) * kEntryBytes;
 }
 
 std::unique_ptr<WaysBack> WaysBack::create(std::size_t entries, std::uint64_t secret) {
-    const std::size_t count = std::bit_ceil(std::clamp(entries, kEntriesMin, kEntriesMax));
-    const std::size_t bytes = count * kEntryBytes;
+    const std::size_t bytes = bytes_for(entries);
     void* const memory =
         mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED) {
@@ -32,7 +35,7 @@ std::unique_ptr<WaysBack> WaysBack::create(std::size_t entries, std::uint64_t se
     }
     advise_hugepages(memory, bytes);
     return std::unique_ptr<WaysBack>(
-        new WaysBack(static_cast<std::uint64_t*>(memory), count, secret));
+        new WaysBack(static_cast<std::uint64_t*>(memory), bytes / kEntryBytes, secret));
 }
 
 WaysBack::~WaysBack() {
@@ -88,6 +91,9 @@ void WaysBack::put(Way way,
                 Inserts& inserts = inserts_[worker];
                 (replaces ? inserts.replaced : inserts.filled)
                     .fetch_add(1, std::memory_order_relaxed);
+                if (replaces && ticks_left(seen, now_ms) >= int{kLastsTicks} - 1) {
+                    inserts.evicted_young.fetch_add(1, std::memory_order_relaxed);
+                }
             }
             return;
         }

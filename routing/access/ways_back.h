@@ -78,8 +78,12 @@ class WaysBack {
         std::array<std::uint64_t, 6> keys_{};
     };
 
-    // For a router with room for so many agents.
+    // The default for a router with room for so many agents. Load balancing pairs every caller with
+    // every provider, so even a small router needs millions.
     [[nodiscard]] static std::size_t entries_for(std::uint32_t agents_max) noexcept;
+
+    // The memory of a full table.
+    [[nodiscard]] static std::size_t bytes_for(std::size_t entries) noexcept;
 
     // `entries` is rounded up to a power of two. Pages take memory once they are written to. Null:
     // there is no address space.
@@ -135,6 +139,12 @@ class WaysBack {
     // Ways that had to make room before their end.
     [[nodiscard]] std::uint64_t replaced() const noexcept {
         return inserts_.sum([](const Inserts& own) { return own.replaced.load(); });
+    }
+
+    // Those of them that a frame had opened or renewed in this tick or the one before: less than
+    // 16 to 33 s ago. Their calls may still have been pending.
+    [[nodiscard]] std::uint64_t evicted_young() const noexcept {
+        return inserts_.sum([](const Inserts& own) { return own.evicted_young.load(); });
     }
 
     // --- control thread ---
@@ -205,6 +215,7 @@ class WaysBack {
     struct Inserts {
         std::atomic<std::uint64_t> filled;
         std::atomic<std::uint64_t> replaced;
+        std::atomic<std::uint64_t> evicted_young;
     };
 
     std::uint64_t* words_;

@@ -78,7 +78,8 @@ def lone_router(build):
 
 @pytest.fixture(name="whole")
 def site_its_first_router_and_its_agents(build):
-    with opened(build, 1, dataclasses.replace(Scenario(), route_table=False)) as (site, agents):
+    scenario = dataclasses.replace(Scenario(), route_table=False, reply_permissions=4_096)
+    with opened(build, 1, scenario) as (site, agents):
         site.start().lab.clock.let_pass(3)
         yield site, site.routers[1], agents
 
@@ -245,8 +246,15 @@ def test_too_many_ways_back(whole):
     caller = agents.guest("caller", R1, tenant="c")
     site.secret_files["d"] = ""
     stranger = agents.guest("stranger", R1, tenant="d").opened()
-    with moving(router, access_ways_back_replaced_total=RISES):
+    assert "reply_permissions_evicted" not in router.findings()
+    with moving(router, access_ways_back_replaced_total=RISES,
+                access_reply_permissions_evicted_young_total=RISES):
         caller.add(Traffic("request", [stranger.name], 0.02, burst=50))
+    site.lab.clock.let_pass(2)
+    assert "[agents] reply_permissions_max" in router.findings()["reply_permissions_evicted"]
+    caller.kill()
+    site.lab.clock.let_pass(65)
+    assert "reply_permissions_evicted" not in router.findings()
 
 
 def test_lookups(whole):

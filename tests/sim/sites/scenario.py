@@ -52,6 +52,7 @@ class Scenario:
     routers: int = 3
     distance: float = 0.0  # of DISTANT_HOST
     publishers: int = 0  # short-lived ones in each round
+    reply_permissions: int = 0  # the size of the table; 0: the default
     options: tuple[str, ...] = ()  # the enabled ones of swarm.py
 
     @classmethod
@@ -65,6 +66,7 @@ class Scenario:
         sockets = range(1, routers + 1) if 3 in site.sockets else site.sockets[:routers]
         return dataclasses.replace(site, routers=routers, sockets=tuple(sockets), publishers=2,
                                    distance=dice.choice((0.0, 0.0, 0.0, *DISTANCES)),
+                                   reply_permissions=dice.choice((0, 0, 50_000, 300_000)),
                                    options=options_of(seed))
 
     @classmethod
@@ -93,6 +95,7 @@ class Scenario:
         add_rules(site)
         changes: dict[str, Any] = {
             "dataplane": {"workers": self.workers}, "lookup": {"table": self.route_table},
+            "agents": {"reply_permissions_max": self.reply_permissions or None},
             "cluster": {"routers_max": 8, "claims_max": 4_096},
             "port fabric": {"queues": self.fabric_queues},
             "port edge": {"queues": self.edge_queues, "source_check": "tag" if self.tags else None}}

@@ -89,6 +89,27 @@ TEST(ways_back, a_flood_replaces_no_way_of_another_sender_of_its_tenant) {
     EXPECT_EQ(open_of(*ways, 0, kFew, 60'000), kFew);
 }
 
+TEST(ways_back, only_evictions_of_recently_used_entries_count_as_young) {
+    for (const std::uint32_t later_ms : {16'000U, 33'000U}) {
+        const auto ways = WaysBack::create(WaysBack::kEntriesMin, 5);
+        for (unsigned i = 0; i <= WaysBack::kEntriesMin; ++i) {
+            ways->open(
+                numbered_way(*ways, i), 0, i < WaysBack::kEntriesMin ? 1'000 : later_ms + 1'000);
+        }
+        EXPECT_EQ(ways->replaced(), 1U);
+        EXPECT_EQ(ways->evicted_young(), later_ms == 16'000 ? 1U : 0U);
+    }
+}
+
+TEST(ways_back, the_default_of_a_small_router_holds_all_pairs_of_large_pools) {
+    constexpr unsigned kPairs = 400 * 200;
+    const auto ways = WaysBack::create(WaysBack::entries_for(10'000), 6);
+    for (unsigned i = 0; i < kPairs; ++i) {
+        ways->open(numbered_way(*ways, i), 0, 0);
+    }
+    EXPECT_EQ(open_of(*ways, 0, kPairs, 0), kPairs);
+}
+
 TEST(ways_back, workers_lose_none_of_each_others_ways) {
     constexpr unsigned kEach = 2'000;
     const auto ways = WaysBack::create(1U << 16, 4);
