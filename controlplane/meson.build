@@ -228,6 +228,7 @@ controlplane_lib = static_library(
     'config/table_defaults.cpp',
     'cluster/keyring_file.cpp',
     'config/loopback_mtu.cpp',
+    'rate_limits/rate_sections.cpp',
   ],
   cpp_args: [keep_assertions, steering],
   dependencies: [
@@ -322,8 +323,8 @@ router_lib = static_library(
     'peers/rival_masters.cpp',
     'peers/tenant_digest.cpp',
     'policy/policy_module.cpp',
+    'policy/scan_timer.cpp',
     'rate_limits/rate_limit_module.cpp',
-    'rate_limits/rate_sections.cpp',
     'ports/bond_keeper.cpp',
     'ports/bond_options.cpp',
     'ports/capture_files.cpp',

@@ -51,6 +51,8 @@ pipeline_lib = static_library(
     'fast_path/cached_choices.cpp',
     'fast_path/fast_path.cpp',
     'fast_path/heartbeats.cpp',
+    'fast_path/policies.cpp',
+    'fast_path/priority_caps.cpp',
     'fast_path/providers.cpp',
     'fast_path/rates.cpp',
     'fast_path/rights.cpp',

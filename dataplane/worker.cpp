@@ -129,7 +129,13 @@ Worker::Worker(const WorkerOptions& options,
       not_here_ring_(options.not_here_ring),
       sample_ring_(options.sample_ring),
       cache_sampler_(fib.index().caches_some() ? options.cache_sample_ms : 0, sample_ring_),
-      fast_path_(vector_lanes_of(options), fib, *resolver_, flows_, options.selections, tx_) {
+      fast_path_(vector_lanes_of(options),
+                 options.only_avx2,
+                 fib,
+                 *resolver_,
+                 flows_,
+                 options.selections,
+                 tx_) {
     for (const RxQueue& queue : options.rx) {
         rx_.emplace_back(options.shed ? queue.frames : 0,
                          (queue.vlans.empty() ? 1 : kVlanPollsMax) * kBurstMax,

@@ -103,6 +103,7 @@ struct WorkerOptions {
     bool shed = true;           // drop low priorities first when overloaded
     bool fast_path = true;      // false: the stages handle all frames; for tests
     unsigned vector_lanes = 0;  // of the fast path, 8 or 16; 0: widest_vector_lanes()
+    bool only_avx2 = false;     // 8 lanes execute the same instructions on every CPU; for tests
 
     const routing::SelectionCache* selections = nullptr;  // of its provider sets; null: none
 

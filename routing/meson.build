@@ -74,6 +74,8 @@ routing_lib = static_library(
     'policy/policy_set.cpp',
     'policy/redirect.cpp',
     'policy/rule_scanner.cpp',
+    'policy/scan_costs.cpp',
+    'policy/scan_engine.cpp',
     'policy/streams.cpp',
     'rib/access_log.cpp',
     'rib/capability_index.cpp',

@@ -114,7 +114,8 @@ constexpr std::array kPolicyCommands{
             Access::read,
             kPayloadOnly,
             kPolicyTestOptions,
-            "Show the rules that a payload matches, and the deciding policy of each port.",
+            "Show the rules that a payload matches, the deciding policy of each port, the scan "
+            "time and the costliest rules.",
             call<PolicyModule>([](PolicyModule& module, const Arguments& a) {
                 return module.test_policies({.payload = a.bytes("payload"),
                                              .port = a.text("port"),
@@ -161,6 +162,7 @@ const ModuleInterface PolicyModule::kInterface{.commands = kPolicyCommands,
                                                .metrics = kPolicyMetricGroups};
 
 bool PolicyModule::poll(Phase /*phase*/, std::uint64_t /*now_ms*/) {
+    scan_timer_.collect();
     parts_.publisher.invalidate_if(policies_.turn());
     return false;
 }
@@ -284,14 +286,14 @@ Outcome PolicyModule::show_policy(const std::string& name, const Page& page) {
                 {"next", next_of(at, policy->rules.size())}};
 }
 
-Outcome PolicyModule::test_policies(const PolicyTrial& trial) {
+Reply PolicyModule::test_policies(const PolicyTrial& trial) {
     if (!trial.capability.empty() && !routing::is_capability_name(trial.capability)) {
-        return refuse(code::usage, trial.capability + " is not a capability name");
+        return {refuse(code::usage, trial.capability + " is not a capability name")};
     }
     const std::vector<PortConfig>& ports = parts_.config.ports;
     if (!trial.port.empty() &&
         std::ranges::find(ports, trial.port, &PortConfig::name) == ports.end()) {
-        return refuse(code::not_found, "no port " + trial.port);
+        return {refuse(code::not_found, "no port " + trial.port)};
     }
     const PolicySet* const set = policies_.current().get();
     Json rows = Json::array();
@@ -302,12 +304,12 @@ Outcome PolicyModule::test_policies(const PolicyTrial& trial) {
             break;
         }
         if (!set->matching_rules(direction, trial.payload, rules)) {
-            return refuse(code::failed, "Hyperscan failed");
+            return {refuse(code::failed, "Hyperscan failed")};
         }
         for (const std::uint32_t rule : rules) {
             const std::size_t rank = set->policy_of(rule);
             const Policy& policy = set->policies()[rank];
-            const routing::PolicyRule& found = policy.rules[rule - set->first_rule(rank)];
+            const routing::PolicyRule& found = set->rule(rule);
             matched |= routing::PolicyMask{1} << rank;
             rows.push_back({{"direction", name_of(direction)},
                             {"policy", policy.name},
@@ -319,9 +321,11 @@ Outcome PolicyModule::test_policies(const PolicyTrial& trial) {
                             {"where", found.where}});
         }
     }
-    return Json{{"matches", rows},
-                {"bytes", trial.payload.size()},
-                {"decides", decisions(set, ports, trial, matched)}};
+    return scan_timer_.add_times({{"matches", rows},
+                                  {"bytes", trial.payload.size()},
+                                  {"decides", decisions(set, ports, trial, matched)}},
+                                 policies_.current(),
+                                 trial.payload);
 }
 
 }  // namespace posthaste::controlplane

@@ -13,6 +13,7 @@
 #include "controlplane/core/publisher.h"
 #include "controlplane/core/workers.h"
 #include "controlplane/policy/policies.h"
+#include "controlplane/policy/scan_timer.h"
 
 namespace posthaste::controlplane {
 
@@ -42,6 +43,9 @@ class PolicyModule final : public Module {
     explicit PolicyModule(const Parts& parts) : parts_(parts) {}
 
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+
+    [[nodiscard]] bool is_work_pending() const override { return scan_timer_.is_busy(); }
+
     void contribute(dataplane::ForwardingState& state) const override;
     void report(Json& snapshot) override;
     void add_names(ValueKind kind, std::vector<std::string>& names) const override;
@@ -71,13 +75,13 @@ class PolicyModule final : public Module {
     [[nodiscard]] Outcome show_policy(const std::string& name, const Page& page);
 
     // {matches: [{direction, policy, action, priority, ports, capability, rule, where}], bytes,
-    // decides: [{port, in, out: policy|null}]}
+    // decides: [{port, in, out: policy|null}], and the keys of ScanTimer::add_times()}
     //
     // matches lists the rules that match the payload, on any port and for any capability, by
     // direction and then by falling priority. decides names the policy that decides about such a
     // message received (in) or sent (out) on the port. No counter changes. not_found: no such
     // port.
-    [[nodiscard]] Outcome test_policies(const PolicyTrial& trial);
+    [[nodiscard]] Reply test_policies(const PolicyTrial& trial);
 
   private:
     [[nodiscard]] Json long_messages() const;
@@ -85,6 +89,7 @@ class PolicyModule final : public Module {
 
     Parts parts_;
     Policies policies_;
+    ScanTimer scan_timer_;
     std::function<Compilation()> compilation_ = [] { return Compilation{}; };
 };
 

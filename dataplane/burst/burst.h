@@ -19,6 +19,7 @@
 #include "routing/frame/frame.h"
 #include "routing/limits/rate_verdict.h"
 #include "routing/lookup/fib.h"
+#include "routing/policy/scan_result.h"
 
 struct rte_mbuf;
 
@@ -53,7 +54,8 @@ enum class Revisit : std::uint8_t {
     egress,    // an egress policy has kept them, or another worker has handed them over
 };
 
-// The sets of lanes. begin() empties all of them.
+// The sets of lanes. begin() empties all of them. `verified`, `metered` and `scanned` record the
+// checks that the fast path has made, so the stages make exactly the others.
 struct BurstLanes {
     LaneMask received;
     LaneMask live;
@@ -78,13 +80,16 @@ struct BurstLanes {
     LaneMask unrouted;          // no usable route here: other routers are asked
     LaneMask traced;            // the fast path leaves them to the stages
     LaneMask fast;              // the fast path has handled them; the others have a `slow_reason`
+    LaneMask verified;          // the fast path has accepted the tag, or found that none is needed
     LaneMask metered;           // the rate limits have decided: see `rate`
-    LaneMask judged;            // check_access has set `access`
-    LaneMask awaits_sender;     // subset: other routers must tell the sender's tenant
-    LaneMask surplus_of;        // lanes that have an entry in `surplus`
-    LaneMask matched;           // a content policy has set `policy_rule`
-    LaneMask with_report;       // subset of dropped: the answer is `report`, not an error
-    LaneMask with_error_tlvs;   // subset of dropped: these follow the fixed header
+    // By PolicyDirection: the payload was scanned, see `scan`. Its matches are not counted yet.
+    std::array<LaneMask, routing::kPolicyDirections> scanned;
+    LaneMask judged;           // check_access has set `access`
+    LaneMask awaits_sender;    // subset: other routers must tell the sender's tenant
+    LaneMask surplus_of;       // lanes that have an entry in `surplus`
+    LaneMask matched;          // a content policy has set `policy_rule`
+    LaneMask with_report;      // subset of dropped: the answer is `report`, not an error
+    LaneMask with_error_tlvs;  // subset of dropped: these follow the fixed header
 };
 
 struct Burst : BurstLanes {
@@ -119,6 +124,9 @@ struct Burst : BurstLanes {
     std::uint32_t now_ms = 0;          // coarse monotonic milliseconds, modulo 2^32
     std::uint32_t received_bytes = 0;  // sum over received lanes
     unsigned worker = 0;               // that owns the burst
+
+    // By PolicyDirection. It is large and often unused, so it comes last.
+    std::array<std::array<routing::ScanResult, kBurstMax>, routing::kPolicyDirections> scan;
 
     // Whether the frames have not yet passed the ingress policies, nor waited at the control
     // thread.

@@ -42,7 +42,7 @@ void ForwardingState::prepare() {
     prepared.reserve(ports.size());
     templates.clear();
     templates.reserve(ports.size() * kTemplatesOfPort);
-    open_ports = edge_ports = 0;
+    up_ports = edge_ports = egress_policy_ports = 0;
     has_detours = std::ranges::any_of(
         adjacencies, [](const Adjacency& to) { return to.detour != routing::kNoDetour; });
     has_other_udp_ports = std::ranges::any_of(adjacencies, [this](const Adjacency& to) {
@@ -66,9 +66,9 @@ void ForwardingState::prepare() {
         }
         PreparedPort& port = prepared.emplace_back(rules);
         port.has_ingress_policy = has_policy(routing::PolicyDirection::in);
-        port.has_egress_policy = has_policy(routing::PolicyDirection::out);
         const std::uint64_t bit = std::uint64_t{1} << i;
-        open_ports |= ports[i].up && !port.has_egress_policy ? bit : 0;
+        up_ports |= ports[i].up ? bit : 0;
+        egress_policy_ports |= has_policy(routing::PolicyDirection::out) ? bit : 0;
         edge_ports |= ports[i].role == Role::edge ? bit : 0;
     }
     prepared_paths.clear();

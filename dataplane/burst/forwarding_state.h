@@ -194,8 +194,9 @@ struct ForwardingState {
     std::vector<PreparedPath> prepared_paths;  // by adjacency
     // By template_number(). Their limit is that of the host with the least MTU.
     std::vector<routing::HeaderTemplate> templates;
-    std::uint64_t open_ports = 0;  // up, and without a policy for frames that leave; a bit each
+    std::uint64_t up_ports = 0;  // a bit each
     std::uint64_t edge_ports = 0;
+    std::uint64_t egress_policy_ports = 0;
 
     // Call it before publishing.
     void prepare();

@@ -27,7 +27,6 @@ struct PreparedPort {
     std::array<std::uint64_t, 3> accepted_macs;
     std::uint32_t vlan_tag;  // as it lies in a frame; 0: none
     bool has_ingress_policy = false;
-    bool has_egress_policy = false;
 };
 
 // The Adjacency of another router.

@@ -44,8 +44,8 @@ inline constexpr routing::Term kSlowReasons[] = {
      "A worker's first frame with a capability's name."},
     {"multicast", "Pub/sub messages."},
     {"policy",
-     "Frames subject to an inbound policy on the ingress port or an outbound policy on the egress "
-     "port. A policy without [policy] ports applies to all ports."},
+     "Messages that a content policy drops, mirrors or redirects. Fragments on a port that has a "
+     "policy in their direction."},
     {"egress",
      "Frames to a port that is down or full, or that has too small an MTU or no source address. "
      "Frames on a partial path."},

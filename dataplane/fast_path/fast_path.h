@@ -19,8 +19,9 @@
 #include "routing/lookup/resolver.h"
 
 namespace posthaste::routing {
+class DeferredCredit;
 class SelectionCache;
-}
+}  // namespace posthaste::routing
 
 namespace posthaste::dataplane {
 
@@ -34,21 +35,17 @@ struct FastBurst;
 
 class FastPath {
   public:
-    // `lanes`: 8 or 16, which the CPU must have; 0: it leaves all frames to the stages. `tx` is
-    // indexed by port. `selections` may be null. All arguments outlive this.
+    // `lanes`: 8 or 16, which the CPU must have; 0: it leaves all frames to the stages.
+    // `only_avx2`: as in WorkerOptions. `tx` is indexed by port. `selections` may be null. All
+    // arguments outlive this.
     FastPath(unsigned lanes,
+             bool only_avx2,
              routing::Fib& fib,
              routing::Resolver& resolver,
              BurstFlows& flows,
              const routing::SelectionCache* selections,
-             std::span<TxBacklog> tx)
-        : lanes_(lanes),
-          fib_(fib),
-          resolver_(resolver),
-          flows_(flows),
-          selections_(selections),
-          tx_(tx),
-          tags_(lanes == 16 ? routing::TagBatch::best_isa() : routing::TagBatch::Isa::avx2) {}
+             std::span<TxBacklog> tx);
+    ~FastPath();
 
     // For a burst that was just received. The lanes that it takes are `fast` and `finished`; the
     // others have a slow_reason. If there are others, it reserves the slots of its own in `tx`.
@@ -66,6 +63,7 @@ class FastPath {
     std::span<TxBacklog> tx_;
     routing::TagBatch tags_;
     std::unique_ptr<CapabilityDirectory> directory_ = std::make_unique<CapabilityDirectory>();
+    std::unique_ptr<routing::DeferredCredit> deferred_credit_;
 };
 
 }  // namespace posthaste::dataplane

@@ -3,17 +3,19 @@
 #pragma once
 
 #include "dataplane/fast_path/fast_burst.h"
+#include "routing/limits/deferred_credit.h"
 #include "routing/limits/rate_limits.h"
 
 namespace posthaste::dataplane {
 
 // Charges the open messages, whose senders are checked. It drops those that are over a limit, or
 // leaves them to the stages if their senders get an error.
-void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept;
+POSTHASTE_AVX2_AES void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept;
 
 // Lets the receivers of these forwarded messages report them.
 POSTHASTE_AVX2_AES void credit_receivers(FastBurst& fast,
                                          LaneMask messages,
-                                         const routing::RateLimits& limits) noexcept;
+                                         const routing::RateLimits& limits,
+                                         routing::DeferredCredit& deferred) noexcept;
 
 }  // namespace posthaste::dataplane

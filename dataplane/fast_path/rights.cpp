@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/fast_path/rights.h"
 
+#include "dataplane/stages/access.h"
 #include "routing/access/access_table.h"
 #include "routing/access/way_back_frames.h"
 #include "routing/pattern/name_owners.h"
@@ -136,6 +137,22 @@ POSTHASTE_AVX2_AES LaneMask check_owners(FastBurst& fast, LaneMask lanes) noexce
     }
     fast.leave(foreign, SlowReason::access);
     return lanes - foreign;
+}
+
+LaneMask leave_unwanted(FastBurst& fast, LaneMask lanes) noexcept {
+    const AccessTable* const access = fast.forwarding.access.get();
+    if (access == nullptr || !fast.has_ingress_policy()) {
+        return lanes;
+    }
+    for (const unsigned lane : lanes) {
+        if (is_unwanted(fast.header(lane),
+                        access->index_of(fast.sender_tenant[lane]),
+                        fast.port.role == Role::fabric,
+                        fast.tables)) {
+            fast.leave(LaneMask::of(lane), SlowReason::access);
+        }
+    }
+    return lanes & fast.open;
 }
 
 POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexcept {

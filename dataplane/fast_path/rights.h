@@ -21,4 +21,8 @@ POSTHASTE_AVX2_AES void find_tenants(FastBurst& fast) noexcept;
 // For lanes whose destination was found. Returns those that pass, and opens their ways back.
 [[nodiscard]] POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexcept;
 
+// For requests that have no provider yet. On a port with ingress policies, check_access() rejects
+// those that no provider accepts before a policy sees them. Returns the other lanes.
+[[nodiscard]] LaneMask leave_unwanted(FastBurst& fast, LaneMask lanes) noexcept;
+
 }  // namespace posthaste::dataplane

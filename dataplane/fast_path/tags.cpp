@@ -28,7 +28,7 @@ POSTHASTE_AVX2_AES void prefetch_keys(FastBurst& fast, LaneMask lanes) noexcept 
 POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
                                     LaneMask lanes,
                                     routing::TagBatch& batch) noexcept {
-    const Burst& burst = fast.burst;
+    Burst& burst = fast.burst;
     const routing::Fib& fib = fast.tables.fib;
     LaneMask untagged;
     LaneMask tagged;
@@ -54,7 +54,8 @@ POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
             untagged.set(lane);
         }
     }
-    fast.leave(lanes - untagged - LaneMask(batch.verify(tagged.bits())), SlowReason::sender);
+    burst.verified = untagged | LaneMask(batch.verify(tagged.bits()));
+    fast.leave(lanes - burst.verified, SlowReason::sender);
 }
 
 }  // namespace posthaste::dataplane

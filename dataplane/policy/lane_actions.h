@@ -43,6 +43,14 @@ class LaneActions {
     // In one piece, as it came.
     [[nodiscard]] const routing::WholeFrame& frame() const noexcept { return frame_; }
 
+    // The result of an earlier scan of the payload for these policies; null: there is none.
+    [[nodiscard]] const routing::ScanResult* earlier_scan(
+        routing::PolicyMask among) const noexcept {
+        const auto direction = static_cast<std::size_t>(direction_);
+        const routing::ScanResult& result = burst_.scan[direction][lane_];
+        return burst_.scanned[direction].has(lane_) && result.answers(among) ? &result : nullptr;
+    }
+
     // The id of the capability that redirect() has given the frame; else null.
     [[nodiscard]] const routing::AgentId* new_destination() const noexcept { return redirected_; }
 

@@ -20,8 +20,8 @@ class PackVerdicts {
           among_(among),
           places_(lane.inbox().places()) {}
 
-    // Searches all records, and counts nothing. False: one is cut short.
-    [[nodiscard]] bool search() noexcept {
+    // Searches all records, and counts nothing.
+    void search() noexcept {
         routing::PackReader pack(lane_.frame().payload());
         while (pack.next()) {
             const bool is_filler = pack.is_filler();
@@ -35,7 +35,6 @@ class PackVerdicts {
             passing_ += is_stopped || is_filler ? 0 : 1;
             redirected_ += is_stopped && policy->action == routing::PolicyAction::redirect ? 1 : 0;
         }
-        return pack.ok();
     }
 
     void act() noexcept {
@@ -203,13 +202,10 @@ class PackVerdicts {
 
 }  // namespace
 
-bool police_pack(LaneActions& lane, routing::PolicyMask among) noexcept {
+void police_pack(LaneActions& lane, routing::PolicyMask among) noexcept {
     PackVerdicts verdicts(lane, among);
-    if (!verdicts.search()) {
-        return false;
-    }
+    verdicts.search();
     verdicts.act();
-    return true;
 }
 
 }  // namespace posthaste::dataplane

@@ -10,7 +10,7 @@
 
 namespace posthaste::dataplane {
 
-// False: the payload is no list of records, and nothing was done.
-[[nodiscard]] bool police_pack(LaneActions& lane, routing::PolicyMask among) noexcept;
+// For a payload of PayloadForm::records.
+void police_pack(LaneActions& lane, routing::PolicyMask among) noexcept;
 
 }  // namespace posthaste::dataplane

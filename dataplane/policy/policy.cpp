@@ -10,7 +10,7 @@
 #include "routing/frame/fragment_place.h"
 #include "routing/frame/pack.h"
 #include "routing/policy/examiner.h"
-#include "routing/policy/library_bytes.h"
+#include "routing/policy/message_search.h"
 #include "routing/policy/sender_workers.h"
 
 namespace posthaste::dataplane {
@@ -23,13 +23,6 @@ using routing::PolicyMask;
 using routing::PolicySet;
 
 namespace {
-
-std::span<const std::uint8_t> tlvs_of_lane(const LaneActions& lane) noexcept {
-    return lane.frame()
-        .all()
-        .subspan(lane.view().message, lane.view().header_bytes)
-        .subspan(routing::kHeaderBytesMin);
-}
 
 bool is_for_agent(const routing::WireHeader& header) noexcept {
     return header.addressing() == static_cast<std::uint8_t>(routing::Addressing::agent);
@@ -65,7 +58,11 @@ void police_whole(LaneActions& lane, PolicyMask among, bool of_library = false) 
     routing::RuleScanner& scanner = lane.set().scanner(lane.tables().worker);
     scanner.begin();
     PolicyMask overruled = 0;
-    if (of_library) {
+    // The records of a malformed pack may overrule a policy, which a ScanResult does not tell.
+    if (const routing::ScanResult* const earlier = lane.earlier_scan(among);
+        earlier != nullptr && (lane.header().flags & routing::flag::packed) == 0) {
+        scanner.restore(earlier->matching_rules());
+    } else if (of_library) {
         scanner.search(among, lane.frame().payload(), routing::rule_kind::text);
     } else {
         overruled = routing::search_payload(
@@ -96,6 +93,23 @@ void police_whole(LaneActions& lane, PolicyMask among, bool of_library = false) 
         lane.refuse(Drop::policy);
     } else if (action == PolicyAction::redirect) {
         lane.redirect(rank);
+    }
+}
+
+// A frame that is not a fragment of a longer message.
+void police_payload(LaneActions& lane, PolicyMask among) noexcept {
+    const routing::ScanResult* const earlier = lane.earlier_scan(among);
+    if (earlier != nullptr && (earlier->matched & among & lane.set().actions().acting()) == 0) {
+        routing::RuleScanner& scanner = lane.set().scanner(lane.tables().worker);
+        return lane.note_rule(routing::count_matches(scanner, among, *earlier));
+    }
+    const routing::PayloadForm form = routing::payload_form(lane.header(), lane.frame().payload());
+    if (form == routing::PayloadForm::records) {
+        police_pack(lane, among);
+    } else if (form == routing::PayloadForm::invalid) {
+        lane.refuse(Drop::policy);
+    } else {
+        police_whole(lane, among, form == routing::PayloadForm::library);
     }
 }
 
@@ -199,12 +213,10 @@ const routing::AgentId* police_lane(Burst& burst,
     LaneActions lane(burst, number, tables, direction);
     const routing::WireHeader& header = lane.header();
     const PolicySet& set = lane.set();
-    const PolicyMask among = is_for_agent(header) ? set.about_named(at, tlvs_of_lane(lane))
-                                                  : set.about(at, &header.destination);
+    const PolicyMask among = set.about_message(at, header);
     const routing::FragmentPlace place(header);
     const bool is_fragment = (header.flags & routing::flag::fragment) != 0;
-    const bool is_provider_pack = routing::is_provider_pack(header);
-    if ((among != 0 && is_provider_pack && is_fragment) ||
+    if ((among != 0 && routing::is_provider_pack(header) && is_fragment) ||
         (place.is_ambiguous && (at & set.actions().stopping()) != 0)) [[unlikely]] {
         lane.refuse(Drop::policy);
     } else if (place.is_of_long_message()) {
@@ -215,16 +227,7 @@ const routing::AgentId* police_lane(Burst& burst,
                         place,
                         static_cast<std::uint16_t>(egress));
     } else if (among != 0 && lane.view().payload_bytes != 0) {
-        const bool has_records =
-            (header.flags & (routing::flag::packed | routing::flag::headers)) ==
-            routing::flag::packed;
-        const bool of_library =
-            (header.flags & (routing::flag::report | routing::flag::probe)) != 0 &&
-            routing::is_library_frame(header, lane.frame().payload());
-        if (has_records && !of_library && police_pack(lane, among)) {
-            return nullptr;
-        }
-        is_provider_pack ? lane.refuse(Drop::policy) : police_whole(lane, among, of_library);
+        police_payload(lane, among);
     }
     return lane.new_destination();
 }

@@ -414,6 +414,15 @@ void guide_access(Burst& burst, const CapabilityTables& tables) noexcept {
     }
 }
 
+bool is_unwanted(const WireHeader& request,
+                 TenantIndex from,
+                 bool is_from_router,
+                 const CapabilityTables& tables) noexcept {
+    const routing::ProviderSet* const set = providers_for(request, tables);
+    return set != nullptr && refusing_provider({*set, request, from, is_from_router},
+                                               *tables.forwarding.access) != nullptr;
+}
+
 bool may_get_copy(const Burst& burst,
                   unsigned lane,
                   const FibEntry& recipient,

@@ -7,6 +7,7 @@
 
 #include "dataplane/burst/burst.h"
 #include "dataplane/stages/capability_tables.h"
+#include "routing/access/access_rules.h"
 #include "routing/lookup/negative_cache.h"
 
 namespace posthaste::dataplane {
@@ -33,5 +34,11 @@ void open_way_back(const Burst& burst,
                    unsigned lane,
                    const routing::FibEntry& recipient,
                    const ForwardingState& forwarding) noexcept;
+
+// Whether the capability of a request has providers, and none of them accepts its sender.
+[[nodiscard]] bool is_unwanted(const routing::WireHeader& request,
+                               routing::TenantIndex from,
+                               bool is_from_router,
+                               const CapabilityTables& tables) noexcept;
 
 }  // namespace posthaste::dataplane

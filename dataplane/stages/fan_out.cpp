@@ -8,9 +8,11 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <cstring>
 
 #include "dataplane/stages/access.h"
 #include "dataplane/stages/account_and_free.h"
+#include "dataplane/stages/burst_scans.h"
 #include "dataplane/stages/rate_limit.h"
 #include "dataplane/stages/receive.h"
 #include "dataplane/stages/resolve.h"
@@ -31,6 +33,7 @@ namespace {
 
 // Prefetching a frame's recipients takes four steps, and each needs the data of the one before it.
 constexpr unsigned kSteps = 4;
+constexpr unsigned kPrefetchedRecipients = 256;
 
 void come_nearer(const Burst& burst,
                  unsigned lane,
@@ -47,7 +50,7 @@ void come_nearer(const Burst& burst,
     if (step == 1) {
         set->prefetch_tables();
     }
-    for (const Provider& provider : set->local().part(0, kBurstMax)) {
+    for (const Provider& provider : set->local().part(0, kPrefetchedRecipients)) {
         if (step == 1) {
             rte_prefetch0(&provider);
         } else if (step == 2) {
@@ -86,6 +89,16 @@ void drop_partial(Burst& burst, unsigned lane) noexcept {
     burst.bytes_max[lane] = routing::kTlvHeadBytes;
 }
 
+// Whether no egress policy of the port has anything to do with the frame, which is in one piece.
+bool is_clean_for(std::uint16_t port,
+                  Burst& burst,
+                  unsigned lane,
+                  const ForwardingState& forwarding) noexcept {
+    return (forwarding.egress_policy_ports >> port & 1) == 0 ||
+           BurstScans(burst, *forwarding.policies, routing::PolicyDirection::out)
+                   .verdict(lane, port, header_in(burst, lane)) == ScanVerdict::clean;
+}
+
 }  // namespace
 
 FanOut::FanOut(rte_mempool* pool) : pool_(pool), copies_(std::make_unique<Burst>()) {}
@@ -109,7 +122,7 @@ unsigned FanOut::allocate(std::size_t wanted) noexcept {
 // Makes copies for the recipients `to` and returns how many. Most differ only in a few header
 // fields and are written in their final form here. The others are copied unchanged and go through
 // resolve() and rewrite().
-unsigned FanOut::make(const Burst& burst,
+unsigned FanOut::make(Burst& burst,
                       unsigned lane,
                       std::span<const FibEntry* const> to,
                       const ForwardingState& forwarding,
@@ -117,7 +130,8 @@ unsigned FanOut::make(const Burst& burst,
     Burst& copies = *copies_;
     const unsigned first = copies.received.count();
     const unsigned made = allocate(to.size());
-    const bool plain = head_.prepare(burst, lane, *to.front(), forwarding);
+    const bool plain = head_.prepare(burst, lane, *to.front(), forwarding) &&
+                       is_clean_for(head_.egress(), burst, lane, forwarding);
     const std::uint32_t bytes = routing::frame_end(burst.view[lane]);
     const rte_mbuf* const original = burst.frame[lane];
     const auto* const from = rte_pktmbuf_mtod(original, const std::uint8_t*);
@@ -132,7 +146,7 @@ unsigned FanOut::make(const Burst& burst,
         if (plain && head_.serves(*to[i]) && tx[head_.egress()].reserve()) [[likely]] {
             std::uint8_t* const out = bytes_of(frame);
             head_.write(out, *to[i]);
-            rte_memcpy(
+            std::memcpy(
                 out + PlainHead::kBytes, from + PlainHead::kBytes, bytes - PlainHead::kBytes);
             copies.egress[at] = head_.egress();
             copies.finished.set(at);
@@ -144,11 +158,12 @@ unsigned FanOut::make(const Burst& burst,
         copies.aim(at, to[i]);
         copies.live.set(at);
         copies.multicast.set(at);
+        original_[at] = static_cast<std::uint8_t>(lane);
     }
     return made;
 }
 
-void FanOut::copy(const Burst& burst,
+void FanOut::copy(Burst& burst,
                   unsigned lane,
                   std::span<const FibEntry* const> to,
                   const CapabilityTables& tables,
@@ -168,7 +183,7 @@ void FanOut::copy(const Burst& burst,
         }
         to = to.subspan(part);
         if (copies_->received.count() == kBurstMax) {
-            send(tables, onward);
+            send(burst, tables, onward);
         }
     }
 }
@@ -186,14 +201,33 @@ void FanOut::lengthen(std::span<TxBacklog> tx) const noexcept {
     }
 }
 
+// After resolve(). It scans the bytes of a copy, because the original may have several segments,
+// or have become an error.
+void FanOut::share_scans(Burst& originals, const routing::PolicySet& policies) noexcept {
+    Burst& copies = *copies_;
+    BurstScans scans(originals, policies, routing::PolicyDirection::out);
+    for (const unsigned lane : copies.live) {
+        const routing::WireHeader& header = header_in(copies, lane);
+        if (header.type == static_cast<std::uint8_t>(routing::Type::message)) {
+            static_cast<void>(scans.verdict(original_[lane], copies.egress[lane], header));
+            scans.share(original_[lane], copies, lane);
+        }
+    }
+}
+
 // Runs the remaining stages on the copies made so far and sends them. Senders get no errors for
 // copies.
-void FanOut::send(const CapabilityTables& tables, const OnwardTables& onward) noexcept {
+void FanOut::send(Burst& originals,
+                  const CapabilityTables& tables,
+                  const OnwardTables& onward) noexcept {
     Burst& copies = *copies_;
     const ForwardingState& forwarding = tables.forwarding;
     if (copies.live.any()) {
         resolve(
             copies, forwarding, tables.fib.routers(), onward.negatives, onward.lookups, onward.tx);
+        if (forwarding.egress_policy_ports != 0) {
+            share_scans(originals, *forwarding.policies);
+        }
         policy_out(copies, onward.policies);
         rewrite(copies, forwarding);
         punt(copies, onward.punts);
@@ -275,7 +309,7 @@ void FanOut::run(Burst& burst,
         }
     }
     if (copies_->received.any()) {
-        send(tables, onward);
+        send(burst, tables, onward);
     }
     for (TxBacklog& backlog : onward.tx) {
         backlog.take_back();

@@ -3,9 +3,10 @@
 //
 // The last recipient gets the original frame, which stays in its lane. The others get copies. The
 // copies run through the remaining stages in bursts of their own, before the original burst
-// continues.
+// continues. All copies share one scan for the egress policies.
 #pragma once
 
+#include <array>
 #include <memory>
 #include <span>
 
@@ -52,23 +53,27 @@ class FanOut {
                unsigned lane,
                const CapabilityTables& tables,
                const OnwardTables& onward) noexcept;
-    void copy(const Burst& burst,
+    void copy(Burst& burst,
               unsigned lane,
               std::span<const routing::FibEntry* const> to,
               const CapabilityTables& tables,
               const OnwardTables& onward) noexcept;
     [[nodiscard]] unsigned allocate(std::size_t wanted) noexcept;
-    unsigned make(const Burst& burst,
+    unsigned make(Burst& burst,
                   unsigned lane,
                   std::span<const routing::FibEntry* const> to,
                   const ForwardingState& forwarding,
                   std::span<TxBacklog> tx) noexcept;
     void lengthen(std::span<TxBacklog> tx) const noexcept;
-    void send(const CapabilityTables& tables, const OnwardTables& onward) noexcept;
+    void share_scans(Burst& originals, const routing::PolicySet& policies) noexcept;
+    void send(Burst& originals,
+              const CapabilityTables& tables,
+              const OnwardTables& onward) noexcept;
 
     rte_mempool* pool_;
     std::unique_ptr<Burst> copies_;
-    LaneMask plain_;  // lanes of copies_ that are rewritten already
+    LaneMask plain_;                                  // lanes of copies_ that are rewritten already
+    std::array<std::uint8_t, kBurstMax> original_{};  // of the other lanes: the lane they copy
     PlainHead head_;
     Recipients recipients_;
     bool has_crowd_ = false;  // a frame of this burst has more copies than a burst holds

@@ -40,7 +40,7 @@ bool PlainHead::prepare(const Burst& burst,
     const PortView& port = forwarding.ports[egress];
     const routing::HeaderTemplate& usual =
         forwarding.templates[template_number(egress, routing::Family::ipv4, 0)];
-    if ((forwarding.open_ports >> egress & 1) == 0 || usual.vlan_tag != 0 ||
+    if ((forwarding.up_ports >> egress & 1) == 0 || usual.vlan_tag != 0 ||
         routing::frame_end(view) - view.message > usual.bytes_max) {
         return false;
     }

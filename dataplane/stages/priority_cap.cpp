@@ -8,8 +8,6 @@
 
 namespace posthaste::dataplane {
 
-namespace {
-
 void set_priority_level(std::uint8_t* message, std::uint8_t level) noexcept {
     using routing::outer::load;
     std::uint8_t* const priority = message + offsetof(routing::WireHeader, priority);
@@ -23,8 +21,6 @@ void set_priority_level(std::uint8_t* message, std::uint8_t level) noexcept {
         routing::outer::store(field, routing::outer::udp_checksum_of(sum));
     }
 }
-
-}  // namespace
 
 SenderCaps::Exceeded SenderCaps::exceeded_by(
     LaneMask lanes,

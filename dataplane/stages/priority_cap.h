@@ -31,8 +31,11 @@ struct SenderCaps {
     return forwarding.priority_caps.any() && forwarding.ports[ingress].role == Role::edge;
 }
 
-// Each message follows its UDP header, whose checksum is updated. An authentication tag covers the
+// The message follows its UDP header, whose checksum is updated. An authentication tag covers the
 // priority, so it cannot be verified afterwards.
+void set_priority_level(std::uint8_t* message, std::uint8_t level) noexcept;
+
+// The same for the messages that are above their cap.
 void lower_priorities(LaneMask lanes,
                       const std::array<std::uint8_t*, kBurstMax>& messages,
                       const SenderCaps& senders) noexcept;

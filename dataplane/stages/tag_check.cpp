@@ -43,7 +43,7 @@ void check_tags(Burst& burst,
     const PortView& port = forwarding.ports[burst.ingress];
     // A resubmitted frame was checked when it came, and has a shorter lifetime now.
     const bool all = port.wants_tags() && burst.origin == Origin::received;
-    const LaneMask lanes = all ? burst.live : burst.live & burst.heartbeats;
+    const LaneMask lanes = (all ? burst.live : burst.live & burst.heartbeats) - burst.verified;
     for (const unsigned lane : lanes) {
         keys.prefetch(burst.src_route[lane]->agent_slot);
     }

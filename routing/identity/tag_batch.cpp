@@ -18,6 +18,12 @@ __attribute__((target("avx2,bmi,bmi2,avx512f,avx512vl"))) std::uint64_t verify_a
     return sip::verify<sip::Eight>(items, numbers);
 }
 
+// A rotation takes one instruction instead of three, and 256 bits do not lower the clock.
+__attribute__((target("avx2,bmi,bmi2,avx512f,avx512vl"))) std::uint64_t verify_avx512_narrow(
+    const TagBatch::Item* items, std::uint64_t numbers) noexcept {
+    return sip::verify<sip::Four>(items, numbers);
+}
+
 }  // namespace
 
 TagBatch::Isa TagBatch::best_isa() noexcept {
@@ -27,7 +33,8 @@ TagBatch::Isa TagBatch::best_isa() noexcept {
 // A few heartbeats do not fill a wide vector, which lowers the clock of some CPUs.
 std::uint64_t TagBatch::verify(std::uint64_t numbers) const noexcept {
     const bool is_wide = isa_ == Isa::avx512 && std::popcount(numbers) > 4;
-    return (is_wide ? verify_avx512 : verify_avx2)(items_.data(), numbers);
+    const auto narrow = rotates_ ? verify_avx512_narrow : verify_avx2;
+    return (is_wide ? verify_avx512 : narrow)(items_.data(), numbers);
 }
 
 }  // namespace posthaste::routing

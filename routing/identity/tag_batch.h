@@ -23,8 +23,10 @@ class TagBatch {
 
     [[nodiscard]] static Isa best_isa() noexcept;
 
-    // The CPU must have `isa`.
-    explicit TagBatch(Isa isa = best_isa()) noexcept : isa_(isa) {}
+    // The CPU must have `isa`, which sets the vector width. Vectors of 256 bits also use the
+    // rotation of AVX-512VL if the CPU has it, unless `may_rotate` is false.
+    explicit TagBatch(Isa isa = best_isa(), bool may_rotate = true) noexcept
+        : isa_(isa), rotates_(may_rotate && best_isa() == Isa::avx512) {}
 
     // Field by field: a CPU is slow to read in one piece what it has just written in several.
     void set(unsigned number, const Item& item) noexcept {
@@ -38,6 +40,7 @@ class TagBatch {
 
   private:
     Isa isa_;
+    bool rotates_;
     std::array<Item, kMax> items_{};
 };
 

@@ -37,11 +37,8 @@ std::uint32_t records_of_pack(const MeteredFrame& frame) noexcept {
 
 }  // namespace
 
-FrameCost::FrameCost(const MeteredFrame& frame, FragmentAccounts& accounts) noexcept {
+void FrameCost::count_messages(const MeteredFrame& frame, FragmentAccounts& accounts) noexcept {
     const WireHeader& header = frame.header;
-    if ((header.flags & (flag::fragment | flag::packed)) == 0 || frame.is_report()) [[likely]] {
-        return;
-    }
     const bool is_packed = (header.flags & flag::packed) != 0;
     const FragmentPlace fragment(header);
     const std::uint16_t count = fragment.count;
@@ -95,10 +92,7 @@ std::uint64_t FrameCost::after(std::uint64_t account) const noexcept {
     return owner_ | marks_ | kept | (count_ - 1U);
 }
 
-void FrameCost::settle() noexcept {
-    if (account_ == nullptr) {
-        return;
-    }
+void FrameCost::settle_account() noexcept {
     std::uint64_t seen = account_->load(std::memory_order_relaxed);
     while (!account_->compare_exchange_weak(seen, after(seen), std::memory_order_relaxed)) {
     }

@@ -52,14 +52,24 @@ class FragmentAccounts {
 
 class FrameCost {
   public:
-    FrameCost(const MeteredFrame& frame, FragmentAccounts& accounts) noexcept;
+    FrameCost(const MeteredFrame& frame, FragmentAccounts& accounts) noexcept {
+        if ((frame.header.flags & (flag::fragment | flag::packed)) != 0 && !frame.is_report()) {
+            count_messages(frame, accounts);
+        }
+    }
 
     [[nodiscard]] std::uint32_t messages() const noexcept { return messages_; }
 
     // The frame has passed.
-    void settle() noexcept;
+    void settle() noexcept {
+        if (account_ != nullptr) {
+            settle_account();
+        }
+    }
 
   private:
+    void count_messages(const MeteredFrame& frame, FragmentAccounts& accounts) noexcept;
+    void settle_account() noexcept;
     void find_account(const WireHeader& header, FragmentAccounts& accounts) noexcept;
     [[nodiscard]] bool is_free(std::uint64_t account) const noexcept;
     [[nodiscard]] std::uint64_t after(std::uint64_t account) const noexcept;

@@ -8,10 +8,7 @@ namespace posthaste::routing {
 
 namespace {
 
-// A short frame earns two short reports, and a long one a report of its own length.
-constexpr std::uint32_t kReportCostMin = 128;
-constexpr std::uint32_t kReportEarnedMin = 2 * kReportCostMin;
-constexpr std::uint32_t kReportSavedMax = 1U << 20;
+constexpr std::uint32_t kReportCostMin = RateLimits::kAckCostMin;
 
 bool is_free_report(const MeteredFrame& frame, AgentMeter& meter) noexcept {
     const std::uint32_t cost = std::max(frame.bytes(), kReportCostMin);
@@ -72,109 +69,118 @@ std::uint64_t highest_message_limit(const RateSection* section) noexcept {
     return true;
 }
 
-// The buckets that one frame draws on.
-class RateBill {
-  public:
-    struct Item {
-        const RateSection* section;
-        RateBucket* bucket;
-        TokenBatch* batch;  // null: the bucket belongs to one agent
-        RateScope scope;
-        RateMeasure measure;
-        RateTicks cost;
-        RateTicks wait;
+// One bucket that a frame draws on.
+struct RateItem {
+    const RateSection* section;
+    RateBucket* bucket;
+    TokenBatch* batch;  // null: the bucket belongs to one agent
+    RateScope scope;
+    RateMeasure measure;
+    RateTicks cost;
 
-        [[nodiscard]] std::size_t index() const noexcept {
-            return RateSection::index_of(scope, measure);
-        }
-    };
+    [[nodiscard]] std::size_t index() const noexcept {
+        return RateSection::index_of(scope, measure);
+    }
 
-    [[gnu::always_inline]] RateBill(const RatePayer& payer,
-                                    std::uint32_t messages,
-                                    std::uint32_t bytes,
-                                    RateTicks now,
-                                    unsigned worker) noexcept
-        : amounts_{messages, bytes}, now_(now) {
+    [[nodiscard]] RateTicks wait(RateTicks now) const noexcept {
+        return batch == nullptr ? bucket->wait(now) : batch->wait(*bucket, cost, now);
+    }
+
+    void charge(RateTicks now) const noexcept {
+        batch == nullptr ? bucket->charge(cost, now) : batch->charge(*bucket, cost, now);
+    }
+};
+
+// The buckets that one frame draws on. It stores no items: with all calls inlined, a limit that is
+// not set costs one comparison.
+struct RateBill {
+    template <typename Use>
+    [[gnu::always_inline]] void for_each(const Use& use) const noexcept {
         if (payer.of_port != nullptr) {
             RateSection::State& state = *payer.of_port->state;
-            add(*payer.of_port,
-                RateScope::agent_of_port,
-                payer.meter->of_port,
-                payer.meter == &state.common ? &state.workers[worker].batches : nullptr);
+            RateSection::Batches* const batches =
+                payer.meter == &state.common ? &state.workers[worker].batches : nullptr;
+            visit(*payer.of_port, RateScope::agent_of_port, payer.meter->of_port, batches, use);
         }
         if (payer.of_tenant != nullptr) {
-            RateSection::State& state = *payer.of_tenant->state;
-            add(*payer.of_tenant, RateScope::agent_of_tenant, payer.meter->of_tenant, nullptr);
-            add(*payer.of_tenant,
-                RateScope::tenant,
-                state.common.of_tenant,
-                &state.workers[worker].batches);
+            const RateSection& section = *payer.of_tenant;
+            RateSection::State& state = *section.state;
+            visit(section, RateScope::agent_of_tenant, payer.meter->of_tenant, nullptr, use);
+            visit(section,
+                  RateScope::tenant,
+                  state.common.of_tenant,
+                  &state.workers[worker].batches,
+                  use);
         }
     }
 
-    void add(const RateSection& section,
-             RateScope scope,
-             RateBuckets& buckets,
-             RateSection::Batches* batches) noexcept {
-        for (const RateMeasure measure : {RateMeasure::messages, RateMeasure::bytes}) {
-            const auto at = static_cast<std::size_t>(measure);
+    template <typename Use>
+    [[gnu::always_inline]] void visit(const RateSection& section,
+                                      RateScope scope,
+                                      RateBuckets& buckets,
+                                      RateSection::Batches* batches,
+                                      const Use& use) const noexcept {
+#pragma GCC unroll 2
+        for (std::size_t at = 0; at < amounts.size(); ++at) {
+            const auto measure = static_cast<RateMeasure>(at);
             const RateLimit& limit = section.limits[RateSection::index_of(scope, measure)];
-            if (limit.per_second == 0 || amounts_[at] == 0) {
-                continue;
-            }
-            Item& item = items_[count_++];
-            TokenBatch* const batch = batches == nullptr ? nullptr : &(*batches)[at];
-            const RateTicks cost = rate_cost(amounts_[at], limit.ticks_each);
-            const RateTicks wait =
-                batch == nullptr ? buckets[at].wait(now_) : batch->wait(buckets[at], cost, now_);
-            item = {&section, &buckets[at], batch, scope, measure, cost, wait};
-            const Item*& worst = section.enforce ? refusing_ : counting_;
-            if (item.wait > (worst == nullptr ? 0 : worst->wait)) {
-                worst = &item;
+            if (limit.per_second != 0 && amounts[at] != 0) {
+                use(RateItem{&section,
+                             &buckets[at],
+                             batches == nullptr ? nullptr : &(*batches)[at],
+                             scope,
+                             measure,
+                             rate_cost(amounts[at], limit.ticks_each)});
             }
         }
     }
 
-    // The enforced limit that makes the frame wait longest. Null: none does.
-    [[nodiscard]] const Item* refusing() const noexcept { return refusing_; }
-
-    // The same for limits that are not enforced.
-    [[nodiscard]] const Item* counting() const noexcept { return counting_; }
-
-    // Limits that only count are charged as if they were enforced: not for what they would refuse.
-    void pay() noexcept {
-        for (const Item& item : std::span(items_).first(count_)) {
-            if (item.section->enforce || counting_ == nullptr) {
-                if (item.batch == nullptr) {
-                    item.bucket->charge(item.cost, now_);
-                } else {
-                    item.batch->charge(*item.bucket, item.cost, now_);
-                }
-            }
-        }
-    }
-
-  private:
-    std::array<std::uint32_t, 2> amounts_;
-    RateTicks now_;
-    std::array<Item, 6> items_;
-    std::size_t count_ = 0;
-    const Item* refusing_ = nullptr;
-    const Item* counting_ = nullptr;
+    RatePayer payer;
+    std::array<std::uint32_t, 2> amounts;  // by RateMeasure
+    unsigned worker;
 };
+
+// Of the limits that a frame exceeds, the one that makes it wait longest.
+struct LongestWait {
+    RateItem item{};
+    RateTicks wait = 0;  // 0: it exceeds none
+};
+
+LongestWait longest_wait(const RateBill& bill, bool enforced, RateTicks now) noexcept {
+    LongestWait longest;
+    bill.for_each([&](const RateItem& item) {
+        if (const RateTicks wait = item.wait(now);
+            item.section->enforce == enforced && wait > longest.wait) {
+            longest = {item, wait};
+        }
+    });
+    return longest;
+}
+
+// Limits that only count are charged as if they were enforced: not for what they would refuse.
+LongestWait pay_and_count(const RateBill& bill, RateTicks now) noexcept {
+    const LongestWait counting = longest_wait(bill, false, now);
+    bill.for_each([&](const RateItem& item) {
+        if (item.section->enforce || counting.wait == 0) {
+            item.charge(now);
+        }
+    });
+    return counting;
+}
 
 // A sender is told to wait beyond the end of its debt, for the room of several short frames. It
 // then sends in batches, and its probes do not use up the room of the frames behind them.
-std::uint32_t told_wait_ms(const RateBill::Item& item) noexcept {
+std::uint32_t told_wait_ms(const LongestWait& refusing) noexcept {
+    const RateItem& item = refusing.item;
     constexpr double kFrames = 16;
     const double ticks = kFrames * item.section->limits[item.index()].ticks_each *
                          (item.measure == RateMeasure::messages ? 1 : kReportCostMin);
     const RateTicks refill =
         std::clamp(static_cast<RateTicks>(ticks), 50 * kRateTicksPerMs, 800 * kRateTicksPerMs);
-    return static_cast<std::uint32_t>((item.wait + refill) / kRateTicksPerMs);
+    return static_cast<std::uint32_t>((refusing.wait + refill) / kRateTicksPerMs);
 }
 
-RateVerdict note_excess(const RateBill::Item& item,
+RateVerdict note_excess(const RateItem& item,
                         RateSender sender,
                         AgentMeters& meters,
                         unsigned worker) noexcept {
@@ -216,21 +222,28 @@ RateVerdict RateLimits::judge(const MeteredFrame& frame,
     }
     FrameCost cost(frame, ledger->fragments);
     const bool is_allowed = is_move_signal(frame.header) && take_signal_allowance(payer, now);
-    RateBill bill(payer, is_allowed ? 0 : cost.messages(), frame.bytes(), now, worker);
-    if (bill.refusing() == nullptr) [[likely]] {
-        bill.pay();
+    const RateBill bill{payer, {is_allowed ? 0 : cost.messages(), frame.bytes()}, worker};
+    RateTicks waits = 0;
+    bill.for_each([&](const RateItem& item) { waits |= item.wait(now); });
+    if (waits == 0) [[likely]] {
+        bill.for_each([now](const RateItem& item) { item.charge(now); });
         cost.settle();
-        return bill.counting() == nullptr
-                   ? RateVerdict{}
-                   : note_excess(*bill.counting(), sender, *ledger->meters, worker);
+        return {};
     }
-    RateVerdict verdict = note_excess(*bill.refusing(), sender, *ledger->meters, worker);
+    const LongestWait refusing = longest_wait(bill, true, now);
+    if (refusing.wait == 0) {
+        const LongestWait counting = pay_and_count(bill, now);
+        cost.settle();
+        return counting.wait == 0 ? RateVerdict{}
+                                  : note_excess(counting.item, sender, *ledger->meters, worker);
+    }
+    RateVerdict verdict = note_excess(refusing.item, sender, *ledger->meters, worker);
     const std::uint32_t error_rate = ports[port].error_rate;
     if ((frame.header.flags & flag::want_error) != 0 && error_rate != 0 &&
         meter.errors.wait(now) == 0) {
         meter.errors.take(1, rate_ticks_each(error_rate), now);
         verdict.outcome = RateOutcome::answered;
-        verdict.wait_ms = told_wait_ms(*bill.refusing());
+        verdict.wait_ms = told_wait_ms(refusing);
     }
     return verdict;
 }
@@ -242,18 +255,14 @@ void RateLimits::charge_again(const WireHeader& header,
                               RateTicks now,
                               unsigned worker) const noexcept {
     if (const RatePayer payer(*this, port, sender); payer.meter != nullptr) {
-        RateBill(payer, times, times * MeteredFrame{header, {}}.bytes(), now, worker).pay();
+        pay_and_count({payer, {times, times * MeteredFrame{header, {}}.bytes()}, worker}, now);
     }
 }
 
 void RateLimits::allow_report(const WireHeader& header, std::uint32_t agent_slot) const noexcept {
     const MeteredFrame frame{header, {}};
-    if (!frame.asks_for_report() || header.type != static_cast<std::uint8_t>(Type::message)) {
-        return;
-    }
-    std::atomic<std::uint32_t>& saved = ledger->meters->at(agent_slot).report_bytes;
-    if (saved.load(std::memory_order_relaxed) < kReportSavedMax) {
-        saved.fetch_add(std::max(frame.bytes(), kReportEarnedMin), std::memory_order_relaxed);
+    if (frame.asks_for_report() && header.type == static_cast<std::uint8_t>(Type::message)) {
+        add_ack_credit(agent_slot, ack_credit_for(frame));
     }
 }
 

@@ -3,6 +3,7 @@
 // the buckets and counters that it refers to are atomic or per worker, and outlast a reload.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstddef>
@@ -75,6 +76,10 @@ struct RateSender {
 };
 
 struct RateLimits {
+    // An agent's ACKs are free while it has credit. These are bytes.
+    static constexpr std::uint32_t kAckCostMin = 128;
+    static constexpr std::uint32_t kAckCreditMax = 1U << 20;
+
     struct OfPort {
         const RateSection* section = nullptr;
         std::uint32_t error_rate = 0;  // errors a second, for each agent
@@ -103,6 +108,21 @@ struct RateLimits {
 
     // A frame goes to this agent. If it asks for a report, the agent may send that for free.
     void allow_report(const WireHeader& header, std::uint32_t agent_slot) const noexcept;
+
+    // A short frame earns two short ACKs, and a long one an ACK of its own length.
+    [[nodiscard]] static std::uint32_t ack_credit_for(const MeteredFrame& frame) noexcept {
+        return std::max(frame.bytes(), 2 * kAckCostMin);
+    }
+
+    // Returns the credit that the agent had before.
+    std::uint32_t add_ack_credit(std::uint32_t agent_slot, std::uint32_t bytes) const noexcept {
+        std::atomic<std::uint32_t>& credit = ledger->meters->at(agent_slot).report_bytes;
+        const std::uint32_t before = credit.load(std::memory_order_relaxed);
+        if (before < kAckCreditMax) {
+            credit.fetch_add(bytes, std::memory_order_relaxed);
+        }
+        return before;
+    }
 
     // Null: a reload has removed it.
     [[nodiscard]] const RateSection* section_of(RateLimitName limit,

@@ -22,13 +22,6 @@ constexpr unsigned kMessagesPerTurn = 16;
 constexpr unsigned kReplayFrames = 32;
 constexpr std::uint32_t kReplayPauseMs = 2;
 
-std::uint16_t form_of(const Fragment& fragment) noexcept {
-    if (has_library_headers(fragment.flags)) {
-        return flag::headers | flag::extended | flag::acknowledge;
-    }
-    return fragment.flags & (flag::packed | flag::headers);
-}
-
 std::uint16_t tenant_of_sender(const Fragment& fragment) noexcept {
     const AgentId* const id = &fragment.key.source;
     const FibEntry* sender = nullptr;
@@ -78,7 +71,21 @@ Examiner::Examiner(RuleScanner& scanner,
       actions_(actions),
       messages_(scanner, bytes, ports),
       search_(scanner, actions, messages_),
-      frame_(WholeFrame::kMax) {}
+      frame_(WholeFrame::kMax),
+      treats_headers_as_data_(
+          std::ranges::all_of(scanner.groups(), &RuleGroup::treats_headers_as_data)) {}
+
+// A message with headers is kept until the end of its data is known, and each fragment is also
+// scanned on arrival. That is unnecessary if no rule tells headers from data.
+std::uint16_t Examiner::form_of(const Fragment& fragment) const noexcept {
+    if (treats_headers_as_data_ && (fragment.flags & flag::packed) == 0) {
+        return 0;
+    }
+    if (has_library_headers(fragment.flags)) {
+        return flag::headers | flag::extended | flag::acknowledge;
+    }
+    return fragment.flags & (flag::packed | flag::headers);
+}
 
 bool Examiner::acts(const LongMessage& message, PolicyMask action) const noexcept {
     return message.verdict != LongMessage::kNoVerdict && (action >> message.verdict & 1) != 0;

@@ -95,6 +95,7 @@ class Examiner {
         bool is_suspect = false;  // by itself, before its turn
     };
 
+    [[nodiscard]] std::uint16_t form_of(const Fragment& fragment) const noexcept;
     [[nodiscard]] bool acts(const LongMessage& message, PolicyMask action) const noexcept;
     [[nodiscard]] PolicyMask copying(const LongMessage& message) const noexcept;
     [[nodiscard]] PolicyMask leading(const LongMessage& message) const noexcept;
@@ -142,6 +143,7 @@ class Examiner {
     FragmentSearch search_;
     FragmentDigest digest_;
     std::vector<std::uint8_t> frame_;
+    bool treats_headers_as_data_;  // all groups do
     Counter unexamined_;
     std::optional<std::uint32_t> since_ms_;
     std::uint32_t age_ms_ = 0;

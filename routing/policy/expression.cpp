@@ -337,6 +337,18 @@ bool may_have_assertion(std::string_view text) noexcept {
     return false;
 }
 
+EndDependence end_dependence_of(std::string_view text) noexcept {
+    EndDependence dependence = EndDependence::none;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        const char escaped = text[at] == '\\' && at + 1 < text.size() ? text[at + 1] : ' ';
+        if (text[at] == '$' || escaped == 'z' || escaped == 'Z' || escaped == 'B') {
+            return EndDependence::always;
+        }
+        dependence = escaped == 'b' ? EndDependence::after_word : dependence;
+    }
+    return dependence;
+}
+
 unsigned hyperscan_flags(const ExpressionFlags& flags) noexcept {
     return HS_FLAG_SINGLEMATCH | (flags.caseless ? unsigned{HS_FLAG_CASELESS} : 0U) |
            (flags.multiline ? unsigned{HS_FLAG_MULTILINE} : 0U) |

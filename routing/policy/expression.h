@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -56,6 +57,17 @@ inline constexpr std::size_t kPropertyPositions = 64;
 // False: the expression has no anchor and no word boundary, so its matches depend on no byte
 // outside them. True may be wrong, as for a `$` in a class.
 [[nodiscard]] bool may_have_assertion(std::string_view text) noexcept;
+
+// How a match may depend on where the text ends, in rising order. A match of other expressions
+// remains one if bytes are appended to the text.
+enum class EndDependence : std::uint8_t {
+    none,
+    after_word,  // `\b`: only if the text ends with a word character
+    always,      // `$`, `\z`, `\Z` and `\B`
+};
+
+// The result may be too high, as for a `$` in a class.
+[[nodiscard]] EndDependence end_dependence_of(std::string_view text) noexcept;
 
 // Flags for Hyperscan. Each expression is reported once per scan.
 [[nodiscard]] unsigned hyperscan_flags(const ExpressionFlags& flags) noexcept;

@@ -35,7 +35,7 @@ PolicyMask search_one_message(RuleScanner& scanner,
     if (data_end == Streams::kNoHeaders) {
         return scanner.search(among, payload);
     }
-    PolicyMask matched = scanner.search(among, payload.first(data_end));
+    PolicyMask matched = scanner.search_data(among, payload.first(data_end));
     const std::size_t texts =
         has_library_headers(flags) ? texts_of_headers(payload.subspan(data_end)).size() : 0;
     if (texts != 0) {
@@ -85,6 +85,72 @@ PolicyMask search_payload(RuleScanner& scanner,
         }
     }
     return 0;
+}
+
+PayloadForm payload_form(const WireHeader& header, RuleScanner::Bytes payload) noexcept {
+    if ((header.flags & (flag::report | flag::probe)) != 0 && is_library_frame(header, payload)) {
+        return PayloadForm::library;
+    }
+    if ((header.flags & (flag::packed | flag::headers)) == flag::packed) {
+        PackReader pack(payload);
+        while (pack.next()) {
+        }
+        if (pack.ok()) {
+            return PayloadForm::records;
+        }
+    }
+    return is_provider_pack(header) ? PayloadForm::invalid : PayloadForm::message;
+}
+
+void scan_payload(RuleScanner& scanner,
+                  PolicyMask among,
+                  const WireHeader& header,
+                  RuleScanner::Bytes payload,
+                  ScanResult& result) noexcept {
+    PolicyMask covered = among;  // a policy without rules is in no group
+    RuleKinds kinds = 0;
+    for (const RuleGroup& group : scanner.groups()) {
+        if ((group.policies & among) != 0) {
+            covered |= group.policies;
+            kinds |= group.kinds;
+        }
+    }
+    result.covered = covered;
+    result.matched = result.rule_count = 0;
+    result.is_complete = true;
+    scanner.begin();
+    // Text rules scan an ACK or a probe like any other message.
+    const unsigned structured =
+        flag::packed | flag::headers | (kinds == rule_kind::text ? 0 : flag::report | flag::probe);
+    if ((header.flags & structured) == 0) [[likely]] {
+        scanner.search(among, payload);
+        return scanner.save(result);
+    }
+    const PayloadForm form = payload_form(header, payload);
+    result.is_complete = form != PayloadForm::invalid;
+    if (form == PayloadForm::message) {
+        static_cast<void>(search_payload(scanner, {}, among, header.flags, payload));
+    } else if (form == PayloadForm::library) {
+        scanner.search(among, payload, rule_kind::text);
+    } else if (form == PayloadForm::records) {
+        for (PackReader pack(payload); pack.next(); scanner.begin()) {
+            scanner.search(among, pack.is_filler() ? RuleScanner::Bytes() : pack.data());
+            scanner.save(result);
+        }
+    }
+    scanner.save(result);
+}
+
+std::uint16_t count_matches(RuleScanner& scanner,
+                            PolicyMask among,
+                            const ScanResult& result) noexcept {
+    std::uint16_t first = kNoRule;
+    for (std::span saved = result.matching_rules(); !saved.empty();) {
+        saved = scanner.restore(saved);
+        scanner.count(among);
+        first = first != kNoRule ? first : scanner.first_rule(among);
+    }
+    return first;
 }
 
 FragmentSearch::FragmentSearch(RuleScanner& scanner,

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "routing/frame/message.h"
 #include "routing/policy/long_messages.h"
 #include "routing/policy/rule_scanner.h"
 
@@ -20,6 +21,29 @@ namespace posthaste::routing {
                                         PolicyMask among,
                                         std::uint16_t flags,
                                         RuleScanner::Bytes payload) noexcept;
+
+// How policies read the payload of a frame that is not a fragment.
+enum class PayloadForm : std::uint8_t {
+    message,  // see search_payload()
+    library,  // an ACK or a probe of a client library; only text rules see it
+    records,  // a well-formed batch; each record is a message
+    invalid,  // a malformed batch for a provider, which is rejected without a scan
+};
+
+[[nodiscard]] PayloadForm payload_form(const WireHeader& header,
+                                       RuleScanner::Bytes payload) noexcept;
+
+// Scans such a payload for the policies of `among`, and counts nothing.
+void scan_payload(RuleScanner& scanner,
+                  PolicyMask among,
+                  const WireHeader& header,
+                  RuleScanner::Bytes payload,
+                  ScanResult& result) noexcept;
+
+// Counts the matches of the policies of `among`. Returns the first rule that it counts, or kNoRule.
+std::uint16_t count_matches(RuleScanner& scanner,
+                            PolicyMask among,
+                            const ScanResult& result) noexcept;
 
 // FragmentSearch: brings the search of a LongMessage forward. One thread uses it.
 class FragmentSearch {

@@ -12,22 +12,12 @@
 #include "routing/frame/message.h"
 #include "routing/policy/examiner.h"
 #include "routing/policy/library_bytes.h"
+#include "routing/policy/scan_engine.h"
 #include "routing/policy/sender_workers.h"
 
 namespace posthaste::routing {
 
 namespace {
-
-// The group of a policy that has rules, without databases.
-RuleGroup group_of(const Policy& policy) {
-    RuleGroup group;
-    group.direction = policy.direction;
-    group.depth = policy.depth < kPolicyDepthMax ? policy.depth : RuleGroup::kNoLimit;
-    group.message_depth =
-        policy.message_depth < kPolicyMessageDepthMax ? policy.message_depth : RuleGroup::kNoLimit;
-    group.utf8 = policy.rules.front().expression.flags.utf8;
-    return group;
-}
 
 PolicyFault fault_of_all(std::string why) {
     return {std::move(why), {}, {}, {}};
@@ -85,7 +75,7 @@ tl::expected<void, PolicyFault> PolicySet::compile_groups(std::size_t bytes_max)
         if (policy.rules.empty()) {
             continue;
         }
-        RuleGroup own = group_of(policy);
+        RuleGroup own = RuleGroup::of(policy);
         auto group = std::ranges::find_if(groups_, [&own](const RuleGroup& each) {
             return each.direction == own.direction && each.depth == own.depth &&
                    each.message_depth == own.message_depth && each.utf8 == own.utf8;
@@ -95,6 +85,10 @@ tl::expected<void, PolicyFault> PolicySet::compile_groups(std::size_t bytes_max)
             group = groups_.end() - 1;
         }
         group->policies |= PolicyMask{1} << rank;
+        for (const PolicyRule& rule : policy.rules) {
+            group->end_dependence =
+                std::max(group->end_dependence, end_dependence_of(rule.expression.text));
+        }
     }
     for (RuleGroup& group : groups_) {
         auto database = compile_group(group, HS_MODE_BLOCK, database_bytes_);
@@ -140,7 +134,7 @@ tl::expected<HyperscanDatabase, PolicyFault> PolicySet::compile_group(const Rule
                                                rules.data(),
                                                static_cast<unsigned>(texts.size()),
                                                mode,
-                                               nullptr,
+                                               kScanEngine.platform,
                                                &database,
                                                &raw_error);
     HyperscanDatabase owned(database);
@@ -161,9 +155,8 @@ tl::expected<HyperscanDatabase, PolicyFault> PolicySet::compile_group(const Rule
 }
 
 PolicyFault PolicySet::fault_of(std::size_t rule, std::string why) const {
-    const std::size_t rank = rules_[rule].rank;
-    const PolicyRule& at = policies_[rank].rules[rule - first_[rank]];
-    return {std::move(why), policies_[rank].name, at.where, at.expression.text};
+    const PolicyRule& at = this->rule(rule);
+    return {std::move(why), policies_[policy_of(rule)].name, at.where, at.expression.text};
 }
 
 tl::expected<void, PolicyFault> PolicySet::make_scanners(const PolicySetOptions& options) {

@@ -19,6 +19,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "routing/frame/message.h"
 #include "routing/policy/policy.h"
 #include "routing/policy/rule_scanner.h"
 
@@ -82,6 +83,18 @@ class PolicySet {
     [[nodiscard]] PolicyMask about_named(PolicyMask among,
                                          std::span<const std::uint8_t> tlvs) const noexcept;
 
+    // One of these two, by the addressing of a valid message. Its TLVs follow the header.
+    [[nodiscard]] PolicyMask about_message(PolicyMask among,
+                                           const WireHeader& header) const noexcept {
+        if ((among & ~any_destination_) == 0) {
+            return among;
+        }
+        const std::span all(reinterpret_cast<const std::uint8_t*>(&header), header.header_bytes());
+        return header.addressing() == static_cast<std::uint8_t>(Addressing::agent)
+                   ? about_named(among, all.subspan(kHeaderBytesMin))
+                   : about(among, &header.destination);
+    }
+
     // The policies that redirect to this capability.
     [[nodiscard]] PolicyMask redirecting_to(const AgentId& capability) const noexcept;
 
@@ -117,6 +130,12 @@ class PolicySet {
     }
 
     [[nodiscard]] std::size_t first_rule(std::size_t rank) const noexcept { return first_[rank]; }
+
+    [[nodiscard]] const PolicyRule& rule(std::size_t number) const noexcept {
+        return policies_[policy_of(number)].rules[number - first_[policy_of(number)]];
+    }
+
+    [[nodiscard]] std::span<const RuleGroup> groups() const noexcept { return groups_; }
 
     // Messages that the rule matched, over all workers.
     [[nodiscard]] std::uint64_t hits(std::size_t rule) const noexcept;

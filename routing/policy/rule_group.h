@@ -27,11 +27,23 @@ inline constexpr RuleKinds all = text | not_text;
 struct RuleGroup {
     static constexpr std::size_t kNoLimit = SIZE_MAX;
 
+    // The group of a policy that has rules, without databases.
+    [[nodiscard]] static RuleGroup of(const Policy& policy) {
+        RuleGroup group;
+        group.direction = policy.direction;
+        group.depth = policy.depth < kPolicyDepthMax ? policy.depth : kNoLimit;
+        group.message_depth =
+            policy.message_depth < kPolicyMessageDepthMax ? policy.message_depth : kNoLimit;
+        group.utf8 = policy.rules.front().expression.flags.utf8;
+        return group;
+    }
+
     PolicyDirection direction = PolicyDirection::in;
     std::size_t depth = kNoLimit;          // searched bytes of each fragment
     std::size_t message_depth = kNoLimit;  // searched bytes of the message
     bool utf8 = false;
-    RuleKinds kinds = rule_kind::all;  // of its rules
+    RuleKinds kinds = rule_kind::all;                    // of its rules
+    EndDependence end_dependence = EndDependence::none;  // the highest of its rules
     PolicyMask policies = 0;
     HyperscanDatabase block;   // for a message in one piece
     HyperscanDatabase stream;  // for a message in fragments
@@ -39,6 +51,23 @@ struct RuleGroup {
     // Whether it searches all bytes as they are.
     [[nodiscard]] bool is_plain() const noexcept {
         return depth == kNoLimit && message_depth == kNoLimit && !utf8;
+    }
+
+    // Whether the data of a message can have a match that it loses when the headers follow it.
+    [[nodiscard]] bool depends_on_end_of(std::span<const std::uint8_t> data) const noexcept {
+        if (data.empty() || part_of(data).size() < data.size()) {
+            return false;
+        }
+        const std::uint8_t last = data.back();
+        const bool is_word = (last >= '0' && last <= '9') || last == '_' ||
+                             ((last | 0x20) >= 'a' && (last | 0x20) <= 'z');
+        return end_dependence == EndDependence::always || (utf8 && last >= 0x80) ||
+               (end_dependence == EndDependence::after_word && is_word);
+    }
+
+    // Whether every message has the same matches if its headers are treated as data.
+    [[nodiscard]] bool treats_headers_as_data() const noexcept {
+        return kinds == rule_kind::text && end_dependence == EndDependence::none && !utf8;
     }
 
     // The searched part of a message in one piece.

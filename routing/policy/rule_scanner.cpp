@@ -7,6 +7,8 @@
 #include <bit>
 #include <utility>
 
+#include "routing/policy/scan_engine.h"
+
 namespace posthaste::routing {
 
 RuleScanner::RuleScanner(std::span<const RuleGroup> groups,
@@ -93,15 +95,23 @@ PolicyMask RuleScanner::search_groups(PolicyMask among,
             continue;
         }
         bytes_.add(part.size());
-        failed_ |= hs_scan(group.block.get(),
-                           reinterpret_cast<const char*>(part.data()),
-                           static_cast<unsigned>(part.size()),
-                           0,
-                           scratch_.get(),
-                           note_match,
-                           this) != HS_SUCCESS;
+        failed_ |= kScanEngine.scan(group.block.get(),
+                                    reinterpret_cast<const char*>(part.data()),
+                                    static_cast<unsigned>(part.size()),
+                                    0,
+                                    scratch_.get(),
+                                    note_match,
+                                    this) != HS_SUCCESS;
     }
     return matched_now_ & among;
+}
+
+PolicyMask RuleScanner::search_data(PolicyMask among, Bytes data) noexcept {
+    PolicyMask depending = 0;
+    for (const RuleGroup& group : groups_) {
+        depending |= group.depends_on_end_of(data) ? group.policies : 0;
+    }
+    return search(among & depending, data);
 }
 
 void RuleScanner::search(hs_stream_t* stream, Bytes bytes, RuleKinds kinds) noexcept {
@@ -110,13 +120,13 @@ void RuleScanner::search(hs_stream_t* stream, Bytes bytes, RuleKinds kinds) noex
         return;
     }
     bytes_.add(bytes.size());
-    failed_ |= hs_scan_stream(stream,
-                              reinterpret_cast<const char*>(bytes.data()),
-                              static_cast<unsigned>(bytes.size()),
-                              0,
-                              scratch_.get(),
-                              note_match,
-                              this) != HS_SUCCESS;
+    failed_ |= kScanEngine.scan_stream(stream,
+                                       reinterpret_cast<const char*>(bytes.data()),
+                                       static_cast<unsigned>(bytes.size()),
+                                       0,
+                                       scratch_.get(),
+                                       note_match,
+                                       this) != HS_SUCCESS;
 }
 
 void RuleScanner::end(hs_stream_t* stream, RuleKinds kinds) noexcept {
@@ -138,6 +148,30 @@ std::uint16_t RuleScanner::first_rule(PolicyMask among) const noexcept {
         first = (among >> rules_[rule].rank & 1) != 0 ? std::min(first, rule) : first;
     }
     return static_cast<std::uint16_t>(first);
+}
+
+void RuleScanner::save(ScanResult& result) const noexcept {
+    result.matched |= matched_;
+    if (failed_ || result.rule_count + found_count_ > ScanResult::kRulesMax) [[unlikely]] {
+        result.is_complete = false;
+    } else if (found_count_ != 0) {
+        for (const std::uint32_t rule : rules()) {
+            result.rules[result.rule_count++] = static_cast<std::uint16_t>(rule);
+        }
+        result.rules[result.rule_count - 1U] |= ScanResult::kEndsMessage;
+    }
+}
+
+std::span<const std::uint16_t> RuleScanner::restore(std::span<const std::uint16_t> saved) noexcept {
+    begin();
+    for (bool has_ended = false; !has_ended && !saved.empty(); saved = saved.subspan(1)) {
+        const std::uint32_t rule = saved.front() & (ScanResult::kEndsMessage - 1U);
+        has_ended = rule != saved.front();
+        is_found_[rule] = 1;
+        found_[found_count_++] = rule;
+        matched_ |= PolicyMask{1} << rules_[rule].rank;
+    }
+    return saved;
 }
 
 void RuleScanner::count_rules(PolicyMask among) noexcept {

@@ -15,6 +15,7 @@
 
 #include "routing/base/counter.h"
 #include "routing/policy/rule_group.h"
+#include "routing/policy/scan_result.h"
 #include "routing/policy/utf8_repair.h"
 
 namespace posthaste::routing {
@@ -69,6 +70,10 @@ class alignas(64) RuleScanner {
         return search_groups(among, fragment, kinds, {.is_fragment = true});
     }
 
+    // The same for the data before the headers. It skips the groups whose matches the search of
+    // the data together with the headers also finds.
+    PolicyMask search_data(PolicyMask among, Bytes data) noexcept;
+
     struct Shape {
         std::size_t headers_at = SIZE_MAX;  // from here on, each NUL is the library's
         bool is_fragment = false;
@@ -105,6 +110,11 @@ class alignas(64) RuleScanner {
 
     // The first found rule of these policies, or kNoRule.
     [[nodiscard]] std::uint16_t first_rule(PolicyMask among) const noexcept;
+
+    // Adds the found rules to `result`, as one message.
+    void save(ScanResult& result) const noexcept;
+    // Replaces what was found by the first message of these saved rules. Returns the other rules.
+    std::span<const std::uint16_t> restore(std::span<const std::uint16_t> saved) noexcept;
 
     // Counts a hit for each found rule of these policies.
     void count_rules(PolicyMask among) noexcept;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Rewrites messages for their next hops, where resolve() and rewrite() would do nothing else. Each
 // lane has a header template of its own, so the frames of a group may leave by different ports.
+#include "dataplane/fast_path/policies.h"
 #include "dataplane/fast_path/vector/steps.h"
 
 namespace posthaste::dataplane::POSTHASTE_WIDTH {
@@ -136,7 +137,7 @@ class Egress {
     }
 
     POSTHASTE_VECTOR_INLINE void choose_templates() noexcept {
-        std::uint64_t ports = forwarding_.open_ports & fast_.ports_with_room;
+        std::uint64_t ports = forwarding_.up_ports & fast_.ports_with_room;
         if (fast_.port.role == Role::fabric) {
             ports &= forwarding_.edge_ports;  // templates add the flag `relayed`, which these have
         }
@@ -158,13 +159,12 @@ class Egress {
             too_long |= group.lanes(is_above(group[fast_.bytes], limits.a));
             same_link |= group.lanes(limits.b == ingress.link_bytes());
         }
-        for (const unsigned lane : open() - usable) {
-            const bool by_policy = port_[lane] < forwarding_.prepared.size() &&
-                                   forwarding_.prepared[port_[lane]].has_egress_policy;
-            refuse(lane, by_policy ? SlowReason::policy : SlowReason::egress);
-        }
+        fast_.leave(lanes_ - usable, SlowReason::egress);
         for (const unsigned lane : (too_long & open())) {
             choose_by_address(lane);
+        }
+        if (forwarding_.egress_policy_ports != 0) [[unlikely]] {
+            scan_egress(fast_, open(), port_);
         }
         const LaneMask other_family = (ipv6_ - fast_.ipv6) | (fast_.ipv6 - ipv6_);
         for (const unsigned lane : open() - (same_link - other_family)) {

@@ -30,12 +30,12 @@ inline void add_tag(FrameSpec& spec) {
     std::memcpy(&spec.tlvs[routing::kTlvHeadBytes], &tag, sizeof tag);
 }
 
-// Drops payloads with "xx".
+// Drops the payloads that match.
 [[nodiscard]] inline std::shared_ptr<const routing::PolicySet> policy_at(
-    std::uint16_t port, routing::PolicyDirection direction) {
+    std::uint16_t port, routing::PolicyDirection direction, const char* expression = "xx") {
     routing::Policy policy;
     policy.name = "x";
-    policy.rules.push_back({{"xx", {}}, {}});
+    policy.rules.push_back({{expression, {}}, {}});
     policy.ports = {port};
     policy.direction = direction;
     policy.action = routing::PolicyAction::drop;

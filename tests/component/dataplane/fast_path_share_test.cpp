@@ -69,6 +69,12 @@ const Way kWays[] = {
         s.spec.addressing_strategy = 0x80;
         s.spec.flags |= routing::flag::part; }},
     {"a policy elsewhere", [](Scene& s) { s.state.policies = policy_at(kTagged, kIn); }},
+    {"harmless under an ingress policy", [](Scene& s) {
+        s.spec.payload = {'x', 'y'};
+        s.state.policies = policy_at(kEdge, kIn); }},
+    {"harmless under an egress policy", [](Scene& s) {
+        s.spec.payload = {'x', 'y'};
+        s.state.policies = policy_at(kEdge, kOut); }},
     {"tags elsewhere", [](Scene& s) { s.state.ports[kTagged].source_check = SourceCheck::tag; }},
     {"a small MTU elsewhere", [](Scene& s) {
         s.spec.payload.resize(1'000);
@@ -85,8 +91,16 @@ const Way kWays[] = {
      "sender"},
     {"to nobody", [](Scene& s) { s.to(kUnknown); }, "destination"},
     {"to all", [](Scene& s) { s.spec = to_capability("a", To::all); }, "multicast"},
-    {"ingress policy", [](Scene& s) { s.state.policies = policy_at(kEdge, kIn); }, "policy"},
-    {"egress policy", [](Scene& s) { s.state.policies = policy_at(kEdge, kOut); }, "policy"},
+    {"dropped by an ingress policy", [](Scene& s) {
+        s.spec.payload = {'x', 'x'};
+        s.state.policies = policy_at(kEdge, kIn); }, "policy"},
+    {"dropped by an egress policy", [](Scene& s) {
+        s.spec.payload = {'x', 'x'};
+        s.state.policies = policy_at(kEdge, kOut); }, "policy"},
+    {"a fragment under a policy", [](Scene& s) {
+        s.spec.flags = routing::flag::fragment;
+        s.spec.tlvs = {2, 4, 0, 0, 0, 9};
+        s.state.policies = policy_at(kEdge, kIn); }, "policy"},
     {"too long", [](Scene& s) { s.spec.payload.resize(1'409); }, "egress"},
     {"to a port that is down", [](Scene& s) { s.to(kOnDownPort); }, "egress"},
 };

@@ -12,6 +12,7 @@
 
 #include "dataplane/trace/recording.h"
 #include "routing/lookup/cache_admission.h"
+#include "tests/component/dataplane/drawn_security.h"
 #include "tests/component/dataplane/fast_path_frames.h"
 #include "tests/component/dataplane/fast_path_widths.h"
 #include "tests/component/dataplane/some_tenants.h"
@@ -153,6 +154,16 @@ void address_to_capability(Draw& draw, bool may_multicast, FrameSpec& spec) {
     }
 }
 
+std::vector<std::uint8_t> any_batch(Draw& draw) {
+    std::vector<std::uint8_t> records;
+    for (std::uint32_t left = 1 + draw.below(draw.of({3, 60})); left > 0; --left) {
+        const std::vector<std::uint8_t> data = draw.payload(draw.below(20));
+        records.insert(records.end(), {0, static_cast<std::uint8_t>(data.size())});
+        records.insert(records.end(), data.begin(), data.end());
+    }
+    return records;
+}
+
 // `conversation`: of its own in a burst, since the fast path looks up its messages before the
 // others.
 FrameSpec any_spec(Draw& draw,
@@ -171,7 +182,14 @@ FrameSpec any_spec(Draw& draw,
     spec.lifetime_ms = draw.one_in(2) ? 0 : ~static_cast<std::uint32_t>(draw.below(1'000));
     spec.hop_limit = static_cast<std::uint8_t>(draw.odd(20) ? draw.below(2) : 30);
     spec.payload = draw.payload(draw.below(draw.of({1, 140, 300, 1'500})));
-    if (draw.one_in(5)) {
+    spec.priority = draw.of<std::uint8_t>({0x50, 0x50, 0x10, 0x80});
+    if (draw.one_in(8)) {
+        spec.flags = (spec.flags | routing::flag::packed) & ~routing::flag::headers;
+        spec.payload = any_batch(draw);
+    }
+    if ((spec.flags & routing::flag::fragment) != 0 && draw.one_in(4)) {
+        spec.tlvs = {2, 4, 0, static_cast<std::uint8_t>(draw.below(2)), 0, 2};
+    } else if (draw.one_in(5)) {
         spec.tlvs = {200, static_cast<std::uint8_t>(draw.odd(4) ? 99 : 2), 1, 1};
     }
     if (draw.one_in(4)) {
@@ -224,12 +242,23 @@ Arrival any_arrival(Draw& draw,
     return made;
 }
 
-std::shared_ptr<const routing::PolicySet> any_policies(Draw& draw) {
-    static const std::array all = {policy_at(kEdge, routing::PolicyDirection::in),
-                                   policy_at(kEdge, routing::PolicyDirection::out),
-                                   policy_at(kTagged, routing::PolicyDirection::out)};
-    return all[draw.below(all.size())];
-}
+// A combination of the security features, each of which is a bit of `bits`.
+struct Security {
+    static constexpr unsigned kCombinations = 64;
+
+    explicit Security(unsigned bits)
+        : policy_directions(bits & 3),
+          has_tags((bits & 4) != 0),
+          has_access_rules((bits & 8) != 0),
+          has_rate_limits((bits & 16) != 0),
+          has_priority_caps((bits & 32) != 0) {}
+
+    unsigned policy_directions;
+    bool has_tags;
+    bool has_access_rules;
+    bool has_rate_limits;
+    bool has_priority_caps;
+};
 
 ForwardingState any_state(Draw& draw) {
     ForwardingState made = small_world();
@@ -283,9 +312,6 @@ ForwardingState any_state(Draw& draw) {
                           {kEdge, ip("10.0.0.20"), 576},
                           {kEdge, ipv6(200), 1'280}};
         std::ranges::sort(made.host_mtus);
-    }
-    if (draw.one_in(10)) {
-        made.policies = any_policies(draw);
     }
     return made;
 }
@@ -411,6 +437,7 @@ class TwoRouters {
             EXPECT_EQ(of_fast[i], of_staged[i]) << "counter " << i << " of " << of_fast.size();
         }
         EXPECT_EQ(counts_of(*access[0]), counts_of(*access[1]));
+        EXPECT_EQ(security[0].state(), security[1].state());
         EXPECT_EQ(fast.broken_law(), "");
     }
 
@@ -418,6 +445,7 @@ class TwoRouters {
     CapabilityRouter staged;
     std::array<std::shared_ptr<const routing::AccessTable>, 2> access{some_tenants(),
                                                                       some_tenants()};
+    std::array<DrawnSecurity, 2> security{DrawnSecurity(fast), DrawnSecurity(staged)};
 
   private:
     static void give_tenants(CapabilityRouter& router) {
@@ -458,6 +486,7 @@ class TwoRouters {
 
 void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
     routing::CacheAdmission admission(routers.fast.fib());
+    std::array<std::uint64_t, Security::kCombinations> fast_frames{};
     for (std::uint32_t round = 0; round < rounds && !testing::Test::HasFailure(); ++round) {
         SCOPED_TRACE("round " + std::to_string(round));
         Draw draw(round);
@@ -468,19 +497,29 @@ void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
             state.recordings.push_back(std::make_shared<Recording>(
                 RecordingOptions{.count = 1 + round % 7, .slots = 8, .through_stages = true}));
         }
+        if (draw.one_in(3)) {
+            routers.change_agent(draw);
+        }
         const bool router_out = draw.odd(4);
         const std::uint32_t now_ms = 1 + round * 7;
-        const bool with_rules = round % 3 == 1;
-        state.priority_caps.set(1, round % 4 == 1 ? 1 : routing::PriorityCaps::kNoCap);
+        const unsigned bits = draw.one_in(2) ? 0 : draw.below(Security::kCombinations);
+        const Security with(bits);
+        const bool with_rules = with.has_access_rules;
+        SourceCheck& check = state.ports[ingress].source_check;
+        check = with.has_tags               ? SourceCheck::tag
+                : check == SourceCheck::tag ? SourceCheck::strict
+                                            : check;
+        state.priority_caps.set(1, with.has_priority_caps ? 1 : routing::PriorityCaps::kNoCap);
         for (CapabilityRouter* router : routers.both()) {
-            state.access = with_rules ? routers.access[router == &routers.fast ? 0 : 1] : nullptr;
+            const std::size_t own = router == &routers.fast ? 0 : 1;
+            state.access = with_rules ? routers.access[own] : nullptr;
+            state.policies = routers.security[own].policies(with.policy_directions);
+            state.rate_limits =
+                with.has_rate_limits ? routers.security[own].fresh_limits(round) : nullptr;
             router->set_ms(now_ms);
             router->publish(state);
             state.recordings.clear();  // only the first router has the trace
             router->fib().routers().set_out(kRouterNumber, router_out);
-        }
-        if (draw.one_in(3)) {
-            routers.change_agent(draw);
         }
         if (draw.one_in(8)) {
             routers.let_expire(draw.one_in(3) ? 0 : now_ms + draw.below(100));
@@ -496,7 +535,10 @@ void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
                                   routers.fast.fib().find(agent(sender)),
                                   static_cast<std::size_t>(&arrival - burst.data()));
         }
+        const Counter& taken = routers.fast.worker().counters().fast_path[ingress].taken;
+        const std::uint64_t before = taken.read();
         routers.receive(ingress, burst);
+        fast_frames[bits] += taken.read() - before;
         routers.expect_alike(round / 16 % 3 != 0);  // else nobody takes what was sent
     }
     for (const std::uint16_t port : {kEdge, kFabric, kIpv4Only, kTagged}) {
@@ -504,6 +546,9 @@ void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
                   routers.fast.port(port).received.read() / 20)
             << "port " << port;
         EXPECT_EQ(routers.staged.worker().counters().fast_path[port].taken.read(), 0U);
+    }
+    for (unsigned bits = 0; rounds == kRounds && bits < Security::kCombinations; ++bits) {
+        EXPECT_GT(fast_frames[bits], 0U) << "security features " << bits;
     }
     EXPECT_GT(routers.fast.selections().counts().invalidated, 0U);
     EXPECT_GT(routers.access[0]->ways().used(), rounds / 30);

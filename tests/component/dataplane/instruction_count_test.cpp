@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compares the worker's instructions per frame of the request mix with the figures in tests/golden.
 // The count is exact: keys, traffic, clock and vector width are fixed, and it excludes shared
-// libraries, which select their code by the CPU model.
+// libraries, such as Hyperscan, which select their code by the CPU model.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -16,10 +16,14 @@
 #include <string_view>
 #include <vector>
 
+#include "routing/access/access_table.h"
 #include "routing/frame/client_flags.h"
+#include "tests/component/dataplane/fast_path_frames.h"
+#include "tests/component/dataplane/some_limits.h"
 #include "tests/support/capability_router.h"
 #include "tests/support/source_root.h"
 #include "tools/benchmark/forward/instructions.h"
+#include "tools/benchmark/forward/json_payloads.h"
 
 namespace posthaste::test {
 
@@ -27,18 +31,24 @@ namespace {
 
 // Requests, replies and ACKs in equal parts and in random order, as in `tools/bench forward`.
 // Each request begins a conversation. The worker verifies and updates all checksums in software.
+// A secured mix has tenants, tags and JSON payloads, as in the benchmark's variant `secured`.
 class RequestMix {
   public:
     static constexpr unsigned kSenders = 4'000;
     static constexpr unsigned kCapabilities = 40;
     static constexpr unsigned kProviders = 100;  // of each capability
     static constexpr unsigned kReceivers = kCapabilities * kProviders;
+    static constexpr unsigned kTenants = 16;
     static constexpr unsigned kRoundFrames = 48;  // each round has exactly equal parts
 
     // Adds the agents and capabilities to the router.
-    explicit RequestMix(CapabilityRouter& router) {
+    RequestMix(CapabilityRouter& router, bool is_secured) : is_secured_(is_secured) {
         for (std::uint32_t number = 0; number < kSenders + kReceivers; ++number) {
-            CHECK(router.fib().set(edge_agent(number), 0));
+            routing::FibEntry entry = edge_agent(number);
+            entry.tenant = static_cast<routing::TenantSlot>(is_secured ? 1 + number % kTenants : 0);
+            CHECK(router.fib().set(entry, 0));
+            router.fib().session_keys().set(router.fib().find(entry.agent)->agent_slot,
+                                            session_of(entry.agent));
         }
         std::vector<std::uint32_t> providers(kProviders);
         for (unsigned i = 0; i < kCapabilities; ++i) {
@@ -63,6 +73,9 @@ class RequestMix {
         spec.source_ip = sender.endpoint.ip;
         spec.source_port = sender.endpoint.udp_port;
         spec.conversation = random_();
+        if (is_secured_) {
+            add_tag(spec);
+        }
         return build(spec);
     }
 
@@ -86,10 +99,16 @@ class RequestMix {
             spec.flags = routing::flag::acknowledge | routing::flag::want_error;
             spec.performative = kind == Kind::request ? routing::kRequest : routing::kInform;
             spec.payload.resize(kPayloadBytes);
+            if (is_secured_) {
+                const std::span texts = tools::json_payloads();
+                const std::string& text = texts[random_() % (texts.size() - 1)];  // fits with a tag
+                spec.payload.assign(text.begin(), text.end());
+            }
         }
         return spec;
     }
 
+    bool is_secured_;
     std::mt19937_64 random_{1};
     std::vector<FrameSpec> requests_;  // by capability
     std::array<Kind, kRoundFrames> round_{};
@@ -99,10 +118,13 @@ class RequestMix {
 // An AVX2 worker that receives the mix in bursts of one size. Its queue is empty between bursts.
 class CountedWorker {
   public:
-    explicit CountedWorker(unsigned burst) : burst_(burst) {
+    CountedWorker(unsigned burst, bool is_secured) : burst_(burst), mix_(router_, is_secured) {
         dataplane::ForwardingState state = small_world();
         for (std::uint16_t port = 0; port < kPortCount; ++port) {
             state.ports[port].up = port == kEdge;  // polls of idle ports would dilute the count
+        }
+        if (is_secured) {
+            secure(state);
         }
         router_.publish(state);
         warm_up();
@@ -136,7 +158,27 @@ class CountedWorker {
             RequestMix::kSenders + RequestMix::kReceivers + RequestMix::kCapabilities;
         made.worker.burst = dataplane::kBurstMax;
         made.worker.vector_lanes = 8;
+        made.worker.only_avx2 = true;
         return made;
+    }
+
+    void secure(dataplane::ForwardingState& state) {
+        state.ports[kEdge].source_check = dataplane::SourceCheck::tag;
+        std::vector<routing::AccessRule> rules;
+        routing::TenantSlots slots;
+        for (unsigned i = 0; i < RequestMix::kTenants; ++i) {
+            rules.push_back({.tenant = "team" + std::to_string(i),
+                             .accept_from = {std::string(routing::kAllTenantsWord)}});
+            static_cast<void>(slots.slot_of(routing::tenant_number(rules.back().tenant)));
+        }
+        state.access =
+            std::make_shared<routing::AccessTable>(routing::AccessRules(rules, {}),
+                                                   slots,
+                                                   routing::WaysBack::create(1U << 16, 1),
+                                                   std::make_shared<routing::AccessCounts>());
+        const RateValues unreached{500'000, 0, 500'000, 1'000'000'000};
+        state.rate_limits = limits_for(router_, {}, std::vector(RequestMix::kTenants, unreached));
+        state.policies = policy_at(kEdge, routing::PolicyDirection::in, R"((?i)password\s*[:=])");
     }
 
     void warm_up() {
@@ -167,31 +209,36 @@ class CountedWorker {
     unsigned burst_;
     std::uint32_t now_ms_ = 0;
     CapabilityRouter router_{options()};
-    RequestMix mix_{router_};
+    RequestMix mix_;
 };
 
 struct CountedBursts {
     unsigned size;
     unsigned rounds;  // few, because counting takes microseconds per instruction
+    bool is_secured = false;
+
+    [[nodiscard]] std::string name() const {
+        return std::to_string(size) + (is_secured ? "-secured" : "");
+    }
 };
 
-constexpr CountedBursts kCountedBursts[] = {{1, 1}, {8, 4}, {64, 8}};
+constexpr CountedBursts kCountedBursts[] = {{1, 1}, {8, 4}, {64, 8}, {48, 1, true}};
 constexpr double kInstructionTolerance = 0.03;
 constexpr std::string_view kHowToRecordInstructions =
     "record the new figures and commit tests/golden/instructions.txt:\n"
     "  POSTHASTE_WRITE_GOLDEN=1 meson test -C build-test --no-rebuild optimized-dataplane";
 
 double count_per_frame(const CountedBursts& bursts) {
-    return CountedWorker(bursts.size)
+    return CountedWorker(bursts.size, bursts.is_secured)
         .instructions_per_frame(bursts.rounds * RequestMix::kRoundFrames);
 }
 
-// Each line has a burst size and its instructions per frame.
+// Each line has a name and its instructions per frame.
 void record_instructions(const std::string& path) {
     std::ofstream file(path);
     file << std::fixed << std::setprecision(3);
     for (const CountedBursts& bursts : kCountedBursts) {
-        file << bursts.size << ' ' << count_per_frame(bursts) << '\n';
+        file << bursts.name() << ' ' << count_per_frame(bursts) << '\n';
     }
 }
 
@@ -210,13 +257,13 @@ TEST(instruction_count, of_the_request_mix_is_within_3_percent_of_the_recorded_o
     }
     std::ifstream file(path);
     for (const CountedBursts& bursts : kCountedBursts) {
-        unsigned size = 0;
+        std::string name;
         double recorded = 0;
-        ASSERT_TRUE(file >> size >> recorded && size == bursts.size)
-            << "Bursts of " << bursts.size << " have no figure; " << kHowToRecordInstructions;
+        ASSERT_TRUE(file >> name >> recorded && name == bursts.name())
+            << "Bursts of " << bursts.name() << " have no figure; " << kHowToRecordInstructions;
         const double counted = count_per_frame(bursts);
         if (std::abs(counted / recorded - 1) > kInstructionTolerance) {
-            ADD_FAILURE() << std::fixed << std::setprecision(1) << "At bursts of " << size
+            ADD_FAILURE() << std::fixed << std::setprecision(1) << "At bursts of " << name
                           << ", instructions per frame went from " << recorded << " to " << counted
                           << ". "
                           << (counted > recorded ? "If this cost is intended, "

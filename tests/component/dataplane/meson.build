@@ -10,6 +10,7 @@ test(
   executable(
     'component-dataplane',
     [
+      'ack_credit_test.cpp',
       'burst_tracer_test.cpp',
       'capability_test.cpp',
       'error_flags_test.cpp',
@@ -20,6 +21,7 @@ test(
       'herd_test.cpp',
       'lookup_test.cpp',
       'policy_messages_test.cpp',
+      'policy_scans_test.cpp',
       'policy_test.cpp',
       'policy_verdicts_test.cpp',
       'route_use_test.cpp',
@@ -60,6 +62,7 @@ endif
 instruction_counter = static_library(
   'instruction_counter',
   '../../../tools/benchmark/forward/instructions.cpp',
+  '../../../tools/benchmark/forward/json_payloads.cpp',
   include_directories: root,
 )
 

@@ -71,6 +71,7 @@ TEST(tag_batch, with_avx2_agrees_with_libcrypto) {
         GTEST_SKIP() << "this CPU has no AVX2";
     }
     expect_verdicts_of_libcrypto(TagBatch(TagBatch::Isa::avx2));
+    expect_verdicts_of_libcrypto(TagBatch(TagBatch::Isa::avx2, false));
 }
 
 TEST(tag_batch, with_avx512_agrees_with_libcrypto) {

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/fast_path/priority_caps.h"
+
+#include "dataplane/stages/priority_cap.h"
+
+namespace posthaste::dataplane {
+
+void cap_sender_priorities(const FastBurst& fast, LaneMask lanes) noexcept {
+    const routing::PriorityCaps& caps = fast.forwarding.priority_caps;
+    if (!fast.checks_sources()) {  // the senders may be unknown, or agents of another router
+        return lower_priorities(lanes, fast.burst.message, {caps, fast.tables.fib});
+    }
+    const std::uint16_t* const tenants = fast.tables.fib.tenants();
+    std::array<std::uint16_t, kBurstMax> tenant;
+    for (const unsigned lane : lanes) {  // a short loop, so that many loads wait together
+        tenant[lane] = tenants[fast.senders.entry[lane]];
+    }
+    for (const unsigned lane : lanes) {
+        if (const std::uint8_t cap = caps.of(tenant[lane]);
+            fast.header(lane).priority_level() > cap) {
+            set_priority_level(fast.burst.message[lane], cap);
+        }
+    }
+}
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The step of the fast path for priority caps. Its reference is stages/priority_cap.h.
+#pragma once
+
+#include "dataplane/fast_path/fast_burst.h"
+
+namespace posthaste::dataplane {
+
+// For messages that the stage will not see.
+void cap_sender_priorities(const FastBurst& fast, LaneMask lanes) noexcept;
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// BurstScans: scans the messages of a burst for the content policies of one direction, and keeps
+// the results in the burst. Whoever needs a result later finds it there: the policy stages, and the
+// copies of a pub/sub message. It lies on the lcore's stack.
+#pragma once
+
+#include <cstdint>
+
+#include "dataplane/burst/burst.h"
+#include "routing/policy/message_search.h"
+#include "routing/policy/policy_set.h"
+
+namespace posthaste::dataplane {
+
+// What the policies of a port do with a message, in rising order.
+enum class ScanVerdict : std::uint8_t {
+    clean,    // no rule matches
+    counted,  // it passes unchanged, and its matches remain to be counted
+    staged,   // the stage must decide: a policy acts on it, or it is a fragment
+};
+
+class BurstScans {
+  public:
+    BurstScans(Burst& burst,
+               const routing::PolicySet& set,
+               routing::PolicyDirection direction) noexcept
+        : set_(set),
+          direction_(direction),
+          scanner_(set.scanner(burst.worker)),
+          scanned_(burst.scanned[static_cast<std::size_t>(direction)]),
+          results_(burst.scan[static_cast<std::size_t>(direction)]) {}
+
+    // `message` is that of the lane or a copy of it, with TLVs and payload in one piece. Scans it,
+    // unless an earlier scan has covered the policies of this port.
+    [[nodiscard]] ScanVerdict verdict(unsigned lane,
+                                      std::uint16_t port,
+                                      const routing::WireHeader& message) noexcept {
+        const routing::PolicyMask at = set_.at(direction_, port);
+        if (at != 0 && (message.flags & routing::flag::fragment) != 0) {
+            return ScanVerdict::staged;
+        }
+        const routing::PolicyMask among = set_.about_message(at, message);
+        if (among == 0 || message.payload_length == 0) {
+            return ScanVerdict::clean;
+        }
+        routing::ScanResult& result = results_[lane];
+        const routing::PolicyMask covered = scanned_.has(lane) ? result.covered : 0;
+        if ((among & ~covered) != 0) {
+            const auto* const payload =
+                reinterpret_cast<const std::uint8_t*>(&message) + message.header_bytes();
+            routing::scan_payload(
+                scanner_, among | covered, message, {payload, message.payload_length}, result);
+            scanned_.set(lane);
+        }
+        const routing::PolicyMask matched = result.matched & among;
+        if (!result.is_complete || (matched & set_.actions().acting()) != 0) {
+            return ScanVerdict::staged;
+        }
+        return matched == 0 ? ScanVerdict::clean : ScanVerdict::counted;
+    }
+
+    // For a lane whose verdict is `counted`, and that the stage will not see.
+    void count(unsigned lane, std::uint16_t port, const routing::WireHeader& message) noexcept {
+        routing::count_matches(
+            scanner_, set_.about_message(set_.at(direction_, port), message), results_[lane]);
+    }
+
+    // Gives the result of a lane, if it has one, to its copy in another burst.
+    void share(unsigned lane, Burst& copies, unsigned copy) const noexcept {
+        if (scanned_.has(lane)) {
+            copies.scanned[static_cast<std::size_t>(direction_)].set(copy);
+            copies.scan[static_cast<std::size_t>(direction_)][copy] = results_[lane];
+        }
+    }
+
+  private:
+    const routing::PolicySet& set_;
+    routing::PolicyDirection direction_;
+    routing::RuleScanner& scanner_;
+    LaneMask& scanned_;
+    std::array<routing::ScanResult, kBurstMax>& results_;
+};
+
+}  // namespace posthaste::dataplane
