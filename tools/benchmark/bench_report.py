@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Runs the benchmarks `forward` and `messages`, and regenerates the main tables and the plots of
-tools/docs/performance.md and README.md. Only text between the comments <!-- report: NAME --> and
-<!-- /report --> changes. Needs an idle machine, and root for 1,536 free hugepages of 2 MiB.
+README.md and of the performance and security pages. Only text between the comments
+<!-- report: NAME --> and <!-- /report --> changes. Needs an idle machine, and root for 1,536 free
+hugepages of 2 MiB.
 
 The run consists of steps, each of which stores its raw JSON in the results folder. Repeat the
 command to resume an interrupted run. A step is measured again if its options or compiled programs
@@ -53,6 +54,8 @@ def parse(arguments: list[str] | None = None) -> argparse.Namespace:
         help="table sizes to plot; all other rows use the largest (%(default)s)")
     add("--seconds", type=float, default=0.3,
         help="length of a run; raised until a row has 50 slices (%(default)s)")
+    add("--launches", type=positive, default=5,
+        help="separate launches of both programs for the comparison with l3fwd (%(default)s)")
     add("--variant-seconds", type=float, default=0.2, metavar="SECONDS",
         help="the same for variants (%(default)s)")
     add("--variants", metavar="NAME,...", help="as for `forward`, in the raw JSON only (none)")

@@ -22,6 +22,7 @@ benchmark_lib = static_library(
     'forward/forward_run.cpp',
     'forward/generator.cpp',
     'forward/instructions.cpp',
+    'forward/json_payloads.cpp',
     'forward/l3fwd.cpp',
     'forward/load_sweep.cpp',
     'forward/loss_trials.cpp',

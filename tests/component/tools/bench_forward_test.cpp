@@ -106,6 +106,7 @@ TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
                                    "tags",
                                    "access",
                                    "ways_back",
+                                   "isolated_tenants",
                                    "some_heartbeats",
                                    "from_router",
                                    "avx2",
@@ -160,6 +161,82 @@ TEST(bench_forward, takes_the_settings_of_an_ini_file_and_prints_them) {
     const Finished refused = forward_bench({"--ini", ini});
     EXPECT_EQ(refused.status, 1);
     EXPECT_NE(refused.err.find("bench.ini:2: [dataplane] burst"), std::string::npos) << refused.err;
+}
+
+TEST(bench_forward, forwards_the_secured_variants_in_the_fast_path) {
+    const Json report = figures({"--nic-model",
+                                 "off",
+                                 "--variants",
+                                 "secured,json_tags,rate_limits,priority_cap,content_policy,"
+                                 "unused_policy"});
+    for (const char* const name : {"secured",
+                                   "json_tags",
+                                   "rate_limits",
+                                   "priority_cap",
+                                   "content_policy",
+                                   "unused_policy"}) {
+        EXPECT_GT(report["rows"].at(name)["fast_path"].get<double>(), 0.99) << name;
+    }
+}
+
+class bench_forward_ini : public testing::Test {
+  protected:
+    // `more` continues the section of the first port.
+    Finished run_with(const std::string& more, std::vector<std::string> words = {}) {
+        const std::string ini = folder_ / "bench.ini";
+        std::ofstream(ini) << "[port agents]\ndevice = net_null0\nrole = edge\n"
+                              "addresses = 10.0.0.1/24\n"
+                           << more;
+        words.insert(words.end(), {"--ini", ini, "--nic-model", "off"});
+        return forward_bench(std::move(words));
+    }
+
+    static std::string tenant(const std::string& name, const std::string& keys) {
+        return "[tenant " + name + "]\nsecret_file = /" + name + ".secret\n" + keys;
+    }
+
+  private:
+    support::ScratchDirectory folder_;
+};
+
+TEST_F(bench_forward_ini, applies_rate_limits) {
+    for (const std::string& limit : {std::string("agent_messages_per_second = 1\n"),
+                                     tenant("shop", "bytes_per_second = 1000\n")}) {
+        const Finished run = run_with(limit);
+        EXPECT_EQ(run.status, 1);
+        EXPECT_NE(run.err.find("exceed a rate limit"), std::string::npos) << run.err;
+    }
+}
+
+TEST_F(bench_forward_ini, applies_policies_to_json_payloads) {
+    const Finished run = run_with("[policy calls]\nexpression = tools/call\naction = drop\n",
+                                  {"--variants", "json"});
+    EXPECT_EQ(run.status, 1);
+    EXPECT_NE(run.err.find("; policy: "), std::string::npos) << run.err;
+}
+
+TEST_F(bench_forward_ini, sends_only_what_the_access_rules_allow_and_lists_the_tenants) {
+    const Finished run = run_with(tenant("shop", "accept_from = shop\npriority_max = low\n") +
+                                      tenant("billing", "accept_from = shop\n") +
+                                      "[http]\nlisten = 127.0.0.1:9999\n",
+                                  {"--traffic", "requests"});
+    ASSERT_EQ(run.status, 0) << run.err;
+    for (const char* const text : {"[tenant billing] accept_from = shop", "workers run: [http]"}) {
+        EXPECT_NE(run.out.find(text), std::string::npos) << run.out;
+    }
+}
+
+TEST_F(bench_forward_ini, refuses_a_setting_that_its_frames_would_not_meet) {
+    const std::string second =
+        "[port b]\ndevice = net_null1\nrole = edge\naddresses = 10.0.1.1/24\n";
+    for (const std::string& setting : {std::string("agent_bytes_per_second = 1000\n"),
+                                       std::string("source_check = tag\n"),
+                                       std::string("[policy p]\nexpression = abc\nports = b\n"),
+                                       tenant("shop", "ports = b\n")}) {
+        const Finished run = run_with(second + setting);
+        EXPECT_EQ(run.status, 1);
+        EXPECT_NE(run.err.find("cannot apply "), std::string::npos) << run.err;
+    }
 }
 
 TEST(bench_forward, runs_two_workers_with_a_queue_each) {

@@ -14,14 +14,18 @@ from benchmark.report.results import ReportError, Results, this_machine
 from e2e.benchmarks.commands import command
 from lab.laboratory import ROOT
 
+FORWARDING_STEPS = ["forward", *(f"launch-{number}" for number in range(1, 6)), "security"]
 
-def forward_sample(given):
-    times = {forward_tables.MIX: 100, "l3fwd_exact": 80, "no_source_check": 50,
-             "no_source_check_l3fwd": 80}
+
+def forward_sample(given, slowdown=1.0):
+    """`slowdown`: of l3fwd in this launch."""
+    times = {forward_tables.MIX: 100, "l3fwd_exact": 80}
     sizes = list(map(int, given["sizes"].split(","))) if "sizes" in given else []
     for size in sizes:
         times |= {f"size_{size}": 100, f"size_{size}_l3fwd_exact": 80}
-    ratios = {"rate_to_l3fwd_exact": 0.8, "no_source_check_to_l3fwd": 1.6}
+    ratios = {"rate_to_l3fwd_exact": (80 * slowdown, 100), "secured_to_l3fwd": (80, 800),
+              "no_source_check_to_l3fwd": (80 * slowdown, 50),
+              **{f"{key}_rate": (100, 400) for key in forward_tables.SECURITY_FEATURES}}
     loads = [{"offered_mframes_per_s": load, "median_us": load / 2, "p99_us": load * 3,
               "mean_burst": load, "loss": loss} for load, loss in ((1, 0), (8, 0), (9, 0.00002))]
     return {
@@ -30,9 +34,9 @@ def forward_sample(given):
                     "vector_lanes": 8, "sizes": sizes},
         "rows": {key: {"ns_per_frame": ns, "ns_least": ns - 1, "ns_most": ns + 1,
                        "mframes_per_s": 1e3 / ns} for key, ns in times.items()},
-        "ratios": {key: {"value": value, "ci95": [0.8 * value, 1.25 * value],
-                         "numerator_ns": 120 * value, "denominator_ns": 120}
-                   for key, value in ratios.items()},
+        "ratios": {key: {"value": other / own, "ci95": [0.8 * other / own, 1.25 * other / own],
+                         "numerator_ns": other, "denominator_ns": own}
+                   for key, (other, own) in ratios.items()},
         "nic_model": {"trial_ms": 20, "interruption_us": 20, "omits": ["the wire"], "results": [
             {"rx_ring": 512, "zero_loss_mframes_per_s": 8, "zero_loss_least": 7,
              "zero_loss_most": 9, "interrupted_share": 0.01, "loads": loads,
@@ -68,7 +72,9 @@ class Bench:
             raise ReportError("the step failed")
         self.ran.append(step.name)
         given = dict(word[2:].partition("=")[::2] for word in step.arguments)
-        return (forward_sample if step.benchmark == "forward" else messages_sample)(given)
+        if step.benchmark == "messages":
+            return messages_sample(given)
+        return forward_sample(given, 1.25 if step.name == "launch-3" else 1)
 
     def measure(self, *arguments):
         self.ran = []
@@ -91,8 +97,12 @@ def bench(tmp_path, monkeypatch):
 def test_only_the_marked_blocks_of_the_real_pages_change(bench):
     for page, text in pages.texts(bench.measure(), ROOT).items():
         assert markdown.BLOCK.sub("", text) == markdown.BLOCK.sub("", (ROOT / page).read_text())
-        assert "load balancing | 10.0 Mpps | 12.5 Mpps | 0.80× (0.64–1.00) | tie |" in text
-        assert "messages | 20.0 Mpps | 12.5 Mpps | 1.60× (1.28–2.00) | Posthaste |" in text
+        if page == pages.SECURITY:
+            assert "| Tags | JSON | 100 ns | 400 ns | 0.25× |" in text
+            continue
+        assert "balancing | 10.0 Mpps | 10.0–12.5 Mpps | 0.80–1.00× | tie | 6.1–6.6 Mpps |" in text
+        assert "messages | 20.0 Mpps | 10.0–12.5 Mpps | 1.60–2.00× | Posthaste |" in text
+        assert "bytes | 1.25 Mpps | 12.5 Mpps | 0.10× | l3fwd | 1.2 Mpps |" in text
         assert "| Zero-loss" not in text and "| p99 wait" not in text
         assert bool(re.search(r"slow workers, p99 \| 4.00 ms .* 0.25× ", text)) \
             == (page == pages.PERFORMANCE)
@@ -115,7 +125,7 @@ def test_a_forwarding_run_keeps_the_results_of_messages(bench):
         for block in markdown.BLOCK.finditer((ROOT / page).read_text()):
             # The block "sizes" only links to its plot, so its text never changes.
             assert (block[0] in text) == (block[1] in (*pages.MESSAGE_BLOCKS, "sizes")), block[1]
-    assert bench.ran == ["forward"]
+    assert bench.ran == FORWARDING_STEPS
     bench.measure("--forwarding-only", "--variants=all")
     assert bench.ran == ["variants"]
 
@@ -149,7 +159,7 @@ def test_a_run_resumes_and_repeats_only_outdated_steps(bench, monkeypatch):
     bench.measure()
     assert bench.ran == ["messages-node"]
     bench.measure("--seconds=2", "--skip=64k")
-    assert bench.ran == ["forward", "messages-request"]
+    assert bench.ran == [*FORWARDING_STEPS[:-1], "messages-request"]
     monkeypatch.setattr(steps, "digest", lambda program: "rebuilt")
     assert list(bench.measure().steps) == bench.ran
 
@@ -182,7 +192,7 @@ def test_the_plots_have_the_measured_points(bench):
 def test_render_needs_no_build_and_is_repeatable(bench, tmp_path):
     root = tmp_path / "pages"
     (root / pages.DOCS).mkdir(parents=True)
-    for page in (pages.README, pages.PERFORMANCE):
+    for page in (pages.README, pages.PERFORMANCE, pages.SECURITY):
         shutil.copyfile(ROOT / page, root / page)
     first = {name: (root / name).read_text() for name in pages.update(bench.measure(), root)}
     plot = root / re.search(r"\]\((\S+\.svg)\)", first[pages.README])[1]

@@ -15,6 +15,7 @@
 #include "routing/identity/tag_hash.h"
 #include "tests/support/frame_builder.h"
 #include "tools/benchmark/forward/forward_plan.h"
+#include "tools/benchmark/forward/json_payloads.h"
 
 using namespace posthaste;
 using namespace posthaste::tools;
@@ -76,6 +77,19 @@ TEST(generator, frames_of_all_kinds_are_sound_on_every_link_and_in_every_lap) {
             ASSERT_EQ(parsed.drop, Drop::none) << bits << " " << routing::name_of(parsed.drop);
             ASSERT_EQ(test::udp_checksum_field(frame), test::full_udp_checksum(frame)) << bits;
         }
+    }
+}
+
+TEST(generator, writes_text_payloads_and_zeros_for_the_other_kinds) {
+    const std::string_view text = json_payloads().back();
+    GeneratorOptions options = small({{.payload = 1'400, .text = text}, {Purpose::report, 22}});
+    options.link.tags = true;
+    Generator generator(options);
+    for (unsigned i = 0; i < 20; ++i) {
+        const test::FrameBytes frame = generator.next_frame();
+        ASSERT_EQ(test::udp_checksum_field(frame), test::full_udp_checksum(frame));
+        const std::string payload(frame.end() - header_in(frame).payload_length, frame.end());
+        EXPECT_TRUE(payload == text || payload == std::string(22, 0)) << payload;
     }
 }
 

@@ -209,6 +209,9 @@ tl::expected<ForwardPlan, std::string> plan_forward(const ForwardOptions& given)
         return tl::unexpected(config.error());
     }
     plan.rig.scenarios.push_back(plain_scenario(options, std::move(*config)));
+    if (const std::string why = unapplied_setting(plan.rig.scenarios[0]); !why.empty()) {
+        return tl::unexpected(why);
+    }
     options.burst = plan.rig.scenarios[0].config.dataplane.burst;
     options.providers = plan.rig.population.providers;
     add_main_table(plan);

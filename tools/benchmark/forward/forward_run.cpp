@@ -148,7 +148,10 @@ tl::expected<void, std::string> ForwardRun::add_reference(const Scenario& scenar
     constexpr std::array kLaterKeys = {"priority", "least_loaded", "churn", "software_checksums"};
     const bool is_later =
         scenario.scaled_agents != 0 || std::ranges::count(kLaterKeys, scenario.key) > 0;
-    if (reference_ == nullptr || scenario.config.dataplane.workers > 1 ||
+    const std::string& release = options_.reference_release;
+    const bool lacks_feature =
+        scenario.key == "priority_cap" && (release == "0.2.0" || release == "1.1.0");
+    if (reference_ == nullptr || scenario.config.dataplane.workers > 1 || lacks_feature ||
         (is_later && reference_revision_ == 0)) {
         return {};
     }
@@ -173,6 +176,9 @@ tl::expected<void, std::string> ForwardRun::add_reference(const Scenario& scenar
 double ForwardRun::reference_goal(const Scenario& scenario) const {
     if (!options_.has_requests()) {
         return 0;
+    }
+    if (options_.reference_release == "1.3.0") {
+        return goal_to_release_1_3(scenario);
     }
     if (options_.reference_release == "1.2.0") {
         return goal_to_release_1_2(scenario);
@@ -452,11 +458,15 @@ void ForwardRun::add_stages(std::size_t scenario) {
 // keys of 32 ports.
 void ForwardRun::add_settings() {
     const std::vector<Scenario>& scenarios = rig_.scenarios();
-    const std::vector<std::string> plain = settings_of(scenarios[0].config);
+    const std::vector<std::string> plain =
+        settings_of(scenarios[0].config, scenarios[0].configured_tenants());
     report_.more["settings"] = plain;
     report_.notes.emplace_back("settings that differ from the defaults:");
     for (const std::string& setting : plain) {
         report_.notes.push_back("  " + setting);
+    }
+    if (const std::string ignored = ignored_sections(scenarios[0].config); !ignored.empty()) {
+        report_.notes.push_back("ignored, since only the workers run: " + ignored);
     }
     const auto is_plain = [&plain](const std::string& setting) {
         return std::ranges::find(plain, setting) != plain.end();

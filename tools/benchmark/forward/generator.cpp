@@ -8,6 +8,7 @@
 #include <cstring>
 #include <span>
 #include <string>
+#include <tuple>
 
 #include "routing/base/mix.h"
 #include "routing/frame/frame.h"
@@ -49,7 +50,7 @@ std::uint32_t tape_frames_for(std::uint32_t agents) noexcept {
         std::clamp<std::uint64_t>(std::uint64_t{agents} * 2, 1U << 20, 1U << 24));
 }
 
-template <std::size_t kOuterBytes, bool kHasTlvs, typename Place>
+template <std::size_t kOuterBytes, bool kHasTlvs, bool kHasText, typename Place>
 void Generator::write_as(unsigned count, Place place) noexcept {
     // Copies of the members, which a store to a frame would else force the compiler to read again.
     const Item* const items = tape_.data() + next_;
@@ -79,6 +80,11 @@ void Generator::write_as(unsigned count, Place place) noexcept {
                 __builtin_prefetch(tags + i + kItemsAhead);
                 put_raw(frame + form.tag_at, tags[i]);
             }
+        }
+        if constexpr (kHasText) {
+            std::memcpy(frame + form.head.frame_bytes - form.payload.size(),
+                        form.payload.data(),
+                        form.payload.size());
         }
         __m128i destination;
         std::memcpy(&destination, destinations + item.destination, sizeof destination);
@@ -123,12 +129,14 @@ void Generator::write(unsigned count, Place place) noexcept {
     }
     if (is_plain_) {
         write_plain(count, place);
+    } else if (has_text_) {
+        write_as<kLong, true, true>(count, place);
     } else if (has_tlvs_) {
-        write_as<kLong, true>(count, place);
+        write_as<kLong, true, false>(count, place);
     } else if (message_at_ + kDestinationAt > kShort) {
-        write_as<kLong, false>(count, place);
+        write_as<kLong, false, false>(count, place);
     } else {
-        write_as<kShort, false>(count, place);
+        write_as<kShort, false, false>(count, place);
     }
 }
 
@@ -136,7 +144,8 @@ Generator::Generator(const GeneratorOptions& options)
     : destinations_{routing::AgentId{}, routing::kRouterId},
       digits_(kToCapabilities),
       message_at_(options.link.message_at()),
-      nic_checksums_(options.link.nic_checksums) {
+      nic_checksums_(options.link.nic_checksums),
+      has_text_(options.traffic.has_text()) {
     for (std::uint32_t i = 0; i < options.population.capabilities; ++i) {
         const std::string name = capability_name(i, options.traffic.offered);
         destinations_.push_back(capability_id(i, options.traffic.offered));
@@ -146,23 +155,26 @@ Generator::Generator(const GeneratorOptions& options)
     tape_.resize(options.frames != 0 ? options.frames : tape_frames_for(options.population.agents));
     add_forms(options);
     is_plain_ = forms_.size() == 1 && options.traffic.has(Purpose::message) && !has_tlvs_ &&
-                message_at_ == kPlainMessageAt;
+                !has_text_ && message_at_ == kPlainMessageAt;
     draw(options);
     seal(options.link);
 }
 
 void Generator::add_forms(const GeneratorOptions& options) {
+    static constexpr std::array<char, kFrameBytesMax> kZeros{};
     const auto spare = static_cast<std::uint16_t>(message_at_ + kMessageIdAt);
     for (const FrameKind& kind : options.traffic.kinds) {
         const FrameHead head = head_of(kind, options.traffic, options.link);
         const bool request = kind.purpose == Purpose::request;
         const bool to_agent = !request && kind.purpose != Purpose::heartbeat;
         const bool renewed = request && options.traffic.conversations == 0 && head.tag_at == 0;
-        forms_.push_back({.head = head,
-                          .agent_mask = _mm_set1_epi32(to_agent ? -1 : 0),
-                          .lap_mask = renewed ? ~std::uint64_t{0} : 0,
-                          .tag_at = head.tag_at != 0 ? head.tag_at : spare,
-                          .digits_at = head.digits_at != 0 ? head.digits_at : spare});
+        forms_.push_back(
+            {.head = head,
+             .agent_mask = _mm_set1_epi32(to_agent ? -1 : 0),
+             .lap_mask = renewed ? ~std::uint64_t{0} : 0,
+             .tag_at = head.tag_at != 0 ? head.tag_at : spare,
+             .digits_at = head.digits_at != 0 ? head.digits_at : spare,
+             .payload = {kind.text.empty() ? kZeros.data() : kind.text.data(), kind.payload}});
         has_tlvs_ = has_tlvs_ || head.tag_at != 0 || kind.extension != Extension::none;
         if (head.tag_at != 0) {
             tags_.resize(tape_.size());
@@ -187,29 +199,44 @@ void Generator::draw(const GeneratorOptions& options) {
     }
     std::vector<std::uint32_t> capability_of(traffic.conversations);
     std::ranges::generate(capability_of, [&] { return below(population.capabilities); });
+    // Returns the numbers of the sender and of the receiver, or of the first provider.
+    const auto draw_agents = [&](Item& item, std::uint32_t i) {
+        std::uint32_t from =
+            population.sender(traffic.one_sender ? 0 : id_below(population.senders()));
+        std::uint32_t to = from;
+        const Purpose purpose = traffic.kinds[item.form].purpose;
+        if (purpose == Purpose::heartbeat) {
+            item.destination = kToRouter;
+        } else if (purpose != Purpose::request && traffic.between_partners) {
+            std::tie(from, to) = population.partner(below(population.partners()));
+        } else if (purpose != Purpose::request) {
+            to = population.receiver(id_below(population.receivers()));
+        }
+        item.from = agent_seed(from);
+        item.to = agent_seed(to);
+        if (purpose == Purpose::request) {
+            // Without open conversations, ids are as good as random, and none occurs twice.
+            const std::uint32_t conversation =
+                capability_of.empty() ? i : below(capability_of.size());
+            const std::uint32_t capability = capability_of.empty()
+                                                 ? id_below(population.capabilities)
+                                                 : capability_of[conversation];
+            item.to = agent_seed(conversation);
+            item.destination = kToCapabilities + capability;
+            to = population.provider(capability, 0);
+        }
+        return std::pair(from, to);
+    };
+    constexpr unsigned kDrawsMax = 10'000;
+    bool has_allowed_pairs = options.may_send != nullptr;  // if not, the run reports the drops
     std::uint64_t bytes = 0;
     for (std::uint32_t i = 0; i < tape_.size(); ++i) {
         Item& item = tape_[i];
         item.form = lots[below(lots.size())];
-        item.from =
-            agent_seed(population.sender(traffic.one_sender ? 0 : id_below(population.senders())));
-        const Purpose purpose = traffic.kinds[item.form].purpose;
-        if (purpose == Purpose::heartbeat) {
-            item.to = item.from;
-            item.destination = kToRouter;
-        } else if (purpose != Purpose::request && traffic.between_partners) {
-            const auto [sender, receiver] = population.partner(below(population.partners()));
-            item.from = agent_seed(sender);
-            item.to = agent_seed(receiver);
-        } else if (purpose != Purpose::request) {
-            item.to = agent_seed(population.receiver(id_below(population.receivers())));
-        } else if (capability_of.empty()) {
-            item.to = agent_seed(i);  // as good as random, and none occurs twice
-            item.destination = kToCapabilities + id_below(population.capabilities);
-        } else {
-            const std::uint32_t conversation = below(capability_of.size());
-            item.to = agent_seed(conversation);
-            item.destination = kToCapabilities + capability_of[conversation];
+        auto agents = draw_agents(item, i);
+        for (unsigned draws = 1; has_allowed_pairs && !std::apply(options.may_send, agents);) {
+            agents = draw_agents(item, i);
+            has_allowed_pairs = ++draws < kDrawsMax;
         }
         bytes += forms_[item.form].head.frame_bytes;
     }
@@ -218,7 +245,7 @@ void Generator::draw(const GeneratorOptions& options) {
 
 // Writes each frame once, to compute its tag and its checksum.
 void Generator::seal(const Link& link) {
-    std::array<std::uint8_t, 2'048> frame{};
+    std::array<std::uint8_t, kFrameBytesMax> frame{};
     const std::span<std::uint8_t> message = std::span(frame).subspan(message_at_);
     routing::TagHash hash;
     for (std::size_t i = 0; i < tape_.size(); ++i) {
@@ -230,8 +257,8 @@ void Generator::seal(const Link& link) {
             tags_[i] = hash.end();
             put_raw(frame.data() + head.tag_at, tags_[i]);
         }
-        const std::span<const std::uint8_t> written(message.data() - 8,
-                                                    frame.data() + kWrittenBytesMax);
+        const std::span<const std::uint8_t> written(
+            message.data() - 8, frame.data() + (has_text_ ? head.frame_bytes : kWrittenBytesMax));
         const auto checksum = static_cast<std::uint16_t>(
             link.partial_checksums
                 ? ~routing::fold_checksum(head.pseudo_sum)
@@ -264,7 +291,7 @@ void Generator::fill(rte_mbuf** frames, std::uint16_t count) noexcept {
 }
 
 std::vector<std::uint8_t> Generator::next_frame() {
-    std::vector<std::uint8_t> frame(kWrittenBytesMax);
+    std::vector<std::uint8_t> frame(has_text_ ? kFrameBytesMax : kWrittenBytesMax);
     std::size_t length = 0;
     write(1, [&frame, &length](std::size_t, unsigned bytes) {
         length = bytes;

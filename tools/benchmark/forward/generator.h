@@ -2,11 +2,14 @@
 // Generator: writes the headers of frames, at a cost that does not depend on the number of agents.
 //
 // Kinds, agents and UDP checksums are drawn at the start and stored on a tape, 16 bytes a frame.
-// The tape is read in order and repeated. Payloads are zeros and are not written: the buffers must
-// have zeros behind the headers, as if a card had put the payload there. One thread.
+// The tape is read in order and repeated. Payloads of zeros are not written: the buffers must have
+// zeros behind the headers, as if a card had put the payload there. If a kind has text, all
+// payloads are written. One thread.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <span>
 #include <vector>
 
 #include "routing/base/agent_id.h"
@@ -23,6 +26,8 @@ struct GeneratorOptions {
     Link link;
     std::uint32_t frames = 0;  // on the tape, at least a burst; 0: tape_frames_for(agents)
     std::uint64_t seed = 0;
+    // By the numbers of sender and receiver. Other pairs are drawn again. Empty: all may.
+    std::function<bool(std::uint32_t, std::uint32_t)> may_send{};
 };
 
 // A length of the tape that covers nearly all agents, within limits.
@@ -30,8 +35,9 @@ struct GeneratorOptions {
 
 class Generator {
   public:
-    // No generator writes beyond this offset.
+    // Without text, no generator writes beyond this offset.
     static constexpr std::size_t kWrittenBytesMax = sizeof(FrameHead::bytes);
+    static constexpr std::size_t kFrameBytesMax = 1'664;
 
     explicit Generator(const GeneratorOptions& options);
 
@@ -64,13 +70,14 @@ class Generator {
         // Where tag and digits go. If the frame has none, a place that is overwritten afterwards.
         std::uint16_t tag_at;
         std::uint16_t digits_at;
+        std::span<const char> payload;
     };
 
     void add_forms(const GeneratorOptions& options);
     void draw(const GeneratorOptions& options);
     void seal(const Link& link);
     // `place(i, bytes)` returns the buffer for the i-th frame, which has so many bytes.
-    template <std::size_t kOuterBytes, bool kHasTlvs, typename Place>
+    template <std::size_t kOuterBytes, bool kHasTlvs, bool kHasText, typename Place>
     void write_as(unsigned count, Place place) noexcept;
     // Only messages of one kind, over IPv4, without VLAN and TLVs. They are compared with testpmd,
     // which writes nothing, so this has the fewest stores. Conversation and message id stay 0.
@@ -91,6 +98,7 @@ class Generator {
     bool nic_checksums_;
     unsigned mean_frame_bytes_ = 0;
     bool has_tlvs_ = false;
+    bool has_text_;
     bool is_plain_ = false;
 };
 

@@ -47,6 +47,8 @@ struct Population {
     std::uint32_t capabilities = 0;
     std::uint32_t providers = 0;  // of each capability, at most receivers()
     bool matched_names = false;   // as many more names, which only patterns match
+    // Of the configuration file. 0: the agents belong to the tenants of add_tenants().
+    std::uint32_t configured_tenants = 0;
 
     [[nodiscard]] std::uint32_t senders() const noexcept { return many_senders ? half() : 1; }
 

@@ -9,14 +9,18 @@
 #include <span>
 #include <utility>
 
+#include "controlplane/config/tenant_rules.h"
+#include "controlplane/rate_limits/rate_sections.h"
 #include "controlplane/workers/worker_options.h"
 #include "dataplane/worker.h"
+#include "routing/access/ways_back.h"
 #include "tools/benchmark/forward/scenario.h"
 
 #ifndef POSTHASTE_REFERENCE_RELEASE
 #include "dataplane/burst/fabric_sources.h"
 #include "dataplane/stages/cache_samples.h"
 #include "routing/lookup/cache_admission.h"
+#include "routing/pattern/name_owners.h"
 #endif
 
 namespace posthaste::tools {
@@ -37,6 +41,39 @@ template <typename DeviceQueues>
 void allow_descriptor_status(DeviceQueues& queues, bool is_allowed) noexcept {
     if constexpr (requires { queues.has_descriptor_status; }) {
         queues.has_descriptor_status = is_allowed;
+    }
+}
+
+// Up to release 1.3.0, there was no key for it.
+template <typename AgentsConfig>
+[[nodiscard]] std::size_t reply_permission_entries(const AgentsConfig& agents) noexcept {
+    if constexpr (requires { agents.reply_permissions_max; }) {
+        return reply_permissions_of(agents);
+    }
+    return routing::WaysBack::entries_for(agents.agents_max);
+}
+
+// Priority caps came with release 1.2.0, and workers check exclusive names since 1.1.0.
+template <typename Config, typename ForwardingState>
+void add_caps_and_owners(const Config& config,
+                         routing::TenantSlots& slots,
+                         ForwardingState& state) {
+    if constexpr (requires { state.priority_caps; }) {
+        state.priority_caps = priority_caps_of(config, slots);
+    }
+    if constexpr (requires { state.name_owners; }) {
+        using NameOwners = typename decltype(state.name_owners)::element_type;
+        if (auto names = exclusive_names_of(config.tenants, true); !names.empty()) {
+            state.name_owners = std::make_shared<NameOwners>(std::move(names), slots);
+        }
+    }
+}
+
+// Does nothing in a release without priority caps.
+template <typename TenantConfig>
+void cap_at_low_priority(TenantConfig& tenant) noexcept {
+    if constexpr (requires { tenant.priority_max; }) {
+        tenant.priority_max = decltype(tenant.priority_max)::low;
     }
 }
 

@@ -36,7 +36,7 @@ bool share_tables(const Scenario& a, const Scenario& b) {
     return a.layout == b.layout && a.config.lookup == b.config.lookup &&
            a.has_large_sets == b.has_large_sets && a.has_changes == b.has_changes &&
            a.has_few_agents == b.has_few_agents && a.has_one_provider == b.has_one_provider &&
-           a.scaled_agents == b.scaled_agents;
+           a.scaled_agents == b.scaled_agents && a.configured_tenants() == b.configured_tenants();
 }
 
 // The plan with the largest pool. A worker uses only the few mbufs of its cache, so a larger pool
@@ -160,6 +160,11 @@ std::string losses_of(const dataplane::WorkerCounters& counters, bool may_shed) 
             text += "; " + std::string(routing::name_of(static_cast<routing::Drop>(why))) + ": " +
                     std::to_string(in.drops[why].read());
         }
+    }
+    if (in.drops[static_cast<std::size_t>(routing::Drop::rate_limited)].read() != 0) {
+        text +=
+            ". The senders exceed a rate limit; raise it, or spread the load with "
+            "--senders many and more --agents";
     }
     return text;
 }
@@ -312,8 +317,10 @@ tl::expected<void, std::string> Rig::publish_state(Router& router) {
     admit_only(host_ip(scenario.layout.family, kIngressPort, kSendersHost), *state);
     state->heartbeat_ms = told_heartbeat_ms(scenario, options_.population);
     state->policies = policies->set;
-    state->access =
-        scenario.has_tenants ? access_table_of(scenario.config, options_.population) : nullptr;
+    add_rules(scenario.config,
+              population_in(scenario, options_.population),
+              router.tables->fib(),
+              *state);
     state->prepare();
     router.forwarding =
         std::make_unique<routing::Published<dataplane::ForwardingState>>(qsbr_, std::move(state));
@@ -371,8 +378,13 @@ void Rig::select(std::size_t scenario) noexcept {
     if (std::exchange(selected_, &router) == &router) {
         return;
     }
-    // The headers of the last scenario may reach into the payloads of this one.
-    clear_frames(pool_.get(), Generator::kWrittenBytesMax);
+    // The last scenario may have written where this one needs zeros.
+    const bool has_text = router.scenario->traffic.has_text();
+    if (!has_text) {
+        clear_frames(pool_.get(),
+                     frames_have_text_ ? Generator::kFrameBytesMax : Generator::kWrittenBytesMax);
+    }
+    frames_have_text_ = has_text;
     for (std::size_t queue = 0; queue < router.generators.size(); ++queue) {
         filling_[queue].generator = router.generators[queue].get();
     }

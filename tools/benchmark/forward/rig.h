@@ -139,6 +139,7 @@ class Rig {
     std::map<std::string, std::unique_ptr<dataplane::Port>> devices_;  // by device string
     std::map<std::size_t, Router> routers_;                            // by loaded scenario
     Router* selected_ = nullptr;
+    bool frames_have_text_ = false;  // the buffers of the pool
 };
 
 }  // namespace posthaste::tools

@@ -17,7 +17,7 @@ REFERENCE_RELEASE = "0.2.0"
 WORKER = "tools/benchmark/forward-worker"
 WORKER_SOURCES = [f"common/{name}.cpp" for name in ("eal", "machine", "report")] + [
     f"forward/{name}.cpp" for name in (
-        "forward_plan", "forward_worker", "generator", "instructions",
+        "forward_plan", "forward_worker", "generator", "instructions", "json_payloads",
         "matched_names", "modelled_nic", "overload", "population", "rig", "scenario", "tables",
         "tenants", "traffic", "variants")]
 REFERENCE_WORKER = "tools/benchmark/reference-worker"
@@ -68,9 +68,10 @@ def worker_target(tree: pathlib.Path) -> str:
     """The Meson rules for the worker, in the source tree of an earlier commit."""
     rules = (tree / "controlplane/meson.build").read_text("utf-8")
     library = rules.partition("\ncontrolplane_lib = ")[2].partition("\n)")[0]
+    sources = dict.fromkeys((*CONFIG_SOURCE.findall(library), "rate_limits/rate_sections.cpp"))
     has_current_api = (tree / "routing/lookup/cache_admission.h").exists()
     return WORKER_TARGET.format(
-        config_sources=[f"../../controlplane/{path}" for path in CONFIG_SOURCE.findall(library)],
+        config_sources=[f"../../controlplane/{path}" for path in sources],
         sources=WORKER_SOURCES,
         defines=[] if has_current_api else ["-DPOSTHASTE_REFERENCE_RELEASE"])
 

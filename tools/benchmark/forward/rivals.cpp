@@ -90,12 +90,14 @@ void Rivals::add_l3fwd(bool exact_match) {
     compare_with_last("rate_to_" + key, exact_match && options_.has_requests() ? 1 : 0);
     for (std::size_t i = 1; i < rig_.scenarios().size(); ++i) {
         const Scenario& of = rig_.scenarios()[i];
-        if (of.scaled_agents == 0 && (of.key != kNoSourceCheckKey || !exact_match)) {
+        const bool is_headline = of.key == kNoSourceCheckKey || of.key == kSecuredKey;
+        if (of.scaled_agents == 0 && !(is_headline && exact_match)) {
             continue;
         }
         const std::string name = of.scaled_agents != 0 ? key : "l3fwd";
+        const Population population = population_in(of, plan_.rig.population);
         add_row(of.key + "_" + name,
-                of.scaled_agents != 0 ? of.scaled_agents : plan_.rig.population.receivers(),
+                of.key == kNoSourceCheckKey ? population.receivers() : population.agents,
                 i);
         comparisons.push_back(
             {of.key + "_to_" + name, of.title + ": vs " + title, contestants.back().key, of.key});

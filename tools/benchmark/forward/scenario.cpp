@@ -12,6 +12,7 @@
 #include "controlplane/config/memory_plan.h"
 #include "tools/benchmark/forward/modelled_nic.h"
 #include "tools/benchmark/forward/release_calls.h"
+#include "tools/benchmark/forward/tenants.h"
 
 namespace posthaste::tools {
 
@@ -69,7 +70,71 @@ void add_changed_keys(std::vector<std::string>& settings,
     }
 }
 
+bool concerns_workers(SectionKind kind) noexcept {
+    return kind == SectionKind::eal || kind == SectionKind::dataplane ||
+           kind == SectionKind::agents || kind == SectionKind::lookup ||
+           kind == SectionKind::capabilities || kind == SectionKind::policies;
+}
+
+bool has_rate_limit(const PortConfig& port) noexcept {
+    return port.agent_messages_per_second != 0 || port.agent_bytes_per_second != 0;
+}
+
 }  // namespace
+
+std::string unapplied_setting(const Scenario& scenario) {
+    const Config& config = scenario.config;
+    const PortConfig& ingress = config.ports[kIngressPort];
+    const bool is_edge = ingress.role == dataplane::Role::edge;
+    const std::string advice =
+        ": the agents send only to the first port of the file, and only "
+        "with --ingress edge";
+    for (const PortConfig& port : config.ports) {
+        if (has_rate_limit(port) && !(is_edge && has_rate_limit(ingress))) {
+            return "cannot apply the rate limits of [port " + port.name + "]" + advice;
+        }
+        if (port.wants_tags() && !(is_edge && ingress.wants_tags())) {
+            return "cannot apply source_check = tag of [port " + port.name + "]" + advice;
+        }
+    }
+    for (const controlplane::TenantConfig& tenant : config.tenants) {
+        if (!is_edge || !controlplane::may_use_port(tenant, ingress.name)) {
+            return "cannot apply [tenant " + tenant.name + "]" + advice;
+        }
+    }
+    const PortConfig& egress = config.ports[scenario.layout.egress];
+    const auto is_met = [&](const controlplane::PolicyConfig& policy) {
+        const bool is_in = policy.direction == routing::PolicyDirection::in;
+        return policy.ports.empty() ||
+               std::ranges::count(policy.ports, is_in ? ingress.name : egress.name) != 0;
+    };
+    if (!config.content_policies.empty() && std::ranges::none_of(config.content_policies, is_met)) {
+        return "cannot apply [policy " + config.content_policies[0].name +
+               "]: the frames arrive on [port " + ingress.name + "] and leave by [port " +
+               egress.name + "]";
+    }
+    return {};
+}
+
+std::string ignored_sections(const Config& config) {
+    std::string text;
+    const auto add = [&text](SectionKind kind, bool is_used) {
+        if (is_used && !concerns_workers(kind)) {
+            text += (text.empty() ? "[" : ", [") +
+                    std::string(controlplane::section_row(kind).word) + "]";
+        }
+    };
+    const auto singles = controlplane::single_sections(config);
+    for (std::size_t i = 0; i < singles.size(); ++i) {
+        std::vector<std::string> changed;
+        add_changed_keys(changed, static_cast<SectionKind>(i), "", singles[i]);
+        add(static_cast<SectionKind>(i), !changed.empty());
+    }
+    add(SectionKind::router, !config.routers.empty());
+    add(SectionKind::route, !config.routes.empty());
+    add(SectionKind::agent, !config.static_agents.empty());
+    return text;
+}
 
 std::string null_device(std::size_t port) {
     return "net_null" + std::to_string(port) + (port == kIngressPort ? "" : ",no-rx=1");
@@ -117,11 +182,13 @@ tl::expected<Config, std::string> bench_config(const std::string& ini_path,
     return config;
 }
 
-std::vector<std::string> settings_of(const Config& config) {
+std::vector<std::string> settings_of(const Config& config, std::size_t tenants) {
     std::vector<std::string> settings;
     const auto singles = controlplane::single_sections(config);
     for (std::size_t i = 0; i < singles.size(); ++i) {
-        add_changed_keys(settings, static_cast<SectionKind>(i), "", singles[i]);
+        if (concerns_workers(static_cast<SectionKind>(i))) {
+            add_changed_keys(settings, static_cast<SectionKind>(i), "", singles[i]);
+        }
     }
     for (const PortConfig& port : config.ports) {
         add_changed_keys(settings, SectionKind::port, port.name, &port);
@@ -129,11 +196,15 @@ std::vector<std::string> settings_of(const Config& config) {
     for (const controlplane::PolicyConfig& policy : config.content_policies) {
         add_changed_keys(settings, SectionKind::policy, policy.name, &policy);
     }
+    for (const auto& tenant : std::span(config.tenants).first(tenants)) {
+        add_changed_keys(settings, SectionKind::tenant, tenant.name, &tenant);
+    }
     return settings;
 }
 
 Population population_in(const Scenario& scenario, const Population& plain) noexcept {
     Population population = plain;
+    population.configured_tenants = scenario.configured_tenants();
     if (scenario.scaled_agents != 0) {
         // The same share of the agents provides a capability.
         const double factor = std::sqrt(static_cast<double>(scenario.scaled_agents) / plain.agents);
@@ -179,6 +250,7 @@ GeneratorOptions generator_options(const Scenario& scenario, const Population& p
                                       .partial_checksums = scenario.partial_checksums,
                                       .nic_checksums = scenario.nic_checksums},
                              .frames = tape_frames_for(population.agents)};
+    options.may_send = allowed_pairs(scenario.config, options.population);
     if (scenario.traffic.zipf) {
         // A short tape lacks most of the rare ids, and so flatters a cache.
         options.frames = tape_frames_for(4 * population.agents);

@@ -45,6 +45,11 @@ struct Scenario {
     bool in_main_table = false;       // it alternates with the plain scenario and all its baselines
     std::uint32_t scaled_agents = 0;  // the whole population shrinks to this size; 0: it does not
 
+    // As in Population.
+    [[nodiscard]] std::uint32_t configured_tenants() const noexcept {
+        return has_tenants ? 0 : static_cast<std::uint32_t>(config.tenants.size());
+    }
+
     [[nodiscard]] bool has_partial_table() const noexcept {
         return !config.lookup.table && config.lookup.cache_kb != 0U;
     }
@@ -55,6 +60,9 @@ struct Scenario {
 // addresses of the benchmark. Tables grow if the population needs it.
 [[nodiscard]] tl::expected<controlplane::Config, std::string> bench_config(
     const std::string& ini_path, const Population& population);
+
+// Why the scenario's frames would not meet a security setting of its file. Empty: they meet all.
+[[nodiscard]] std::string unapplied_setting(const Scenario& scenario);
 
 // Puts the scenario on the modelled NIC, and enlarges the pool. `frames` is rounded up to a power
 // of two. 0: the configured size, or this build's default for NICs.
@@ -68,8 +76,13 @@ controlplane::PortConfig& add_idle_port(controlplane::Config& config);
 // The device of a port. Only that of the ingress receives frames.
 [[nodiscard]] std::string null_device(std::size_t port);
 
-// Each key that differs from its default, as "[section] key = value".
-[[nodiscard]] std::vector<std::string> settings_of(const controlplane::Config& config);
+// Each key that differs from its default, as "[section] key = value". Omits ignored_sections(), and
+// all but the first `tenants`.
+[[nodiscard]] std::vector<std::string> settings_of(const controlplane::Config& config,
+                                                   std::size_t tenants = 0);
+
+// The sections in use that only a control thread would apply, as "[cluster], [store]".
+[[nodiscard]] std::string ignored_sections(const controlplane::Config& config);
 
 // The agents and capabilities in its tables. `plain`: those of the plain scenario.
 [[nodiscard]] Population population_in(const Scenario& scenario, const Population& plain) noexcept;

@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/benchmark/forward/tenants.h"
 
+#include <algorithm>
+#include <memory>
 #include <string>
 
 #include "controlplane/config/tenant_rules.h"
+#include "controlplane/rate_limits/rate_sections.h"
+#include "routing/access/access_table.h"
 #include "routing/base/check.h"
+#include "tools/benchmark/forward/release_calls.h"
 
 namespace posthaste::tools {
 
@@ -12,10 +17,16 @@ namespace {
 
 constexpr unsigned kFirstOfProviders = kTenants / 2;
 constexpr unsigned kFirstOfOthers = kTenants / 4 * 3;
+constexpr unsigned kIsolatedGroups = 8;
+
+// Among the senders, or among the receivers.
+std::uint32_t place_of_agent(const Population& population, std::uint32_t number) noexcept {
+    return population.many_senders ? number / 2 : population.is_sender(number) ? 0 : number;
+}
 
 bool is_provider(const Population& population, std::uint32_t number) noexcept {
-    const std::uint32_t receiver = population.many_senders ? number / 2 : number;
-    return receiver < std::uint64_t{population.capabilities} * population.providers;
+    return place_of_agent(population, number) <
+           std::uint64_t{population.capabilities} * population.providers;
 }
 
 bool answers_provider(const Population& population, std::uint32_t sender) noexcept {
@@ -23,15 +34,66 @@ bool answers_provider(const Population& population, std::uint32_t sender) noexce
     return pair < population.partners() && is_provider(population, population.partner(pair).second);
 }
 
+// As tenant_slot_of() assumes, the tenants get the slots from 1 on in their order.
+routing::TenantSlots slots_of_tenants(const controlplane::Config& config) {
+    routing::TenantSlots slots;
+    for (const controlplane::TenantConfig& tenant : config.tenants) {
+        static_cast<void>(slots.slot_of(routing::tenant_number(tenant.name)));
+    }
+    return slots;
+}
+
+// Null without rules.
+std::shared_ptr<const routing::AccessTable> access_table_of(const controlplane::Config& config,
+                                                            const Population& population) {
+    const routing::AccessRules rules(controlplane::access_rules_of(config), {});
+    if (!rules.any()) {
+        return nullptr;
+    }
+    const std::shared_ptr<routing::WaysBack> ways =
+        routing::WaysBack::create(reply_permission_entries(config.agents), 1);
+    CHECK(ways != nullptr);
+    // Each as if from another router, so that the ways of requests replace none of them.
+    for (std::uint32_t i = 0; i < population.partners(); ++i) {
+        const auto [sender, receiver] = population.partner(i);
+        ways->open(ways->namer().from_agent(agent_id(sender), agent_id(receiver)),
+                   routing::WaysBack::opener(64 + i, 0, false),
+                   0);
+    }
+    routing::TenantSlots slots = slots_of_tenants(config);
+    return std::make_shared<routing::AccessTable>(
+        rules, slots, ways, std::make_shared<routing::AccessCounts>());
+}
+
+// The senders receive nothing, so they would never earn the credit that makes ACKs free.
+std::shared_ptr<routing::RateLedger> ledger_for(const Population& population, routing::Fib& fib) {
+    auto ledger = std::make_shared<routing::RateLedger>(
+        std::array<std::uint64_t, 2>{routing::mix(1), routing::mix(2)});
+    ledger->meters = routing::AgentMeters::create(fib, {});
+    CHECK(ledger->meters != nullptr);
+    for (std::uint32_t i = 0; i < population.senders(); ++i) {
+        const routing::FibEntry& sender = *fib.find(agent_id(population.sender(i)));
+        ledger->meters->at(sender.agent_slot).report_bytes = UINT32_MAX;
+    }
+    return ledger;
+}
+
 }  // namespace
 
 routing::TenantSlot tenant_slot_of(const Population& population, std::uint32_t number) noexcept {
     const bool sends = population.is_sender(number);
+    const std::uint32_t place = place_of_agent(population, number);
+    if (population.configured_tenants != 0) {
+        const std::uint32_t turn = sends ? place : place / std::max(population.providers, 1U);
+        return static_cast<routing::TenantSlot>(turn % population.configured_tenants + 1);
+    }
     const bool provides =
         sends ? answers_provider(population, number) : is_provider(population, number);
     const unsigned first = provides ? kFirstOfProviders : kFirstOfOthers;
-    const unsigned tenant = sends && !provides ? agent_seed(number) % kFirstOfProviders
-                                               : first + agent_seed(number) % (kTenants / 4);
+    const unsigned block = agent_seed(number) % (kTenants / 4 / kIsolatedGroups);
+    const unsigned tenant = sends && !provides
+                                ? agent_seed(number) % kFirstOfProviders
+                                : first + block * kIsolatedGroups + place % kIsolatedGroups;
     return static_cast<routing::TenantSlot>(tenant + 1);
 }
 
@@ -51,28 +113,39 @@ void add_tenants(controlplane::Config& config, bool one_way) {
     }
 }
 
-std::shared_ptr<const routing::AccessTable> access_table_of(const controlplane::Config& config,
-                                                            const Population& population) {
-    const routing::AccessRules rules(controlplane::access_rules_of(config), {});
-    if (!rules.any()) {
-        return nullptr;
+void isolate_tenants(controlplane::Config& config) {
+    for (unsigned i = kFirstOfProviders; i < kFirstOfOthers; ++i) {
+        config.tenants[i].accept_from.clear();
+        for (unsigned other = i % kIsolatedGroups; other < kTenants; other += kIsolatedGroups) {
+            config.tenants[i].accept_from.push_back(config.tenants[other].name);
+        }
     }
-    routing::TenantSlots slots;
-    for (const controlplane::TenantConfig& tenant : config.tenants) {
-        static_cast<void>(slots.slot_of(routing::tenant_number(tenant.name)));
+}
+
+std::function<bool(std::uint32_t, std::uint32_t)> allowed_pairs(const controlplane::Config& config,
+                                                                const Population& population) {
+    const auto access =
+        population.configured_tenants == 0 ? nullptr : access_table_of(config, population);
+    if (access == nullptr) {
+        return {};
     }
-    const std::shared_ptr<routing::WaysBack> ways =
-        routing::WaysBack::create(routing::WaysBack::entries_for(config.agents.agents_max), 1);
-    CHECK(ways != nullptr);
-    // Each as if from another router, so that the ways of requests replace none of them.
-    for (std::uint32_t i = 0; i < population.partners(); ++i) {
-        const auto [sender, receiver] = population.partner(i);
-        ways->open(ways->namer().from_agent(agent_id(sender), agent_id(receiver)),
-                   routing::WaysBack::opener(64 + i, 0, false),
-                   0);
+    return [access, population](std::uint32_t from, std::uint32_t to) {
+        return access->rules().accepts(access->index_of(tenant_slot_of(population, from)),
+                                       access->index_of(tenant_slot_of(population, to)));
+    };
+}
+
+void add_rules(const controlplane::Config& config,
+               const Population& population,
+               routing::Fib& fib,
+               dataplane::ForwardingState& state) {
+    routing::TenantSlots slots = slots_of_tenants(config);
+    state.access = access_table_of(config, population);
+    if (const auto limits = controlplane::rate_limits_of(config, nullptr, slots)) {
+        limits->ledger = ledger_for(population, fib);
+        state.rate_limits = limits;
     }
-    return std::make_shared<routing::AccessTable>(
-        rules, slots, ways, std::make_shared<routing::AccessCounts>());
+    add_caps_and_owners(config, slots, state);
 }
 
 }  // namespace posthaste::tools

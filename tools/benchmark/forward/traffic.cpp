@@ -135,6 +135,10 @@ bool Traffic::has(Purpose purpose) const noexcept {
     return std::ranges::find(kinds, purpose, &FrameKind::purpose) != kinds.end();
 }
 
+bool Traffic::has_text() const noexcept {
+    return std::ranges::any_of(kinds, [](const FrameKind& kind) { return !kind.text.empty(); });
+}
+
 FrameHead head_of(const FrameKind& kind, const Traffic& traffic, const Link& link) {
     FrameHead head;
     const unsigned header_bytes = write_tlvs(head, kind, link, traffic);

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "routing/base/address.h"
@@ -26,11 +27,12 @@ enum class Extension : std::uint8_t { none, trace_context, capability_name, frag
 
 struct FrameKind {
     Purpose purpose = Purpose::message;
-    unsigned payload = 0;  // bytes after the header and its TLVs, all 0
+    unsigned payload = 0;  // bytes after the header and its TLVs
     Extension extension = Extension::none;
     unsigned weight = 1;  // kinds are drawn at random, in proportion to their weights
     std::uint8_t priority = 5;
-    bool is_batch = false;  // of messages to a capability, addressed to one provider
+    bool is_batch = false;    // of messages to a capability, addressed to one provider
+    std::string_view text{};  // the payload, which outlives the generator; empty: zeros
 };
 
 // As the client libraries send it. It always has a tag.
@@ -51,6 +53,7 @@ struct Traffic {
     std::uint32_t conversations = 0;  // open, each with one capability; 0: each request begins one
 
     [[nodiscard]] bool has(Purpose purpose) const noexcept;
+    [[nodiscard]] bool has_text() const noexcept;
 };
 
 // What the ingress port expects of a frame.

@@ -2,9 +2,12 @@
 #include "tools/benchmark/forward/variants.h"
 
 #include <array>
+#include <utility>
 
 #include "controlplane/config/memory_plan.h"
 #include "tools/benchmark/forward/cold_frames.h"
+#include "tools/benchmark/forward/json_payloads.h"
+#include "tools/benchmark/forward/release_calls.h"
 #include "tools/benchmark/forward/tenants.h"
 
 namespace posthaste::tools {
@@ -126,6 +129,82 @@ void with_access_rules(Scenario& scenario) {
     add_tenants(scenario.config, false);
 }
 
+// Requests and replies get each of the payloads equally often.
+void with_json(Scenario& scenario) {
+    for (FrameKind kind : std::exchange(scenario.traffic.kinds, {})) {
+        if (kind.purpose == Purpose::report) {
+            kind.weight *= static_cast<unsigned>(json_payloads().size());
+            scenario.traffic.kinds.push_back(kind);
+            continue;
+        }
+        for (const std::string& text : json_payloads()) {
+            kind.text = text;
+            kind.payload = static_cast<unsigned>(text.size());
+            scenario.traffic.kinds.push_back(kind);
+        }
+    }
+}
+
+void with_json_and_tags(Scenario& scenario) {
+    with_json(scenario);
+    with_tags(scenario);
+}
+
+void with_open_tenants(Scenario& scenario) {
+    with_json(scenario);
+    with_access_rules(scenario);
+    for (controlplane::TenantConfig& tenant : scenario.config.tenants) {
+        tenant.accept_from.clear();
+    }
+}
+
+// The three limits of the security page, but too high to reject a frame.
+void limit_all_tenants(Scenario& scenario) {
+    for (controlplane::TenantConfig& tenant : scenario.config.tenants) {
+        tenant.agent_messages_per_second = 500'000;
+        tenant.messages_per_second = 500'000;
+        tenant.bytes_per_second = 1'000'000'000;
+    }
+}
+
+void with_rate_limits(Scenario& scenario) {
+    with_open_tenants(scenario);
+    limit_all_tenants(scenario);
+}
+
+void with_priority_cap(Scenario& scenario) {
+    with_open_tenants(scenario);
+    cap_at_low_priority(scenario.config.tenants.front());
+}
+
+// That of the security page. No payload matches.
+void with_content_policy(Scenario& scenario) {
+    with_json(scenario);
+    controlplane::PolicyConfig& policy = scenario.config.content_policies.emplace_back();
+    policy.name = "passwords";
+    policy.expression = R"((?i)password\s*[:=])";
+    policy.action = routing::PolicyAction::drop;
+}
+
+void with_unused_policy(Scenario& scenario) {
+    with_content_policy(scenario);
+    scenario.config.content_policies.back().capability = "billing/pay";
+}
+
+void secured(Scenario& scenario) {
+    with_content_policy(scenario);
+    with_tags(scenario);
+    with_access_rules(scenario);
+    limit_all_tenants(scenario);
+    scenario.in_main_table = true;
+}
+
+void with_isolated_tenants(Scenario& scenario) {
+    requests_alone(scenario);
+    with_access_rules(scenario);
+    isolate_tenants(scenario.config);
+}
+
 void between_partners(Scenario& scenario) {
     scenario.traffic.between_partners = true;
 }
@@ -228,7 +307,7 @@ void rte_hash_alone(Scenario& scenario) {
     scenario.config.lookup.cache_kb = 0;
 }
 
-constexpr std::array<Variant, 43> kVariants = {{
+constexpr std::array<Variant, 51> kVariants = {{
     {"trace", "with trace context", with_trace_context, kPlainKey, kLikePlain},
     {"requests", "requests alone", requests_alone, ""},
     {"names", "requests with names", requests_with_names, "requests", kLikePlain},
@@ -250,6 +329,14 @@ constexpr std::array<Variant, 43> kVariants = {{
     {"access", "access rules for 256 tenants", with_access_rules, kPlainKey, 0.9},
     {"partners", "replies between fixed partners", between_partners, ""},
     {"ways_back", "the same through one-way rules", with_one_way_rules, "partners"},
+    {"isolated_tenants", "isolated tenants share names", with_isolated_tenants, "requests"},
+    {"json", "JSON of 200-1400 bytes", with_json, ""},
+    {"json_tags", "JSON, tags", with_json_and_tags, "json"},
+    {"rate_limits", "JSON, rate limits", with_rate_limits, "json"},
+    {"priority_cap", "JSON, one tenant's priority capped", with_priority_cap, "json"},
+    {"content_policy", "JSON, a policy of one rule", with_content_policy, "json"},
+    {"unused_policy", "JSON, policy of an unused name", with_unused_policy, "json"},
+    {kSecuredKey, "JSON, tags, rules, limits, policy", secured},
     {"some_heartbeats", "3 % heartbeats", some_heartbeats},
     {"heartbeats", "heartbeats with a tag, alone", heartbeats_alone, kPlainKey, 0, true},
     {"burst_1", "bursts of 1", in_bursts_of<1>, kPlainKey, 0, true},
@@ -309,6 +396,15 @@ double goal_to_release_1_1(const Scenario& scenario) {
 double goal_to_release_1_2(const Scenario& scenario) {
     const std::string& key = scenario.key;
     return key == kPlainKey || key == "avx2" || key == "weighted" ? 1.12 : 0.97;
+}
+
+// The time to write JSON payloads counts in both builds, which lowers those ratios.
+double goal_to_release_1_3(const Scenario& scenario) {
+    const std::string& key = scenario.key;
+    if (key == kSecuredKey || key == "unused_policy") {
+        return 2.3;
+    }
+    return key == "content_policy" ? 1.9 : key == "rate_limits" ? 1.3 : 0.98;
 }
 
 Scenario scenario_of(const Variant& variant, const Scenario& plain) {

@@ -14,6 +14,7 @@ namespace posthaste::tools {
 inline constexpr std::string_view kPlainKey = "router";
 inline constexpr std::string_view kHashAloneKey = "hash_alone";
 inline constexpr std::string_view kNoSourceCheckKey = "no_source_check";
+inline constexpr std::string_view kSecuredKey = "secured";
 
 struct Variant {
     std::string_view name;  // also the key of its row
@@ -28,9 +29,10 @@ struct Variant {
 
 // For the rate of the mix of requests or of a variant, to its rate in release 0.2.0.
 [[nodiscard]] double goal_to_reference(const Scenario& scenario);
-// The same, relative to releases 1.1.0 and 1.2.0 on a Xeon.
+// The same, relative to releases 1.1.0, 1.2.0 and 1.3.0 on a Xeon.
 [[nodiscard]] double goal_to_release_1_1(const Scenario& scenario);
 [[nodiscard]] double goal_to_release_1_2(const Scenario& scenario);
+[[nodiscard]] double goal_to_release_1_3(const Scenario& scenario);
 
 [[nodiscard]] Scenario scenario_of(const Variant& variant, const Scenario& plain);
 

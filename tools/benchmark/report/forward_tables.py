@@ -12,6 +12,19 @@ RIVALS = {
     "io": "Only receiving, writing and transmitting the frames",
 }
 
+# By their variants: the title, and the traffic.
+SECURITY_FEATURES = {
+    "json_tags": ("Tags", "JSON"),
+    "access": ("Access rules that accept both directions", "100 bytes"),
+    "ways_back": ("One-way access rules, with reply permissions", "100 bytes"),
+    "isolated_tenants": ("Eight isolated groups of tenants that offer the same names",
+                         "100 bytes, only requests"),
+    "rate_limits": ("Three rate limits for each tenant, never reached", "JSON"),
+    "priority_cap": ("A priority cap for one tenant", "JSON"),
+    "unused_policy": ("A content policy for an unused capability", "JSON"),
+    "content_policy": ("A content policy with one rule", "JSON"),
+}
+
 
 def interval(figure: Json, style: str, power: int = 1) -> str:
     bounds = sorted(bound ** power for bound in figure.get("ci95", ()))
@@ -52,6 +65,15 @@ def rivals(output: Json) -> str:
           speedup_cell(output, f"rate_to_{key.removeprefix('testpmd_')}")
           or speedup_cell(output, f"{key}_rate", -1)]
          for key, title in {MIX: "**Posthaste**", **RIVALS}.items() if key in rows))
+
+
+def security_costs(output: Json) -> str:
+    ratios = {key: output["ratios"][f"{key}_rate"] for key in SECURITY_FEATURES}
+    return table(
+        ["Feature", "Payloads", "Time per frame without it", "With it", "Relative throughput"],
+        ([*SECURITY_FEATURES[key], f"{number(ratio['numerator_ns'])} ns",
+          f"{number(ratio['denominator_ns'])} ns", factor(ratio["value"])]
+         for key, ratio in ratios.items()), text_columns=(0, 1))
 
 
 def modelled(run: Run) -> Json:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Puts the tables and plots of a run into the README and the performance page."""
+"""Puts the tables and plots of a run into the README and the manual."""
 import pathlib
 
 from benchmark.report import forward_tables, message_tables, plots, summary
@@ -8,13 +8,15 @@ from benchmark.report.results import ReportError, Run
 
 DOCS = "tools/docs"
 README, PERFORMANCE = "README.md", "tools/docs/performance.md"
+SECURITY = "tools/docs/security.md"
 LATENCY_PLOT, SIZE_PLOT = "latency-by-load.svg", "throughput-by-table-size.svg"
 MESSAGE_BLOCKS = ("results", "machine", "nats", "latency", "throughput")
 
 
 def blocks_of(run: Run) -> dict[str, dict[str, str | None]]:
     """By page and by the name in the block's marker. None: the run does not cover the block."""
-    if any("tie" not in line.data for line in message_tables.lines_of(run).values()):
+    if "security" not in run.steps or \
+            any("tie" not in line.data for line in message_tables.lines_of(run).values()):
         raise ReportError("the results are from an older version; run without --render")
     latency = "![Median and p99 forwarding latency by offered load]"
     sizes = "![Throughput of Posthaste and l3fwd by table size]"
@@ -32,7 +34,8 @@ def blocks_of(run: Run) -> dict[str, dict[str, str | None]]:
             "forwarding": forward_tables.rivals(run.steps["forward"]),
             "sizes": f"{sizes}({SIZE_PLOT})",
             "load": f"{latency}({LATENCY_PLOT})\n\n{forward_tables.latency_by_load(run)}",
-            **messages}}
+            **messages},
+        SECURITY: {"security-costs": forward_tables.security_costs(run.steps["security"])}}
 
 
 def texts(run: Run, root: pathlib.Path) -> dict[str, str]:

@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from benchmark.forward.findings import SLICE_SECONDS
 from benchmark.messages.rivals import nats_library_versions
+from benchmark.report.forward_tables import SECURITY_FEATURES
 from benchmark.report.message_tables import ROWS
 from benchmark.report.results import Json, ReportError, Results, this_machine
 
@@ -47,14 +48,19 @@ def forward_steps(options: argparse.Namespace) -> Iterator[Step]:
                    hugepages=not options.small_pages, agents=options.agents[-1],
                    reference=options.reference)
     shortest = math.ceil(ROUNDS_MIN / options.runs) * SLICE_SECONDS
-    yield Step("forward", "forward", common + flags(
-        repeat=options.runs,
-        seconds=max(options.seconds, shortest), checksums="nic", variants="no_source_check",
+    common += flags(repeat=options.runs)
+    main = common + flags(seconds=max(options.seconds, shortest), checksums="nic")
+    yield Step("forward", "forward", main + flags(
         sizes=",".join(map(str, options.agents[:-1])) or None, nic_model="full"))
+    alone = flags(nic_model="off", testpmd="off")
+    for launch in range(1, options.launches + 1):
+        yield Step(f"launch-{launch}", "forward",
+                   main + alone + flags(variants="no_source_check,secured"))
+    alone += flags(seconds=max(options.variant_seconds, shortest), l3fwd="off")
+    yield Step("security", "forward",
+               common + alone + flags(checksums="nic", variants=",".join(SECURITY_FEATURES)))
     if options.variants:
-        yield Step("variants", "forward", common + flags(
-            seconds=max(options.variant_seconds, shortest), variants=options.variants,
-            nic_model="off", testpmd="off", l3fwd="off", repeat=options.runs))
+        yield Step("variants", "forward", common + alone + flags(variants=options.variants))
 
 
 def message_steps(options: argparse.Namespace) -> Iterator[Step]:
@@ -105,7 +111,7 @@ def run_step(step: Step, build: pathlib.Path) -> Json:
     if process.returncode != 0:
         raise ReportError(f"step {step.name} failed: {shlex.join(command)}")
     output: Json = json.loads(text)
-    if step.name == "forward" and "l3fwd_exact" not in output["rows"]:
+    if step.name.startswith(("forward", "launch-")) and "l3fwd_exact" not in output["rows"]:
         raise ReportError("\n".join([f"step {step.name} has no result for l3fwd",
                                      *(note for note in output["notes"] if "l3fwd" in note)]))
     return output

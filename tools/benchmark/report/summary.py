@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The description of the machine, and the headline results."""
-from benchmark.report.forward_tables import MIX, speedup_cell, throughput
-from benchmark.report.markdown import counted, paragraph, table
+from collections.abc import Callable, Iterable
+
+from benchmark.report.markdown import counted, number, paragraph, table
 from benchmark.report.message_tables import NATS, lines_of, systems_of
 from benchmark.report.results import Json, Run
 
 VECTORS = {16: "AVX-512 (16 frames per vector)", 8: "AVX2 (8 frames per vector)", 0: "no vectors"}
-# Titles, with the keys of Posthaste's row, l3fwd's row and their ratio.
+# Titles, with the key of their ratio to l3fwd.
 FORWARDING = {
-    "One lookup per frame, header-only messages":
-        ("no_source_check", "no_source_check_l3fwd", "no_source_check_to_l3fwd"),
-    "Request mix, with source check and load balancing":
-        (MIX, "l3fwd_exact", "rate_to_l3fwd_exact"),
+    "One lookup per frame, header-only messages": "no_source_check_to_l3fwd",
+    "Request mix, with source check and load balancing": "rate_to_l3fwd_exact",
+    "Secured request mix, JSON payloads of 200–1,400 bytes": "secured_to_l3fwd",
 }
+DRIVER_NS = (51, 63)  # for each frame; tools/docs/appliance.md has the method
 HEADLINES = {
     ("rate-1000", "median_us"): "Median latency at 1,000 requests/s",
     ("rate-10000", "median_us"): "Median latency at 10,000 requests/s",
@@ -38,22 +39,36 @@ def forwarding_setup(run: Run) -> str:
         f"{VECTORS[run.steps['forward']['options']['vector_lanes']]}.")
 
 
-def forwarding_winner(ratio: Json) -> str:
-    low, high = ratio.get("ci95", [ratio["value"]] * 2)
-    return "Posthaste" if round(low, 2) > 1 else "l3fwd" if round(high, 2) < 1 else "tie"
+def span(values: Iterable[float], style: Callable[[float], str] = number) -> str:
+    ordered = sorted(values)
+    return "–".join(dict.fromkeys(map(style, (ordered[0], ordered[-1]))))
+
+
+def forwarding_row(launches: list[Json], ratio: str) -> list[str]:
+    """The times are those of the slices that the ratios compare."""
+    ratios = [launch["ratios"][ratio] for launch in launches]
+    own, other = ([each[key] for each in ratios] for key in ("denominator_ns", "numerator_ns"))
+    speedups = [round(each["value"], 2) for each in ratios]
+    return [f"{span(1e3 / ns for ns in own)} Mpps", f"{span(1e3 / ns for ns in other)} Mpps",
+            f"{span(speedups, '{:.2f}'.format)}×",
+            "Posthaste" if min(speedups) > 1 else "l3fwd" if max(speedups) < 1 else "tie",
+            span((1e3 / (ns + more) for ns in own for more in DRIVER_NS), "{:.1f}".format)
+            + " Mpps"]
 
 
 def forwarding_headlines(run: Run) -> str:
-    forward = run.steps["forward"]
-    rows = [[title, throughput(forward["rows"][ours]), throughput(forward["rows"][theirs]),
-             speedup_cell(forward, key), forwarding_winner(forward["ratios"][key])]
-            for title, (ours, theirs, key) in FORWARDING.items()]
-    return table([f"Forwarding on one core, {forward['options']['agents']:,} agents", "Posthaste",
-                  "DPDK l3fwd", "Speedup (95% CI)", "Better"], rows,
-                 text_columns=(0, 4)) + "\n\n" + paragraph(
-        f"Measured from memory to memory, without a physical NIC, on {hardware(run)}. l3fwd makes "
-        "one exact-match lookup per frame in both rows. Both programs leave checksums to the NIC. "
-        "The results include the time to generate frames.")
+    launches = run.of_kind("launch")
+    return table(
+        [f"Forwarding on one core, {launches[0]['options']['agents']:,} agents", "Posthaste",
+         "DPDK l3fwd", "Speedup", "Better", "Posthaste with a NIC driver (estimate)"],
+        ([title, *forwarding_row(launches, ratio)] for title, ratio in FORWARDING.items()),
+        text_columns=(0, 4)) + "\n\n" + paragraph(
+        f"Each range covers {len(launches)} separate launches, from memory to memory without a "
+        f"physical NIC, on {hardware(run)}. The secured mix has tags, access rules, rate limits "
+        "and a content policy. l3fwd makes one exact-match lookup per frame in all rows, and reads "
+        "no payload. Both programs leave checksums to the NIC. The results include the time to "
+        f"generate frames. The estimate adds {span(DRIVER_NS, str)} ns per frame for DPDK's ice "
+        "driver.")
 
 
 def headlines(run: Run) -> str:
