@@ -114,8 +114,7 @@ constexpr std::array kPolicyCommands{
             Access::read,
             kPayloadOnly,
             kPolicyTestOptions,
-            "Show the rules that a payload matches, the deciding policy of each port, the scan "
-            "time and the costliest rules.",
+            "Show the rules that a payload matches, the deciding policies and the scan times.",
             call<PolicyModule>([](PolicyModule& module, const Arguments& a) {
                 return module.test_policies({.payload = a.bytes("payload"),
                                              .port = a.text("port"),

@@ -172,6 +172,7 @@ constexpr std::array kMatches{
     Key{"priority"},
     Key{"rule"},
     Key{"where"},
+    Key{"scan_ns"},
 };
 
 constexpr std::array kPeers{

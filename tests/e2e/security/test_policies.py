@@ -454,13 +454,16 @@ def test_policy_test_tells_what_a_file_would_match(network, policies, build, tmp
     assert row(network.west, "stop")["matched"] == 0, "testing counts nothing"
 
 
-def test_policy_test_names_the_costliest_rule(network, policies):
+def test_policy_test_names_the_costliest_rule(network, policies, build):
     """Hyperscan skips through text without a rule's literal, but examines each asterisk."""
     policies(*((f"word{n}", {"expression": f"secret{n}"}) for n in range(6)),
              ("stars", {"expression": r"\*{5}\w"}))
     shown = network.west.command("policy", "test", (b"*" * 8000).hex())
     assert shown["rules"] == shown["timed_rules"] == 7 and shown["scan_ns"] > 0
     assert len(shown["costliest"]) == 5 and shown["costliest"][0]["policy"] == "stars"
+    text = run(program(build, "posthastectl"), "--socket", network.west.socket,
+               "policy", "test", b"none".hex()).stdout
+    assert text.partition("COSTLIEST\n")[2].split()[:5] == ["POLICY", "RULE", "WHERE", "SCAN", "NS"]
 
 
 def test_policy_test_knows_ports_and_capabilities(network, policies):
