@@ -85,7 +85,17 @@ std::uint32_t any_agent(Draw& draw) {
                             : kNeighbours + draw.below(32);
 }
 
-std::uint32_t first_sender(Draw& draw, std::uint16_t ingress, bool with_rules) {
+std::uint32_t first_sender(Draw& draw,
+                           const routing::Fib& fib,
+                           std::uint16_t ingress,
+                           bool with_rules) {
+    // On these ports, only a neighbour that has moved there passes the source check.
+    for (std::uint32_t i = 0; (ingress == kIpv4Only || ingress == kTagged) && i < 30; ++i) {
+        const routing::FibEntry* const entry = fib.find(agent(kNeighbours + i));
+        if (entry != nullptr && entry->endpoint.port == ingress && draw.one_in(2)) {
+            return kNeighbours + i;
+        }
+    }
     return !with_rules ? kSender : ingress == kFabric && !draw.odd(4) ? kRemote : any_agent(draw);
 }
 
@@ -527,7 +537,7 @@ void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
         admission.turn(now_ms);
         admission.warm(agent(round % 64), now_ms);
         std::vector<Arrival> burst(1 + draw.below(draw.one_in(3) ? 4 : kBurstMax));
-        std::uint32_t sender = first_sender(draw, ingress, with_rules);
+        std::uint32_t sender = first_sender(draw, routers.fast.fib(), ingress, with_rules);
         for (Arrival& arrival : burst) {
             sender = round % 5 == 0 ? sender : next_sender(draw, sender, with_rules);
             arrival = any_arrival(draw,
