@@ -26,6 +26,9 @@ Each variant changes one thing, and is compared with the same traffic without it
   small_table  zipf with `table = no`, and a route cache of at most a tenth of the full table's
                memory, which fills for 5 s first
   batches      each reply becomes a batch for one provider, as the client libraries send it
+  json         requests and replies carry JSON of 200 to 1,400 bytes, which the generator writes
+  secured      json with tags, access rules and rate limits for 256 tenants, and a policy of one
+               rule; also compared with l3fwd
   no_source_check  header-only messages to ids with `source_check = off`; also compared with l3fwd
                at the same frame size and number of destinations
 Changes of tables and admission to the route cache run on the worker's core, and are not timed.
@@ -42,9 +45,10 @@ The column no_shed has `shed = no`, and no_status a driver without rte_eth_rx_de
 
 With --ini, the first port is the ingress, the second the egress, and further ones are idle. The
 benchmark sets their devices, addresses and queues, the roles of the first two, `workers` and
-`hugepages`. No control thread runs, so [agent], [cluster] and [store] have no effect. The router
-binary gets only [dataplane], [lookup] and [capabilities]. It always has two edge ports, IPv4 and
-pages of 4 KiB.
+`hugepages`. The agents are divided among the file's tenants, and send only what its access rules
+allow. A limit, tenant or policy that no frame would meet is refused. No control thread runs, so
+[agent], [cluster] and [store] have no effect. The router binary gets only [dataplane], [lookup] and
+[capabilities]. It always has two edge ports, IPv4 and pages of 4 KiB.
 """
 import argparse
 import dataclasses
