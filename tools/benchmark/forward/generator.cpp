@@ -199,7 +199,7 @@ void Generator::draw(const GeneratorOptions& options) {
     }
     std::vector<std::uint32_t> capability_of(traffic.conversations);
     std::ranges::generate(capability_of, [&] { return below(population.capabilities); });
-    // Returns the numbers of the sender and of the receiver, or of the first provider.
+    // Returns whether the access rules allow the frame. For a request, the first provider decides.
     const auto draw_agents = [&](Item& item, std::uint32_t i) {
         std::uint32_t from =
             population.sender(traffic.one_sender ? 0 : id_below(population.senders()));
@@ -225,17 +225,18 @@ void Generator::draw(const GeneratorOptions& options) {
             item.destination = kToCapabilities + capability;
             to = population.provider(capability, 0);
         }
-        return std::pair(from, to);
+        // A reply also needs a receiver that may call the sender.
+        return options.may_send == nullptr ||
+               (options.may_send(from, to) &&
+                (purpose == Purpose::request || options.may_send(to, from)));
     };
     constexpr unsigned kDrawsMax = 10'000;
-    bool has_allowed_pairs = options.may_send != nullptr;  // if not, the run reports the drops
+    bool has_allowed_pairs = true;  // if not, the run reports the drops
     std::uint64_t bytes = 0;
     for (std::uint32_t i = 0; i < tape_.size(); ++i) {
         Item& item = tape_[i];
         item.form = lots[below(lots.size())];
-        auto agents = draw_agents(item, i);
-        for (unsigned draws = 1; has_allowed_pairs && !std::apply(options.may_send, agents);) {
-            agents = draw_agents(item, i);
+        for (unsigned draws = 1; !draw_agents(item, i) && has_allowed_pairs;) {
             has_allowed_pairs = ++draws < kDrawsMax;
         }
         bytes += forms_[item.form].head.frame_bytes;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/benchmark/forward/variants.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -131,6 +132,9 @@ void with_access_rules(Scenario& scenario) {
 
 // Requests and replies get each of the payloads equally often.
 void with_json(Scenario& scenario) {
+    for (controlplane::PortConfig& port : scenario.config.ports) {
+        port.mtu = std::max<decltype(port.mtu)>(port.mtu, 1'600);  // 1,400 bytes, with a tag
+    }
     for (FrameKind kind : std::exchange(scenario.traffic.kinds, {})) {
         if (kind.purpose == Purpose::report) {
             kind.weight *= static_cast<unsigned>(json_payloads().size());
