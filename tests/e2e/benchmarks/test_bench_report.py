@@ -98,7 +98,7 @@ def test_only_the_marked_blocks_of_the_real_pages_change(bench):
     for page, text in pages.texts(bench.measure(), ROOT).items():
         assert markdown.BLOCK.sub("", text) == markdown.BLOCK.sub("", (ROOT / page).read_text())
         if page == pages.SECURITY:
-            assert "| Tags | JSON | 100 ns | 400 ns | 0.25× |" in text
+            assert "| Tags | JSON | 0.25× (0.20–0.31) |" in text
             continue
         assert "balancing | 10.0 Mpps | 10.0–12.5 Mpps | 0.80–1.00× | tie | 6.1–6.6 Mpps |" in text
         assert "messages | 20.0 Mpps | 10.0–12.5 Mpps | 1.60–2.00× | Posthaste |" in text

@@ -68,12 +68,10 @@ def rivals(output: Json) -> str:
 
 
 def security_costs(output: Json) -> str:
-    ratios = {key: output["ratios"][f"{key}_rate"] for key in SECURITY_FEATURES}
     return table(
-        ["Feature", "Payloads", "Time per frame without it", "With it", "Relative throughput"],
-        ([*SECURITY_FEATURES[key], f"{number(ratio['numerator_ns'])} ns",
-          f"{number(ratio['denominator_ns'])} ns", factor(ratio["value"])]
-         for key, ratio in ratios.items()), text_columns=(0, 1))
+        ["Feature", "Payloads", "Throughput relative to the same traffic without it (95% CI)"],
+        ([*cells, speedup_cell(output, f"{key}_rate")] for key, cells in SECURITY_FEATURES.items()),
+        text_columns=(0, 1))
 
 
 def modelled(run: Run) -> Json:
