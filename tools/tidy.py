@@ -73,7 +73,7 @@ SET_UP = ("dataplane/ports/", "dataplane/bonds/bond", "dataplane/burst/forwardin
 # Constructors here allocate what the lcore uses later, once.
 CONSTRUCTS = {"counters.h", "fan_out.cpp", "idle_wait.h", "name_check.cpp", "recording.h",
               "queue_hooks.h", "rx_backlog.cpp", "tx_backlog.h", "vlan_sorter.h", "worker.h",
-              "worker.cpp", "recipients.h", "fabric_sources.h", "fast_path.h"}
+              "worker.cpp", "recipients.h", "fabric_sources.h", "fast_path.h", "fast_path.cpp"}
 
 BANNED_EVERYWHERE = (
     (r"\b(TO[D]O|FIX[M]E|X[X]X|HA[C]K)\b", "unfinished work"),

@@ -40,6 +40,11 @@ class ScanTimingReply final : public StreamingReply {
     std::shared_ptr<ScanTiming> timing_;
 };
 
+std::uint64_t scan_clock_ns() {
+    const std::chrono::nanoseconds now = std::chrono::steady_clock::now().time_since_epoch();
+    return static_cast<std::uint64_t>(now.count());
+}
+
 void put_scan_costs(const routing::PolicySet& set, const routing::ScanCosts& costs, Json& answer) {
     answer["scan_ns"] = costs.scan_ns;
     answer["timed_rules"] = costs.rules.size();
@@ -68,7 +73,7 @@ Reply ScanTimer::add_times(Json answer,
     timing->answer = std::move(answer);
     const auto deadline = std::chrono::steady_clock::now() + kScanTimingLimit;
     auto job = [timing, deadline, set = std::move(set), payload = std::move(payload)]() mutable {
-        auto costs = routing::measure_scan_costs(*set, payload, [&] {
+        auto costs = routing::measure_scan_costs(*set, payload, scan_clock_ns, [&] {
             return !timing->is_abandoned && std::chrono::steady_clock::now() < deadline;
         });
         // The completion takes the set along, because the control thread must free it.

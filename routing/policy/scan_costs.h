@@ -14,6 +14,8 @@
 
 namespace posthaste::routing {
 
+using ReadNanoseconds = std::uint64_t (*)();  // from a monotonic clock
+
 struct RuleCost {
     std::size_t rule;       // its number in the PolicySet
     std::uint64_t scan_ns;  // if it were the only rule
@@ -29,6 +31,7 @@ struct ScanCosts {
 [[nodiscard]] std::optional<ScanCosts> measure_scan_costs(
     const PolicySet& set,
     std::span<const std::uint8_t> payload,
+    ReadNanoseconds now_ns,
     const std::function<bool()>& may_continue);
 
 }  // namespace posthaste::routing

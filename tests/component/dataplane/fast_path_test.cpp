@@ -263,6 +263,13 @@ struct Security {
           has_rate_limits((bits & 16) != 0),
           has_priority_caps((bits & 32) != 0) {}
 
+    void set_tags_and_caps(ForwardingState& state, std::uint16_t ingress) const {
+        SourceCheck& check = state.ports[ingress].source_check;
+        const SourceCheck untagged = check == SourceCheck::tag ? SourceCheck::strict : check;
+        check = has_tags ? SourceCheck::tag : untagged;
+        state.priority_caps.set(1, has_priority_caps ? 1 : routing::PriorityCaps::kNoCap);
+    }
+
     unsigned policy_directions;
     bool has_tags;
     bool has_access_rules;
@@ -494,6 +501,17 @@ class TwoRouters {
     std::uint32_t expiring_set_ = 0;
 };
 
+void expect_all_buffers_back(TwoRouters& routers) {
+    for (CapabilityRouter* router : routers.both()) {
+        for (std::uint16_t port = 0; port < kPortCount; ++port) {
+            do {
+                router->discard(port);
+            } while (router->turn() != 0);
+        }
+        EXPECT_EQ(router->in_use(), 0U);
+    }
+}
+
 void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
     routing::CacheAdmission admission(routers.fast.fib());
     std::array<std::uint64_t, Security::kCombinations> fast_frames{};
@@ -515,11 +533,7 @@ void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
         const unsigned bits = draw.one_in(2) ? 0 : draw.below(Security::kCombinations);
         const Security with(bits);
         const bool with_rules = with.has_access_rules;
-        SourceCheck& check = state.ports[ingress].source_check;
-        check = with.has_tags               ? SourceCheck::tag
-                : check == SourceCheck::tag ? SourceCheck::strict
-                                            : check;
-        state.priority_caps.set(1, with.has_priority_caps ? 1 : routing::PriorityCaps::kNoCap);
+        with.set_tags_and_caps(state, ingress);
         for (CapabilityRouter* router : routers.both()) {
             const std::size_t own = router == &routers.fast ? 0 : 1;
             state.access = with_rules ? routers.access[own] : nullptr;
@@ -562,14 +576,7 @@ void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
     }
     EXPECT_GT(routers.fast.selections().counts().invalidated, 0U);
     EXPECT_GT(routers.access[0]->ways().used(), rounds / 30);
-    for (CapabilityRouter* router : routers.both()) {
-        for (std::uint16_t port = 0; port < kPortCount; ++port) {
-            do {
-                router->discard(port);
-            } while (router->turn() != 0);
-        }
-        EXPECT_EQ(router->in_use(), 0U);
-    }
+    expect_all_buffers_back(routers);
 }
 
 // The frame with each bit of one byte flipped in turn, and then as it is. Checksums hide no other

@@ -402,13 +402,8 @@ double goal_to_release_1_2(const Scenario& scenario) {
     return key == kPlainKey || key == "avx2" || key == "weighted" ? 1.12 : 0.97;
 }
 
-// The time to write JSON payloads counts in both builds, which lowers those ratios.
 double goal_to_release_1_3(const Scenario& scenario) {
-    const std::string& key = scenario.key;
-    if (key == kSecuredKey || key == "unused_policy") {
-        return 2.3;
-    }
-    return key == "content_policy" ? 1.9 : key == "rate_limits" ? 1.3 : 0.98;
+    return scenario.key == kSecuredKey ? 2.3 : 0.98;
 }
 
 Scenario scenario_of(const Variant& variant, const Scenario& plain) {
