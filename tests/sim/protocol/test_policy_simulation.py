@@ -219,18 +219,19 @@ def test_dropped_long_messages_leave_room_for_a_harmless_one(scene):
 
 
 @pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
-@pytest.mark.parametrize("size, is_anchored", [(100, False), (100, True), (100_000, True)])
-def test_a_restarted_message_with_headers_gets_its_verdict(scene, size, is_anchored):
-    """The router holds an anchored match until it knows where the headers begin."""
-    if is_anchored:
-        scene.cluster.reload({"policy diverted": {"expression": "^[0-9:]+" + DIVERTED.decode()}})
+@pytest.mark.parametrize("size, expression, is_held", [
+    (100, "{}", False), (100, "^[0-9:]+{}", False), (100, "{}|absent$", True),
+    (100, "^[0-9:]+{}|absent$", True), (100_000, "^[0-9:]+{}|absent$", True)])
+def test_a_restarted_message_with_headers_gets_its_verdict(scene, size, expression, is_held):
+    """If a rule has `$`, the router holds a match until it knows where the headers begin."""
+    scene.cluster.reload({"policy diverted": {"expression": expression.format(DIVERTED.decode())}})
     scene.clock.run(0.1)
     scene.seconds(scene.provider.id)
     scene.script.datagram_bytes = 1_300  # after `too-large`, only the first fragment is sent
     call = scene.ask(scene.provider.id, size, text=DIVERTED, headers={"long": "x" * 3_000})
     scene.settle()
     assert call.outcome == "ok" and scene.scanner.received == [call]
-    assert scene.policies.errors[OVERLOADED] == is_anchored
+    assert scene.policies.errors[OVERLOADED] == is_held
 
 
 @pytest.mark.parametrize("text", [b"", DIVERTED])
