@@ -76,6 +76,11 @@ bool concerns_workers(SectionKind kind) noexcept {
            kind == SectionKind::capabilities || kind == SectionKind::policies;
 }
 
+// For the `ports` of a tenant or a policy, where an empty list means all.
+bool includes_port(const std::vector<std::string>& names, const PortConfig& port) {
+    return names.empty() || std::ranges::count(names, port.name) != 0;
+}
+
 bool has_rate_limit(const PortConfig& port) noexcept {
     return port.agent_messages_per_second != 0 || port.agent_bytes_per_second != 0;
 }
@@ -98,15 +103,14 @@ std::string unapplied_setting(const Scenario& scenario) {
         }
     }
     for (const controlplane::TenantConfig& tenant : config.tenants) {
-        if (!is_edge || !controlplane::may_use_port(tenant, ingress.name)) {
+        if (!is_edge || !includes_port(tenant.ports, ingress)) {
             return "cannot apply [tenant " + tenant.name + "]" + advice;
         }
     }
     const PortConfig& egress = config.ports[scenario.layout.egress];
     const auto is_met = [&](const controlplane::PolicyConfig& policy) {
         const bool is_in = policy.direction == routing::PolicyDirection::in;
-        return policy.ports.empty() ||
-               std::ranges::count(policy.ports, is_in ? ingress.name : egress.name) != 0;
+        return includes_port(policy.ports, is_in ? ingress : egress);
     };
     if (!config.content_policies.empty() && std::ranges::none_of(config.content_policies, is_met)) {
         return "cannot apply [policy " + config.content_policies[0].name +
