@@ -97,6 +97,20 @@ def test_a_refused_pack_goes_again_message_by_message(scenes, fault, conversatio
         assert [call for call in scene.calls if call.outcome == "ok"] == passing
 
 
+@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
+def test_an_old_routers_refusal_of_a_pack_fails_no_earlier_request(scenes):
+    scene = scenes()
+    scene.script.is_old = True
+    scene.seconds(conversation=5)
+    lost, until = scene.calls[-1].number + 1, scene.clock.now + 0.1
+    scene.script.lose = lambda frame: b"%07d:" % lost in frame and scene.clock.now < until
+    scene.ask(conversation=5)
+    held = scene.ask(conversation=5, repeat="never")
+    stream(scene, 200, 0, conversation=5)
+    scene.settle()
+    assert held.outcome == "ok" and scene.providers[0].received == scene.calls
+
+
 def test_a_pack_that_has_arrived_and_is_then_refused_arrives_once(scenes):
     scene = scenes()
 

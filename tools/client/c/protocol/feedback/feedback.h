@@ -7,11 +7,9 @@
 /* --- refused_packs.c --- */
 /* `struck`: the places of records, as the router's error has them. */
 void pack_remove_struck(ph_core* core, struct delivery* pack, const uint8_t* struck, size_t bytes);
-/* The router has not named the records, so each goes alone. */
-void pack_send_singly(ph_core* core, struct delivery* pack, const struct frame* error);
 /* A router of an earlier release calls a pack malformed, or does not say on which of its messages a
  * policy acts. Alone, each message gets its own verdict. */
-void batch_unpack(ph_core* core, struct delivery* delivery, const struct frame* error);
+void pack_send_singly(ph_core* core, struct delivery* pack, const struct frame* error);
 
 /* --- verdicts.c --- */
 /* Takes a router's error. False: it is no verdict, and is handled like any other. */

@@ -111,14 +111,11 @@ static void send_unsent_singly(ph_core* core, struct path* peer, struct path* or
     }
 }
 
-void batch_unpack(ph_core* core, struct delivery* delivery, const struct frame* error) {
+static void batch_unpack(ph_core* core, struct delivery* delivery, const struct frame* error) {
     const bool unknown = error->performative == MALFORMED;
     struct path *const peer = delivery->path, *const origin = delivery->origin;
     const bool is_first = core->now >= origin->flow.alone_until;
     pause_packs(origin, unknown ? kAloneAtOldRouter : ALONE_MS * MS, core->now);
-    if (unknown && !peer->flow.has_packs) {
-        delivery->copies.open = 0; /* no copy has passed that router */
-    }
     if (delivery->sequence != NULL) { /* the messages need numbers of their own, so a new run */
         struct link picked;
         list_clear(&picked);
@@ -137,6 +134,9 @@ void batch_unpack(ph_core* core, struct delivery* delivery, const struct frame* 
 void pack_send_singly(ph_core* core, struct delivery* pack, const struct frame* error) {
     struct sequence* const sequence = pack->sequence;
     struct path* const peer = pack->path;
+    if (error->performative == MALFORMED && !peer->flow.has_packs) {
+        pack->copies.open = 0; /* no copy has passed that router */
+    }
     if (is_numbered(pack) && first_open(sequence) != pack) {
         delivery_back_off(core, pack, BACKING_OFF);
         return;

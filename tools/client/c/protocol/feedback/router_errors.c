@@ -288,7 +288,7 @@ void errors_frame(ph_core* core, const struct frame* frame) {
     if (delivery->batching.state != UNBATCHED && code == MALFORMED) {
         if (is_batch(delivery)) { /* else it is about the pack in which it was */
             close_attempt(delivery, attempt);
-            batch_unpack(core, delivery, frame);
+            pack_send_singly(core, delivery, frame);
         }
         return;
     }
