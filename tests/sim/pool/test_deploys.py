@@ -6,7 +6,7 @@ import pytest
 
 from sim.clients.calls import Call
 from sim.clients.mixes import HISTORIES, seeds_in_parts
-from sim.clients.wire import ATTEMPT, FRAGMENT, REPORT, flags_of
+from sim.clients.wire import ATTEMPT, DEREGISTER, FRAGMENT, REPORT, flags_of
 from sim.pool.replicas import JOB, RECALL, RECALLED, Pool, providers_of, signal_of
 
 
@@ -130,6 +130,22 @@ def test_a_new_turn_does_not_pass_a_queued_one_at_a_closing_provider(pool):
     later = pool.ask(0, conversation=7)
     pool.clock.run(10)
     assert new.received == [queued, later]
+
+
+def test_a_new_turn_does_not_pass_one_that_an_exiting_provider_has_dropped(pool):
+    old = pool.add()
+    old.reads_at = 1_000
+    dropped = pool.ask(0, conversation=7)
+    pool.clock.run(0.1)
+    new = pool.add()
+    answers, until = pool.script.answers, pool.clock.now + 0.5
+    pool.script.answers = lambda router, datagram: \
+        [] if datagram[3] == DEREGISTER and pool.clock.now < until else answers(router, datagram)
+    old.later(0, old.core.finish, 3, pool.clock.now)
+    pool.clock.run(0.2)
+    later = pool.ask(0, conversation=7)
+    pool.clock.run(10)
+    assert new.received == [dropped, later]
 
 
 def test_an_idle_conversation_leaves_a_provider_that_has_drained(pool):

@@ -42,7 +42,8 @@ static bool awaits_earlier_turn(const struct sequence* sequence) {
     for (const struct link* at = turns->next; !sequence->direct && !sequence->basic && at != turns;
          at = at->next) {
         const struct delivery* const each = OWNER(at, struct delivery, place.link);
-        if (is_being_recalled(each) || (may_replace_provider(each) && each->path->code != PH_OK)) {
+        if (is_being_recalled(each) || (may_replace_provider(each) && each->path->code != PH_OK) ||
+            (each->path->closed_at != 0 && is_repeatable(each))) {
             return true;
         }
     }
