@@ -17,7 +17,8 @@ REQUEST = 0x13
 @pytest.mark.sampled
 def test_only_messages_above_the_cap_are_lowered(hosts, tmp_path, source_check, fast_path):
     router = hosts.router
-    policies = [] if fast_path else [("policy any", {"expression": "secret", "ports": "edge0"})]
+    mirror = {"expression": "data", "ports": "edge0", "action": "mirror", "mirror_port": "edge1"}
+    policies = [] if fast_path else [("policy mirror", mirror)]
     change(router, ("port edge0", {"source_check": source_check}), *policies,
            ("tenant shop", {"secret_file": write_secrets(tmp_path / "shop", SECRET)}),
            ("tenant free", {"secret_file": write_secrets(tmp_path / "free", NEXT_SECRET)}))
