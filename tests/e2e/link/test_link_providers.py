@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """How posthaste-link chooses a provider, and when it leaves one."""
+import select
 import signal
 import socket
 
 import pytest
 
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 from testkit.link_ends import NAME, Server, await_reset, both_ways, receive
 
 
@@ -89,12 +91,17 @@ def test_bytes_that_a_server_has_got_go_to_no_other(laptop, two):
     chosen.link.await_line("^draining")
     chosen.link.stop()
     try:
-        got = far.recv(3)
-    except ConnectionResetError:  # the machine was slow, so no bytes left with the opening
-        got = receive(other.accept(), 3)
+        assert far.recv(3) == b"pay"
+    except ConnectionResetError:
+        # On a slow machine, no bytes left with the opening, or the link stopped before its write.
+        is_moved = other.socket in select.select([near, other.socket], [], [], HANG_SECONDS)[0]
+    else:
+        is_moved = False
+    if is_moved:
+        assert receive(other.accept(), 3) == b"pay"
     else:
         await_reset(near)
-    assert got == b"pay" and not other.is_called()
+    assert not other.is_called()
 
 
 def test_streams_of_a_killed_provider_are_reset_and_new_ones_go_to_another(two):

@@ -240,7 +240,8 @@ def test_the_strongest_policy_decides(network, policies):
 @pytest.mark.slow
 def test_reloads_under_load_lose_nothing(network, policies, tmp_path):
     """Messages go on while policies come, change, and are compiled beside them."""
-    sender, receiver = network.registered("a1"), network.registered("a2")
+    # These agents send no heartbeats, and a busy machine needs longer than the default lease.
+    sender, receiver = (network.registered(host, lease_ms=3_600_000) for host in ("a1", "a2"))
     rules = tmp_path / "many.rules"
     count, received = 4000, []
 
