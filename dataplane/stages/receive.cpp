@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/stages/receive.h"
 
+#include <emmintrin.h>
 #include <rte_ethdev.h>
 #include <rte_prefetch.h>
 
@@ -33,7 +34,14 @@ void all_live(Burst& burst, unsigned count) noexcept {
 }  // namespace
 
 void begin(Burst& burst, std::uint16_t ingress, std::uint32_t now_ms) noexcept {
-    static_cast<BurstLanes&>(burst) = BurstLanes();
+    // g++ would clear this many bytes with `rep stos`, which is slow to start.
+    constexpr std::size_t kLast = sizeof(BurstLanes) - sizeof(__m128i);
+    auto* const lanes = reinterpret_cast<std::uint8_t*>(static_cast<BurstLanes*>(&burst));
+#pragma GCC unroll 32
+    for (std::size_t at = 0; at < sizeof(BurstLanes); at += sizeof(__m128i)) {
+        _mm_storeu_si128(reinterpret_cast<__m128i*>(lanes + std::min(at, kLast)),
+                         _mm_setzero_si128());
+    }
     burst.origin = Origin::received;
     burst.revisit = Revisit::none;
     burst.ingress = ingress;
