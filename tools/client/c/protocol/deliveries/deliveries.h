@@ -182,8 +182,6 @@ bool answers_make_room(ph_core* core, size_t weight);
 uint64_t callers_due(ph_core* core);
 
 /* --- moving.c --- */
-/* Whether it may go to another provider if this one is gone. */
-bool is_repeatable(const struct delivery* delivery);
 /* Sends the picked messages anew: to the same agent, or else to their capabilities. With a message
  * of a sequence, all its open ones must be picked, in their order. */
 void deliveries_move(

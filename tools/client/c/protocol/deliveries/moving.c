@@ -3,11 +3,6 @@
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 
-bool is_repeatable(const struct delivery* delivery) {
-    return !may_have_arrived(delivery) ||
-           (delivery->repeat != PH_NEVER && has_repeats(delivery) && !has_parts(delivery));
-}
-
 /* A new run, since the next provider knows nothing of this one. */
 static void restart_sequence(ph_core* core, struct sequence* sequence, bool same) {
     for (struct link* at; (at = list_take(&sequence->open)) != NULL;) {

@@ -316,6 +316,12 @@ static inline bool has_parts(const struct delivery* request) {
     return request->stream != NULL && request->stream->begun;
 }
 
+/* Whether it may go to another provider if this one is gone. */
+static inline bool is_repeatable(const struct delivery* delivery) {
+    return !may_have_arrived(delivery) ||
+           (delivery->repeat != PH_NEVER && has_repeats(delivery) && !has_parts(delivery));
+}
+
 /* Whether its provider has accepted it no earlier than its oldest queued request. */
 static inline bool is_behind_head(const struct delivery* request) {
     const struct remote_queue* const queue = &request->path->queue;
