@@ -98,3 +98,34 @@ def test_a_turn_that_has_left_one_provider_keeps_its_place_when_the_next_is_lost
         scene.other.down.cut = scene.other.up.cut = True
     scene.settle()
     assert third.received == [first, second]
+
+
+def test_no_turn_passes_one_that_is_queued_at_a_provider_whose_registration_has_ended(scene):
+    scene.silent.reads_at = 1_000
+    first = ask(scene, "if-gone")
+    scene.clock.run(0.5)
+    scene.silent.up.cut = True
+    scene.cluster.command("remove", scene.silent)
+    second = ask(scene, "if-gone")
+    scene.clock.run(1.5)
+    scene.silent.up.cut = False
+    scene.clock.run(3)
+    scene.silent.kill()
+    scene.settle()
+    assert scene.other.received == [first, second]
+
+
+def test_a_late_reply_does_not_choose_the_provider_for_turns_that_are_on_their_way(scene):
+    departed = ask(scene, work=5)
+    scene.await_begun(departed)
+    scene.silent.stall(3)
+    scene.silent.later(3, lambda: scene.silent.core.withdraw("job", scene.clock.now))
+    scene.clock.run(3.5)
+    turns = [ask(scene, "if-gone", is_request=False) for _ in range(2)]
+    until, label = scene.clock.now + 6, b"%07d:" % turns[0].number
+    scene.script.lose = lambda frame: (frame[3] == MESSAGE and frame[16:32] != scene.silent.id
+                                       and label in frame and scene.clock.now < until)
+    assert scene.clock.run(3, lambda: departed.outcome == "ok")
+    scene.silent.kill()
+    scene.settle()
+    assert scene.other.received == [departed, *turns]

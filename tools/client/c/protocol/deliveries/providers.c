@@ -11,7 +11,9 @@ static const uint64_t kRelease = 2000 * MS; /* then a receiver takes the room ba
 
 void keep_provider(const struct delivery* delivery, const struct path* peer) {
     struct sequence* const sequence = delivery->sequence;
-    if (sequence != NULL && !sequence->direct) {
+    /* While a turn is on its way to the capability, only its ACK names the provider. */
+    if (sequence != NULL && !sequence->direct &&
+        (is_numbered(delivery) || first_open(sequence) == NULL)) {
         sequence->basic = peer->basic;
         sequence->direct = !peer->basic;
         sequence->receiver = peer->id;

@@ -23,9 +23,17 @@ static const uint64_t kLastFrame = 250 * MS;
 
 enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
 
-static bool has_uncertain(const struct sequence* sequence) {
+/* Whether the provider may have a turn that must precede the others at the next provider. A turn
+ * that is retried after silence goes ahead by itself. */
+static bool may_hold_turn(const struct path* provider, const struct sequence* sequence) {
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
         if (may_have_arrived(OWNER(at, struct delivery, place.link))) {
+            return true;
+        }
+    }
+    for (const struct link* at = sequence->in_hand.next; at != &sequence->in_hand; at = at->next) {
+        const struct delivery* const each = OWNER(at, struct delivery, place.link);
+        if (each->path == provider && each->repeat == PH_IF_GONE && is_repeatable(each)) {
             return true;
         }
     }
@@ -82,7 +90,8 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
             /* A sequence moves as a whole. */
             if (!chosen) {
                 list_prepend(&failed, &delivery->picked);
-            } else if (sure || delivery->sequence == NULL || !has_uncertain(delivery->sequence)) {
+            } else if (sure || delivery->sequence == NULL ||
+                       !may_hold_turn(path, delivery->sequence)) {
                 list_append(&moved, &delivery->picked);
             }
         }
