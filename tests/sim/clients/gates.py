@@ -13,6 +13,7 @@ from .wire import ACK, HELLO, REGISTER
 WAIT, CONNECT, PING, GIVE_UP, CLOSE = range(5)  # enum redial_step
 OPENED, UNCLEAR, REFUSES, BUSY, ABSENT = range(-1, 4)  # enum redial_failure
 THROUGH_GATE = 1024
+STOP_SECONDS = 4  # without a heartbeat, until "port unreachable" from a gate takes full effect
 
 
 class Connection:
@@ -29,6 +30,7 @@ class Connection:
         process = self.process
         if not (self.is_open and process.alive):
             process.up.carry(56, process.world.cluster.send, process, router, datagram, True, self)
+            process.expect_stop()
         elif datagram:
             self.has_agent |= datagram[3:5] == bytes((ACK, REGISTER))
             process.hear(router, datagram)
@@ -48,6 +50,16 @@ class GatedProcess(Process):
     def hear(self, router, datagram):
         self.core.c.connection_heard(self.redials[router])
         self._arrive(datagram)
+
+    def expect_stop(self):
+        """A gate has refused a frame for it. It is gone unless its next heartbeat comes in time."""
+        def check(session, renewed_at):
+            if self.world.cluster.sessions.get(self.id) is session and \
+                    session.renewed_at == renewed_at:
+                self.gone_at = min(self.gone_at, self.clock.now)
+        if (session := self.world.cluster.sessions.get(self.id)) and session.process is self:
+            self.clock.at(max(self.clock.now, session.renewed_at + STOP_SECONDS), check, session,
+                          session.renewed_at)
 
     def send_close_frame(self, router):
         way = self.connections[router]
