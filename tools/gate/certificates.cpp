@@ -120,6 +120,13 @@ Validity validity_of(Validity::Kind kind, const X509* certificate) {
             unix_time(X509_get0_notAfter(certificate))};
 }
 
+Validity validity_of(const X509_CRL* crl) {
+    return {Validity::Kind::client_crl,
+            name_text(X509_CRL_get_issuer(crl)),
+            unix_time(X509_CRL_get0_lastUpdate(crl)),
+            unix_time(X509_CRL_get0_nextUpdate(crl))};
+}
+
 Validities validities_of(SSL_CTX* context, bool checks_crls) {
     Validities all = {validity_of(Validity::Kind::server, SSL_CTX_get0_certificate(context))};
     STACK_OF(X509)* chain = nullptr;
@@ -134,13 +141,18 @@ Validities validities_of(SSL_CTX* context, bool checks_crls) {
         if (const X509* const ca = X509_OBJECT_get0_X509(object)) {
             all.push_back(validity_of(Validity::Kind::client_ca, ca));
         } else if (crl != nullptr && checks_crls) {
-            all.push_back({Validity::Kind::client_crl,
-                           name_text(X509_CRL_get_issuer(crl)),
-                           unix_time(X509_CRL_get0_lastUpdate(crl)),
-                           unix_time(X509_CRL_get0_nextUpdate(crl))});
+            all.push_back(validity_of(crl));
         }
     }
     return all;
+}
+
+// The signature is verified last, because few certificates are listed.
+bool is_revoked_by(X509_CRL* crl, X509* certificate, const X509* issuer) {
+    X509_REVOKED* entry = nullptr;
+    return X509_CRL_get0_by_cert(crl, &entry, certificate) == 1 &&
+           validity_of(crl).covers(std::time(nullptr)) &&
+           X509_CRL_verify(crl, X509_get0_pubkey(issuer)) == 1;
 }
 
 std::string date_warning(const Validity& item, const Options& options, std::time_t now) {
@@ -213,6 +225,20 @@ SSL* Certificates::new_session() const {
         SSL_set_accept_state(session);
     }
     return session;
+}
+
+bool Certificates::revokes(const SSL* session) const {
+    const auto* const chain = session != nullptr ? SSL_get0_verified_chain(session) : nullptr;
+    const auto* const stored = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context_.get()));
+    for (int i = 0; i < sk_X509_OBJECT_num(stored); ++i) {
+        X509_CRL* const crl = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(stored, i));
+        for (int depth = 0; crl != nullptr && depth + 1 < sk_X509_num(chain); ++depth) {
+            if (is_revoked_by(crl, sk_X509_value(chain, depth), sk_X509_value(chain, depth + 1))) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 std::string subject_of(const SSL* session) {

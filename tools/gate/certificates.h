@@ -21,6 +21,10 @@ class Certificates {
     // For one connection, which may outlive this object. Null: no memory.
     [[nodiscard]] SSL* new_session() const;
 
+    // Whether a current CRL lists the client's certificate or one of its CAs. An earlier object may
+    // have made the session.
+    [[nodiscard]] bool revokes(const SSL* session) const;
+
     [[nodiscard]] const Validities& validities() const { return validities_; }
 
   private:

@@ -7,7 +7,6 @@
 
 #include "routing/frame/answer_flags.h"
 #include "tools/daemon/log.h"
-#include "tools/gate/certificates.h"
 
 namespace posthaste::gate {
 
@@ -139,6 +138,9 @@ std::optional<HttpRefusal> Connection::find_place() {
 }
 
 void Connection::upgrade(const char* head) {
+    if (close_if_revoked()) {  // the handshake may have begun before a reload
+        return;
+    }
     const bool has_proxy = !common_.options.proxies.empty();
     const auto upgrade =
         judge_upgrade(head, common_.options.origins, has_proxy || socket_.tcp()->tls != nullptr);
@@ -290,16 +292,22 @@ void Connection::read_router() {
 
 // --- the end ---
 
-// After any other end of the connection, the router waits for the agents to reconnect.
+// Without this notice, the router waits for the agents to reconnect.
 void Connection::announce_departure() {
-    const std::uint16_t code = socket_.web()->peer_close_code;
-    if (code == 0 || code == CLOSE_RECONNECTING) {
-        return;
-    }
     for (const routing::AgentId& id : agents()) {
         const std::vector<std::uint8_t> notice = make_hello(id, routing::flag::through_gate);
         ::send(udp_.descriptor(), notice.data(), notice.size(), 0);
     }
+}
+
+bool Connection::close_if_revoked() {
+    const auto* const session = static_cast<const SSL*>(socket_.tcp()->tls);
+    if (!common_.options.closes_revoked || !common_.certificates->revokes(session)) {
+        return false;
+    }
+    announce_departure();
+    refuse(Refusal::revoked, "the certificate " + subject_of(session) + " is revoked");
+    return true;
 }
 
 void Connection::expire() {
@@ -314,7 +322,10 @@ void Connection::settle() {
     common_.queues.change(holder_, counted_bytes_, socket_.queued());
     counted_bytes_ = socket_.queued();
     if (stream.end == STREAM_LOST) {
-        announce_departure();
+        if (const std::uint16_t code = socket_.web()->peer_close_code;
+            code != 0 && code != CLOSE_RECONNECTING) {
+            announce_departure();
+        }
         close(CLOSE_NORMAL, "");
     } else if (stream.end != STREAM_OPEN) {
         refuse(stream.end == STREAM_NO_TLS ? Refusal::tls

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "tools/gate/certificates.h"
 #include "tools/gate/client_socket.h"
 #include "tools/gate/options.h"
 #include "tools/gate/queues.h"
@@ -22,6 +23,7 @@ class Connection;
 // What all connections share.
 struct Common {
     const Options& options;
+    const std::optional<Certificates>& certificates;
     RouterWatch& router;
     std::function<void(Connection&)> destroy;
     Shares<Connection> open{options.connections_max};
@@ -48,6 +50,9 @@ class Connection {
 
     // Tells an open one the reason. The connection is destroyed a moment later.
     void close(close_code code, const std::string& reason);
+
+    // Does nothing without --close-revoked. True: the connection was closed.
+    bool close_if_revoked();
 
     [[nodiscard]] bool is_open() const { return phase_ == Phase::open; }
 

@@ -23,8 +23,9 @@ enum class Refusal : std::uint8_t {
     protocol,
     no_router,
     proxy_protocol,
+    revoked,
 };
-inline constexpr std::array<std::string_view, 13> kRefusalNames = {"not_the_proxy",
+inline constexpr std::array<std::string_view, 14> kRefusalNames = {"not_the_proxy",
                                                                    "handshakes_full",
                                                                    "timeout",
                                                                    "tls",
@@ -36,7 +37,8 @@ inline constexpr std::array<std::string_view, 13> kRefusalNames = {"not_the_prox
                                                                    "no_socket",
                                                                    "protocol",
                                                                    "no_router",
-                                                                   "proxy_protocol"};
+                                                                   "proxy_protocol",
+                                                                   "revoked"};
 
 struct Counters {
     struct Direction {

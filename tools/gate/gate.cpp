@@ -33,8 +33,11 @@ link::HostAndPort with_host(link::HostAndPort name) {
 Gate::Gate(const Options& options, std::optional<Certificates> certificates)
     : options_(options),
       certificates_(std::move(certificates)),
-      router_(options.router, [this](const std::string& reason) { release_clients(reason); }),
-      common_{options, router_, [this](Connection& ended) { connections_.erase(&ended); }},
+      router_(options.routers, [this](const std::string& reason) { release_clients(reason); }),
+      common_{options,
+              certificates_,
+              router_,
+              [this](Connection& ended) { connections_.erase(&ended); }},
       listener_([this](controlplane::Descriptor accepted) { accept(std::move(accepted)); }),
       monitor_([this](std::string_view path) { return respond(path); }),
       draining_([this] { go_on_draining(); }) {}
@@ -138,6 +141,11 @@ void Gate::reload() {
     } else if (auto read = Certificates::read(options_)) {
         certificates_ = std::move(*read);
         link::say("reloaded the certificates");
+        for (const auto& [key, connection] : connections_) {
+            if (connection->is_open()) {
+                connection->close_if_revoked();
+            }
+        }
     } else {
         ++common_.counters.failed_reloads;
         link::say(read.error() + "; the previous certificates remain in use");

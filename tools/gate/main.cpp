@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // posthaste-gate: lets agents reach a router by WebSocket and TLS. It needs no DPDK.
+#include <algorithm>
 #include <fstream>
 
 #include "tools/daemon/log.h"
@@ -29,7 +30,10 @@ void fit_descriptors(Options& options) {
 void report_port_limit(const Options& options) {
     std::size_t first = 0;
     std::size_t last = 0;
-    if (options.router.host.starts_with("127.") || options.router.host == "localhost" ||
+    const auto is_local = [](const link::HostAndPort& router) {
+        return router.host.starts_with("127.") || router.host == "localhost";
+    };
+    if (std::ranges::all_of(options.routers, is_local) ||
         !(std::ifstream("/proc/sys/net/ipv4/ip_local_port_range") >> first >> last)) {
         return;
     }

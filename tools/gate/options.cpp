@@ -27,7 +27,7 @@ constexpr const char* kFooter =
 struct Line {
     Options options;
     std::string listen;
-    std::string router = "127.0.0.1";
+    std::vector<std::string> routers{"127.0.0.1"};
     std::string http;
     std::vector<std::string> proxies;
     double connection_age_s = 0;
@@ -51,10 +51,11 @@ void declare_endpoints(CLI::App& app, Line& line) {
         "Listen on HOST:PORT, or :PORT for all addresses (default: :4748, or 127.0.0.1:4748 "
         "without --cert)");
     add("--router",
-        line.router,
+        line.routers,
         "ADDRESS",
-        "HOST or HOST:PORT of the router's edge port; the gate fails over between the addresses of "
-        "HOST (default: 127.0.0.1:4747)");
+        "HOST or HOST:PORT of a router's edge port; repeatable, or a comma-separated list. The "
+        "gate fails over between all their addresses (default: 127.0.0.1:4747)")
+        ->allow_extra_args(false);
     CLI::Option* const cert = add("--cert",
                                   options.cert_file,
                                   "FILE",
@@ -67,11 +68,16 @@ void declare_endpoints(CLI::App& app, Line& line) {
             "FILE",
             "Require a client certificate signed by one of these root or intermediate CAs (mTLS)")
             ->needs(cert);
-    add("--client-crl",
-        options.client_crl_file,
-        "FILE",
-        "Reject the client certificates that these CRLs revoke, in PEM format")
-        ->needs(client_ca);
+    CLI::Option* const client_crl =
+        add("--client-crl",
+            options.client_crl_file,
+            "FILE",
+            "Reject the client certificates that these CRLs revoke, in PEM format")
+            ->needs(client_ca);
+    app.add_flag("--close-revoked",
+                 options.closes_revoked,
+                 "After a reload, close the connections whose certificate a current CRL revokes")
+        ->needs(client_crl);
     add("--origin",
         options.origins,
         "URL",
@@ -137,6 +143,31 @@ tl::expected<link::HostAndPort, std::string> router_in(const std::string& text) 
     return link::HostAndPort::from_text(has_port ? text : text + ":4747");
 }
 
+// Each value is a list with commas. Blanks around its items do not count.
+tl::expected<std::vector<link::HostAndPort>, std::string> routers_in(
+    const std::vector<std::string>& values) {
+    std::vector<link::HostAndPort> routers;
+    for (const std::string& value : values) {
+        for (std::size_t at = 0; at <= value.size();) {
+            const std::size_t end = std::min(value.find(',', at), value.size());
+            const std::string item = CLI::detail::trim_copy(value.substr(at, end - at));
+            at = end + 1;
+            if (item.empty()) {
+                return tl::unexpected("--router '" + value +
+                                      "' has an empty item; write A,B without a space");
+            }
+            const auto router = router_in(item);
+            if (!router || router->port == 0) {
+                return tl::unexpected(
+                    router ? "port 0 is invalid for --router; specify the router's port"
+                           : router.error());
+            }
+            routers.push_back(*router);
+        }
+    }
+    return routers;
+}
+
 std::optional<routing::Prefix> network_in(const std::string& text) {
     const auto address = routing::IpAddress::from_text(text);
     return address ? routing::Prefix{*address, static_cast<std::uint8_t>(8 * address->size())}
@@ -149,17 +180,13 @@ tl::expected<Options, std::string> complete(Line line) {
     const auto listen = listener_in(!line.listen.empty() ? line.listen
                                     : is_plain           ? "4748"
                                                          : ":4748");
-    const auto router = router_in(line.router);
+    const auto routers = routers_in(line.routers);
     const auto http = listener_in(line.http.empty() ? "0" : line.http);
-    if (!listen || !router || !http) {
-        return tl::unexpected((!listen ? listen : !router ? router : http).error());
-    }
-    if (router->port == 0) {
-        return tl::unexpected<std::string>(
-            "port 0 is invalid for --router; specify the router's port");
+    if (!listen || !routers || !http) {
+        return tl::unexpected(!listen ? listen.error() : !routers ? routers.error() : http.error());
     }
     options.listen = *listen;
-    options.router = *router;
+    options.routers = *routers;
     options.http = line.http.empty() ? std::nullopt : std::optional(*http);
     for (const std::string& text : line.proxies) {
         const std::optional<routing::Prefix> network = network_in(text);

@@ -16,13 +16,14 @@ namespace posthaste::gate {
 inline constexpr int kWrongUsage = 2;  // the exit status, also for a wrong file
 
 struct Options {
-    link::HostAndPort listen;  // an empty host: all addresses
-    link::HostAndPort router;
+    link::HostAndPort listen;                // an empty host: all addresses
+    std::vector<link::HostAndPort> routers;  // at least one
     std::optional<link::HostAndPort> http;
     std::string cert_file;  // empty: no TLS
     std::string key_file;
     std::string client_ca_file;
     std::string client_crl_file;
+    bool closes_revoked = false;
     std::vector<std::string> origins;  // as browsers write them, or "*"
     std::vector<routing::Prefix> proxies;
     std::size_t connections_max = 10'000;

@@ -55,12 +55,12 @@ void RouterWatch::Probe::send(FrameBytes hello) {
     ::send(socket.get(), hello.data(), hello.size(), 0);
 }
 
-RouterWatch::RouterWatch(link::HostAndPort name, Release release)
-    : name_(std::move(name)),
+RouterWatch::RouterWatch(std::vector<link::HostAndPort> names, Release release)
+    : names_(std::move(names)),
       release_(std::move(release)),
       hello_(make_hello(random_id(), routing::flag::extended)),
       timer_([this] { tick(); }) {
-    take(name_.resolve());
+    take(resolve(names_));
     looked_up_at_ = link::Clock::now();
     timer_.in(0s);
 }
@@ -69,11 +69,26 @@ std::optional<link::SocketAddress> RouterWatch::address() const {
     return probes_.empty() ? std::nullopt : std::optional(probes_[choice_.current]->address);
 }
 
+RouterWatch::Addresses RouterWatch::resolve(const std::vector<link::HostAndPort>& names) {
+    Addresses all;
+    for (const link::HostAndPort& name : names) {
+        if (const auto found = name.resolve()) {
+            all.found.insert(all.found.end(), found->begin(), found->end());
+        } else {
+            all.errors.push_back("cannot find the router " + name.host + ": " + found.error());
+        }
+    }
+    return all;
+}
+
 // The current router stays in the list: a name server may omit a router that is cut off. A silent
 // router gets a new socket, in case a NAT has pinned the old one to a dead host.
-void RouterWatch::take(Addresses found) {
-    if (!found) {
-        link::complain("cannot find the router " + name_.host + ": " + found.error());
+void RouterWatch::take(const Addresses& addresses) {
+    for (const std::string& error : addresses.errors) {
+        link::complain(error);
+    }
+    const std::vector<link::SocketAddress>& found = addresses.found;
+    if (found.empty()) {
         return;
     }
     const router_choice before = choice_;
@@ -97,10 +112,10 @@ void RouterWatch::take(Addresses found) {
     if (current) {
         add(*current);
     }
-    for (std::size_t i = 0; i < found->size(); ++i) {
-        add((*found)[(rotation_ + i) % found->size()]);
+    for (std::size_t i = 0; i < found.size(); ++i) {
+        add(found[(rotation_ + i) % found.size()]);
     }
-    rotation_ += found->size() >= CHOICE_ROUTERS_MAX ? CHOICE_ROUTERS_MAX - 1 : 0;
+    rotation_ += found.size() >= CHOICE_ROUTERS_MAX ? CHOICE_ROUTERS_MAX - 1 : 0;
     choice_.current = 0;
     choice_.count = static_cast<unsigned>(probes_.size());
 }
@@ -111,7 +126,7 @@ void RouterWatch::look_up() {
         take(lookup_.get());
         looked_up_at_ = link::Clock::now();
     } else if (!lookup_.valid() && link::Clock::now() > looked_up_at_ + kLookupPause) {
-        std::packaged_task<Addresses()> task([name = name_] { return name.resolve(); });
+        std::packaged_task<Addresses()> task([names = names_] { return resolve(names); });
         lookup_ = task.get_future();
         try {
             std::thread(std::move(task)).detach();
@@ -175,8 +190,12 @@ void RouterWatch::report() {
     if (state == UNRESPONSIVE && !is_lost) {
         return;
     }
+    std::string names;
+    for (const link::HostAndPort& name : names_) {
+        names += (names.empty() ? "" : ", ") + name.to_text();
+    }
     const std::string text =
-        is_lost ? name_.to_text() + " does not answer; start it, or correct --router"
+        is_lost ? names + " does not answer; start it, or correct --router"
                 : probes_[choice_.current]->address.to_text() + condition_text(state);
     if (std::exchange(reported_, text) != text) {
         link::say("the router at " + text);

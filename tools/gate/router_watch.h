@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// RouterWatch: resolves the router's name and probes its addresses with hellos, which change
+// RouterWatch: resolves the routers' names and probes their addresses with hellos, which change
 // nothing at a router. router_choice.h decides what follows from the responses.
 #pragma once
 
@@ -20,9 +20,9 @@ class RouterWatch {
     // Closes the open connections, with this reason.
     using Release = std::function<void(const std::string&)>;
 
-    RouterWatch(link::HostAndPort name, Release release);
+    RouterWatch(std::vector<link::HostAndPort> names, Release release);
 
-    // Of the current router. None: the name has had no address yet.
+    // Of the current router. None: no name has had an address yet.
     [[nodiscard]] std::optional<link::SocketAddress> address() const;
 
     [[nodiscard]] choice_status status() const { return choice_status_of(&choice_); }
@@ -38,7 +38,12 @@ class RouterWatch {
     void overhear(FrameBytes response);
 
   private:
-    using Addresses = tl::expected<std::vector<link::SocketAddress>, std::string>;
+    struct Addresses {
+        std::vector<link::SocketAddress> found;  // in the order of the names
+        std::vector<std::string> errors;         // one for each name without an address
+    };
+
+    [[nodiscard]] static Addresses resolve(const std::vector<link::HostAndPort>& names);
 
     struct Probe {
         Probe(RouterWatch& watch, const link::SocketAddress& to);
@@ -50,17 +55,17 @@ class RouterWatch {
     };
 
     void look_up();
-    void take(Addresses found);
+    void take(const Addresses& addresses);
     void tick();
     void read_answer(const Probe& probe);
     void report();
 
-    link::HostAndPort name_;
+    std::vector<link::HostAndPort> names_;
     Release release_;
     std::vector<std::uint8_t> hello_;
     std::future<Addresses> lookup_;
     link::Time looked_up_at_;
-    std::size_t rotation_ = 0;                    // of a name with more addresses than are probed
+    std::size_t rotation_ = 0;                    // if there are more addresses than are probed
     std::vector<std::unique_ptr<Probe>> probes_;  // in the order of choice_.routers
     router_choice choice_{};
     std::string reported_;

@@ -49,12 +49,12 @@ def with_chain(authority, name):
     return made
 
 
-def crl_of(authority, *revoked):
+def crl_of(authority, *revoked, until=2099):
     def read(holder):
         return x509.load_pem_x509_certificate(holder.file.read_bytes())
     past = datetime.datetime(2020, 1, 1)
     builder = x509.CertificateRevocationListBuilder(
-        read(authority).subject, past, datetime.datetime(2099, 1, 1), [],
+        read(authority).subject, past, datetime.datetime(until, 1, 1), [],
         [x509.RevokedCertificateBuilder(read(each).serial_number, past).build()
          for each in revoked])
     key = serialization.load_pem_private_key(authority.key.read_bytes(), None)
@@ -82,6 +82,39 @@ def test_an_issuing_ca_admits_exactly_its_clients(host, lab):
         gate = host.gate("--client-ca", *words)
         assert [admits(host, gate, each) for each in clients] == admitted, words
         assert bool(gate.lines("an intermediate CA and its issuer")) == (chain in words)
+
+
+def test_a_reload_closes_only_the_connections_that_a_current_crl_revokes(host, lab):
+    root, crl = host.authority, lab.folder / "crl.pem"
+    agents, printers = (Authority(lab.folder, name, root) for name in ("agents", "printers"))
+    kept, lost, late = (with_chain(agents, name) for name in ("kept", "lost", "late"))
+    (lab.folder / "other").mkdir()
+    namesake = Authority(lab.folder / "other", "agents")
+    crl.write_bytes(crl_of(agents) + crl_of(printers))
+    gate = host.gate("--client-ca", root.file, "--client-crl", crl, "--close-revoked")
+    stays, goes = (host.agent(gate, shows=each) for each in (kept, lost))
+    printer = host.web(gate, shows=with_chain(printers, "printer"))
+
+    def reload(text):
+        count = len(gate.lines("reloaded the|remain in use"))
+        crl.write_bytes(text)
+        gate.signal(signal.SIGHUP)
+        gate.await_line("reloaded the|remain in use", count + 1)
+        return gate.metric("refused_total", "revoked")
+    for harmless in (b"", crl_of(printers), crl_of(agents, lost, until=2021), crl_of(namesake, lost)):
+        assert reload(harmless) == 0
+    assert reload(crl_of(agents, lost)) == 1
+    assert goes.web.end() == (1008, "the certificate CN=lost is revoked")
+    assert reload(crl_of(root, printers) + crl_of(agents)) == 2
+    assert printer.end()[0] == 1008
+
+    context = ssl.create_default_context(cafile=root.file)
+    context.load_cert_chain(*late)
+    with context.wrap_socket(host.connect(gate.port), server_hostname="localhost") as opening:
+        reload(crl_of(agents, late))
+        opening.sendall(b"GET / HTTP/1.1\r\n\r\n")
+        gate.await_line("CN=late is revoked")
+    stays.register()
 
 
 def test_a_revoked_certificate_is_locked_out_at_the_age_limit(host, lab):

@@ -8,8 +8,8 @@ import uuid
 import pytest
 
 from lab.keyed import COOKIE, HELLO
-from lab.laboratory import client
-from lab.namespaces import wait_until
+from lab.laboratory import client, program
+from lab.namespaces import run, wait_until
 from lab.socket_routers import socket_port
 from testkit.gate_ends import CLOSE, FINAL
 
@@ -72,6 +72,23 @@ def test_a_provider_follows_its_gate_to_another_router(host, lab, ending):
     first.kill() if ending == signal.SIGKILL else first.stop()
     wait_until(lambda: provider.id in host.router.agents())
     assert gate.metric("failovers_total") == 1
+
+
+@pytest.mark.parametrize("words", [[f"{FIRST}, 127.0.0.1:4747"], [FIRST, "--router", "localhost"]])
+def test_it_fails_over_within_a_list_of_routers(host, lab, words):
+    first = lab.router("first", [socket_port("edge", "edge", [FIRST]),
+                                 ("http", {"listen": f"{FIRST}:9747"})], host.space).start()
+    gate = host.gate("--router", *words)
+    provider = host.provider(gate.url)
+    assert provider.id in first.agents()
+    first.kill()
+    wait_until(lambda: provider.id in host.router.agents())
+
+
+@pytest.mark.parametrize("routers", ["a,", "a,,b", "a,b:0", "a b"])
+def test_check_refuses_a_malformed_list_of_routers(build, routers):
+    done = run(program(build, "gate/posthaste-gate"), "--check", "--router", routers, check=False)
+    assert done.returncode == 2 and done.stderr
 
 
 def test_it_serves_through_a_cut_off_router_until_there_is_a_better_one(host):

@@ -22,7 +22,7 @@ int run_gate(const std::string& listen, const std::string& router) {
     openssl.RAND_bytes = RAND_priv_bytes;  // seeds the WebSocket keys and masks of all clients
     gate::Options options;
     options.listen = link::HostAndPort::from_text(listen).value();
-    options.router = link::HostAndPort::from_text(router).value();
+    options.routers = {link::HostAndPort::from_text(router).value()};
     options.http = link::HostAndPort{options.listen.host, 0};
     return gate::Gate(options, std::nullopt).run().map_error(link::say) ? 0 : 1;
 }
