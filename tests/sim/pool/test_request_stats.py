@@ -15,11 +15,11 @@ from sim.pool.test_deploys import roll_under_load
 TLV_TOKEN, INTERVAL = 56, 3.1
 
 
-def exported(pool, name=JOB, after=INTERVAL):
+def exported(pool, name=JOB, after=INTERVAL, kinds=("queued", "running", "completed", "failed")):
     """The figures that are not 0."""
     pool.clock.run(after)
     text = pool.cluster.metrics()
-    return {kind: value for kind in ("queued", "running", "completed", "failed")
+    return {kind: value for kind in kinds
             if (value := sum_of(text, f"capability_requests_{kind}(?:_total)?", name))}
 
 
@@ -70,6 +70,33 @@ def test_only_a_started_request_completes_without_a_reply(pool, ending, failed):
         replica.core.reply = lambda *_: None
         replica.later(0, replica.core.finish, 1, pool.clock.now)
     assert {"failed": 0} | exported(pool, after=8) == {"completed": 1, "failed": failed}
+
+
+@pytest.mark.parametrize("slots", [0, 1])
+@pytest.mark.parametrize("ending", ["expired", "cancelled"])
+def test_a_hung_handler_counts_as_running_and_its_lost_requests_once(pool, ending, slots):
+    replica = pool.add(slots)
+    replica._work_seconds = lambda call: call.work
+    calls = [pool.ask(30, timeout=2) for _ in range(3)]
+    for call in calls * (ending == "cancelled"):
+        pool.caller.later(1, pool.caller.cancel, call)
+    started = slots or 3
+    ended = {"completed": started, ending: 3} | ({"failed": started} if ending == "expired" else {})
+    kinds = "queued", "running", "completed", "failed", "expired", "cancelled"
+    assert exported(pool, after=6, kinds=kinds) == ended | {"running": started}
+    assert exported(pool, after=30, kinds=kinds) == ended
+    seconds = sum_of(pool.cluster.metrics(), "capability_request_duration_seconds_sum", JOB)
+    assert seconds == pytest.approx(30 * started, abs=0.01)
+
+
+def test_requests_that_move_or_are_dropped_at_an_exit_are_not_cancelled(pool):
+    old = pool.add()
+    for _ in range(6):
+        pool.ask(1)
+    pool.add(wait=1.5)
+    old.later(0, old.core.finish, 0, pool.clock.now)
+    pool.settle()
+    assert exported(pool, kinds=("expired", "cancelled")) == {}
 
 
 @pytest.mark.parametrize("slots, gauges", [(0, {"running": 3}), (1, {"queued": 2, "running": 1})])

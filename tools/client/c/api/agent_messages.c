@@ -112,7 +112,7 @@ static ph_message* take(ph_agent* agent, int timeout_ms) {
     while ((message = take_any(agent)) != NULL && block_of(message)->job != NULL &&
            ph_remaining_ms(message) == 0 && (!polls || agent->is_ready)) {
         pthread_mutex_lock(&agent->lock);
-        count_discard(block_of(message)->job);
+        count_discard(block_of(message)->job, now_us());
         pthread_mutex_unlock(&agent->lock);
         ph_free(message);
     }

@@ -279,9 +279,12 @@ void ph_binding_hold(struct binding* binding, const uint8_t* key_bytes, int acco
     const size_t handlers = account == FOR_HANDLERS ? 1 : 0;
     const struct key key = read_key(key_bytes);
     pthread_mutex_lock(&connection->lock);
+    struct job* const job = job_find(core, &key.from, key.conversation, key.number);
     if (account == HOLD_QUEUED) {
-        count_running(job_find(core, &key.from, key.conversation, key.number), bytes < 0, now_us());
+        count_running(job, bytes < 0, now_us());
         account = FOR_HANDLERS;
+    } else if (account == FOR_HANDLERS && job != NULL) {
+        job->is_held = bytes > 0;
     }
     struct path* const path = path_get(core, &key.from);
     const size_t amount = (size_t)abs(bytes);

@@ -180,7 +180,7 @@ static void add_arrival(struct batch* batch, ph_message* message) {
         count_basic_start(core, block, job, batch->now);
     }
     if (ph_wants_reply(message) && (job == NULL || !is_wanted(job, batch->now))) {
-        count_discard(job);
+        count_discard(job, batch->now);
         ph_free(message);
         return;
     }

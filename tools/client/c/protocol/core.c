@@ -168,7 +168,7 @@ bool ph_core_event(ph_core* core, ph_event* event) {
             event->message = &next->message;
             return true;
         }
-        count_discard(next->block->job);
+        count_discard(next->block->job, core->now);
         ph_free(&next->message);
     }
     return false;

@@ -128,7 +128,7 @@ void request_return(ph_core* core,
     static const ph_header kCode[] = {{PH_CODE_HEADER, "closed"}, {PH_UNBEGUN_HEADER, ""}, {0}};
     core->now = now;
     struct job* const job = job_find(core, &request->from, request->conversation, request->number);
-    count_discard(job);
+    count_discard(job, now);
     if (job == NULL || !job->extended || !is_for_capability || !is_wanted(job, now) ||
         core->ended) {
         reply_start(core, request, kClosed, sizeof kClosed - 1, kCode, FAILURE, now);

@@ -124,6 +124,7 @@ static void drop_queued_requests(ph_core* core) {
         struct job* const job = OWNER(at, struct job, by_age);
         next = at->next;
         if (job->stage == JOB_QUEUED && job->extended) {
+            count_discard(job, core->now);
             job_cancel(core, job);
         }
     }

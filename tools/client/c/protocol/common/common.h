@@ -74,12 +74,17 @@ void count_running(struct job* job, bool is_running, uint64_t now);
 /* The handler starts for a request that had no job while it was queued. */
 void count_basic_start(ph_core* core, const struct block* block, struct job* job, uint64_t now);
 /* Its handler has not started, and never will. */
-void count_discard(struct job* job);
-/* Completes it if it is running. Past its deadline it has failed, unless it was cancelled. */
+void count_discard(struct job* job, uint64_t now);
+/* Its handler has ended. Past its deadline it has failed, unless it was cancelled. */
 void count_end(struct job* job, bool failed, uint64_t now);
 
-/* It has expired, or its caller has cancelled it. */
+/* Counts it as completed, while its handler may go on. */
+void count_completed(struct job* job, bool failed, uint64_t now);
+/* It has expired, or its caller has cancelled it. It counts as running until its handler ends. */
 void count_unwanted(const ph_core* core, struct job* job);
+/* The same, just before a report. A handler that hangs must not keep its failure from the router.
+ */
+void count_overdue(const ph_core* core, struct job* job);
 
 /* --- job_stages.c --- */
 

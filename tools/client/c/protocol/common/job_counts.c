@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Counts each request as queued, then as running, and at most once as completed. */
+/* Counts each request as queued, then as running, at most once as completed, and at most once
+ * as expired or cancelled. */
 #include "protocol/common/common.h"
 
 static const uint64_t kBucketLimits[DURATION_BUCKETS] = {
@@ -17,7 +18,7 @@ void count_running(struct job* job, bool is_running, uint64_t now) {
     if (is_counted(job)) {
         --*gauge_of(&job->count);
         job->count.is_running = is_running;
-        job->count.started_at = now;
+        job->count.started_at = job->count.running_at = now;
         ++*gauge_of(&job->count);
     }
 }
@@ -35,34 +36,85 @@ void count_basic_start(ph_core* core, const struct block* block, struct job* job
     count_running(job, true, now);
 }
 
-void count_discard(struct job* job) {
+static bool awaits_outcome(const struct job_count* count) {
+    return !count->is_expired && !count->is_cancelled && !count->is_completed;
+}
+
+static void count_abandonment(struct job* job, bool is_cancelled, uint64_t now) {
+    struct job_count* const count = &job->count;
+    if (!awaits_outcome(count)) {
+        return;
+    }
+    count->is_expired = now >= job->deadline;
+    count->is_cancelled = is_cancelled && !count->is_expired;
+    count->offer->abandoned.expired += count->is_expired ? 1 : 0;
+    count->offer->abandoned.cancelled += count->is_cancelled ? 1 : 0;
+}
+
+void count_discard(struct job* job, uint64_t now) {
     if (is_counted(job)) {
+        count_abandonment(job, false, now);
         --*gauge_of(&job->count);
         job->count.offer = NULL;
     }
 }
 
-void count_end(struct job* job, bool failed, uint64_t now) {
-    if (is_counted(job) && job->count.is_running) {
-        struct completions* const completed = &job->count.offer->completed;
-        const uint64_t duration = now - earlier(now, job->count.started_at);
+/* A later call adds only the further duration, so that the mean stays right. */
+void count_completed(struct job* job, bool failed, uint64_t now) {
+    if (!is_counted(job) || !job->count.is_running) {
+        return;
+    }
+    count_abandonment(job, false, now);
+    struct completions* const completed = &job->count.offer->completed;
+    const uint64_t duration = now - earlier(now, job->count.started_at);
+    completed->duration += duration;
+    job->count.started_at += duration;
+    if (!job->count.is_completed) {
         unsigned bucket = 0;
         while (duration > kBucketLimits[bucket]) {
             ++bucket;
         }
         ++completed->buckets[bucket];
         ++completed->count;
-        completed->duration += duration;
-        completed->failed += (failed || now >= job->deadline) && !job->count.is_cancelled ? 1 : 0;
+        completed->failed += (failed || job->count.is_expired) && !job->count.is_cancelled ? 1 : 0;
+        job->count.is_completed = true;
     }
-    count_discard(job);
+}
+
+void count_end(struct job* job, bool failed, uint64_t now) {
+    count_completed(job, failed, now);
+    count_discard(job, now);
+}
+
+/* The program may still skip a request of its current batch. */
+static bool is_in_current_batch(const ph_core* core, const struct job* job) {
+    const struct account* const inbox = &core->inbox.account[job->account];
+    return inbox->loans != 0 && job->count.started_at == inbox->taken_at;
+}
+
+static bool has_handler(const ph_core* core, const struct job* job) {
+    return job->count.is_running &&
+           (job->is_held || atomic_load(&job->holders) > 1 || is_in_current_batch(core, job));
 }
 
 void count_unwanted(const ph_core* core, struct job* job) {
-    const struct account* const inbox = &core->inbox.account[job->account];
-    job->count.is_cancelled |= core->now < job->deadline;
-    /* The program may still skip a request of its current batch. */
-    if (!job->count.is_running || inbox->loans == 0 || job->count.started_at != inbox->taken_at) {
-        count_end(job, false, core->now);
+    if (!is_counted(job)) {
+        return;
+    }
+    const bool is_first = awaits_outcome(&job->count);
+    count_abandonment(job, true, core->now);
+    /* Nothing tells when a C program frees a request without a reply. */
+    if (is_first || has_handler(core, job)) {
+        job->count.running_at = core->now;
+    }
+    if (!has_handler(core, job)) {
+        count_end(job, false, job->count.running_at);
+    }
+}
+
+void count_overdue(const ph_core* core, struct job* job) {
+    count_unwanted(core, job);
+    if (!is_in_current_batch(core, job)) {
+        count_completed(job, false, core->now);
     }
 }

@@ -30,7 +30,7 @@ void job_set_stage(ph_core* core, struct job* job, enum job_stage stage) {
         share_take(core, job->caller, HANDLERS, 1);
     } else if (stage == JOB_RECALLED) {
         ++core->backlog.unconfirmed;
-        count_discard(job);
+        count_discard(job, core->now);
     } else if (stage != JOB_STARTED) {
         job_leave_order(job);
     }

@@ -110,7 +110,7 @@ static bool is_dispensable(const ph_core* core, const struct job* job, uint64_t 
 
 bool job_is_dropped(const ph_core* core, const struct job* job) {
     return (!is_wanted(job, core->now) || is_dispensable(core, job, core->now)) &&
-           atomic_load(&job->holders) == 1;
+           atomic_load(&job->holders) == 1 && !job->is_held;
 }
 
 /* A job that the program still has is kept, so that a late answer is dropped. So is a recalled one,

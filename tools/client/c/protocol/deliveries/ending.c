@@ -80,7 +80,7 @@ static void batch_ended(ph_core* core,
 void job_fail(
     ph_core* core, struct job* job, const char* text, const ph_header* headers, unsigned attempt) {
     const ph_address to = ph_to_agent(job->key.from);
-    count_end(job, true, core->now);
+    count_completed(job, true, core->now);
     job_abandon(core, job);
     struct delivery* const failure =
         delivery_new(AN_ANSWER, &to, text, strlen(text), job->extended ? headers : NULL);

@@ -64,6 +64,7 @@ struct job {
     bool is_turn; /* of a named conversation */
     uint8_t account;
     uint64_t started_at;
+    bool is_held; /* a binding's handler has it, beyond its batch */
     struct job_count count;
 
     /* Of its parts. */

@@ -17,11 +17,17 @@ struct completions {
     uint32_t buckets[DURATION_BUCKETS];
 };
 
+/* The requests, queued or running, that have lost their caller since the last report. */
+struct abandonments {
+    uint32_t expired, cancelled;
+};
+
 /* It exists while the offer has open requests or unreported counts, even after a withdrawal. */
 struct offer_stats {
     struct link link;
     struct request_gauges gauges, reported;
     struct completions completed;
+    struct abandonments abandoned;
     bool is_pattern;
     char name[];
 };
@@ -29,9 +35,11 @@ struct offer_stats {
 /* A part of each job. */
 struct job_count {
     struct offer_stats* offer; /* NULL: the job is not counted, or no longer */
-    uint64_t started_at;
+    uint64_t started_at; /* once `is_completed`: the end of the duration that is counted so far */
+    uint64_t running_at; /* the last time at which its handler was seen to run */
     bool is_running;
-    bool is_cancelled; /* before its deadline */
+    bool is_expired, is_cancelled; /* whichever came first */
+    bool is_completed;             /* although its handler may still run */
 };
 
 struct stats {

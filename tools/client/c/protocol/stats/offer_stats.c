@@ -111,7 +111,7 @@ void stats_end_abandoned(ph_core* core) {
             continue;
         }
         if (!is_wanted(job, core->now)) {
-            count_unwanted(core, job);
+            count_overdue(core, job);
         } else if (job_is_dropped(core, job) && unfinished_work(core) == 0) {
             count_end(job, true, core->now); /* a basic caller's request has no deadline */
         }

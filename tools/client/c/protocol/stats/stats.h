@@ -4,7 +4,7 @@
 
 #include "protocol/state/core.h"
 
-enum { TLV_STATS_TOKEN = 56, TLV_OFFER_STATS };
+enum { TLV_STATS_TOKEN = 56, TLV_OFFER_STATS, TLV_ABANDONED_REQUESTS = 59 };
 
 /* --- offer_stats.c --- */
 

@@ -8,6 +8,7 @@
 enum {
     PAYLOAD_MAX = DATAGRAM_MIN - HEADER - TAG_ROOM,
     COUNTS_BYTES = 21 + 4 * DURATION_BUCKETS, /* of TLV_OFFER_STATS, before the name */
+    ABANDONED_BYTES = 8,                      /* of TLV_ABANDONED_REQUESTS */
     WINDOW = 16,       /* sequence numbers, from the oldest unacknowledged one */
     FINAL_WINDOW = 32, /* the burst that a router accepts */
     FINAL_TRIES = 4,
@@ -72,6 +73,14 @@ static size_t value_bytes(const struct offer_stats* offer) {
     return COUNTS_BYTES + strlen(offer->name);
 }
 
+static bool has_abandonments(const struct offer_stats* offer) {
+    return offer->abandoned.expired != 0 || offer->abandoned.cancelled != 0;
+}
+
+static size_t report_bytes(const struct offer_stats* offer) {
+    return 2 + value_bytes(offer) + (has_abandonments(offer) ? 2 + ABANDONED_BYTES : 0);
+}
+
 static void append_offer(struct stats_report* report, const struct offer_stats* offer) {
     uint8_t* at = begin_tlv(report->payload + report->bytes, TLV_OFFER_STATS, value_bytes(offer));
     *at++ = offer->is_pattern ? 1 : 0;
@@ -80,11 +89,17 @@ static void append_offer(struct stats_report* report, const struct offer_stats* 
     for (unsigned i = 0; i < DURATION_BUCKETS; ++i) {
         at = write32(at, offer->completed.buckets[i]);
     }
-    report->bytes = (size_t)(write_bytes(at, offer->name, strlen(offer->name)) - report->payload);
+    at = write_bytes(at, offer->name, strlen(offer->name));
+    if (has_abandonments(offer)) {
+        at = begin_tlv(at, TLV_ABANDONED_REQUESTS, ABANDONED_BYTES);
+        write32(write32(at, offer->abandoned.expired), offer->abandoned.cancelled);
+    }
+    report->bytes += report_bytes(offer);
 }
 
 static bool has_changed(const struct offer_stats* offer) {
-    return offer->completed.count != 0 || offer->gauges.queued != offer->reported.queued ||
+    return offer->completed.count != 0 || has_abandonments(offer) ||
+           offer->gauges.queued != offer->reported.queued ||
            offer->gauges.running != offer->reported.running;
 }
 
@@ -97,15 +112,18 @@ static void collect(struct stats* stats, unsigned window) {
         struct offer_stats* const offer = OWNER(at, struct offer_stats, link);
         at = at->next;
         if (stats->token != 0 && has_changed(offer)) {
-            const bool fits =
-                report != NULL && report->bytes + 2 + value_bytes(offer) <= PAYLOAD_MAX;
+            const bool fits = report != NULL && report->bytes + report_bytes(offer) <= PAYLOAD_MAX;
             if (!fits && (report = add_report(stats, window)) == NULL) {
                 return;
             }
             append_offer(report, offer);
         }
+        if (stats->token == 0 ||
+            has_changed(offer)) { /* a further duration alone causes no report */
+            offer->completed = (struct completions){0};
+            offer->abandoned = (struct abandonments){0};
+        }
         offer->reported = offer->gauges;
-        offer->completed = (struct completions){0};
         if (offer->gauges.queued == 0 && offer->gauges.running == 0) {
             stats_remove_offer(stats, offer);
         } else {
