@@ -72,6 +72,7 @@ controlplane_lib = static_library(
     'agents/subscriber_list.cpp',
     'agents/tenant_query.cpp',
     'capability_stats/exported_names.cpp',
+    'capability_stats/overlapping_offers.cpp',
     'capability_stats/replica_stats.cpp',
     'capability_stats/request_stats.cpp',
     'capability_stats/stats_report.cpp',

@@ -431,6 +431,9 @@ void AgentsModule::serve_capability(unsigned worker, const Punted& punted, std::
     const auto version = static_cast<std::uint32_t>(rib_.version());
     const auto answer = patterns_.answer(header->destination, name, now_ms, version);
     if (answer != Patterns::Answer::matched && answer != Patterns::Answer::offered) {
+        if (routing::Addressing{header->addressing()} == routing::Addressing::capability_all) {
+            patterns_.note_unsubscribed();
+        }
         parts_.io.drop_answered(punted.frame, punted.ingress, Drop::unknown_capability, now_ms);
         return;
     }

@@ -212,6 +212,9 @@ constexpr Metric kCapabilityMetrics[] = {
      "Messages load-balanced to one provider of a capability.", "strategy"},
     {"multicast_messages", kCounter, kOfCapabilities, "to_all",
      "Pub/sub messages, sent to all providers of a capability."},
+    {"harmless_capability_drops", kCounter, kOfCapabilities, "harmless_drops",
+     "Drops for unknown_capability or no_provider that fail no call: pub/sub messages without "
+     "subscribers, and messages that are resent with their name for a pattern."},
     {"provider_failovers", kCounter, kOfCapabilities, "failovers",
      "Messages that failed over to another provider because the selected one was gone."},
 };
@@ -227,7 +230,13 @@ const ModuleInterface CapabilityCommands::kInterface{.commands = kCapabilityComm
                                                      .findings = kCapabilityFindings};
 
 void CapabilityCommands::report(Json& snapshot) {
+    std::uint64_t harmless =
+        parts_.patterns.counts().nameless + parts_.patterns.counts().unsubscribed;
+    for (const auto& worker : parts_.workers) {
+        harmless += worker->counters().capability.unsubscribed.read();
+    }
     snapshot["capabilities"] = frames_of(parts_);
+    snapshot["capabilities"]["harmless_drops"] = harmless;
 }
 
 Outcome CapabilityCommands::show_capabilities(const Page& page) {

@@ -29,13 +29,14 @@
 namespace posthaste::controlplane {
 
 struct PatternsCounts {
-    std::uint64_t matched = 0;      // lookups that found a pattern
-    std::uint64_t unmatched = 0;    // lookups that found none
-    std::uint64_t no_room = 0;      // matches for which the index had no room
-    std::uint64_t nameless = 0;     // messages to an unknown capability id, without its name
-    std::uint64_t tried = 0;        // regular expressions tried
-    std::uint64_t refused = 0;      // of these, refused
-    std::uint64_t build_fails = 0;  // failed compilations; the log has the reason
+    std::uint64_t matched = 0;       // lookups that found a pattern
+    std::uint64_t unmatched = 0;     // lookups that found none
+    std::uint64_t no_room = 0;       // matches for which the index had no room
+    std::uint64_t nameless = 0;      // messages to an unknown capability id, without its name
+    std::uint64_t unsubscribed = 0;  // pub/sub messages to a name that no pattern matches
+    std::uint64_t tried = 0;         // regular expressions tried
+    std::uint64_t refused = 0;       // of these, refused
+    std::uint64_t build_fails = 0;   // failed compilations; the log has the reason
 };
 
 class Patterns final : public PatternValidator {
@@ -92,6 +93,8 @@ class Patterns final : public PatternValidator {
     // Counts a dropped message to an unknown capability whose name is not in the header.
     // Patterns match names, not ids.
     void note_nameless() noexcept { ++counts_.nameless; }
+
+    void note_unsubscribed() noexcept { ++counts_.unsubscribed; }
 
     [[nodiscard]] std::size_t waiting() const noexcept { return kept_.size(); }
 

@@ -50,6 +50,10 @@ constexpr Metric kStatsMetrics[] = {
      "Requests whose handler has ended, including failed ones."},
     {"capability_requests_failed", kCounter, kOfSeries, "failed",
      "Requests whose handler has failed or timed out."},
+    {"capability_requests_expired", kCounter, kOfSeries, "expired",
+     "Requests whose timeout passed while they were queued or running."},
+    {"capability_requests_cancelled", kCounter, kOfSeries, "cancelled",
+     "Requests that their callers cancelled while they were queued or running."},
     {"capability_request_duration_seconds", MetricType::histogram, kOfSeries, "duration",
      "Time from the start of a handler to its last reply."},
     {"capability_metrics_names", kGauge, kOfStats, "names",
@@ -100,6 +104,8 @@ Json series_row(std::string_view text,
             {"running", series.stats.gauges.running},
             {"completed", series.stats.totals().completed()},
             {"failed", series.stats.totals().failed},
+            {"expired", series.stats.totals().expired},
+            {"cancelled", series.stats.totals().cancelled},
             {"duration", series.stats.duration_histogram()}};
 }
 
@@ -139,16 +145,16 @@ StatsModule::StatsModule(const Parts& parts)
 tl::expected<void, std::string> StatsModule::configure(const Config& config,
                                                        std::uint64_t /*now_ms*/) {
     using routing::OfferKind;
-    std::set<OfferKey> listed;
+    listed_.clear();
     for (const std::string& text : config.capabilities.metrics_names) {
         const auto kind = routing::is_capability_name(text) ? OfferKind::name : OfferKind::glob;
-        listed.insert(as_registered({kind, text}));
+        listed_.insert(as_registered({kind, text}));
     }
     std::vector<routing::TenantSlot> tenants;
     for (const std::uint64_t tenant : sharing_tenants(config)) {
         tenants.push_back(rib_.tenant_slots().slot_of(tenant));
     }
-    names_.configure(listed, config.capabilities.metrics_names_max, tenants);
+    names_.configure(listed_, config.capabilities.metrics_names_max, tenants);
     has_changed_ = true;
     // An agent may have as many withdrawn offers as current ones.
     replicas_.set_limits({.offers_per_agent = std::size_t{2} * config.agents.capabilities_max,
@@ -164,11 +170,53 @@ bool StatsModule::poll(Phase /*phase*/, std::uint64_t now_ms) {
         swept_rib_version_ = rib_.version();
         has_changed_ = false;
         sweeps_names_ = sweeps_replicas_ = true;
+        begin_overlap_search();
     }
+    continue_overlap_search();
     const auto has_providers = [this](const OfferKey& offer) { return available_here(offer) > 0; };
     sweeps_names_ = sweeps_names_ && names_.sweep(has_providers, now_ms);
     sweeps_replicas_ = sweeps_replicas_ && replicas_.sweep(now_ms);
     return false;
+}
+
+void StatsModule::begin_overlap_search() {
+    if (overlap_search_) {
+        return;
+    }
+    std::vector<OfferKey> unserved;
+    for (const OfferKey& offer : listed_) {
+        if (available_here(offer) == 0) {
+            unserved.push_back(offer);
+        }
+    }
+    if (unserved.empty()) {
+        overlapping_providers_.clear();
+        return;
+    }
+    overlap_search_.emplace(unserved);
+    next_offer_ = 1;
+}
+
+void StatsModule::continue_overlap_search() {
+    constexpr std::size_t kWorkPerCall = 2'048;
+    const routing::OfferNames& offers = rib_.names();
+    for (std::size_t work = 0; overlap_search_ && work < kWorkPerCall; ++work, ++next_offer_) {
+        if (next_offer_ > offers.limit()) {
+            overlapping_providers_ = overlap_search_->providers();
+            overlap_search_.reset();
+        } else if (const auto& offer = offers.at(next_offer_); offer.holders != 0) {
+            const auto* const set = parts_.agents.capabilities().index().providers_of(next_offer_);
+            if (set != nullptr && set->local().size() != 0) {
+                work += overlap_search_->add({offer.kind, offer.text}, set->local().size());
+            }
+        }
+    }
+}
+
+std::size_t StatsModule::exported_providers(const OfferKey& offer) const {
+    const std::size_t own = available_here(offer);
+    const auto overlapping = overlapping_providers_.find(offer);
+    return own != 0 || overlapping == overlapping_providers_.end() ? own : overlapping->second;
 }
 
 void StatsModule::report(Json& snapshot) {
@@ -187,7 +235,7 @@ Slice StatsModule::report_series() const {
         }
         last = next->first;
         rows.push_back(series_row(
-            last.text, routing::name_of(last.kind), *next->second, available_here(last)));
+            last.text, routing::name_of(last.kind), *next->second, exported_providers(last)));
         return true;
     });
 }

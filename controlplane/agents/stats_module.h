@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "controlplane/agents/agents_module.h"
+#include "controlplane/capability_stats/overlapping_offers.h"
 #include "controlplane/capability_stats/replica_stats.h"
 #include "controlplane/command/sliced_reply.h"
 #include "routing/identity/tag_hash.h"
@@ -34,7 +35,7 @@ class StatsModule final : public Module {
     void report(Json& snapshot) override;
 
     [[nodiscard]] bool is_work_pending() const override {
-        return sweeps_names_ || sweeps_replicas_;
+        return sweeps_names_ || sweeps_replicas_ || overlap_search_.has_value();
     }
 
     // The array "capability_series" of the snapshot, which is too long for report().
@@ -73,12 +74,19 @@ class StatsModule final : public Module {
     [[nodiscard]] ReplicaStats::OfferState state_of(const routing::AgentId& agent,
                                                     const OfferKey& offer) const;
     [[nodiscard]] std::size_t available_here(const OfferKey& offer) const;
+    [[nodiscard]] std::size_t exported_providers(const OfferKey& offer) const;
+    void begin_overlap_search();
+    void continue_overlap_search();
 
     Parts parts_;
     routing::Rib& rib_;
     routing::TagHash tag_hash_;
     ExportedNames names_;
     ReplicaStats replicas_;
+    std::set<OfferKey> listed_;
+    OverlappingOffers::Providers overlapping_providers_;  // of the last complete search
+    std::optional<OverlappingOffers> overlap_search_;
+    std::uint32_t next_offer_ = 0;  // of that search, by its number in the Rib
     std::array<std::uint64_t, static_cast<std::size_t>(Verdict::count)> verdicts_{};
     std::size_t work_ = 0;             // in this cycle
     std::size_t report_work_end_ = 0;  // where the current report's search for former offers ends

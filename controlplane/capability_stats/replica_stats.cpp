@@ -27,7 +27,9 @@ void ReplicaStats::add(const routing::AgentId& agent,
                        std::uint64_t now_ms) {
     std::vector<Row>& rows = replicas_.at(agent).rows;
     auto row = std::ranges::find(rows, report.offer, &Row::offer);
-    if (row == rows.end() && report.gauges.is_idle() && report.counts.completed() == 0) {
+    const RequestCounts& counts = report.counts;
+    if (row == rows.end() && report.gauges.is_idle() &&
+        counts.completed() + counts.expired + counts.cancelled == 0) {
         return;
     }
     names_.admit(report.offer, tenant, now_ms)->stats.add(report.counts, now_ms);

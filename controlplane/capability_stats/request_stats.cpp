@@ -23,6 +23,8 @@ void RequestStats::add(const RequestCounts& counts, std::uint64_t now_ms) {
     }
     totals_.failed += counts.failed;
     totals_.seconds += counts.seconds;
+    totals_.expired += counts.expired;
+    totals_.cancelled += counts.cancelled;
 
     first_report_ms_ = std::min(first_report_ms_, now_ms);
     const std::uint64_t number = now_ms / kStatsPeriodMs;
@@ -67,6 +69,8 @@ void RequestStats::add_columns(const RequestStats* stats, std::uint64_t now_ms, 
     put("running", shown.gauges.running);
     put("completed", shown.totals_.completed());
     put("failed", shown.totals_.failed);
+    put("expired", shown.totals_.expired);
+    put("cancelled", shown.totals_.cancelled);
     put("requests_per_second",
         quotient_or_null(1'000 * recent.completed, static_cast<double>(window_ms)));
     put("failed_percent", quotient_or_null(100 * recent.failed, recent.completed));

@@ -26,6 +26,9 @@ struct RequestCounts {
     std::array<std::uint64_t, kDurationBoundsSeconds.size() + 1> by_duration{};
     std::uint64_t failed = 0;
     double seconds = 0;  // of all completed requests
+    // Whether they were queued or running. Releases before 1.4.0 report neither.
+    std::uint64_t expired = 0;
+    std::uint64_t cancelled = 0;
 
     [[nodiscard]] std::uint64_t completed() const noexcept {
         return std::accumulate(by_duration.begin(), by_duration.end(), std::uint64_t{0});
@@ -50,8 +53,8 @@ class RequestStats {
     // In the form of MetricType::histogram.
     [[nodiscard]] Json duration_histogram() const;
 
-    // Adds queued, running, completed and failed, and for the last 30 to 60 s requests_per_second,
-    // failed_percent and duration_ms_mean. Without `stats`, all are null.
+    // Adds queued, running, completed, failed, expired and cancelled, and for the last 30 to 60 s
+    // requests_per_second, failed_percent and duration_ms_mean. Without `stats`, all are null.
     static void add_columns(const RequestStats* stats, std::uint64_t now_ms, Json& row);
 
   private:

@@ -47,6 +47,13 @@ std::optional<StatsReport> parse_stats_report(std::span<const std::uint8_t> payl
     }
     StatsReport report{.token = routing::read_u32(tlvs.value())};
     while (tlvs.next()) {
+        if (tlvs.type() == kTlvAbandonedRequests) {
+            if (report.offers.empty() || tlvs.value().size() < 2 * sizeof(std::uint32_t)) {
+                return std::nullopt;
+            }
+            report.offers.back().counts.expired = routing::read_u32(tlvs.value());
+            report.offers.back().counts.cancelled = routing::read_u32(tlvs.value(), 4);
+        }
         if (tlvs.type() != kTlvOfferStats) {
             continue;
         }

@@ -15,6 +15,7 @@ namespace posthaste::controlplane {
 // Empty in a register. In its ack and in reports: Registrar::stats_token().
 inline constexpr std::uint8_t kTlvStatsToken = 56;
 inline constexpr std::uint8_t kTlvOfferStats = 57;
+inline constexpr std::uint8_t kTlvAbandonedRequests = 59;  // of the preceding offer
 
 struct OfferReport {
     OfferKey offer{};

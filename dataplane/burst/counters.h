@@ -111,6 +111,7 @@ struct CapabilityCounters {
     Counter held;          // flow cache entries now
     Counter failovers;     // chosen provider was gone, and another one was taken
     Counter no_provider;   // no usable provider
+    Counter unsubscribed;  // multicast frames that were dropped because they had no recipient
     Counter fan_outs;      // multicast frames with at least one recipient
     Counter copies;        // copies made for them; the original frame is not counted
     Counter names;         // capability names in frames that were checked

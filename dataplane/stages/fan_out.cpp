@@ -260,6 +260,7 @@ void FanOut::serve(Burst& burst,
     const auto [to, is_partial] = recipients_.find(burst, lane, tables);
     if (to.empty() && !is_partial) {
         onward.counters.capability.no_provider.add(1);
+        onward.counters.capability.unsubscribed.add(1);
         if (tables.forwarding.ports[burst.ingress].role == Role::fabric) {
             burst.misrouted.set(lane);
         }

@@ -56,6 +56,20 @@ async def calls():
     await call(b"")
     say("started", len(started))
 """
+HUNG = """
+def handle(_):
+    return release.wait() and None if isinstance(agent, posthaste.blocking.Agent) else hang()
+async def hang():
+    await asyncio.to_thread(release.wait)
+async def calls():
+    calls = [asyncio.ensure_future(call(b"", timeout=timeout)) for timeout in (120, 120)]
+    await asyncio.to_thread(give_up.wait)
+    await asyncio.gather(*(call(b"", timeout=2) for _ in range(5)), return_exceptions=True)
+    for each in calls:
+        each.cancel()
+give_up = threading.Event()
+signal.signal(signal.SIGUSR2, lambda *_: give_up.set())
+"""
 
 
 def start(service, agent, script):
@@ -81,3 +95,17 @@ def test_requests_that_expire_in_a_batch_are_not_completed(lab, agent):
     wait_until(lambda: provider.lines("started"), HANG_SECONDS, provider.text, pause=0.1)
     started = int(provider.lines("started")[0].split()[-1])
     service.await_metrics(requests_queued=0, requests_running=0, requests_completed_total=started)
+
+
+@pytest.mark.parametrize("agent", ['Agent("127.0.0.1", handlers_max=2)',
+                                   'blocking.Agent("127.0.0.1", threads=2)'], ids=["tasks", "threads"])
+def test_hung_handlers_count_as_running_after_their_callers_have_given_up(lab, agent):
+    service = Service(lab)
+    provider = start(service, agent, HUNG)
+    service.await_metrics(requests_running=2)
+    provider.signal(signal.SIGUSR2)
+    lost = {"requests_expired_total": 5, "requests_cancelled_total": 2, "requests_queued": 0,
+            "requests_completed_total": 2, "requests_failed_total": 0}
+    service.await_metrics(requests_running=2, **lost)
+    provider.signal(signal.SIGUSR1)
+    service.await_metrics(requests_running=0, **lost)

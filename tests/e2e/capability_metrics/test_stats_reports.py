@@ -95,6 +95,42 @@ def test_a_series_sums_its_replicas_and_its_counters_outlive_them(lab):
         one.agent.deregister()
 
 
+def test_expired_and_cancelled_requests_belong_to_the_preceding_offer(lab):
+    network = site(lab)
+    provider, abandoned = Reporter(network, "work", "other"), (59, struct.pack("!II", 3, 4))
+    assert provider.send(provider.frame(abandoned), provider.frame(entry(), (59, b"short"))) == 0
+    with moving(network.west, "work", capability_requests_expired_total=3,
+                capability_requests_cancelled_total=4, capability_requests_completed_total=0):
+        provider.report(entry("other"), entry(buckets=()), abandoned)
+
+
+@pytest.mark.parametrize("listed, name, pattern, providers", [
+    ("billing/*", "billing/pay", None, 1), ("billing/*", "billing/a/b", None, 0),
+    ("billing/pay", None, ("glob", "billing/*"), 1), ("billing/pay", None, ("glob", "shop/*"), 0),
+    ("billing/pay", None, ("regex", "billing/p.y"), 1), ("billing/*", None, ("glob", "*ing/**"), 1),
+    ("billing/*", None, ("glob", "billing/[a-c]?"), 1)])
+def test_a_listed_item_has_the_providers_of_an_overlapping_offer(lab, listed, name, pattern, providers):
+    network = site(lab, regex_patterns=True)
+    reload(network.west, metrics_names=listed)
+    provider = Reporter(network, *filter(None, [name]), patterns=filter(None, [pattern]))
+    lab.clock.let_pass(2.5)
+    assert series(network.west, "capability_providers")[listed] == providers
+    provider.agent.deregister()
+    lab.clock.let_pass(2.5)
+    assert series(network.west, "capability_providers")[listed] == 0
+
+
+@pytest.mark.parametrize("patterns", [[], [("glob", "tool/*")]])
+def test_only_calls_without_a_provider_exceed_the_harmless_drops(lab, patterns):
+    network = site(lab)
+    Reporter(network, patterns=patterns)
+    sender = network.registered("a2")
+    for to_all in (True, False):
+        with moving(network.west, harmless_capability_drops_total=int(to_all)), \
+                moving(network.west, "unknown_capability", port_dropped_frames_total=1):
+            sender.call("nobody", to_all=to_all, named=True)
+
+
 def test_the_rate_and_error_ratio_describe_the_last_minute(lab):
     network = site(lab)
     provider = Reporter(network, "work")
