@@ -57,6 +57,7 @@ std::string unknown_word(const std::string& word) {
                                           "--listen",
                                           "--check",
                                           "--elsewhere",
+                                          "--strict",
                                           "--print-defaults",
                                           "--print-commands",
                                           "--print-metrics",
@@ -89,6 +90,7 @@ struct Words {  // filled by CLI11
     std::string log_level;
     std::string exit_when_idle_ms;
     bool elsewhere = false;
+    bool strict = false;
     bool replace = false;
 };
 
@@ -182,7 +184,11 @@ tl::expected<Options, Answer> to_options(const Words& words, const CLI::App& app
     if (words.elsewhere && !check) {
         return tl::unexpected(refused("--elsewhere requires --check"));
     }
+    if (words.strict && !check) {
+        return tl::unexpected(refused("--strict requires --check"));
+    }
     options.elsewhere = words.elsewhere;
+    options.strict = words.strict;
     options.replace = words.replace;
     if (words.replace && options.action != Action::run) {
         return tl::unexpected(refused("--replace runs a router: it needs only a file"));
@@ -221,6 +227,9 @@ void declare_options(CLI::App& app, Words& words, bool listens) {
     app.add_flag("--elsewhere",
                  words.elsewhere,
                  "With --check: skip host-specific checks, to validate a file for another host");
+    app.add_flag("--strict",
+                 words.strict,
+                 "With --check: exit with status 2 if the file has a security gap");
     for (const PrintOption& print : kPrintOptions) {
         app.add_flag(print.name)->description(print.help);
     }

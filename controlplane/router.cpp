@@ -24,6 +24,7 @@
 #include "controlplane/core/workers.h"
 #include "controlplane/handover/handover_module.h"
 #include "controlplane/identity/identity_module.h"
+#include "controlplane/monitoring/advice_module.h"
 #include "controlplane/monitoring/cycles_module.h"
 #include "controlplane/monitoring/gate_advice_module.h"
 #include "controlplane/monitoring/limits_module.h"
@@ -103,6 +104,7 @@ using AllModules = ModuleKinds<Tables,
                                MonitoringModule,
                                CyclesModule,
                                GateAdviceModule,
+                               AdviceModule,
                                MemoryModule,
                                LimitsModule,
                                PeersModule>;
@@ -414,6 +416,7 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
     add<MonitoringModule>({clock_, catalog(), modules_, workers});
     add<CyclesModule>({cycles_});
     add<GateAdviceModule>({config_, tables.rib()});
+    add<AdviceModule>({config_, modules_});
     add<MemoryModule>({config_,
                        plan_,
                        memory_guard_,
@@ -429,13 +432,16 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                        agents.patterns(),
                        cluster == nullptr ? nullptr : &cluster->commands()});
     add<LimitsModule>({config_, modules_});
-    add<PeersModule>({clock_,
+    add<PeersModule>({config_,
+                      clock_,
                       *publisher_,
                       tables.rib(),
                       routes.router_table(),
                       get<SharedAddressModule>(),
                       get<LookupModule>(),
                       get<MonitoringModule>(),
+                      get<AdviceModule>(),
+                      policy.policies(),
                       cluster});
 }
 

@@ -19,6 +19,7 @@
 
 #include "controlplane/cluster/address_check.h"
 #include "controlplane/cluster/keyring_file.h"
+#include "controlplane/config/advice.h"
 #include "controlplane/config/key_lines.h"
 #include "controlplane/config/loopback_mtu.h"
 #include "controlplane/config/memory_plan.h"
@@ -27,7 +28,6 @@
 #include "controlplane/config/port_devices.h"
 #include "controlplane/config/queue_owners.h"
 #include "controlplane/config/socket_defaults.h"
-#include "controlplane/config/tenant_rules.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/listen/listen_config.h"
 #include "controlplane/memory/machine_memory.h"
@@ -404,13 +404,18 @@ Answer check_file(const Options& options) {
     if (!policies) {
         errors += policies.error().text;
     }
+    std::string gaps;
+    for (const Advice& advice : advice_on_file(*config)) {
+        if (!is_ignored(advice, *config)) {
+            gaps += config->path + (options.strict ? ": " : ": warning: ") + advice.text + " (" +
+                    advice.name() + ")\n";
+        }
+    }
+    errors += options.strict ? gaps : "";
     if (!errors.empty()) {
         return {kExitMeaning, {}, errors};
     }
-    warnings += address_and_capture_warnings(*config, machine);
-    for (const std::string& text : impersonation_warnings(*config)) {
-        warnings += config->path + ": warning: " + text + "\n";
-    }
+    warnings += address_and_capture_warnings(*config, machine) + gaps;
     MemoryPlan plan = plan_memory(*config);
     warnings += machine == Machine::other ? "" : place_here(*config, machine, plan);
     warnings += machine == Machine::other ? "" : queue_warnings(*config);

@@ -28,22 +28,24 @@ Json health_of(const std::optional<RouterFindings>& findings) {
     if (std::ranges::any_of(*findings, &RouterFinding::is_critical)) {
         return "critical";
     }
-    return findings->empty() ? "ok" : "warning";
+    return std::ranges::all_of(*findings, &RouterFinding::is_advice) ? "ok" : "warning";
 }
 
-// True: one of them fails the check.
-bool add_findings(const std::string& router, const RouterFindings& findings, Json& rows) {
+void add_findings(const std::string& router, const RouterFindings& findings, Json& answer) {
     for (const RouterFinding& finding : findings) {
+        Json& rows = answer[finding.is_advice ? "advice" : "findings"];
         if (!has_room(rows)) {
-            break;
+            continue;
         }
-        rows.push_back({{"router", router},
-                        {"status", finding.is_critical ? "critical" : "warning"},
-                        {"code", finding.code},
-                        {"fails", finding.fails_cluster_check},
-                        {"text", finding.text}});
+        rows.push_back(
+            finding.is_advice
+                ? Json{{"router", router}, {"code", finding.code}, {"text", finding.text}}
+                : Json{{"router", router},
+                       {"status", finding.is_critical ? "critical" : "warning"},
+                       {"code", finding.code},
+                       {"fails", finding.fails_cluster_check},
+                       {"text", finding.text}});
     }
-    return std::ranges::any_of(findings, &RouterFinding::fails_cluster_check);
 }
 
 const char* kind_of_difference(const RowDifference& row) {
@@ -55,9 +57,10 @@ const char* kind_of_difference(const RowDifference& row) {
 
 }  // namespace
 
-ClusterCheck::ClusterCheck(Parts parts, unsigned expected, std::uint64_t limit_ms)
+ClusterCheck::ClusterCheck(Parts parts, unsigned expected, std::uint64_t limit_ms, bool is_strict)
     : parts_(std::move(parts)),
       expected_(expected),
+      is_strict_(is_strict),
       started_ms_(parts_.source.now_ms()),
       until_ms_(started_ms_ + limit_ms),
       next_round_ms_(started_ms_),
@@ -192,11 +195,15 @@ Json ClusterCheck::result(std::uint64_t now_ms) const {
                    {"routers", peers_.size() + 1},
                    {"peers", Json::array()},
                    {"findings", Json::array()},
+                   {"advice", Json::array()},
                    {"differences", Json::array()},
                    {"inconsistencies", Json::array()}};
-    const auto judge = [&answer](const std::string& router, const RouterFindings& findings) {
-        if (add_findings(router, findings, answer["findings"])) {
+    const auto judge = [&](const std::string& router, const RouterFindings& findings) {
+        add_findings(router, findings, answer);
+        if (std::ranges::any_of(findings, &RouterFinding::fails_cluster_check)) {
             answer["problems"].push_back(router + " is not healthy");
+        } else if (is_strict_ && std::ranges::any_of(findings, &RouterFinding::is_advice)) {
+            answer["problems"].push_back(router + " has a security gap");
         }
     };
     if (parts_.health != nullptr) {
@@ -206,7 +213,7 @@ Json ClusterCheck::result(std::uint64_t now_ms) const {
         add_peer(name, peer, answer);
         judge(name, peer.findings.value_or(RouterFindings{}));
     }
-    for (const char* const list : {"findings", "differences", "inconsistencies"}) {
+    for (const char* const list : {"findings", "advice", "differences", "inconsistencies"}) {
         if (!has_room(answer[list])) {
             answer["truncated"].push_back(list);
         }

@@ -32,8 +32,8 @@ class ClusterCheck final : public StreamingReply {
         std::function<std::string(gossip::claims::RouterId)> router_text;
     };
 
-    // `expected` routers must be alive; 0: any number.
-    ClusterCheck(Parts parts, unsigned expected, std::uint64_t limit_ms);
+    // `expected` routers must be alive; 0: any number. `is_strict`: advice fails the check.
+    ClusterCheck(Parts parts, unsigned expected, std::uint64_t limit_ms, bool is_strict = false);
 
     // ClusterCommands::check() has the keys of the answer.
     [[nodiscard]] std::optional<Answer> next() override;
@@ -63,6 +63,7 @@ class ClusterCheck final : public StreamingReply {
 
     Parts parts_;
     unsigned expected_;
+    bool is_strict_;
     std::uint64_t started_ms_;
     std::uint64_t until_ms_;
     std::uint64_t next_round_ms_;

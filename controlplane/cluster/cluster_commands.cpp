@@ -199,10 +199,11 @@ Reply ClusterCommands::keys(KeyAction action, const std::string& key) {
     return {Json(), std::make_unique<KeyQuestion>(*this, *number)};
 }
 
-Reply ClusterCommands::check(unsigned expected, std::uint64_t limit_ms) {
+Reply ClusterCommands::check(unsigned expected, std::uint64_t limit_ms, bool is_strict) {
     ClusterCheck::Parts parts{
         source_, health_, [this](RouterId router) { return router_text(router); }};
-    return {Json(), std::make_unique<ClusterCheck>(std::move(parts), expected, limit_ms)};
+    return {Json(),
+            std::make_unique<ClusterCheck>(std::move(parts), expected, limit_ms, is_strict)};
 }
 
 }  // namespace posthaste::controlplane

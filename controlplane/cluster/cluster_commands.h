@@ -95,8 +95,10 @@ class ClusterCommands {
     // this check has seen, also if it was repaired meanwhile. incomplete: a member has failed, this
     // router is alone though it has seeds, fewer than `expected` routers are alive, or a finding
     // fails the check. If a list has reached ClusterCheck::kRowsMax, truncated: [its name] is
-    // added.
-    [[nodiscard]] Reply check(unsigned expected = 0, std::uint64_t limit_ms = kCheckMs);
+    // added. advice: [{router, code, text}] makes the result incomplete only if `is_strict`.
+    [[nodiscard]] Reply check(unsigned expected = 0,
+                              std::uint64_t limit_ms = kCheckMs,
+                              bool is_strict = false);
 
     // Gives check() the findings of all routers. `health` must outlive each check.
     void judge_with(MemberHealth& health) noexcept { health_ = &health; }

@@ -65,16 +65,16 @@ void allow_connections(const ClusterConfig& config) {
     }
 }
 
-void advise_on_members(const std::vector<RouterMember>& routers, Json& advice) {
+void advise_on_members(const std::vector<RouterMember>& routers, std::vector<Advice>& advice) {
     const auto old = std::ranges::find(routers, false, &RouterMember::proves_paths);
     if (old != routers.end()) {
         const auto more = std::ranges::count(routers, false, &RouterMember::proves_paths) - 1;
         advice.push_back(
-            {{"code", "router_without_proof"},
-             {"text",
-              "router " + old->name + (more > 0 ? " (and " + std::to_string(more) + " more)" : "") +
-                  " runs an earlier release: its fabric port accepts frames from any sender, and "
-                  "any host that takes over its address can receive its messages; upgrade it"}});
+            {AdviceKind::router_without_proof,
+             "",
+             "router " + old->name + (more > 0 ? " (and " + std::to_string(more) + " more)" : "") +
+                 " runs an earlier release: its fabric port accepts frames from any sender, and "
+                 "any host that takes over its address can receive its messages; upgrade it"});
     }
 }
 
@@ -83,7 +83,8 @@ Reply run_check(ClusterCommands& cluster, const Arguments& arguments) {
     const std::uint64_t patience_ms =
         std::max<std::uint64_t>(arguments.caller.answer_within_ms(), kOngoingMsMax);
     return cluster.check(arguments.number("expect", 0),
-                         std::clamp(wait_ms, ClusterCommands::kCheckMs, patience_ms));
+                         std::clamp(wait_ms, ClusterCommands::kCheckMs, patience_ms),
+                         arguments.has("strict"));
 }
 
 Outcome run_join(ClusterCommands& cluster, const Arguments& arguments) {
@@ -112,6 +113,7 @@ constexpr std::array kCheckOptions{
               ValueKind::count,
               Need::optional,
               "Seconds to wait for the check to pass, including router startup. Default: 3."},
+    Parameter{"strict", ValueKind::flag, Need::optional, "Also fail if a router has advice."},
 };
 
 constexpr std::array kForceLeaveOptions{
@@ -390,6 +392,10 @@ void ClusterModule::contribute(dataplane::ForwardingState& state) const {
     state.asks_routers = true;
 }
 
+void ClusterModule::advise(std::vector<Advice>& advice) const {
+    advise_on_members(cluster_->routers(), advice);
+}
+
 void ClusterModule::report(Json& snapshot) {
     Json& cluster = snapshot["cluster"] = *commands_.show_gossip();
     const auto is_alive = [](const RouterMember& router) {
@@ -405,7 +411,6 @@ void ClusterModule::report(Json& snapshot) {
                 {{"router", refused.member.name}, {"why", refused.why}});
         }
     }
-    advise_on_members(cluster_->routers(), snapshot["advice"]);
     const ClusterTroubles troubles = cluster_->troubles(parts_.clock.now_ms());
     cluster["not_joined"] = troubles.not_joined;
     cluster["name_conflict"] = troubles.name_conflict;

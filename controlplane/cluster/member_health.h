@@ -15,6 +15,7 @@ struct RouterFinding {
     std::string text;
     bool is_critical = false;
     bool fails_cluster_check = false;
+    bool is_advice = false;  // see config/advice.h; the other two are false then
 
     friend bool operator==(const RouterFinding&, const RouterFinding&) = default;
 };

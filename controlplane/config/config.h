@@ -47,7 +47,8 @@ struct SystemConfig {                        // [system]
     std::string name = "posthaste";          // of this router; also the EAL file prefix
     std::string run_dir = "/run/posthaste";  // lock, sockets: run_dir/NAME.*
     LogLevel log_level = LogLevel::info;
-    std::uint32_t drain_ms = 2'000;  // longest drain after SIGTERM
+    std::uint32_t drain_ms = 2'000;          // longest drain after SIGTERM
+    std::vector<std::string> ignore_advice;  // see Advice::name()
 
     friend bool operator==(const SystemConfig&, const SystemConfig&) = default;
 };

@@ -301,6 +301,7 @@ void check_together(const Config& config, Findings& findings) {
     check_references(config, findings);
     check_cluster(config, findings);
     check_metrics_names(config, findings);
+    check_ignored_advice(config, findings);
     if (findings.empty()) {
         check_memory(config, findings);
     }

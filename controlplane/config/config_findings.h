@@ -92,5 +92,7 @@ void check_cluster(const Config& config, Findings& findings);
 void check_policies(const Config& config, Findings& findings);
 // Of these, the checks of tenants and of what ports demand.
 void check_identity(const Config& config, Findings& findings);
+// Of these, the check of [system] ignore_advice.
+void check_ignored_advice(const Config& config, Findings& findings);
 
 }  // namespace posthaste::controlplane

@@ -49,6 +49,14 @@ constexpr KeyRow kGeneralKeys[] = {
          .help = "Graceful shutdown timeout: how long the router keeps forwarding after SIGTERM "
                  "while agents and other routers move their traffic elsewhere. It exits earlier "
                  "once its agents have been notified and traffic has stopped."}),
+    field<&SystemConfig::ignore_advice>(
+        {.name = "ignore_advice",
+         .max = 64,
+         .item_max = 64,
+         .reloadable = true,
+         .example = "open_port:guests, settings_differ:agents_max",
+         .help = "Security gaps that are intended, and appear in no check, log or alert. Each item "
+                 "is an advice code, optionally with the name of a port, tenant or key."}),
 
     field<&EalConfig::hugepages>(
         {.name = "hugepages",
@@ -357,17 +365,17 @@ constexpr KeyRow kGeneralKeys[] = {
          .item_max = routing::kPatternTextMax,
          .reloadable = true,
          .example = "vision/ocr, tools/*",
-         .help =
-             "Capabilities that always have metrics, even without requests or providers. A "
-             "glob stands for the agents that offer exactly this pattern, not for the names that "
-             "it matches."}),
+         .help = "Capabilities that always have metrics, even without requests or providers. "
+                 "Requests count under the name or pattern that their provider offers. If nobody "
+                 "offers "
+                 "an item itself, its providers are those of a matching name or pattern."}),
     field<&CapabilitiesConfig::metrics_names_max>(
         {.name = "metrics_names_max",
          .min = 0,
          .max = 2'000,
          .reloadable = true,
          .help = "Maximum number of other capabilities that get their own metrics once they "
-                 "receive requests, 16 series each. The rest are summed under the name (other). "
+                 "receive requests, 18 series each. The rest are summed under the name (other). "
                  "Half of this number is reserved in equal parts for the tenants."}),
 
     field<&PoliciesConfig::database_mb>(

@@ -15,6 +15,7 @@ constexpr KeyRow kRateLimitKeys[] = {
          .min = 0,
          .max = kLimitedMessagesMax,
          .reloadable = true,
+         .compared = Compared::yes,
          .help = "Message rate limit per agent on this edge port. Excess messages are rejected as "
                  "rate-limited. 0: no limit."}),
     field<&PortConfig::agent_bytes_per_second>(
@@ -23,11 +24,14 @@ constexpr KeyRow kRateLimitKeys[] = {
          .max = kLimitedBytesMax,
          .unit = "bytes",
          .reloadable = true,
+         .compared = Compared::yes,
          .help = "Bandwidth limit per agent on this edge port, including Posthaste headers. 0: no "
                  "limit."}),
     field<&PortConfig::enforce>(
         {.name = "enforce",
          .reloadable = true,
+         .compared = Compared::yes,
+         .weakest_first = "no, yes",
          .help = "Enforce this port's rate limits. no: only count violations."}),
 
     field<&TenantConfig::agent_messages_per_second>(

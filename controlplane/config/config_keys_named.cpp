@@ -145,6 +145,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
         {.name = "source_check",
          .words = "strict, port, off, tag",
          .reloadable = true,
+         .compared = Compared::yes,
+         .weakest_first = "off, port, strict, tag",
          .help = "Source validation (anti-spoofing) against the sender's registration. strict: "
                  "port, MAC and IP address must match. port: only the port must match. off: no "
                  "check. tag: like strict, and each message must be authenticated with the "
@@ -153,16 +155,22 @@ constexpr KeyRow kNamedSectionKeys[] = {
         {.name = "identity",
          .words = "open, token, key",
          .reloadable = true,
+         .compared = Compared::yes,
+         .weakest_first = "open, key, token",
          .help = "Authentication required to register. open: none; an id belongs to its first "
                  "holder while that agent is alive. token: a tenant's secret. key: a signature by "
                  "the key from which the agent's id is derived."}),
     field<&PortConfig::require_cookie>({.name = "require_cookie",
                                         .reloadable = true,
+                                        .compared = Compared::yes,
+                                        .weakest_first = "no, yes",
                                         .help = "Reject clients that neither return a cookie nor "
                                                 "have a key, even with identity = open."}),
     field<&PortConfig::keyless_moves>(
         {.name = "keyless_moves",
          .reloadable = true,
+         .compared = Compared::yes,
+         .weakest_first = "yes, no",
          .help = "Allow an agent without a key to move from this port by registering elsewhere, "
                  "even while its old socket is open. Any host, on any port or router, can then "
                  "take over its id. No effect on a port that requires keys."}),
@@ -176,6 +184,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
     field<&PortConfig::regex_patterns>(
         {.name = "regex_patterns",
          .reloadable = true,
+         .compared = Compared::yes,
+         .weakest_first = "yes, no",
          .help = "Agents on this port may register regular expressions as patterns. Otherwise only "
                  "globs are accepted."}),
     field<&PortConfig::link_wait_ms>(
@@ -414,6 +424,7 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                        .max = 32,
                                        .rule = TextRule::name,
                                        .reloadable = true,
+                                       .compared = Compared::no,
                                        .example = "fabric0",
                                        .help = "Port on which copies are sent, unchanged."}),
     field<&PolicyConfig::redirect>({.name = "redirect",
@@ -441,6 +452,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .rule = TextRule::path,
          .required = true,
          .reloadable = true,
+         .compared = Compared::no,  // the secrets have a digest of their own
+
          .example = "/etc/posthaste/billing.secret",
          .help = "File with up to four secrets (for secret rotation), one per line, with mode 0600 "
                  "or 0400. The file is re-read on reload."}),

@@ -50,7 +50,9 @@ std::string describe(const KeyRow& key) {
         key.socket_default.empty()
             ? ""
             : comment("Default if all ports are sockets: " + std::string(key.socket_default) + ".");
-    return comment(key.help) + with_sockets + comment("Allowed: " + allowed_text(key) + ".") +
+    const char* const compared = is_compared(key) ? " Routers of a cluster compare this key." : "";
+    return comment(std::string(key.help) + compared) + with_sockets +
+           comment("Allowed: " + allowed_text(key) + ".") +
            comment((initial.empty()
                         ? std::string(key.required ? "Required." : "Not set by default.")
                         : "Default: " + initial + ".") +

@@ -122,6 +122,13 @@ using Source = std::variant<const SystemConfig*,
                             const PolicyConfig*,
                             const TenantConfig*>;
 
+// Whether the routers of a cluster compare a key; see peers/settings_digest.h.
+enum class Compared : std::uint8_t {
+    by_section,  // yes in [tenant] and [policy], so that no new rule is left out; otherwise no
+    yes,         // for a port: the weakest value of the edge ports
+    no,
+};
+
 struct KeyRow {
     SectionKind section = SectionKind::system;
     std::string_view name{};
@@ -136,6 +143,8 @@ struct KeyRow {
     TextRule rule = TextRule::none;
     bool required = false;
     bool reloadable = false;
+    Compared compared = Compared::by_section;
+    std::string_view weakest_first{};   // of a compared word or boolean of a port: all its values
     std::string_view example{};         // for --print-defaults if there is no default
     std::string_view help{};            // one or more sentences
     std::string_view socket_default{};  // what apply_socket_defaults() sets, in words
@@ -147,6 +156,12 @@ struct KeyRow {
     // The default; empty: not set.
     std::string (*initial)() = nullptr;
 };
+
+[[nodiscard]] constexpr bool is_compared(const KeyRow& key) noexcept {
+    return key.compared == Compared::yes ||
+           (key.compared == Compared::by_section &&
+            (key.section == SectionKind::tenant || key.section == SectionKind::policy));
+}
 
 [[nodiscard]] std::span<const KeyRow> config_keys();
 [[nodiscard]] std::span<const KeyRow> config_keys(SectionKind section);

@@ -21,30 +21,6 @@ bool may_use_port(const TenantConfig& tenant, const std::string& port) {
     return tenant.ports.empty() || std::ranges::count(tenant.ports, port) != 0;
 }
 
-std::vector<std::string> impersonation_warnings(const Config& config) {
-    std::vector<std::string> warnings;
-    for (const PortConfig& port : config.ports) {
-        if (port.role != dataplane::Role::edge || port.wants_tags()) {
-            continue;
-        }
-        std::string names;
-        for (const TenantConfig& tenant : config.tenants) {
-            if (port.source_check == dataplane::SourceCheck::off ||
-                may_use_port(tenant, port.name)) {
-                names += (names.empty() ? "" : ", ") + tenant.name;
-            }
-        }
-        if (!names.empty()) {
-            const bool is_strict = port.source_check == dataplane::SourceCheck::strict;
-            warnings.push_back("agents of tenant " + names + " can be impersonated from " +
-                               (is_strict ? "their own host" : "any host") +
-                               ", without a secret; set source_check = tag in [port " + port.name +
-                               "]");
-        }
-    }
-    return warnings;
-}
-
 std::string place_of(const Config& config, FileLine line) {
     return config.path + ":" + std::to_string(line.number);
 }

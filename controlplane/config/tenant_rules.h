@@ -20,10 +20,6 @@ inline constexpr std::string_view kKeyIdBeginning = "5048";
 
 [[nodiscard]] bool may_use_port(const TenantConfig& tenant, const std::string& port);
 
-// For each edge port on which others can send in the name of a tenant's agent: a sentence with the
-// cause and the cure.
-[[nodiscard]] std::vector<std::string> impersonation_warnings(const Config& config);
-
 // FILE:LINE
 [[nodiscard]] std::string place_of(const Config& config, FileLine line);
 

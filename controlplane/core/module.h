@@ -17,6 +17,7 @@
 
 #include "controlplane/command/command_arguments.h"
 #include "controlplane/command/outcome.h"
+#include "controlplane/config/advice.h"
 #include "controlplane/config/config.h"
 
 namespace posthaste::dataplane {
@@ -97,6 +98,9 @@ class Module {
 
     // Adds the values of its metrics and health checks. The keys are no contract.
     virtual void report(Json& /*snapshot*/) {}
+
+    // Adds the security gaps that it knows of. It is called at least once per second.
+    virtual void advise(std::vector<Advice>& /*advice*/) const {}
 
     // Adds the existing values of that kind, for the arguments of commands.
     virtual void add_names(ValueKind /*kind*/, std::vector<std::string>& /*names*/) const {}

@@ -232,8 +232,20 @@ void IdentityModule::report(Json& snapshot) {
             places_of_tenant(parts_.tables.rib(), tenant["tenant"].get<std::string>());
     }
     snapshot["tenants"] = std::move(shown["tenants"]);
-    snapshot["advice"] = advise_on_tenants(parts_.config, parts_.tables.rib());
     snapshot["port_tokens"] = std::move(shown["ports"]);
+}
+
+void IdentityModule::advise(std::vector<Advice>& advice) const {
+    const routing::TokenCounts& tokens = parts_.tables.rib().tokens();
+    if (const std::uint32_t count = tokens.of_secret(routing::Credentials::kUnknownSecret);
+        count > 0) {
+        advice.push_back(
+            {AdviceKind::unknown_secrets,
+             "",
+             std::to_string(count) +
+                 " agents have a secret that matches no tenant, and run as @anonymous without a "
+                 "tenant's limits; see show agents --wide, or set identity = token"});
+    }
 }
 
 // The log sums up the lines of one cause.

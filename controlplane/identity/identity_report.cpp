@@ -5,7 +5,6 @@
 
 #include "controlplane/config/config_values.h"
 #include "controlplane/config/endpoint_text.h"
-#include "controlplane/config/tenant_rules.h"
 #include "controlplane/identity/ownership.h"
 
 namespace posthaste::controlplane {
@@ -57,23 +56,6 @@ Json describe_tenants(const Tenants& tenants, const Config& config, const routin
     return {{"tenants", std::move(rows)},
             {"secrets", std::move(secrets)},
             {"ports", describe_edge_ports(config, rib)}};
-}
-
-Json advise_on_tenants(const Config& config, const routing::Rib& rib) {
-    Json advice = Json::array();
-    for (const std::string& text : impersonation_warnings(config)) {
-        advice.push_back({{"code", "tenant_without_tags"}, {"text", text}});
-    }
-    if (const std::uint32_t count = rib.tokens().of_secret(routing::Credentials::kUnknownSecret);
-        count > 0) {
-        advice.push_back(
-            {{"code", "unknown_secrets"},
-             {"text",
-              std::to_string(count) +
-                  " agents have a secret that matches no tenant, and run as @anonymous without a "
-                  "tenant's limits; see show agents --wide, or set identity = token"}});
-    }
-    return advice;
 }
 
 Json describe_secret(const routing::Credentials& credentials) {

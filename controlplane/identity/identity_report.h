@@ -23,9 +23,6 @@ namespace posthaste::controlplane {
                                     const Config& config,
                                     const routing::Rib& rib);
 
-// [{code, text}]: the weak spots of tenants, for the key `advice` of `check`.
-[[nodiscard]] Json advise_on_tenants(const Config& config, const routing::Rib& rib);
-
 // The id of the secret that an agent has registered with, or "unknown"; null: it has shown none.
 [[nodiscard]] Json describe_secret(const routing::Credentials& credentials);
 

@@ -46,6 +46,11 @@ std::string id_advice(const TenantConfig& tenant) {
 
 }  // namespace
 
+std::uint64_t secret_id(const std::string& secret) {
+    routing::Hmac mac(routing::view_of_text(secret));
+    return leading_number(mac.of({routing::view_of_text("posthaste secret id")}));
+}
+
 Tenants::Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before)
     : exclusive_(exclusive_names_of(tenants, true)), removed_(before.removed_) {
     for (const TenantConfig& config : tenants) {
@@ -55,10 +60,8 @@ Tenants::Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before
             (covers_key_ids(id) ? reserved_keys_ : reserved_others_).insert(id);
         }
         for (const std::string& text : config.secrets) {
-            routing::Hmac mac(routing::view_of_text(text));
-            const std::uint64_t id =
-                leading_number(mac.of({routing::view_of_text("posthaste secret id")}));
-            tenant.secrets.push_back({id, std::move(mac)});
+            const std::uint64_t id = secret_id(text);
+            tenant.secrets.push_back({id, routing::Hmac(routing::view_of_text(text))});
             by_secret_.emplace(id, tenants_.size());
         }
         by_number_.emplace(tenant.number, tenants_.size());

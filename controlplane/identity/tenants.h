@@ -26,6 +26,9 @@ enum class Standing : std::uint8_t {
     unruled,  // refused, and the limits under which it came no longer apply to it
 };
 
+// Tokens begin with it, and commands show it in place of the secret.
+[[nodiscard]] std::uint64_t secret_id(const std::string& secret);
+
 class Tenants {
   public:
     struct Secret {

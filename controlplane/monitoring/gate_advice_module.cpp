@@ -20,13 +20,13 @@ std::pair<std::uint16_t, std::uint64_t> port_and_tenant_of(const routing::AgentR
 }  // namespace
 
 bool GateAdviceModule::poll(Phase /*phase*/, std::uint64_t /*now_ms*/) {
-    if (parts_.rib.agents().bucket_count() > kGateScanBuckets) {  // else report() scans them all
-        scan_slice();
-    }
+    scan_slice();
     return false;
 }
 
 void GateAdviceModule::scan_slice() {
+    std::erase_if(samples_,
+                  [this](const auto& sample) { return !parts_.rib.find_agent(sample.second); });
     const std::size_t count = parts_.rib.agents().bucket_count();
     bucket_ = bucket_ < count ? bucket_ : 0;
     for (const std::size_t end = std::min(count, bucket_ + kGateScanBuckets); bucket_ < end;) {
@@ -38,38 +38,43 @@ void GateAdviceModule::scan_slice() {
     }
 }
 
-void GateAdviceModule::report(Json& snapshot) {
+// The advice is collected after this, so it is current at a router that one slice covers.
+void GateAdviceModule::report(Json& /*snapshot*/) {
     scan_slice();
-    std::erase_if(samples_, [this](const auto& sample) {
-        const routing::AgentRecord* const agent = parts_.rib.find_agent(sample.second);
-        return agent == nullptr || !agent->registration.has_gate ||
-               port_and_tenant_of(*agent) != sample.first;
-    });
-    std::set<std::string> fixes;
+}
+
+void GateAdviceModule::advise(std::vector<Advice>& advice) const {
+    std::set<std::pair<std::string, std::string>> fixes;  // with the name of their section
     std::set<std::uint64_t> tenants;
-    for (const auto& [group, agent] : samples_) {
+    for (const auto& [group, id] : samples_) {
+        const routing::AgentRecord* const agent = parts_.rib.find_agent(id);
+        if (agent == nullptr || !agent->registration.has_gate ||
+            port_and_tenant_of(*agent) != group) {
+            continue;
+        }
         tenants.insert(group.second);
         // Where a token is optional, an agent escapes its tenant's rules by omitting it.
         if (const PortConfig& port = parts_.config.ports[group.first];
             port.identity != IdentityMode::token) {
-            fixes.insert("set identity = token in [port " + port.name +
-                         "], and restrict the capabilities of their tenant");
+            fixes.emplace("set identity = token in [port " + port.name +
+                              "], and restrict the capabilities of their tenant",
+                          port.name);
         }
     }
     for (const TenantConfig& tenant : parts_.config.tenants) {
         const auto& rules = tenant.capabilities;
         if (!tenants.empty() && tenants.contains(routing::tenant_number(tenant.name)) &&
             (rules.empty() || std::count(rules.begin(), rules.end(), "*") != 0)) {
-            fixes.insert("restrict capabilities in [tenant " + tenant.name + "]");
+            fixes.emplace("restrict capabilities in [tenant " + tenant.name + "]", tenant.name);
         }
     }
-    for (const std::string& fix : fixes) {
-        snapshot["advice"].push_back(
-            {{"code", "gate_agents_unrestricted"},
-             {"text",
-              "agents behind a gate may offer any name that is not exclusive, and so receive "
-              "other agents' requests; " +
-                  fix}});
+    for (const auto& [fix, section] : fixes) {
+        advice.push_back(
+            {AdviceKind::gate_agents_unrestricted,
+             section,
+             "agents behind a gate may offer any name that is not exclusive, and so receive "
+             "other agents' requests; " +
+                 fix});
     }
 }
 

@@ -24,6 +24,7 @@ class GateAdviceModule final : public Module {
 
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
     void report(Json& snapshot) override;
+    void advise(std::vector<Advice>& advice) const override;
 
   private:
     void scan_slice();

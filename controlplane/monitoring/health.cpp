@@ -29,7 +29,7 @@ HealthFindings judge_health(std::span<const HealthCheck> checks, const Json& sna
     return found;
 }
 
-Json check_answer(const HealthFindings& found, const Json& snapshot) {
+Json check_answer(const HealthFindings& found, const Json& snapshot, bool is_strict) {
     Json findings = Json::array();
     for (const Finding& finding : found.all()) {
         findings.push_back({{"status", name_of(finding.kind.severity)},
@@ -39,22 +39,24 @@ Json check_answer(const HealthFindings& found, const Json& snapshot) {
     const auto agents = column_sum<std::uint64_t>(snapshot.at("ports"), "agents");
     std::string summary = "ports up: " + std::to_string(snapshot.at("ports").size()) +
                           ", agents: " + std::to_string(agents);
-    if (!findings.empty()) {
-        summary = findings[0]["text"].get<std::string>();
+    const Json advice = snapshot.value("advice", Json::array());
+    const Json& failures = findings.empty() && is_strict ? advice : findings;
+    if (!failures.empty()) {
+        summary = failures[0]["text"].get<std::string>();
         summary +=
-            findings.size() > 1 ? " (and " + std::to_string(findings.size() - 1) + " more)" : "";
+            failures.size() > 1 ? " (and " + std::to_string(failures.size() - 1) + " more)" : "";
     }
     Json values = {{"agents", agents}};
     for (const char* const key :
          {"received_per_second", "transmitted_per_second", "dropped_per_second"}) {
         values[key] = column_sum<std::uint64_t>(snapshot.at("rates").at("ports"), key);
     }
-    const Json status = findings.empty() ? Json("ok") : findings[0]["status"];
+    const std::string status = failures.empty() ? "ok" : failures[0].value("status", "warning");
     return {{"status", status},
             {"summary", summary},
             {"ready", readiness_of(found).has_value()},
             {"findings", std::move(findings)},
-            {"advice", snapshot.value("advice", Json::array())},
+            {"advice", advice},
             {"values", values}};
 }
 

@@ -14,7 +14,9 @@ namespace posthaste::controlplane {
                                           const Json& snapshot);
 
 // The answer of `check`.
-[[nodiscard]] Json check_answer(const HealthFindings& found, const Json& snapshot);
+[[nodiscard]] Json check_answer(const HealthFindings& found,
+                                const Json& snapshot,
+                                bool is_strict = false);
 
 // The answer of /readyz. An error has the text of the worst finding that fails readiness.
 [[nodiscard]] Outcome readiness_of(const HealthFindings& found);

@@ -31,13 +31,19 @@ void judge_drain(const Json& snapshot, HealthFindings& found) {
     }
 }
 
+constexpr std::array kHealthOptions{
+    Parameter{"strict", ValueKind::flag, Need::optional, "Treat advice as a warning."},
+};
+
 constexpr std::array kMonitoringCommands{
     Command{"check",
             Access::monitor,
             {},
-            {},
+            kHealthOptions,
             "Run health checks (Nagios-compatible).",
-            call<&MonitoringModule::check_health>()},
+            call<MonitoringModule>([](MonitoringModule& module, const Arguments& a) {
+                return module.check_health(a.has("strict"));
+            })},
     Command{"show metrics",
             Access::monitor,
             {},
@@ -96,8 +102,9 @@ Reply MonitoringModule::show_metrics() {
     });
 }
 
-Reply MonitoringModule::check_health() {
+Reply MonitoringModule::check_health(bool is_strict) {
     return in_slices([this,
+                      is_strict,
                       take = full_reports(),
                       all = std::optional<Outcome>(),
                       found = HealthFindings()]() mutable -> std::optional<Outcome> {
@@ -112,7 +119,7 @@ Reply MonitoringModule::check_health() {
                 return std::nullopt;
             }
         }
-        return check_answer(found, **all);
+        return check_answer(found, **all, is_strict);
     });
 }
 

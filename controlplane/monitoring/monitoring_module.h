@@ -40,9 +40,9 @@ class MonitoringModule final : public Module {
 
     // {status: "ok"|"warning"|"critical", summary, ready: as /readyz says,
     // findings: [{status, code, text}], the worst first,
-    // advice: [{code, text}], weak settings, which change no status,
+    // advice: [{code, subject, text}], security gaps, which are a warning only if `is_strict`,
     // values: {agents, received_per_second, transmitted_per_second, dropped_per_second}}
-    [[nodiscard]] Reply check_health();
+    [[nodiscard]] Reply check_health(bool is_strict = false);
 
     // At once. It judges at most RouteCommands::kReportedMax of the other routers that have
     // trouble.

@@ -18,28 +18,16 @@ bool fits_a_datagram(const Json& object) {
 }
 
 Json object_of(const ReportQuestion& question) {
-    return {
-        {"kind", "ask"}, {"asked_ms", question.asked_ms}, {"findings", question.wants_findings}};
+    return {{"kind", "ask"},
+            {"asked_ms", question.asked_ms},
+            {"findings", question.wants_findings},
+            {"settings", question.known_settings}};
 }
 
-Json object_of(const PeerReport& report) {
-    Json object = {{"kind", "report"},
-                   {"asked_ms", report.asked_ms},
-                   {"tenants", report.tenants.rules},
-                   {"secrets", report.tenants.secrets},
-                   {"access", report.tenants.access},
-                   {"served", report.served}};
-    if (!report.findings) {
-        for (const routing::IpAddress& master : report.polled) {
-            Json longer = object;
-            longer["polled"].push_back(master.to_text());
-            if (fits_a_datagram(longer)) {
-                object = std::move(longer);
-            }
-        }
-        return object;
-    }
-    RouterFindings findings = *report.findings;
+constexpr const char* kTextLeftOut = "see its check";
+
+void put_findings(RouterFindings findings, Json& object) {
+    std::erase_if(findings, std::mem_fn(&RouterFinding::is_advice));
     std::ranges::stable_sort(findings, std::greater{}, &RouterFinding::fails_cluster_check);
     Json& rows = object["findings"] = Json::array();
     for (const RouterFinding& finding : findings) {
@@ -51,13 +39,67 @@ Json object_of(const PeerReport& report) {
             continue;
         }
         if (rows.size() == 1) {
-            rows.back()["text"] = "see its check";  // the verdict must arrive
+            rows.back()["text"] = kTextLeftOut;  // the verdict must arrive
         } else {
             rows.erase(rows.size() - 1);
         }
         break;
     }
+}
+
+// Earlier releases would show advice among the findings as a warning, so it has its own key.
+void put_findings_and_advice(const RouterFindings& findings, Json& object) {
+    RouterFindings advice = findings;
+    std::erase_if(advice, std::not_fn(&RouterFinding::is_advice));
+    const auto row_of = [](const RouterFinding& each, const std::string& text) {
+        return Json{{"code", each.code}, {"text", text.substr(0, kFindingTextMax)}};
+    };
+    if (!advice.empty()) {
+        object["advice"].push_back(row_of(advice.front(), kTextLeftOut));
+    }
+    put_findings(findings, object);
+    for (std::size_t i = 0; i < advice.size(); ++i) {
+        Json longer = object;
+        longer["advice"][i] = row_of(advice[i], advice[i].text);
+        if (!fits_a_datagram(longer)) {
+            longer["advice"][i] = row_of(advice[i], kTextLeftOut);
+        }
+        if (!fits_a_datagram(longer)) {
+            break;
+        }
+        object = std::move(longer);
+    }
+}
+
+Json object_of(const PeerReport& report) {
+    Json object = {{"kind", "report"},
+                   {"asked_ms", report.asked_ms},
+                   {"tenants", report.tenants.rules},
+                   {"secrets", report.tenants.secrets},
+                   {"access", report.tenants.access},
+                   {"settings", report.settings},
+                   {"served", report.served}};
+    if (report.findings) {
+        put_findings_and_advice(*report.findings, object);
+        return object;
+    }
+    for (const routing::IpAddress& master : report.polled) {
+        Json longer = object;
+        longer["polled"].push_back(master.to_text());
+        if (fits_a_datagram(longer)) {
+            object = std::move(longer);
+        }
+    }
     return object;
+}
+
+// Each number has the id of a key above its 32-bit hash.
+Json object_of(const SettingsAnswer& answer) {
+    Json keys = Json::array();
+    for (const auto& [id, hash] : answer.settings) {
+        keys.push_back(std::uint64_t{id} << 32 | hash);
+    }
+    return {{"kind", "settings"}, {"keys", std::move(keys)}};
 }
 
 Json object_of(const NameQuestion& question) {
@@ -76,6 +118,24 @@ std::string text_at(Json& object, const char* key) {
     return object[key].is_string() ? object[key].get<std::string>() : std::string();
 }
 
+// 0: the key is missing.
+std::uint64_t number_at(Json& object, const char* key) {
+    return object[key].is_number_unsigned() ? object[key].get<std::uint64_t>() : 0;
+}
+
+std::optional<PeerMessage> settings_in(Json& object) {
+    SettingsAnswer answer;
+    for (const Json& key : object["keys"]) {
+        if (!key.is_number_unsigned()) {
+            return std::nullopt;
+        }
+        const auto number = key.get<std::uint64_t>();
+        answer.settings[static_cast<std::uint16_t>(number >> 32)] =
+            static_cast<std::uint32_t>(number);
+    }
+    return answer;
+}
+
 std::optional<PeerMessage> report_of(Json& object) {
     const auto is_number = [](const Json& value) { return value.is_number_unsigned(); };
     if (!is_number(object["asked_ms"]) || !is_number(object["tenants"]) ||
@@ -87,9 +147,8 @@ std::optional<PeerMessage> report_of(Json& object) {
     object["asked_ms"].get_to(report.asked_ms);
     object["tenants"].get_to(report.tenants.rules);
     object["secrets"].get_to(report.tenants.secrets);
-    if (is_number(object["access"])) {
-        object["access"].get_to(report.tenants.access);
-    }
+    report.tenants.access = number_at(object, "access");
+    report.settings = number_at(object, "settings");
     object["served"].get_to(report.served);
     for (const Json& text : object["polled"]) {
         if (const auto master =
@@ -110,6 +169,13 @@ std::optional<PeerMessage> report_of(Json& object) {
                                     .is_critical = row["critical"] == true,
                                     .fails_cluster_check = row["fails"] == true});
     }
+    for (Json& row : object["advice"]) {
+        if (!row.is_object()) {
+            return std::nullopt;
+        }
+        report.findings->push_back(
+            {.code = text_at(row, "code"), .text = text_at(row, "text"), .is_advice = true});
+    }
     return report;
 }
 
@@ -127,7 +193,12 @@ std::optional<PeerMessage> decode_peer_message(std::string_view text) {
     }
     const std::string kind = text_at(object, "kind");
     if (kind == "ask" && object["asked_ms"].is_number_unsigned()) {
-        return ReportQuestion{object["asked_ms"].get<std::uint64_t>(), object["findings"] == true};
+        return ReportQuestion{object["asked_ms"].get<std::uint64_t>(),
+                              object["findings"] == true,
+                              number_at(object, "settings")};
+    }
+    if (kind == "settings") {
+        return settings_in(object);
     }
     if (kind == "report") {
         return report_of(object);

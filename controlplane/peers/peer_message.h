@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "controlplane/cluster/member_health.h"
+#include "controlplane/peers/settings_digest.h"
 #include "controlplane/peers/tenant_digest.h"
 #include "routing/base/address.h"
 #include "routing/base/agent_id.h"
@@ -24,6 +25,9 @@ inline constexpr std::size_t kPeerMessageBytesMax = 900;
 struct ReportQuestion {
     std::uint64_t asked_ms = 0;  // by the clock of the router that asks
     bool wants_findings = false;
+    // The checksum of the settings that the sender assumes the receiver to have. 0: it compares
+    // none.
+    std::uint64_t known_settings = 0;
 };
 
 struct PeerReport {
@@ -32,6 +36,12 @@ struct PeerReport {
     std::vector<std::uint64_t> served{};  // see group_number()
     std::optional<RouterFindings> findings{};
     std::vector<routing::IpAddress> polled{};  // VRRP masters, as far as they fit
+    std::uint64_t settings = 0;                // their checksum; 0: the router is too old to tell
+};
+
+// It precedes a report if the question has assumed other settings.
+struct SettingsAnswer {
+    SettingsDigest settings;
 };
 
 struct NameQuestion {
@@ -43,9 +53,11 @@ struct NameAnswer {
     std::string name;  // empty: it has none, or is not there
 };
 
-using PeerMessage = std::variant<ReportQuestion, PeerReport, NameQuestion, NameAnswer>;
+using PeerMessage =
+    std::variant<ReportQuestion, PeerReport, NameQuestion, NameAnswer, SettingsAnswer>;
 
-// Leaves out the findings that do not fit. Those that fail `cluster check` come first.
+// Leaves out the findings that do not fit. Those that fail `cluster check` come first, and advice
+// comes last. One item of advice always fits, because --strict depends on it.
 [[nodiscard]] std::string encode_peer_message(const PeerMessage& message);
 // nullopt: it is malformed, or of an unknown kind.
 [[nodiscard]] std::optional<PeerMessage> decode_peer_message(std::string_view text);

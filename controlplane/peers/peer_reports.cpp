@@ -18,7 +18,12 @@ std::vector<PeerReports::Question> PeerReports::take_questions(std::uint64_t now
     std::vector<Question> questions;
     while (!due_.empty() && questions.size() < kQuestionsPerTurn) {
         const auto next = due_.extract(due_.begin());
-        questions.emplace_back(next.key(), ReportQuestion{now_ms, next.mapped()});
+        const Peer& peer = peers_.at(next.key());
+        const bool is_known =
+            peer.known_settings != 0 && peer.known_settings == peer.reported_settings;
+        questions.emplace_back(
+            next.key(),
+            ReportQuestion{now_ms, next.mapped(), is_known ? peer.known_settings : own_settings_});
     }
     return questions;
 }
@@ -39,7 +44,15 @@ bool PeerReports::take(const std::string& router, const PeerReport& report, std:
     }
     peer.asked_ms = report.asked_ms;
     peer.tenants = report.tenants;
+    peer.reported_settings = report.settings;
     return true;
+}
+
+void PeerReports::take(const std::string& router, const SettingsAnswer& answer) {
+    if (const auto known = peers_.find(router); known != peers_.end()) {
+        known->second.settings = answer.settings;
+        known->second.known_settings = checksum_of(answer.settings);
+    }
 }
 
 bool PeerReports::has_fallen_silent(const std::string& router, std::uint64_t now_ms) const {
@@ -51,19 +64,33 @@ bool PeerReports::has_fallen_silent(const std::string& router, std::uint64_t now
 std::vector<std::pair<std::string, TenantDigest>> PeerReports::tenants(std::uint64_t now_ms) const {
     std::vector<std::pair<std::string, TenantDigest>> current;
     for (const auto& [router, peer] : peers_) {
-        if (peer.asked_ms && now_ms <= *peer.asked_ms + kReportAgeMs) {
+        if (peer.is_current(now_ms)) {
             current.emplace_back(router, peer.tenants);
         }
     }
     return current;
 }
 
+std::vector<PeerSettings> PeerReports::other_settings(std::uint64_t now_ms) const {
+    std::vector<PeerSettings> others;
+    for (const auto& [router, peer] : peers_) {
+        if (peer.is_current(now_ms) && has_other_settings(peer) && peer.known_settings != 0) {
+            others.push_back({router, peer.settings});
+        }
+    }
+    return others;
+}
+
 std::optional<RouterFindings> PeerReports::findings_of(const std::string& router,
                                                        std::uint64_t since_ms) const {
     const auto known = peers_.find(router);
-    return known != peers_.end() && known->second.findings_asked_ms >= since_ms
-               ? known->second.findings
-               : std::nullopt;
+    if (known == peers_.end()) {
+        return std::nullopt;
+    }
+    const Peer& peer = known->second;
+    const bool lacks_settings =
+        has_other_settings(peer) && peer.known_settings != peer.reported_settings;
+    return peer.findings_asked_ms >= since_ms && !lacks_settings ? peer.findings : std::nullopt;
 }
 
 }  // namespace posthaste::controlplane

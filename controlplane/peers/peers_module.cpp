@@ -60,19 +60,32 @@ std::string rules_of_new_routers(const Config& config) {
     return kinds;
 }
 
+// `removed`: see SecretHistory::removed_since().
+std::string secrets_text(const std::string& router, const std::string& removed) {
+    return "router " + router +
+           (removed.empty()
+                ? " has different tenant secrets than this router, so agents that move may be "
+                  "refused; compare posthastectl tenant at both, and reload"
+                : " still accepts " + removed +
+                      ", which this router has removed; remove it there too, and reload");
+}
+
 void judge_peers(const Json& snapshot, HealthFindings& found) {
     const Json& peers = snapshot.at("peers");
-    for (const Json& router : peers.at("other_tenants")) {
+    const Json removed = peers.value("removed_secrets", Json::object());
+    for (const Json& row : peers.at("other_tenants")) {
+        const auto router = row.get<std::string>();
         found.add(kTenantsDiffer,
-                  "router " + router.get<std::string>() +
+                  "router " + router +
                       " has different tenants than this router, so agents that move may be "
                       "refused; give both the same [tenant] sections, and reload");
+        if (removed.contains(router)) {
+            found.add(kSecretsDiffer, secrets_text(router, removed.at(router)));
+        }
     }
-    for (const Json& router : peers.at("other_secrets")) {
-        found.add(kSecretsDiffer,
-                  "router " + router.get<std::string>() +
-                      " has different tenant secrets than this router, so agents that move may be "
-                      "refused; compare posthastectl tenant at both, and reload");
+    for (const Json& row : peers.at("other_secrets")) {
+        const auto router = row.get<std::string>();
+        found.add(kSecretsDiffer, secrets_text(router, removed.value(router, "")));
     }
     for (const Json& old : peers.value("too_old", Json::array())) {
         found.add(kRouterTooOld,
@@ -105,11 +118,26 @@ PeersModule::PeersModule(const Parts& parts) : parts_(parts) {
 tl::expected<void, std::string> PeersModule::configure(const Config& config,
                                                        std::uint64_t /*now_ms*/) {
     tenants_ = digest_of(config.tenants);
+    secret_history_.add(config.tenants);
+    settings_checksum_ = 0;
     new_rules_ = rules_of_new_routers(config);
     return {};
 }
 
+// The policies of a new configuration are installed only after configure().
+void PeersModule::refresh_settings() {
+    if (settings_checksum_ != 0 || parts_.cluster == nullptr) {
+        return;
+    }
+    const auto& built = parts_.policies.running().policies;
+    settings_ = settings_of(
+        parts_.config, built != nullptr ? std::span(*built) : std::span<const routing::Policy>());
+    settings_checksum_ = checksum_of(settings_);
+    reports_.set_own_settings(settings_checksum_);
+}
+
 bool PeersModule::poll(Phase phase, std::uint64_t now_ms) {
+    refresh_settings();
     if (phase == Phase::every_second) {
         rival_masters_.note_own(served(), now_ms);
         names_.forget_unused(now_ms);
@@ -135,6 +163,10 @@ void PeersModule::report(Json& snapshot) {
         } else if (tenants.secrets != tenants_.secrets) {
             peers["other_secrets"].push_back(router);
         }
+        if (const std::string removed = secret_history_.removed_since(tenants.secrets);
+            !removed.empty()) {
+            peers["removed_secrets"][router] = removed;
+        }
     }
     if (parts_.cluster != nullptr && !new_rules_.empty()) {
         for (const RouterMember& router : parts_.cluster->cluster().routers()) {
@@ -148,6 +180,21 @@ void PeersModule::report(Json& snapshot) {
     }
 }
 
+void PeersModule::advise(std::vector<Advice>& advice) const {
+    const std::uint64_t now_ms = parts_.clock.now_ms();
+    std::ranges::move(advice_on_differences(settings_, reports_.other_settings(now_ms)),
+                      std::back_inserter(advice));
+    for (const auto& [router, tenants] : reports_.tenants(now_ms)) {
+        if (tenants.secrets != tenants_.secrets && tenants.rules == tenants_.rules) {
+            advice.push_back(
+                {AdviceKind::settings_differ,
+                 "secret_file",
+                 secrets_text(router, secret_history_.removed_since(tenants.secrets))});
+            break;
+        }
+    }
+}
+
 RouterFindings PeersModule::own_findings() const {
     const HealthFindings found = parts_.monitoring.findings();
     RouterFindings findings;
@@ -156,6 +203,10 @@ RouterFindings PeersModule::own_findings() const {
                             .text = finding.text,
                             .is_critical = finding.kind.severity == Severity::critical,
                             .fails_cluster_check = finding.kind.fails >= Fails::cluster_check});
+    }
+    for (const Advice& advice : parts_.advice.current()) {
+        findings.push_back(
+            {.code = std::string(advice.code()), .text = advice.text, .is_advice = true});
     }
     return findings;
 }
@@ -209,6 +260,9 @@ void PeersModule::take(const std::string& router,
                        const PeerMessage& message,
                        std::uint64_t now_ms) {
     if (const auto* const question = std::get_if<ReportQuestion>(&message)) {
+        if (question->known_settings != 0 && question->known_settings != settings_checksum_) {
+            send(router, SettingsAnswer{settings_});
+        }
         if (question->wants_findings) {
             askers_[router] = question->asked_ms;
         } else {
@@ -221,6 +275,8 @@ void PeersModule::take(const std::string& router,
                 parts_.shared_addresses.note_polled(master, now_ms);
             }
         }
+    } else if (const auto* const settings = std::get_if<SettingsAnswer>(&message)) {
+        reports_.take(router, *settings);
     } else if (const auto* const wanted = std::get_if<NameQuestion>(&message)) {
         const routing::AgentRecord* const agent = parts_.rib.find_agent(wanted->agent);
         send(router, NameAnswer{wanted->agent, agent == nullptr ? "" : agent->registration.name});
@@ -264,7 +320,8 @@ std::vector<RivalMasters::Served> PeersModule::served() const {
 PeerReport PeersModule::own_report(std::uint64_t asked_ms) const {
     PeerReport report{.asked_ms = asked_ms,
                       .tenants = tenants_,
-                      .polled = parts_.shared_addresses.polled_masters()};
+                      .polled = parts_.shared_addresses.polled_masters(),
+                      .settings = settings_checksum_};
     for (const RivalMasters::Served& address : served()) {
         report.served.push_back(address.group);
     }

@@ -14,10 +14,13 @@
 #include "controlplane/cluster/cluster_module.h"
 #include "controlplane/cluster/member_health.h"
 #include "controlplane/core/publisher.h"
+#include "controlplane/monitoring/advice_module.h"
 #include "controlplane/monitoring/monitoring_module.h"
 #include "controlplane/peers/peer_reports.h"
 #include "controlplane/peers/remote_names.h"
 #include "controlplane/peers/rival_masters.h"
+#include "controlplane/peers/secret_history.h"
+#include "controlplane/policy/policies.h"
 #include "controlplane/routes/lookup_module.h"
 #include "controlplane/shared_address/shared_address_module.h"
 
@@ -26,6 +29,7 @@ namespace posthaste::controlplane {
 class PeersModule final : public Module, public MemberHealth {
   public:
     struct Parts {
+        const Config& config;
         const ControlClock& clock;
         Publisher& publisher;
         const routing::Rib& rib;
@@ -33,6 +37,8 @@ class PeersModule final : public Module, public MemberHealth {
         SharedAddressModule& shared_addresses;
         LookupModule& lookups;
         const MonitoringModule& monitoring;
+        const AdviceModule& advice;
+        const Policies& policies;
         ClusterModule* cluster;  // null: this router is in none
     };
 
@@ -46,6 +52,7 @@ class PeersModule final : public Module, public MemberHealth {
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
     void contribute(dataplane::ForwardingState& state) const override;
     void report(Json& snapshot) override;
+    void advise(std::vector<Advice>& advice) const override;
 
     void ask_for_findings() override { ask_all(true); }
 
@@ -57,6 +64,7 @@ class PeersModule final : public Module, public MemberHealth {
     [[nodiscard]] RouterFindings own_findings() const override;
 
   private:
+    void refresh_settings();
     void ask_all(bool for_findings);
     void find_silent_members(std::uint64_t now_ms);
     void exchange_messages(std::uint64_t now_ms);
@@ -70,7 +78,10 @@ class PeersModule final : public Module, public MemberHealth {
 
     Parts parts_;
     TenantDigest tenants_;
-    std::string new_rules_;  // the kinds in use that older routers do not enforce
+    SecretHistory secret_history_;
+    SettingsDigest settings_;
+    std::uint64_t settings_checksum_ = 0;  // 0: `settings_` is out of date
+    std::string new_rules_;                // the kinds in use that older routers do not enforce
     PeerReports reports_;
     std::vector<std::uint16_t> silent_members_;
     RivalMasters rival_masters_;

@@ -18,6 +18,8 @@ std::uint64_t keyed_hash(std::string_view key, std::string_view text) {
     return std::uint64_t{routing::read_u32(mac)} << 32 | routing::read_u32(mac, 4);
 }
 
+}  // namespace
+
 std::uint64_t hash_of_lines(const std::set<std::string>& lines) {
     std::string text;
     for (const std::string& line : lines) {
@@ -25,8 +27,6 @@ std::uint64_t hash_of_lines(const std::set<std::string>& lines) {
     }
     return keyed_hash("posthaste tenant digest", text);
 }
-
-}  // namespace
 
 TenantDigest digest_of(std::span<const TenantConfig> tenants) {
     std::set<std::string> rules;

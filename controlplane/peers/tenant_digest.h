@@ -3,14 +3,17 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <span>
+#include <string>
 
 #include "controlplane/config/config.h"
 
 namespace posthaste::controlplane {
 
 // The order of tenants, rules and secrets does not count. Neither do `ports`, `agents_max`, rate
-// limits and the name of the secret file, which belong to one router.
+// limits and the name of the secret file. Earlier releases compare these three numbers, so further
+// keys belong in settings_digest.h.
 struct TenantDigest {
     std::uint64_t rules = 0;    // names, ids and capabilities
     std::uint64_t secrets = 0;  // made from HMACs, so it tells no more than a token does
@@ -24,6 +27,8 @@ struct TenantDigest {
 
     friend bool operator==(const TenantDigest&, const TenantDigest&) = default;
 };
+
+[[nodiscard]] std::uint64_t hash_of_lines(const std::set<std::string>& lines);
 
 [[nodiscard]] TenantDigest digest_of(std::span<const TenantConfig> tenants);
 

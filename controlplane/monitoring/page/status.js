@@ -342,7 +342,8 @@ async function showAll() {
     ...port, ...rates.ports[i], ...fast.ports[i], state: port.up ? "up" : "down",
   }));
   showVersion(version);
-  showStatus(health.status, health.status, health.findings);
+  showStatus(health.status, health.status, [...health.findings,
+    ...health.advice.map(({ text }) => ({ status: "advice", text: `Advice: ${text}` }))]);
   showChart(ports, history);
   showMap(version.node, ports, nodesOfRouters(routers, peers ?? []));
   showPorts(ports);
