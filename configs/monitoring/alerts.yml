@@ -124,6 +124,50 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has a health check warning: {{ $labels.code }}"
           description: Run posthastectl check for the cause and the fix.
+      # [system] ignore_advice silences a gap that is intended.
+      - alert: PosthasteSecurityGap
+        expr: posthaste_advice > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a security gap: {{ $labels.code }}"
+          description: Run posthastectl check for the cause and the fix.
+  # These rules cover calls that fail before they reach a provider. They look at one router at a
+  # time, so the brief errors of a rolling restart do not add up.
+  - name: posthaste-callers
+    rules:
+      # Clients retry after the other causes, or another alert covers them.
+      - alert: PosthasteAgentsRefused
+        expr: >-
+          sum by (job, instance, cause) (rate(posthaste_refusals_total{
+          cause!~"rate_limited|draining|not_registered|superseded|id_in_use"}[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing agents: {{ $labels.cause }}"
+          description: posthastectl show refusals lists the agents.
+      - alert: PosthasteMessagesRejected
+        expr: >-
+          sum by (job, instance, reason) (rate(posthaste_port_dropped_frames_total{
+          reason=~"access|rate_limited|bad_tag"}[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps rejecting messages: {{ $labels.reason }}"
+          description: See posthastectl show access, show rate-limits and trace.
+      # Publishing to a topic without subscribers is no failure.
+      - alert: PosthasteCallsWithoutProvider
+        expr: >-
+          sum by (job, instance) (increase(posthaste_port_dropped_frames_total{
+          reason=~"no_provider|unknown_capability"}[2m]))
+          - (sum by (job, instance) (increase(posthaste_harmless_capability_drops_total[2m]))
+          or sum by (job, instance) (0 * posthaste_port_dropped_frames_total)) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps getting calls that no provider serves"
+          description: >-
+            A provider is missing or keeps crashing. See posthastectl show capabilities and trace.
   # These rules cover the applications. They sum over the routers of a job, so give each cluster
   # its own job.
   - name: posthaste-capabilities
@@ -158,6 +202,31 @@ groups:
         annotations:
           summary: "{{ $labels.capability }} fails more than 5% of its requests"
           description: posthastectl show capability NAME shows the replicas at each router.
+      # Unlike failures, this includes the requests that never got a handler.
+      - alert: PosthasteCapabilityTimeouts
+        expr: >-
+          (sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_expired_total[5m])) > 2.5)
+          > 0.05 * sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_completed_total[5m]))
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 5% of the requests to {{ $labels.capability }} time out"
+          description: Add replicas, or find the hung one with posthastectl show capability NAME.
+      # A caller's own timer, such as part_timeout or asyncio.wait_for(), looks like a cancellation.
+      # Users cancel too, so the threshold is high.
+      - alert: PosthasteCapabilityCancellations
+        expr: >-
+          (sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_cancelled_total[5m])) > 9.5)
+          > 0.75 * sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_completed_total[5m]))
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Callers give up on most requests to {{ $labels.capability }}"
+          description: Its handlers may hang. See posthastectl show capability NAME.
       # The queued requests would take more than 1 s at the current throughput.
       - alert: PosthasteCapabilityBacklog
         expr: >-

@@ -1,7 +1,15 @@
-# Prometheus alert rules for posthaste-gate.
+# Prometheus alert rules for posthaste-gate. The first one assumes that the scrape job has that
+# name.
 groups:
   - name: posthaste-gate
     rules:
+      - alert: PosthasteGateDown
+        expr: up{job="posthaste-gate"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped"
+          description: See systemctl status posthaste-gate and journalctl -u posthaste-gate.
       - alert: PosthasteGateNotReady
         expr: posthaste_gate_ready == 0
         for: 1m

@@ -17,7 +17,7 @@ def assert_query(folder: pathlib.Path, series: dict[str, str], minute: int, quer
     """`series` has one value per minute, in promtool's notation. `expected` is by label set."""
     test = folder / "promtool.yml"
     test.write_text(yaml.safe_dump({
-        "rule_files": [str(ROOT / "configs/monitoring/alerts.yml")],
+        "rule_files": [str(ROOT / "configs/monitoring/*alerts.yml")],
         "tests": [{
             "interval": "1m",
             "input_series": [{"series": name, "values": values} for name, values in series.items()],

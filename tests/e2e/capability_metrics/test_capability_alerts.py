@@ -2,7 +2,7 @@
 """The capability alerts and the manual's autoscaler query, on the series of several routers."""
 import pytest
 
-from e2e.capability_metrics.promtool import assert_firing, assert_query
+from e2e.capability_metrics.promtool import FIRING, assert_firing, assert_query
 from testkit.page import MANUAL, code_blocks
 
 pytestmark = pytest.mark.slow
@@ -54,6 +54,50 @@ def test_backlog_is_relative_to_throughput_and_ignores_bursts(tmp_path):
         given |= series("requests_queued", name, queued, "0x15")
         given |= series("requests_completed_total", name, *[f"0+{per_minute}x15"] * 2)
     assert_firing(tmp_path, given, 15, "Backlog", "slow", "stuck")
+
+
+def test_timeouts_fire_for_a_pool_that_completes_nothing(tmp_path):
+    given = {}
+    for name, expired, completed in (("hung", 20, 0), ("rare", 10, 600), ("idle", 0, 0)):
+        given |= series("requests_expired_total", name, f"0+{expired}x9")
+        given |= series("requests_completed_total", name, f"0+{completed}x9")
+    assert_firing(tmp_path, given, 8, "Timeouts", "hung")
+
+
+def test_cancellations_fire_for_stalled_streams_but_not_for_a_fifth_of_the_users(tmp_path):
+    given = {}
+    for name, cancelled, completed in (("stalled", 60, 60), ("chat", 120, 600), ("rare", 1, 1)):
+        given |= series("requests_cancelled_total", name, f"0+{cancelled}x9")
+        given |= series("requests_completed_total", name, f"0+{completed}x9")
+    assert_firing(tmp_path, given, 8, "Cancellations", "stalled")
+
+
+LASTING, ROLLING = "0+6x12", ("0 9x11", "0x3 9x8", "0x6 9x5")
+DROPS = 'port_dropped_frames_total{reason="%s",'
+
+
+@pytest.mark.parametrize("given, alert", [
+    ({'advice{code="open_port",': ["1x12"]}, "SecurityGap"),
+    ({'advice{code="settings_differ",': ["0x6 1x2 0x3"]}, None),
+    ({'refusals_total{cause="unknown_secret",': [LASTING]}, "AgentsRefused"),
+    ({'refusals_total{cause="draining",': [LASTING]}, None),
+    ({DROPS % "access": [LASTING]}, "MessagesRejected"),
+    ({DROPS % "rate_limited": [LASTING]}, "MessagesRejected"),
+    ({DROPS % "bad_tag": ROLLING, DROPS % "no_provider": ROLLING}, None),
+    ({DROPS % "no_provider": [LASTING]}, "CallsWithoutProvider"),
+    ({DROPS % "unknown_capability": [LASTING], "harmless_capability_drops_total{": [LASTING]}, None),
+    ({DROPS % "unknown_capability": [LASTING], "harmless_capability_drops_total{": ["0+3x12"]},
+     "CallsWithoutProvider")])
+def test_router_alerts_fire_only_while_something_keeps_failing(tmp_path, given, alert):
+    all_series = {f'posthaste_{start}job="posthaste",instance="r{number}"}}': values
+                  for start, routers in given.items() for number, values in enumerate(routers)}
+    assert_query(tmp_path, all_series, 8, FIRING,
+                 {f'{{alertname="Posthaste{alert}"}}': 1} if alert else {})
+
+
+def test_a_dead_gate_raises_an_alert(tmp_path):
+    assert_query(tmp_path, {'up{job="posthaste-gate"}': "1 0x3"}, 3, FIRING,
+                 {'{alertname="PosthasteGateDown"}': 1})
 
 
 def test_the_autoscaler_query_sums_one_capability_over_the_cluster(tmp_path):

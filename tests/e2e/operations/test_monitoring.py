@@ -95,7 +95,7 @@ def test_alerts_and_dashboard_are_valid_queries(rule_files):
 
 def test_alerts_and_dashboard_use_metrics_that_exist(table, rule_files):
     used = re.findall(r"posthaste_\w+", "".join(file.read_text() for file in rule_files))
-    assert {name.removesuffix("_bucket") for name in used} <= {row["name"] for row in table}
+    assert {re.sub("_(bucket|sum)$", "", name) for name in used} <= {row["name"] for row in table}
 
 
 def test_lookups_are_timed_by_their_answer(network):
