@@ -283,7 +283,9 @@ def test_the_production_example_can_change_its_keys(debian: Container, ini: path
                           ini.read_text()))
     debian.space.address("lo", "192.168.10.1/32")
     new_key = "head -c 32 /dev/urandom | base64"
-    debian.shell(f"{new_key} >keyring; install -o posthaste -m 600 keyring /var/lib/posthaste; "
+    debian.shell(f"for file in keyring shop.secret billing.secret; do {new_key} >$file; done; "
+                 "install -o posthaste -m 600 shop.secret billing.secret /etc/posthaste; "
+                 "install -o posthaste -m 600 keyring /var/lib/posthaste; "
                  "systemctl restart posthaste; systemctl reload posthaste")
     key = debian.output(new_key)
     debian.shell(f"posthastectl cluster keys install {key}; systemctl stop posthaste")

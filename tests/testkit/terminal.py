@@ -14,6 +14,7 @@ READY = {"posthaste --listen": "show agents", ".ini ": "ready: ", " serve ": "re
          " listen ": "registered", "posthaste-link expose": "offering ",
          "posthaste-link connect": "listening on ", "posthaste-gate --": " answers",
          "PORT=": "listening on port"}
+RELOADED = "reloaded the certificates"
 # The home folder looks like a checkout. Its programs are built already.
 SET_UP = """mount -t tmpfs none /run
 export XDG_RUNTIME_DIR=/run/user && mkdir -m 700 /run/user
@@ -53,7 +54,7 @@ class Terminal:
 
     def type(self, block: str) -> str:
         """Runs the commands one by one, and returns their output. Each must succeed."""
-        return "".join(map(self.run, re.split(r"\n(?! |done$)", block.strip())))
+        return "".join(map(self.run, re.split(r"(?m)\n(?! |done$)", block.strip())))
 
     def run(self, command: str, status: int | None = 0, ready: str = "") -> str:
         """`status`: None takes any. `ready`: the line to wait for, if READY has none."""
@@ -83,7 +84,7 @@ class Server(Terminal):
         super().__init__(lab, name)
         self.serves = False
         self.install()
-        self.run("mkdir -p /etc/posthaste /var/lib/posthaste /run/posthaste")
+        self.run("mkdir -p /etc/posthaste /etc/posthaste-gate /var/lib/posthaste /run/posthaste")
 
     def localised(self, text: str) -> str:
         return re.sub(r"/(etc|var/lib)/posthaste", lambda path: f"{self.home}{path[0]}",
@@ -93,6 +94,14 @@ class Server(Terminal):
         (self.home / path.lstrip("/")).write_text(self.localised(text))
 
     def run(self, command: str, status: int | None = 0, ready: str = "") -> str:
+        if command == "systemctl enable --now posthaste-gate":
+            return self.type(". /etc/posthaste-gate/gate.conf\n"
+                             "posthaste-gate --cert $CERT --key $KEY $ARGUMENTS &\ngate=$!")
+        if command == "systemctl reload posthaste-gate":
+            count = self.log.read_text().count(RELOADED)
+            self.run("kill -HUP $gate")
+            wait_until(lambda: self.log.read_text().count(RELOADED) > count, 120, RELOADED)
+            return ""
         if not (verb := re.fullmatch("systemctl (start|stop|restart) posthaste", command)):
             return super().run(self.localised(command), status, ready)
         output = self.run("kill $service && wait $service") if self.serves else ""

@@ -251,3 +251,10 @@ def test_the_production_example_holds_what_it_plans():
     # All agents may be at other routers, which get three quarters.
     assert 4 * agents <= 0.75 * ini.getint("capabilities", "providers_max")
     assert ipaddress.ip_interface(ini["port agents"]["addresses"]).network.num_addresses > hosts
+
+
+def test_the_production_example_has_no_security_gap(lab):
+    example = Example(lab, "production")
+    lab.routers.clear()
+    assert example.run("--elsewhere", "--strict", "--check").returncode == 0
+    assert "identity = token" in example.ini.read_text()
