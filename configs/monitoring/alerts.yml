@@ -155,23 +155,32 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps rejecting messages: {{ $labels.reason }}"
           description: See posthastectl show access, show rate-limits and trace.
-      # Publishing to a topic without subscribers is no failure.
+      # Publishing to a topic without subscribers is no failure, but routers before 1.4.0 cannot
+      # tell it apart.
       - alert: PosthasteCallsWithoutProvider
         expr: >-
           sum by (job, instance) (increase(posthaste_port_dropped_frames_total{
           reason=~"no_provider|unknown_capability"}[2m]))
           - (sum by (job, instance) (increase(posthaste_harmless_capability_drops_total[2m]))
           or sum by (job, instance) (0 * posthaste_port_dropped_frames_total)) > 0.5
+          unless on (job, instance) posthaste_version{version=~"(0|1[.][0-3])[.].*"}
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps getting calls that no provider serves"
-          description: >-
-            A provider is missing or keeps crashing. See posthastectl show capabilities and trace.
+          description: See posthastectl show capabilities and trace.
   # These rules cover the applications. They sum over the routers of a job, so give each cluster
   # its own job.
   - name: posthaste-capabilities
     rules:
+      # In a pool, the restarted providers hide a request that crashes each of them.
+      - alert: PosthasteProvidersCrash
+        expr: sum by (job) (rate(posthaste_crashed_providers_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Providers keep exiting without deregistering
+          description: posthastectl show log at each router has their addresses.
       # Only for the names in [capabilities] metrics_names.
       - alert: PosthasteCapabilityNoProviders
         expr: >-

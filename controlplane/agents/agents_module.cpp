@@ -80,6 +80,8 @@ constexpr Metric kRequestMetrics[] = {
     {"deregistrations", kCounter, kOfRequests, "deregistered", "Deregistrations accepted."},
     {"refused_requests", kCounter, kOfRequests, "refused",
      "Registrations, deregistrations and queries refused.", "error"},
+    {"crashed_providers", kCounter, kOfRequests, "crashed_providers",
+     "Agents with offers whose UDP socket closed without a deregistration."},
     {"idle_heartbeat_seconds", kGauge, kOfRequests, "idle_heartbeat_seconds",
      "Heartbeat interval advertised to idle agents."},
 };
@@ -270,6 +272,7 @@ std::uint32_t AgentsModule::told_heartbeat_ms() const {
 void AgentsModule::report(Json& snapshot) {
     snapshot["requests"] = request_values(registrar_.counters());
     snapshot["requests"]["idle_heartbeat_seconds"] = rib_.heartbeat_ms() / 1'000;
+    snapshot["requests"]["crashed_providers"] = crashed_providers_;
 }
 
 void AgentsModule::begin_drain(std::uint64_t /*now_ms*/) {
@@ -456,9 +459,19 @@ void AgentsModule::set_unreachable(const ClosedPort& closed, std::uint64_t now_m
     routing::Endpoint endpoint = closed.at;
     endpoint.source =
         parts_.publisher.state().ports[endpoint.port].rules.sources.number_of(closed.sent_from);
+    // A browser behind a gate often leaves without notice, which is no crash.
+    const auto stopped_providers = [&] {
+        return static_cast<std::uint64_t>(
+            std::ranges::count_if(rib_.agents_at(endpoint), [](const routing::AgentRecord* agent) {
+                return agent->unreachable && !agent->offers.empty() &&
+                       !agent->registration.has_gate;
+            }));
+    };
+    const std::uint64_t stopped_before = stopped_providers();
     const std::size_t agents =
         rib_.set_unreachable(endpoint, now_ms, parts_.tables.last_heard(), closed.ip_hop_limit);
     if (agents > 0) {
+        crashed_providers_ += stopped_providers() - stopped_before;
         log_at(LogLevel::info,
                "unreachable",
                std::to_string(agents) + " agents at " + endpoint.ip.to_text() + " port " +

@@ -131,6 +131,7 @@ class AgentsModule final : public Module {
     std::vector<std::uint32_t> hosts_learnt_;      // by hash: the rest of it, plus the time
     std::vector<std::uint32_t> herds_back_at_ms_;  // as last read, by port
     bool has_started_ = false;
+    std::uint64_t crashed_providers_ = 0;
     bool draining_ = false;
 };
 

@@ -98,7 +98,8 @@ def test_requests_that_expire_in_a_batch_are_not_completed(lab, agent):
 
 
 @pytest.mark.parametrize("agent", ['Agent("127.0.0.1", handlers_max=2)',
-                                   'blocking.Agent("127.0.0.1", threads=2)'], ids=["tasks", "threads"])
+                                   'blocking.Agent("127.0.0.1", threads=2)'],
+                         ids=["tasks", "threads"])
 def test_hung_handlers_count_as_running_after_their_callers_have_given_up(lab, agent):
     service = Service(lab)
     provider = start(service, agent, HUNG)

@@ -16,6 +16,7 @@ from e2e.operations.test_status_page import MARKUP, assert_readable, await_text,
 from lab.browser import page_of
 from lab.laboratory import program
 from lab.link import Link, await_offers
+from lab.metrics import moving
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
 from testing import npm
@@ -158,6 +159,18 @@ def test_counts_equal_those_of_the_handlers_through_a_rolling_deploy(lab):
     service.await_metrics(providers=0)
     series = {name: f"{value}x5" for name, value in service.scrape().items()}
     assert_firing(lab.folder, series, 5, "NoProviders", SEARCH)
+
+
+@pytest.mark.slow
+def test_only_a_provider_that_exits_without_deregistering_counts_as_crashed(lab):
+    service = Service(lab)
+    leaves, crashes, _ = (service.replica("python", name) for name in "abc")
+    caller = service.start_python(CALLER, SEARCH)
+    crashes.await_line("ok", 5)
+    with moving(service.router, crashed_providers_total=1):
+        assert leaves.stop() == 0
+        crashes.kill()
+        caller.await_line("ok", len(caller.lines("ok")) + 50)
 
 
 def test_a_backlog_shows_until_the_handlers_finish(lab):

@@ -109,7 +109,8 @@ def test_expired_and_cancelled_requests_belong_to_the_preceding_offer(lab):
     ("billing/pay", None, ("glob", "billing/*"), 1), ("billing/pay", None, ("glob", "shop/*"), 0),
     ("billing/pay", None, ("regex", "billing/p.y"), 1), ("billing/*", None, ("glob", "*ing/**"), 1),
     ("billing/*", None, ("glob", "billing/[a-c]?"), 1)])
-def test_a_listed_item_has_the_providers_of_an_overlapping_offer(lab, listed, name, pattern, providers):
+def test_a_listed_item_has_the_providers_of_an_overlapping_offer(
+        lab, listed, name, pattern, providers):
     network = site(lab, regex_patterns=True)
     reload(network.west, metrics_names=listed)
     provider = Reporter(network, *filter(None, [name]), patterns=filter(None, [pattern]))
