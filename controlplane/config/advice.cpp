@@ -45,9 +45,12 @@ void advise_on_tags(const Config& config, const PortConfig& port, std::vector<Ad
     }
 }
 
+// The names of the sections and the secrets are compared too.
 bool is_compared_key(std::string_view name) {
-    return std::ranges::any_of(
-        config_keys(), [name](const KeyRow& key) { return key.name == name && is_compared(key); });
+    return name == "tenant" || name == "policy" || name == "secret_file" ||
+           std::ranges::any_of(config_keys(), [name](const KeyRow& key) {
+               return key.name == name && is_compared(key);
+           });
 }
 
 }  // namespace

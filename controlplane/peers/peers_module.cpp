@@ -67,7 +67,8 @@ std::string secrets_text(const std::string& router, const std::string& removed) 
                 ? " has different tenant secrets than this router, so agents that move may be "
                   "refused; compare posthastectl tenant at both, and reload"
                 : " still accepts " + removed +
-                      ", which this router has removed; remove it there too, and reload");
+                      " that this router has removed; compare posthastectl tenant at both, remove "
+                      "it there too, and reload");
 }
 
 void judge_peers(const Json& snapshot, HealthFindings& found) {

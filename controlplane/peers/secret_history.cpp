@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "controlplane/config/endpoint_text.h"
 #include "controlplane/identity/tenants.h"
 #include "controlplane/peers/tenant_digest.h"
 
@@ -34,7 +33,7 @@ std::string SecretHistory::removed_since(std::uint64_t digest) const {
         // The secret of a renamed tenant is still valid.
         const auto kept = versions_.back().secrets.lower_bound({id, ""});
         if ((kept == versions_.back().secrets.end() || kept->first != id) && count++ == 0) {
-            first = "secret " + hex_text(id) + " of tenant " + tenant;
+            first = "a secret of tenant " + tenant;
         }
     }
     return count > 1 ? first + " (and " + std::to_string(count - 1) + " more)" : first;

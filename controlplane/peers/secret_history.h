@@ -22,7 +22,8 @@ class SecretHistory {
     void add(std::span<const TenantConfig> tenants);
 
     // Of the secrets behind this TenantDigest::secrets, those that this router no longer has:
-    // "secret ID of tenant NAME", and how many more. Empty: none, or the digest is unknown.
+    // "a secret of tenant NAME", and how many more. Empty: none, or the digest is unknown. The text
+    // is sent to other routers, so it has no id.
     [[nodiscard]] std::string removed_since(std::uint64_t digest) const;
 
   private:

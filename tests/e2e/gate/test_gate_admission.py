@@ -101,7 +101,8 @@ def test_a_reload_closes_only_the_connections_that_a_current_crl_revokes(host, l
         gate.signal(signal.SIGHUP)
         gate.await_line("reloaded the|remain in use", count + 1)
         return gate.metric("refused_total", "revoked")
-    for harmless in (b"", crl_of(printers), crl_of(agents, lost, until=2021), crl_of(namesake, lost)):
+    for harmless in (b"", crl_of(printers), crl_of(agents, lost, until=2021),
+                     crl_of(namesake, lost)):
         assert reload(harmless) == 0
     assert reload(crl_of(agents, lost)) == 1
     assert goes.web.end() == (1008, "the certificate CN=lost is revoked")

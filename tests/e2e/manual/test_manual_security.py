@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The security procedures of the manual on its three machines, each twice and under traffic."""
 import json
+import os
 import re
 import shutil
 import sys
@@ -62,8 +63,7 @@ class Site(Machines):
         made = Link(self.lab, "-c", SAY + AGENT, role, repr(options),
                     *routers or ROUTERS[at:] + ROUTERS[:at], space=self.first.space,
                     binary=sys.executable, cwd=self.first.home,
-                    env={"PYTHONPATH": str(ROOT / "tools/client"),
-                         "POSTHASTE_LIBRARY": str(self.lab.build / "tools/client/c/libposthaste.so")})
+                    env={**os.environ, "PYTHONPATH": str(ROOT / "tools/client")})
         made.PREFIX = "> "
         made.await_line("^registered")
         self.started.append(made)
@@ -200,7 +200,7 @@ def test_the_only_secret_is_revoked_also_at_a_router_that_was_down(site):
             down.run("systemctl start posthaste")
             site.await_everywhere("check", lambda answer: "secrets_differ" in str(answer))
             checked = site.first.run(check.replace("60", "1").strip(), status=1)
-            assert re.search("router host3 still accepts secret .* of tenant shop", checked)
+            assert "router host3 still accepts a secret of tenant shop" in checked
             assert site.admits("old.secret", ROUTERS[2])
             down.type(install)
         else:
@@ -218,12 +218,12 @@ def test_a_tenant_of_subscribers_gets_the_topic_of_an_exclusive_tenant(site):
     site.copy("billing-events.secret")
     site.everywhere("install -m 600 billing-events.secret /etc/posthaste/")
     site.reload(site.ini + section)
-    for count in (1, 3):  # the second event goes to two subscribers
+    for count, lines in ((1, 1), (2, 3)):  # the second event goes to two subscribers
         site.first.run(listen)
         site.await_everywhere("show capability events/billing/paid",
-                              lambda answer, count=count: answer.get("available") == (count + 1) // 2)
+                              lambda answer, count=count: answer.get("available") == count)
         site.first.run(publish)
-        wait_until(lambda count=count: site.first.log.read_text().count('"order-42"') == count,
+        wait_until(lambda lines=lines: site.first.log.read_text().count('"order-42"') == lines,
                    HANG_SECONDS, "the event")
     site.first.run("posthastectl policy explain billing shop", status=1)
     site.first.run("posthastectl policy explain shop billing-events", status=1)

@@ -248,7 +248,8 @@ def test_strict_fails_a_file_with_gaps_unless_they_are_on_loopback_or_intended(
         "[tenant shop]\nsecret_file = /shop.secret\n")
     for flags, expected in ([], 0), (["--strict"], status):
         done = run(program(build, "posthaste"), "--check", file, "--elsewhere", *flags, check=False)
-        assert (done.returncode, {*re.findall(r"\((\S+)\)$", done.stderr, re.M)}) == (expected, gaps)
+        assert done.returncode == expected
+        assert {*re.findall(r"\((\S+)\)$", done.stderr, re.M)} == gaps
 
 
 @pytest.mark.parametrize("item, message", [("open_prot", "did you mean open_port?"),
@@ -256,6 +257,7 @@ def test_strict_fails_a_file_with_gaps_unless_they_are_on_loopback_or_intended(
                                            ("settings_differ:mtu", "routers compare no key 'mtu'")])
 def test_a_mistyped_item_of_ignore_advice_is_refused(build, tmp_path, item, message):
     file = tmp_path / "router.ini"
-    file.write_text(f"[system]\nignore_advice = {item}\n[port e]\ndevice = socket\naddresses = ::1\n")
+    file.write_text(f"[system]\nignore_advice = {item}\n"
+                    "[port e]\ndevice = socket\naddresses = ::1\n")
     done = run(program(build, "posthaste"), "--check", file, check=False)
     assert done.returncode == 2 and message in done.stderr

@@ -5,6 +5,7 @@ import pytest
 from e2e.operations.test_status_page import await_text
 from lab.browser import page_of
 from lab.laboratory import program
+from lab.metrics import moving
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
 from testkit import releases
@@ -39,6 +40,17 @@ def test_rule_files_are_compared_by_their_contents(lab):
     assert "routers r1, r2;" in differences(third)["rules"]
     file.write_bytes(texts[0])
     third.command("reload")
+    await_differences(cluster)
+
+
+@pytest.mark.virtual
+def test_a_missing_policy_is_counted_until_it_is_marked_as_intended(lab):
+    cluster = steady_cluster(lab, 2).start()
+    first, second = cluster.routers.values()
+    with moving(first, "settings_differ", advice=2):
+        change(second, "policy words", expression="word")
+        await_differences(cluster, "policy", "expression")
+    change(second, "system", ignore_advice="settings_differ:policy, settings_differ:expression")
     await_differences(cluster)
 
 

@@ -209,7 +209,7 @@ TEST(secret_history, names_only_secrets_that_are_no_longer_valid) {
     const std::uint64_t both = apply("shop", {"old", "new"});
     EXPECT_EQ(history.removed_since(first), "");
     const std::uint64_t last = apply("shop", {"new"});
-    EXPECT_TRUE(history.removed_since(first).ends_with(" of tenant shop"));
+    EXPECT_EQ(history.removed_since(first), "a secret of tenant shop");
     EXPECT_EQ(history.removed_since(both), history.removed_since(first));
     apply("renamed", {"new"});
     EXPECT_EQ(history.removed_since(last), "");
