@@ -198,7 +198,8 @@ def test_no_turn_overtakes_one_that_was_queued_at_a_provider_that_has_ended(pool
 
 def test_a_handover_moves_no_turn_behind_later_ones_that_have_left(pool):
     old = pool.add()
-    turns = [pool.ask(6, conversation=7) for _ in range(2)]
+    other = pool.ask(3, conversation=8)  # for its sake, the caller asks whether `old` is gone
+    turns = [pool.ask(2, conversation=7, repeat="never") for _ in range(2)]
     pool.clock.run(0.1)
     new = pool.add()
     old.up.cut = True
@@ -209,7 +210,7 @@ def test_a_handover_moves_no_turn_behind_later_ones_that_have_left(pool):
     pool.clock.run(1.5)
     old.leave(handover=True)
     pool.settle()
-    assert (old.received, new.received) == (turns, [later])
+    assert (old.received, new.received) == ([other, *turns], [later])
 
 
 @pytest.mark.parametrize("end", ["close", "crash", None])
