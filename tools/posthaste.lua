@@ -42,7 +42,7 @@ local tlv_types = {
     [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature", [48] = "since",
     [49] = "router-condition", [50] = "heartbeat-ms", [51] = "retry-ms", [52] = "age-ms",
     [53] = "departure", [54] = "former-providers", [55] = "outages",
-    [56] = "stats-token", [57] = "offer-stats", [58] = "drained",
+    [56] = "stats-token", [57] = "offer-stats", [58] = "drained", [59] = "abandoned-requests",
     [60] = "lead", [61] = "signal",
     [64] = "piece", [65] = "pacing", [66] = "status", [67] = "progress", [68] = "void",
     [69] = "subscribers-after", [70] = "subscriber", [71] = "announced-offers",
