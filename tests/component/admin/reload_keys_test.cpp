@@ -76,6 +76,7 @@ struct Change {
 const std::map<std::string, Change> kChanges = {
     {"system log_level", {"error"}},
     {"system drain_ms", {"777"}},
+    {"system ignore_advice", {"open_port"}},
     {"agents agents_per_port_max", {"77"}},
     {"agents reserve_percent", {"50"}},
     {"agents capabilities_max", {"7"}},
@@ -173,8 +174,11 @@ const std::map<std::string, Change> kChanges = {
 };
 
 // No part keeps a copy of these. They are read from the running configuration at each use.
-const std::set<std::string> kNotCopied = {
-    "system drain_ms", "agents owner_hold_ms", "port keyless_moves", "port reset_on_stall"};
+const std::set<std::string> kNotCopied = {"system drain_ms",
+                                          "system ignore_advice",
+                                          "agents owner_hold_ms",
+                                          "port keyless_moves",
+                                          "port reset_on_stall"};
 
 Json of(const routing::FairShares& shares) {
     return {shares.places_, shares.part_, shares.others_};
