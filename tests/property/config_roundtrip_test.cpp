@@ -96,6 +96,9 @@ std::string value_of(Draw& draw, const KeyRow& key) {
             if (key.rule == TextRule::seed) {
                 return draw.chance(50) ? "10.9.0.2" : "10.9.0.3:7946, 10.9.0.4";
             }
+            if (key.name == "ignore_advice") {
+                return draw.chance(50) ? "no_keyring" : "open_port:p0, settings_differ:identity";
+            }
             if (key.name == "metrics_names") {
                 return draw.chance(50) ? "ocr, faces/*" : "translate";
             }
