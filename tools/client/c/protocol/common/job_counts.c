@@ -18,7 +18,7 @@ void count_running(struct job* job, bool is_running, uint64_t now) {
     if (is_counted(job)) {
         --*gauge_of(&job->count);
         job->count.is_running = is_running;
-        job->count.started_at = job->count.running_at = now;
+        job->count.started_at = now;
         ++*gauge_of(&job->count);
     }
 }
@@ -69,6 +69,7 @@ void count_completed(struct job* job, bool failed, uint64_t now) {
     const uint64_t duration = now - earlier(now, job->count.started_at);
     completed->duration += duration;
     job->count.started_at += duration;
+    job->count.seen_for = 0;
     if (!job->count.is_completed) {
         unsigned bucket = 0;
         while (duration > kBucketLimits[bucket]) {
@@ -103,12 +104,11 @@ void count_unwanted(const ph_core* core, struct job* job) {
     }
     const bool is_first = awaits_outcome(&job->count);
     count_abandonment(job, true, core->now);
-    /* Nothing tells when a C program frees a request without a reply. */
-    if (is_first || has_handler(core, job)) {
-        job->count.running_at = core->now;
-    }
-    if (!has_handler(core, job)) {
-        count_end(job, false, job->count.running_at);
+    if (has_handler(core, job)) {
+        const uint64_t running_for = core->now - earlier(core->now, job->count.started_at);
+        job->count.seen_for = (uint32_t)earlier(running_for, UINT32_MAX);
+    } else { /* nothing tells when a C program frees a request without a reply */
+        count_end(job, false, is_first ? core->now : job->count.started_at + job->count.seen_for);
     }
 }
 

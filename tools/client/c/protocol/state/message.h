@@ -62,9 +62,9 @@ struct job {
     struct order* order;        /* while it is listed there */
     uint32_t turn;
     bool is_turn; /* of a named conversation */
+    bool is_held; /* a binding's handler has it, beyond its batch */
     uint8_t account;
     uint64_t started_at;
-    bool is_held; /* a binding's handler has it, beyond its batch */
     struct job_count count;
 
     /* Of its parts. */

@@ -36,7 +36,7 @@ struct offer_stats {
 struct job_count {
     struct offer_stats* offer; /* NULL: the job is not counted, or no longer */
     uint64_t started_at; /* once `is_completed`: the end of the duration that is counted so far */
-    uint64_t running_at; /* the last time at which its handler was seen to run */
+    uint32_t seen_for;   /* in us after `started_at`: when its handler was last seen to run */
     bool is_running;
     bool is_expired, is_cancelled; /* whichever came first */
     bool is_completed;             /* although its handler may still run */
