@@ -334,6 +334,18 @@ def test_fast_handlers_and_running_requests_cause_no_probes(pool, work, slots):
     assert pool.count(FIND_SLOT) == 0
 
 
+def test_a_caller_that_leaves_the_queue_gives_no_other_a_second_turn(core):
+    with contextlib.closing(Pool(core, callers=3)) as pool:
+        replica, (greedy, modest, leaving) = pool.add(), pool.callers
+        for caller in greedy, greedy, greedy, modest, modest, leaving:
+            last = caller.call(Call(JOB, work=1))
+            pool.clock.run(0.01)
+        pool.clock.run(1)
+        leaving.later(0, leaving.cancel, last)
+        pool.settle()
+        assert [call.process for call in replica.received[1:]] == [greedy, modest] * 2
+
+
 def test_a_backlog_of_one_caller_does_not_delay_another(core):
     with contextlib.closing(Pool(core, callers=2)) as pool:
         for _ in range(4):

@@ -54,6 +54,12 @@ static void line_up(ph_core* core, struct sender* sender, unsigned account) {
     core->shares.contended |= ++all->senders >= MANY_SENDERS;
 }
 
+/* The member that was served last must still go to the end, if another one leaves. */
+static void leave_turns(struct turns* turns, struct link* member) {
+    list_remove(member);
+    turns->served = turns->served != member ? turns->served : NULL;
+}
+
 static void step_out(ph_core* core, struct sender* sender, unsigned account) {
     struct account* const all = &core->inbox.account[account];
     struct turns* const turns = &sender->tenant->turns[account];
@@ -61,11 +67,9 @@ static void step_out(ph_core* core, struct sender* sender, unsigned account) {
         return;
     }
     --all->senders;
-    list_remove(&sender->turn[account]);
-    turns->served = NULL;
+    leave_turns(turns, &sender->turn[account]);
     if (list_is_empty(&turns->members)) {
-        list_remove(&sender->tenant->turn[account]);
-        all->turns.served = NULL;
+        leave_turns(&all->turns, &sender->tenant->turn[account]);
     }
 }
 
