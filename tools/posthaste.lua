@@ -75,7 +75,7 @@ local f = {
     priority = ProtoField.uint8("posthaste.priority", "Priority", base.DEC, priorities, 0xf0),
     follows_redirect = ProtoField.bool("posthaste.follows_redirect", "Follows a redirect", 8,
                                        nil, 1),
-    answers_offer = ProtoField.bool("posthaste.answers_offer", "Answers an offer", 8, nil, 2),
+    answers_offer = ProtoField.bool("posthaste.answers_offer", "Answers an offer, or free slot", 8, nil, 2),
     shared = ProtoField.bool("posthaste.shared", "Begins a shared datagram", 8, nil, 4),
     asks_again = ProtoField.bool("posthaste.asks_again", "Retried by the caller", 8, nil, 8),
     padding = ProtoField.bytes("posthaste.padding", "Padding"),

@@ -139,6 +139,23 @@ static void a_readable_descriptor_keeps_its_request(void) {
     close_pair();
 }
 
+static void a_queue_timeout_rejects_only_requests(void) {
+    open_pair();
+    CHECK(ph_send(caller, ph_wait_for(ph_to("job")), "a", 1, PH_ACKNOWLEDGE) == PH_OK);
+    CHECK(ph_flush(caller, PATIENCE_MS) == PH_OK && ph_set_queue_timeout(first, 20) == PH_OK);
+    ph_message* failure = NULL;
+    CHECK(ph_request(caller, ph_to("job"), "b", 1, PATIENCE_MS, &failure) == PH_FAILED);
+    CHECK(strcmp(ph_header_value(failure, PH_CODE_HEADER), "overloaded") == 0);
+    CHECK(ph_header_value(failure, PH_UNBEGUN_HEADER) != NULL);
+    ph_free(failure);
+    ph_free(receive(first, "a"));
+    CHECK(ph_receive(first, 0) == NULL && ph_set_queue_timeout(first, -1) == PH_OK);
+    ph_stream* const stream = enqueue("c", 0);
+    CHECK(ph_next_part_within(stream, 100, &failure) == PH_PENDING);
+    complete(first, receive(first, "c"), stream);
+    close_pair();
+}
+
 static void a_handover_moves_turns_in_order(void) {
     open_pair();
     ph_stream* const started = enqueue("a", 7);
@@ -242,6 +259,7 @@ int main(int count, char** words) {
     RUN(words, a_reply_frees_a_slot);
     RUN(words, an_abandoned_request_frees_its_slot);
     RUN(words, a_readable_descriptor_keeps_its_request);
+    RUN(words, a_queue_timeout_rejects_only_requests);
     RUN(words, a_handover_moves_turns_in_order);
     RUN(words, a_sole_provider_serves_its_queue_despite_occupied_slots);
     RUN(words, a_leave_that_times_out_names_the_handover);

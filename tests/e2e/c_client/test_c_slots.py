@@ -9,6 +9,7 @@ from testkit.c_programs import Scenario, program_of
 @pytest.mark.parametrize("name", [
     "only_a_waiting_receive_is_a_free_slot", "a_reply_frees_a_slot",
     "an_abandoned_request_frees_its_slot", "a_readable_descriptor_keeps_its_request",
+    "a_queue_timeout_rejects_only_requests",
     "a_handover_moves_turns_in_order", "a_sole_provider_serves_its_queue_despite_occupied_slots",
     "a_leave_that_times_out_names_the_handover", "an_error_names_its_capability_and_provider",
     pytest.param("a_timeout_tells_the_progress", marks=pytest.mark.timed)])

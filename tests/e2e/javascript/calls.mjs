@@ -255,6 +255,35 @@ test("no more handlers run than the limit allows, and drain waits for them", asy
   assert.deepEqual([most, done], [1, 5]);
 });
 
+for (const ordered of [false, true]) {
+  test(`a queue timeout rejects a waiting request, ordered: ${ordered}`, async (t) => {
+    const release = event(), started = [], options = { ...PATIENT, conversation: "one" };
+    const { name, caller } = await pair(t, async (message) => {
+      started.push(message.text());
+      await release;
+    }, { queueTimeout: 20, ordered, handlersMax: ordered ? 5 : 1 });
+    for (const text of "ab") await caller.send(name, text, { ...options, acknowledge: true });
+    await assert.rejects(caller.request(name, "c", options),
+      { name: "Failed", code: "overloaded", delivered: false });
+    await caller.send(name, "d", { ...options, acknowledge: true });
+    release.resolve();
+    await until(() => started.includes("d"));
+    assert.deepEqual(started, [..."abd"]);
+    await assert.rejects(open(t, { queueTimeout: 0 }), RangeError);
+  });
+}
+
+test("requests that keep expiring in the queue cause advice", async (t) => {
+  const release = event(), warning = event();
+  const { name, caller } = await pair(t, () => release,
+    { handlersMax: 1, onWarning: warning.resolve });
+  await caller.send(name, "", { ...PATIENT, acknowledge: true });
+  await Promise.allSettled(
+    Array.from({ length: 20 }, () => caller.request(name, "", { timeout: 300 })));
+  assert.match(await warning, /queueTimeout/);
+  release.resolve();
+});
+
 test("close fails begun requests, returns the others, and tells of unsent messages", async (t) => {
   const begun = event(), states = [];
   const { name, caller, provider } = await pair(t, (message) => {

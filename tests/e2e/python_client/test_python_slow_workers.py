@@ -333,6 +333,21 @@ def test_a_timeout_tells_the_progress(hosts: TwoHosts, blocking: bool, limit: st
             "queued 0 still queued; 0 parts had arrived", "queued 0 still queued"]
 
 
+def test_the_bounded_batch_of_the_guide(hosts: TwoHosts) -> None:
+    (example,) = code_blocks(CLIENT / "README.md", "bounded-batch")
+    Provider(hosts, """
+        running = set()
+        async def handle(message):
+            running.add(message)
+            await asyncio.sleep(0.01)
+            running.remove(message)
+            return message.data * (len(running) < 8)
+        agent.serve("vision/ocr", handle)
+        """)
+    source = f"\npages = [b'.'] * 30\n{example}\nsay(sum(len(each.data) for each in replies))\n"
+    assert with_agent(hosts, False, textwrap.indent(source, "    ")) == ["30"]
+
+
 def test_the_example_of_the_guide(hosts: TwoHosts) -> None:
     (example,) = code_blocks(CLIENT / "README.md", "slow-workers")
     Provider(hosts, """

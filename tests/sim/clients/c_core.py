@@ -48,6 +48,7 @@ PROTOTYPES = {
     "ph_core_set_load": (c_int, P, c_uint, ctypes.c_uint32), "ph_core_end": (None, P, TIME),
     "ph_to_all": (Address, P), "ph_missed": (c_uint64, P), "ph_core_missed": (c_uint64, P),
     "ph_core_outages": (c_uint64, P), "ph_core_set_slots": (None, P, c_uint),
+    "ph_core_set_queue_timeout": (None, P, TIME),
     "ph_core_hand_over": (c_int, P, TIME), "ph_core_fail": (c_int, P, P, c_char_p, P, TIME),
     "ph_core_last_capability": (c_char_p, P), "ph_core_last_provider": (IdValue, P),
     "ph_core_unreported": (SIZE, P), "ph_core_failure": (c_int, P),
@@ -172,7 +173,10 @@ class CCore:
         del self.requests[call.handle]
         if error != OK:
             name, delivered = self._failure(error, undelivered)
-            if not call.is_request or error == CLOSED:  # then only the event's detail tells
+            if name == "Failed" and b"queue timeout" in (failure := self._read(answer))[0]:
+                assert failure[1]["code"] == "overloaded"
+                name, delivered = "Rejected", False if "unbegun" in failure[1] else None
+            elif not call.is_request or error == CLOSED:  # then only the event's detail tells
                 delivered = False if undelivered else None
             call.fail(name, delivered)
         elif call.gathers:

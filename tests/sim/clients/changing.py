@@ -104,11 +104,14 @@ class ChangingHistory(History):
                 assert more is not False or provider not in takers, f"{call} was delivered"
             if call.timeout == LONG and call.process is self.asker and not self.had_silence and \
                     not self.steady.lapsed:
-                assert call.results[self.steady.id][0] == "ok", f"{call} has left out a provider"
+                outcomes = ("ok", "Failed") if self.steady.queue_timeout else ("ok",)
+                assert call.results[self.steady.id][0] in outcomes, \
+                    f"{call} has left out a provider"
 
     def check_waiting(self):
         for call in (call for call in self.world.calls if call.waits and call.outcome != "ok"):
-            has_failed = call.outcome == "Failed" and call.failure is not None
+            has_failed = call.outcome == "Rejected" or \
+                call.outcome == "Failed" and call.failure is not None
             if call.to == LATE and call.outcome != "Closed" and not has_failed and \
                     not self.late.lapsed:
                 assert call.timeout != LONG, f"{call} has ended with {call.outcome}"

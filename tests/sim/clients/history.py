@@ -221,8 +221,7 @@ class History:
             if call.is_request:
                 deadline = call.started_at + call.timeout
                 slack = SLACK + LOOK_SECONDS * bool(call.parts)
-                if call.outcome in ("ok", "Failed"):  # a slow reader takes parts that came in time
-                    slack += call.parts * call.part_pause
+                slack += call.parts_taken * call.part_pause  # these parts came in time
                 assert call.ended_at <= deadline + slack, f"{call} is late"
                 for at, _ in call.begun:  # the way there may take 0.11 s
                     assert at <= deadline + 0.12, f"{call} was begun when nobody waited for it"
@@ -251,6 +250,9 @@ class History:
                 assert call.outcome != "ok"
             elif call.outcome == "Failed" and call.failure is not None:
                 assert call.begun, f"{call} has failed without its handler"
+            elif call.outcome == "Rejected":
+                assert 0 < self.steady.queue_timeout <= call.ended_at - call.started_at, \
+                    f"{call} was rejected early"
             elif call.capability and any(each.id == call.to and each.gave_up_offer
                                          for each in self.providers):
                 pass  # that offer no longer exists

@@ -44,6 +44,7 @@ class World:
 
 class Process:
     lease = 0  # the seconds that it asks for; 0: the routers' default
+    queue_timeout = 0  # seconds; 0: none
 
     def __init__(self, world, core, offers, like, link):
         self.world, self.clock, self.offers = world, world.clock, offers
@@ -207,14 +208,14 @@ class SlottedProcess(Process):
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
-        self.most_running = 0
-
-    @property
-    def running(self):
-        return len(self.core.held)
+        self.running = self.most_running = 0  # requests
 
     def set_slots(self, slots):
         self.core.c.ph_core_set_slots(self.core.core, slots)
+
+    def set_queue_timeout(self, seconds):
+        self.queue_timeout = seconds
+        self.core.c.ph_core_set_queue_timeout(self.core.core, round(seconds * 1e6))
 
     def _settle(self):
         """A reply or an expired request may have freed a slot."""
@@ -225,4 +226,9 @@ class SlottedProcess(Process):
 
     def _handle(self, message):
         super()._handle(message)
+        self.running += message.wants_reply
         self.most_running = max(self.most_running, self.running)
+
+    def _answer(self, call, request, sent):
+        super()._answer(call, request, sent)
+        self.running -= request not in self.core.held

@@ -130,7 +130,8 @@ typedef struct ph_header {
 
 /* The header of a failure that has its code, such as "closed". See ph_fail_with(). */
 #define PH_CODE_HEADER "code"
-/* A failure has this header if the agent has closed before its program got the request. */
+/* A failure has this header if no program has started the request: its provider has closed, or has
+ * rejected it after its queue timeout. */
 #define PH_UNBEGUN_HEADER "unbegun"
 
 /* When a request that a provider may have begun goes to another one. */
@@ -184,9 +185,9 @@ typedef struct ph_identity {
     const char* secret_file;
     /* Gets the cause of PH_IDENTITY, the router's reason when it refuses or ends the registration,
      * why there is no connection to a gate (PH_GATE_REFUSED, or PH_NO_ANSWER if that may pass),
-     * how many messages ph_end() has not delivered, that ph_leave() has left requests unserved, and
-     * PH_CONFLICT at most once a second. Any thread may call it. It must return soon, and must not
-     * use the agent.
+     * how many messages ph_end() has not delivered, that ph_leave() has left requests unserved,
+     * that queued requests keep missing their deadlines (PH_FAILED), and PH_CONFLICT at most once a
+     * second. Any thread may call it. It must return soon, and must not use the agent.
      * A ph_agent makes one call at a time, with no library lock held. ph_open_as(), ph_end(),
      * ph_finish(), ph_close() and a refused change of offers wait for pending calls. The reason for
      * a final state arrives before the state. Beyond 64 pending calls, the oldest are dropped. */
@@ -417,6 +418,10 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms);
  * 0, the default: there is no limit, and each waiting ph_receive() call counts as a free slot. A
  * program that waits on ph_fd() therefore needs this call to get moved requests. */
 ph_error ph_set_slots(ph_agent* agent, unsigned slots);
+/* Rejects each request that has waited this long for ph_receive(): it fails with the code
+ * "overloaded" and PH_UNBEGUN_HEADER. Other messages stay. 0 or -1: no limit, the default. A
+ * program that waits on ph_fd() without ph_set_slots() always gets its last queued message. */
+ph_error ph_set_queue_timeout(ph_agent* agent, int timeout_ms);
 /* How many messages to all the agent has missed, also those that no message has followed yet. */
 uint64_t ph_agent_missed(ph_agent* agent);
 /* How often the agent has been unreachable for so long that publishers may have presumed it dead.
@@ -649,6 +654,8 @@ ph_error ph_core_drain(ph_core* core, uint64_t now);
 ph_error ph_core_hand_over(ph_core* core, uint64_t now);
 /* See ph_set_slots(). A reply frees a slot, so take the events again after it. */
 void ph_core_set_slots(ph_core* core, unsigned slots);
+/* See ph_set_queue_timeout(). In microseconds; 0: no limit. */
+void ph_core_set_queue_timeout(ph_core* core, uint64_t timeout);
 ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued);
 /* Returns a ticket like ph_core_request(). The data of the answer are an array of ph_provider. */
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now);

@@ -110,6 +110,8 @@ class Agent(Base):
     It is also called with an outage notice (see Missed), which `outages` counts.
     handlers_max: async handlers that run at a time; further messages wait, and their senders
     take turns. A waiting request moves to another provider that can start it.
+    queue_timeout: seconds that a request may wait for a handler. It is then rejected without
+    running, and its caller gets Failed with the code "overloaded". One-way messages stay.
     threads: handlers that are plain generators run in up to so many threads, and not in the loop.
     ordered: the handlers of one conversation run one at a time, in the order of its messages.
     Each handler runs in a copy of the context variables with which the agent was opened.

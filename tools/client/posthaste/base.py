@@ -58,7 +58,8 @@ class Base:
                  handlers_max: int = HANDLERS_MAX,
                  on_missed: Callable[[Missed], None] | None = None, threads: int = 0,
                  ca_file: FilePath | None = None, cert_file: FilePath | None = None,
-                 cert_key_file: FilePath | None = None, ordered: bool = False) -> None:
+                 cert_key_file: FilePath | None = None, ordered: bool = False,
+                 queue_timeout: float | None = None) -> None:
         if not routers:
             raise ValueError("specify at least one router")
         if mtu is not None and not MTU_MIN <= mtu <= MTU_MAX:
@@ -70,6 +71,8 @@ class Base:
             raise ValueError("port must be 0 to 65535")
         if handlers_max < 1:
             raise ValueError("handlers_max must be at least 1")
+        if queue_timeout is not None and not queue_timeout > 0:
+            raise ValueError("queue_timeout must be above 0 seconds, or None")
         if operator.index(threads) < 0:
             raise ValueError("threads must be at least 0")
         self._identity = identify(uuid.UUID(id) if isinstance(id, str) else id, key_file,
@@ -87,6 +90,7 @@ class Base:
         self._port, self._mtu = port, mtu
         self._addresses = with_files(routers, ca=ca_file, cert=cert_file, key=cert_key_file)
         self._handlers_max, self._threads, self._ordered = handlers_max, threads, ordered
+        self._queue_timeout = float(queue_timeout or 0)
         self._conversations_key = os.urandom(16)
         self._offers = Offers()
         self._connection: Connection | None = None
@@ -251,6 +255,7 @@ class Base:
             offers=(ctypes.c_char_p * (len(texts) + 1))(*texts), token=self._token,
             messages_max=offers.HELD_MAX, bytes_max=offers.HELD_BYTES_MAX, lease_ms=lease_ms,
             handlers_max=int(min(handlers_max, 2**31)), port=self._port, mtu=self._mtu,
+            queue_timeout=self._queue_timeout,
             wakes_for_messages=self._wakes_for_messages), Events(self), self._callbacks)
         self.state = "new"
         self._awaited.clear()

@@ -236,6 +236,8 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
     sub = add(serve)
     sub.add_argument("--parallel", type=number(int, 1, 10_000), default=4,
                      help="maximum number of concurrent commands (default: %(default)s)")
+    sub.add_argument("--queue-timeout", type=number(float, 0.001, 1e6), metavar="SECONDS",
+                     help="reject a request that has waited this long (default: no limit)")
     sub.add_argument("--handover", action="store_true",
                      help="at shutdown, move conversations to other providers")
     sub.add_argument("capability", help="NAME, NAME@PRIORITY*WEIGHT, or a pattern")
@@ -263,6 +265,7 @@ async def run(options: argparse.Namespace) -> None:
                   key_file=options.key_file, secret_file=options.secret_file,
                   ca_file=options.ca_file, cert_file=options.cert_file,
                   cert_key_file=options.cert_key_file,
+                  queue_timeout=options.queue_timeout if options.run is serve else None,
                   handlers_max=options.parallel if options.run is serve else HANDLERS_MAX)
     if options.run is serve:
         offer_command(agent, options)  # before it registers, so that a refusal ends the program

@@ -330,7 +330,7 @@ class Connection:
         if what in (native.GATE_REFUSED, native.NO_ANSWER):
             self.gate_causes[text.partition(": ")[0]] = text
         if what in (native.CONFLICT, native.IDENTITY, native.INVALID, native.GATE_REFUSED,
-                    native.NO_ANSWER):
+                    native.NO_ANSWER, native.FAILED):
             self._listener.notice_arrived(what, text)
             return
         self._reason = what, text

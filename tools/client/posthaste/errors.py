@@ -77,7 +77,8 @@ class Failed(PosthasteError):
     `code` is for programs. A handler chooses it by raising Failed, or by `message.fail()`. Else it
     is "exception", "no-handler", "closed", "cancelled", "undelivered", "unread" or "overloaded"; or
     "no-answer" or the name of a refusal if the handler's own call has failed. It is empty if the
-    other side gives none."""
+    other side gives none. `delivered` is False if no handler has started, as after a provider's
+    queue_timeout."""
 
     delivered = True
     code = ""

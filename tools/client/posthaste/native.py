@@ -60,6 +60,7 @@ class Settings(ctypes.Structure):
                 ("id", c_char_p), ("key", c_char_p), ("offers", ctypes.POINTER(c_char_p)),
                 ("make_bytes", c_void_p), ("token", c_uint64), ("messages_max", c_uint64),
                 ("bytes_max", c_uint64), ("handlers_max", c_uint64),
+                ("queue_timeout", ctypes.c_double),
                 ("lease_ms", ctypes.c_uint32), ("port", ctypes.c_uint16),
                 ("mtu", ctypes.c_uint16), ("wakes_for_messages", ctypes.c_bool)]
 

@@ -42,6 +42,7 @@ class Program(SlottedProcess):
         self.slots = (draws.shared["slots"] or "busy_pool" in draws) * bool(offers)
         if self.slots:
             self.set_slots(self.slots)
+        self.set_queue_timeout(draws.shared["queue_timeout"] or 0)
         if draws.value("binding"):
             self.core.serve_a_binding()
         if (load := draws.value("load")) is not None:

@@ -88,6 +88,17 @@ ph_error ph_set_slots(ph_agent* agent, unsigned slots) {
     return PH_OK;
 }
 
+ph_error ph_set_queue_timeout(ph_agent* agent, int timeout_ms) {
+    if (agent->transport.forked) {
+        return PH_FORKED;
+    }
+    pthread_mutex_lock(&agent->lock);
+    ph_core_set_queue_timeout(agent->core, timeout_ms > 0 ? (uint64_t)timeout_ms * MS : 0);
+    agent_work(agent, now_us());
+    pthread_mutex_unlock(&agent->lock);
+    return PH_OK;
+}
+
 ph_error ph_set_load(ph_agent* agent, unsigned per_mille, uint32_t queued) {
     if (agent->transport.forked) {
         return PH_FORKED;

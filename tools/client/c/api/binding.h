@@ -20,6 +20,7 @@ struct binding_settings {
     uint64_t token;                   /* for ph_binding_next_unattended() */
     uint64_t messages_max, bytes_max; /* of each account of the inbox */
     uint64_t handlers_max; /* 0: the program takes messages only when it can begin them */
+    double queue_timeout;  /* seconds; 0: none */
     uint32_t lease_ms;
     uint16_t port, mtu;
     bool wakes_for_messages;
@@ -233,4 +234,9 @@ void* ph_binding_long_data(struct binding* binding, uint64_t number);
 
 static inline uint64_t microseconds(double seconds) {
     return seconds >= 1e12 ? NEVER : seconds > 0 ? (uint64_t)(seconds * 1e6) : 0;
+}
+
+/* For ph_core_set_queue_timeout(). No positive time is rounded to "no limit". */
+static inline uint64_t queue_timeout_of(double seconds) {
+    return seconds > 0 ? latest(microseconds(seconds), 1) : 0;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "api/binding.h"
+#include "protocol/pool/pool.h"
 
 /* A call whose texts have been read. */
 struct arguments {
@@ -282,6 +283,7 @@ void ph_binding_hold(struct binding* binding, const uint8_t* key_bytes, int acco
     struct job* const job = job_find(core, &key.from, key.conversation, key.number);
     if (account == HOLD_QUEUED) {
         count_running(job, bytes < 0, now_us());
+        queue_timeout_hold(core, job, bytes > 0);
         account = FOR_HANDLERS;
     } else if (account == FOR_HANDLERS && job != NULL) {
         job->is_held = bytes > 0;

@@ -50,6 +50,7 @@ enum { ACCEPTS_TRACED_BATCHES = 16384 }; /* a flag of an ACK frame */
 enum {
     FOLLOWS = 1,       /* a redirect */
     ANSWERS_OFFER = 2, /* in an ack: the router knows these bits */
+    FREE_SLOT = 2,     /* in a reply: its sender has one. In a request: its caller expects one */
     SHARED = 4,        /* the frame begins a shared datagram */
     ASKS_AGAIN = 8,    /* in a request: its caller does, for a lost answer. In an answer: it must */
 };

@@ -55,6 +55,7 @@ ph_core* ph_core_new_with(const ph_options* options,
     list_clear(&core->moves.pools);
     list_clear(&core->moves.recalls);
     list_clear(&core->slots.occupied);
+    list_clear(&core->queue_timeout.held);
     list_clear(&core->handover.capabilities);
     stats_open(&core->stats);
     shares_open(&core->shares);
@@ -297,6 +298,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     next = earlier(next, reachability_due(core, now));
     next = earlier(next, arrivals_due(core));
     next = earlier(next, callers_due(core));
+    next = earlier(next, queue_timeout_due(core));
     next = earlier(next, backlog_due(core));
     next = earlier(next, stats_due(core));
     if (core->shares.contended) {

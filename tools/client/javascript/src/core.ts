@@ -67,6 +67,8 @@ export interface Settings {
   lease: number;
   mtu: number;
   handlersMax: number;
+  /** Milliseconds; Infinity: none. */
+  queueTimeout: number;
 }
 
 export const encoder = new TextEncoder();
@@ -184,7 +186,7 @@ export class Core {
     const id = this.exports.open(
       keep(cText(settings.routers)), settings.port, keep(cText(settings.id)),
       keep(cText(settings.name)), keep(new Uint8Array(offers.buffer)), keep(pair), Number(!!key),
-      Number(!!secret), settings.lease, settings.mtu, settings.handlersMax);
+      Number(!!secret), settings.lease, settings.mtu, settings.handlersMax, settings.queueTimeout);
     kept.forEach((at) => this.exports.free(at));
     return id === 0 ? undefined : idText(this.view(id, 16));
   }

@@ -59,13 +59,17 @@ export class Session implements Listener {
     if (id && !UUID.test(id)) throw new IdentityError(`"${id}" is not a UUID`);
     if (encoder.encode(name).length > 255) throw new RangeError("a name is limited to 255 bytes");
     if (query && typeof query !== "function") throw new TypeError("query must be a function");
+    const queueTimeout = options.queueTimeout ?? Infinity;
+    if (typeof queueTimeout !== "number" || !(queueTimeout > 0)) {
+      throw new RangeError("queueTimeout must be a number of milliseconds above 0");
+    }
     const [list] =
       await Promise.all([network.prepare(routers, query), core.load(network.imports())]);
     for (const [text, handler] of Object.entries(serve)) {
       this.handlers.offered.set(core.offerName(text), handler);
     }
     const opened = core.open({
-      routers: list, id, name, offers: Object.keys(serve),
+      routers: list, id, name, offers: Object.keys(serve), queueTimeout,
       port: integer("port", port, 0, 65_535),
       lease: integer("lease", options.lease ?? 0, 0, 2 ** 32 - 1),
       mtu: mtu === null ? 0 : integer("mtu", mtu, 1280, 9216),
@@ -139,6 +143,7 @@ export class Session implements Listener {
     if (what === Code.Conflict && onConflict) tell(() => onConflict(text));
     else if (what === Code.Conflict) this.warn(`conflict for the id ${this.id}: ${text}`);
     else if (what === Code.Identity && this.id) this.warn(`${text}; the previous secret is used`);
+    else if (what === Code.Failed) this.warn(text);
     else if (what === Code.GateRefused && !this.#failsAtRefusal) this.warn(text);
   }
 

@@ -68,6 +68,11 @@ export interface OpenOptions extends WaitOptions {
    * without a conversation move to a provider with a free slot.
    */
   handlersMax?: number;
+  /**
+   * Milliseconds that a request may wait for a handler; no limit by default. It is then rejected
+   * without running, and its caller gets `Failed` with the code "overloaded". Other messages stay.
+   */
+  queueTimeout?: number;
   /** The handlers of one conversation run one at a time, in the order of its messages. */
   ordered?: boolean;
   onState?: (state: State, cause?: PosthasteError) => void;

@@ -32,7 +32,8 @@ const ph_id* agent_open(const char* routers,
                         bool has_secret,
                         uint32_t lease_ms,
                         uint16_t mtu,
-                        size_t handlers_max) {
+                        size_t handlers_max,
+                        double queue_timeout_ms) {
     ph_options options = {.name = name, .capabilities = offers, .lease_ms = lease_ms, .mtu = mtu};
     ph_host host = {
         .crypto = {host_random, host_sha256, host_hmac, host_sign, host_x25519, host_siphash, NULL},
@@ -51,6 +52,7 @@ const ph_id* agent_open(const char* routers,
     core->inbox.messages_max = MESSAGES_MAX;
     core->inbox.bytes_max = MESSAGE_BYTES_MAX;
     core->inbox.handlers_max = handlers_max;
+    ph_core_set_queue_timeout(core, queue_timeout_of(queue_timeout_ms / 1000));
     core->room = (struct room){.destination_bytes = SIZE_MAX, .receipts = POSTS_MAX};
     the_agent.connection.core = core;
     core->registration.reachability.suspended_us = suspended_us;

@@ -3,6 +3,7 @@
 #include "protocol/arrivals/arrivals.h"
 #include "protocol/common/common.h"
 #include "protocol/feedback/feedback.h"
+#include "protocol/pool/pool.h"
 #include "protocol/registration/registration.h"
 #include "protocol/stats/stats.h"
 #include "protocol/transport/transport.h"
@@ -81,6 +82,10 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
     if (arrival->message == NULL && (arrival->name = offers_name_of(core, frame)) == NULL) {
         arrival->name = "";
         return PH_UNKNOWN_CAPABILITY;
+    }
+    if (arrival->message == NULL && (frame->marks & FREE_SLOT) != 0 &&
+        frame->performative == REQUEST && !slots_are_open(core, arrival->name)) {
+        return DRAINING;
     }
     if (arrival->name[0] == 0 && !same_id(&frame->to, &core->id) &&
         !accepts_unoffered(core, frame)) {
@@ -220,13 +225,15 @@ static bool add_job(ph_core* core, struct arrival* request) {
     return job != NULL;
 }
 
-/* The request of a basic caller needs a job only to pass its priority on to the answer. A binding
- * adds one in any case. Without memory, the answer has normal priority. */
-static void remember_priority(ph_core* core, const struct arrival* request) {
+/* The request of a basic caller needs a job only for the queue timeout, or to pass its priority on
+ * to the answer. A binding adds one in any case. Without memory, it has neither. */
+static void add_basic_job(ph_core* core, const struct arrival* request) {
     const struct frame* const frame = &request->frame;
-    if (frame->priority != PH_MESSAGE_NORMAL && !core->for_binding &&
+    const bool is_timed = core->queue_timeout.limit != 0;
+    if ((is_timed || (frame->priority != PH_MESSAGE_NORMAL && !core->for_binding)) &&
         job_find(core, &frame->from, frame->conversation, frame->number) == NULL) {
-        job_add(core, path_of(request->sender), request->message, NEVER);
+        struct job* const job = job_add(core, path_of(request->sender), request->message, NEVER);
+        block_of(request->message)->job = is_timed ? job_hold(job) : NULL;
     }
 }
 
@@ -254,7 +261,7 @@ bool inbox_accept(ph_core* core, struct arrival* arrival) {
         return false;
     }
     if (frame->performative == REQUEST && !has_job) {
-        remember_priority(core, arrival);
+        add_basic_job(core, arrival);
     }
     if (arrival->name[0] != 0 && same_id(&frame->to, &core->id)) {
         arrival->message->to = offers_id_of(core, arrival->name);
@@ -267,6 +274,7 @@ bool inbox_accept(ph_core* core, struct arrival* arrival) {
         accept_part(core, arrival);
     } else {
         struct stored_list kept = {NULL, NULL};
+        path_of(arrival->sender)->free_slots.is_announced = (frame->marks & FREE_SLOT) != 0;
         inbox_add(core, arrival->sender, &kept, sort_message(core, arrival->message, &kept));
     }
     return true;

@@ -79,12 +79,14 @@ ph_error reply_start(ph_core* core,
         data = job->collected;
         bytes = job->collected_bytes;
     }
+    const bool announces_slot = performative == INFORM && slots_may_announce(core, job);
     count_end(job, performative == FAILURE, now);
     const ph_address to = ph_to_agent(request->from);
     struct delivery* const answer =
         delivery_new(AN_ANSWER, &to, data, bytes, job != NULL && job->extended ? headers : NULL);
     if (answer != NULL) {
         answer->performative = performative;
+        answer->route.has_slot_mark = announces_slot;
     }
     if (job != NULL) {
         job_drop_collected(core, job);

@@ -3,6 +3,7 @@
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
+#include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
 static const uint64_t kCancel = 5000 * MS; /* for how long a cancellation is repeated */
@@ -140,7 +141,7 @@ uint64_t request_start(ph_core* core,
         request->deadline = later(now, call->timeout);
         request->stream = stream;
     }
-    if (request != NULL && delivery_start(core, request)) {
+    if (request != NULL && pool_start(core, request)) {
         return ticket;
     }
     if (stream != NULL) {

@@ -78,6 +78,8 @@ void count_discard(struct job* job, uint64_t now);
 /* Its handler has ended. Past its deadline it has failed, unless it was cancelled. */
 void count_end(struct job* job, bool failed, uint64_t now);
 
+/* It has exceeded the queue timeout. */
+void count_rejected(struct job* job, uint64_t now);
 /* Counts it as completed, while its handler may go on. */
 void count_completed(struct job* job, bool failed, uint64_t now);
 /* It has expired, or its caller has cancelled it. It counts as running until its handler ends. */
@@ -157,6 +159,7 @@ ph_message* message_in(struct block* block,
 ph_message* message_new(const struct frame* frame, const char* capability, size_t bytes);
 ph_message* message_copy(const struct frame* frame, const char* capability);
 /* A message from nobody, for an event. */
+void message_remove_header(ph_message* message, const char* name);
 ph_message* message_of_text(const char* capability, const void* data, size_t bytes);
 struct job* job_hold(struct job* job);
 /* Any thread. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Counts each request as queued, then as running, at most once as completed, and at most once
- * as expired or cancelled. */
+ * as expired, cancelled or rejected. */
 #include "protocol/common/common.h"
 
 static const uint64_t kBucketLimits[DURATION_BUCKETS] = {
@@ -56,6 +56,13 @@ void count_discard(struct job* job, uint64_t now) {
         count_abandonment(job, false, now);
         --*gauge_of(&job->count);
         job->count.offer = NULL;
+    }
+}
+
+void count_rejected(struct job* job, uint64_t now) {
+    if (is_counted(job)) {
+        ++job->count.offer->abandoned.rejected;
+        count_discard(job, now);
     }
 }
 

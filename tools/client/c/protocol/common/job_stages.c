@@ -2,13 +2,30 @@
 /* Tracks how far each accepted request is, and what its caller is told of the queue. */
 #include "protocol/common/common.h"
 
-static const uint64_t kFastQueue = 1000 * MS; /* replaces QUEUED_MS in a queue that moves fast */
+/* A request is reported as queued after this wait. A free slot takes it sooner. */
+static const uint64_t kQueued = 1 * MS;
+static const uint64_t kFastQueue = 1000 * MS;   /* replaces kQueued in a queue that moves fast */
+static const uint64_t kMissesLast = 60000 * MS; /* a longer gap restarts their count */
+
+/* Only a wait of half its time counts, since a queue timeout does not help a slow handler. */
+static void note_missed_deadline(ph_core* core, const struct job* job) {
+    struct queue_timeout* const state = &core->queue_timeout;
+    if (job->stage == JOB_QUEUED ||
+        (is_running(job) && job->started_at > job->came_at + (job->deadline - job->came_at) / 2)) {
+        state->misses = core->now < state->missed_at + kMissesLast ? state->misses + 1 : 1;
+        state->missed_at = core->now;
+    }
+}
 
 static void leave_stage(ph_core* core, struct job* job) {
     list_remove(&job->in_stage);
+    if (core->now >= job->deadline) {
+        note_missed_deadline(core, job);
+    }
     if (job->stage == JOB_QUEUED) {
         --job->caller->queue.counts[job->account];
         --core->backlog.jobs;
+        core->backlog.has_news |= job->key.number == job->caller->queue.told_status;
     } else if (job->stage == JOB_IN_SLOT) {
         share_return(core, job->caller, HANDLERS, 1);
     } else if (job->stage == JOB_RECALLED) {
@@ -41,10 +58,15 @@ const struct job* queue_head(const struct sender* caller, unsigned account) {
     return list_is_empty(jobs) ? NULL : OWNER(jobs->next, struct job, in_stage);
 }
 
+/* The starts since the last look count too, since a burst is reported before the next one. */
+static bool is_fast_queue(const struct backlog* all, uint64_t now) {
+    return (all->moves_fast && now < all->looked_at + QUEUED_MS * MS) ||
+           (all->started > 1 && all->started * MS >= now - all->looked_at);
+}
+
 uint64_t queue_status(const ph_core* core, const struct sender* caller) {
-    const bool is_fast =
-        core->backlog.moves_fast && core->now < core->backlog.looked_at + QUEUED_MS * MS;
-    const uint64_t wait = is_fast ? kFastQueue : core->offers.draining ? 0 : QUEUED_MS * MS;
+    const bool is_fast = is_fast_queue(&core->backlog, core->now);
+    const uint64_t wait = is_fast ? kFastQueue : core->offers.draining ? 0 : kQueued;
     for (unsigned account = 0; account < ACCOUNTS; ++account) {
         const struct job* const head = queue_head(caller, account);
         if (head != NULL && core->now >= head->came_at + wait && !is_listed(&head->unreported)) {

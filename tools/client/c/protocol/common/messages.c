@@ -136,6 +136,18 @@ const char* ph_header_value(const ph_message* message, const char* name) {
     return NULL;
 }
 
+void message_remove_header(ph_message* message, const char* name) {
+    const char* const value = ph_header_value(message, name);
+    if (value != NULL) {
+        size_t* const header_bytes = &block_of(message)->header_bytes;
+        const char* const end = (const char*)message->data + message->bytes + *header_bytes;
+        const char* const next = strchr(value, 0) + 1;
+        char* const first = (char*)value - strlen(name) - 1;
+        memmove(first, next, (size_t)(end - next));
+        *header_bytes -= (size_t)(next - first);
+    }
+}
+
 bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]) {
     return trace_to_text(&block_of(message)->trace, text);
 }

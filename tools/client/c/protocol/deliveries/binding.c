@@ -57,6 +57,11 @@ void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiv
     }
 }
 
+void request_send_to_slot(ph_core* core, struct delivery* request, const ph_id* provider) {
+    request->route.has_slot_mark = provider != NULL && core->registration.takes_marks;
+    delivery_send(core, request, provider);
+}
+
 bool probe_start(ph_core* core, struct delivery* probe) {
     assert(is_probe(probe) && probe->sequence == NULL);
     if (!delivery_enter(core, probe)) {
@@ -127,6 +132,7 @@ void delivery_unbind(ph_core* core, struct delivery* delivery) {
         list_remove(&delivery->place.link);
     }
     flight_discard(core, delivery);
+    delivery->route.has_slot_mark = false;
     delivery->fragments.mode = SEND_ALL;
     if (delivery->path != NULL) {
         leave_path(core, delivery);

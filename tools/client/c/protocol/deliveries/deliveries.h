@@ -8,6 +8,9 @@
 void join_path(struct delivery* delivery, struct path* path);
 /* Begins to send it to an agent; NULL: to its capability. A batch must fit that agent. */
 void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver);
+/* The same for a request whose provider is expected to have a free slot. That provider may decline
+ * it, and then the router selects another. */
+void request_send_to_slot(ph_core* core, struct delivery* request, const ph_id* provider);
 /* Takes over the probe. False: no memory. */
 bool probe_start(ph_core* core, struct delivery* probe);
 /* Starts a FINDER and takes it over. The message waits for it. */
@@ -42,6 +45,16 @@ void caller_ping(ph_core* core, struct path* peer);
 /* Has a receiver drop the fragments of a message that it will not get. NULL: the provider of its
  * conversation. */
 void release_fragments(ph_core* core, const struct delivery* delivery, const ph_id* agent);
+
+/* --- last_retries.c --- */
+/* Whether the request has no further retry, and its capability's providers have queues. */
+bool last_retry_must_wait(const ph_core* core, const struct delivery* request);
+/* Call it after delivery_reset(). The request's timer ends the wait. */
+void last_retry_wait(ph_core* core, struct delivery* request);
+/* Ends the wait. NULL: the router selects the provider. */
+void last_retry_send(ph_core* core, struct delivery* request, const ph_id* provider);
+/* Sends the requests that must fail if their capability has no provider. */
+void last_retries_give_up(ph_core* core, struct pool* pool);
 
 /* --- batch_cutting.c --- */
 enum { ALONE_MS = 10000 }; /* without packs, after a provider or a policy has taken none */

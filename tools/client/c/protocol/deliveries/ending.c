@@ -251,6 +251,9 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
         assert(delivery->sequence->users != 0);
         --delivery->sequence->users;
     }
+    if (answer != NULL && answer->performative == FAILURE && delivery->copies.maybe_elsewhere) {
+        message_remove_header(answer, PH_UNBEGUN_HEADER); /* an earlier provider may have run it */
+    }
     if (answer != NULL && answer->performative == FAILURE &&
         ph_header_value(answer, kForbiddenHeader) != NULL) {
         ph_free(answer);

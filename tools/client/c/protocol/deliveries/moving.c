@@ -58,6 +58,8 @@ void deliveries_move(
     for (struct delivery* delivery; (delivery = take_picked(picked)) != NULL;) {
         if (delivery->state != ENDED && delivery->sequence != NULL) {
             sequence_advance(core, delivery->sequence);
+        } else if (delivery->state != ENDED && last_retry_must_wait(core, delivery)) {
+            last_retry_wait(core, delivery);
         } else if (delivery->state != ENDED) {
             delivery_dispatch(core, delivery, same ? &gone->id : NULL);
         }

@@ -91,6 +91,11 @@ static void conclude(ph_core* core, struct search* search) {
     delivery->search.state = NOT_SEARCHED;
     delivery->copies.open = 0;
     delivery->copies.maybe_elsewhere = true; /* a provider that has left may have had it */
+    if (found_gone && last_retry_must_wait(core, delivery)) {
+        delivery_reset(core, delivery);
+        last_retry_wait(core, delivery);
+        return;
+    }
     if (selects_again) {
         delivery_reset(core, delivery);
         delivery_send(core, delivery, NULL);

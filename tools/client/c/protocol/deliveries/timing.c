@@ -86,6 +86,8 @@ static void wake(ph_core* core, struct delivery* delivery) {
     }
     if (now >= delivery->retry.at && (delivery->state == BACKING_OFF || delivery->state == KEPT)) {
         delivery_resend(core, delivery, true);
+    } else if (now >= delivery->retry.at && delivery->state == WAITING) {
+        last_retry_send(core, delivery, NULL);
     } else if (now >= delivery->retry.at) {
         if (delivery->state == REPEATING && !is_direct(delivery) && !is_redirected(delivery)) {
             outage_check(core, delivery);

@@ -154,8 +154,8 @@ void reports_answered(ph_core* core,
                       struct path* peer,
                       ph_message* answer) {
     peer->sender.was_called = true;
-    if (request->state == IN_HAND && answer != NULL && answer->performative == INFORM) {
-        pool_replied(core, request);
+    if (request->state != WAITING && answer != NULL && answer->performative == INFORM) {
+        pool_replied(core, request, peer);
     }
     if (request->state != WAITING) {
         request->path->trip.basic = peer->basic;

@@ -276,6 +276,14 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) 
     }
 }
 
+/* Whether the error concerns the provider that this caller has chosen, and its only copy. */
+static bool refuses_chosen_slot(const struct delivery* delivery, const struct frame* error) {
+    return delivery->role == A_REQUEST && delivery->route.has_slot_mark &&
+           !is_redirected(delivery) && attempt_of(error) != 0 &&
+           delivery->copies.open == 1U << attempt_of(error) &&
+           (error->performative <= PH_NO_PROVIDER || error->performative == PH_FORBIDDEN);
+}
+
 void errors_frame(ph_core* core, const struct frame* frame) {
     if (frame->performative == RATE_LIMITED) {
         throttle_pause(core, frame);
@@ -291,6 +299,15 @@ void errors_frame(ph_core* core, const struct frame* frame) {
     }
     const unsigned attempt = attempt_of(frame);
     const ph_error code = frame->performative;
+    if (refuses_chosen_slot(delivery, frame)) {
+        struct path* const provider = delivery->path;
+        struct link picked;
+        list_clear(&picked);
+        list_append(&picked, &delivery->picked);
+        provider->free_slots.count = delivery->copies.open = 0;
+        deliveries_move(core, &picked, provider, code, false);
+        return;
+    }
     if (verdicts_error(core, delivery, frame)) {
         return;
     }

@@ -9,6 +9,7 @@ enum { NOTICES_PER_LOOK = 64 }; /* the other callers learn it from the ACKs of t
 
 static const uint64_t kSelected = 500 * MS; /* for a request to follow its probe */
 static const uint64_t kLook = 25 * MS;
+static const uint64_t kNoticeGap = 5 * MS;       /* bounds the notices of a queue that moves fast */
 static const uint64_t kSweepPerJob = 5;          /* microseconds between two sweeps of a queue */
 static const uint64_t kLinger = 1000 * MS;       /* a caller repeats its recall sooner */
 static const uint64_t kHandoverStart = 500 * MS; /* for callers to take the queued requests */
@@ -195,12 +196,26 @@ static bool has_news_for(const ph_core* core, const struct sender* caller) {
              (core->handover.is_active || queue->told_status > NONE_QUEUED)));
 }
 
+static void tell_callers(ph_core* core) {
+    struct backlog* const all = &core->backlog;
+    all->needs_look = all->has_news = false;
+    unsigned notices = 0;
+    for (struct link* at = core->callers.all.next; at != &core->callers.all; at = at->next) {
+        struct sender* const caller = OWNER(at, struct sender, calling);
+        if (has_news_for(core, caller) && ++notices <= NOTICES_PER_LOOK) {
+            const struct job* const oldest = OWNER(caller->unanswered.next, struct job, unanswered);
+            const struct frame notice = ack_frame_for(core, path_of(caller), oldest->priority);
+            output_frame(core, &notice);
+        }
+        all->needs_look |= notices > NOTICES_PER_LOOK || queue_status(core, caller) > NONE_QUEUED;
+    }
+    all->told_at = core->now;
+}
+
 static void look(ph_core* core) {
     struct backlog* const all = &core->backlog;
     const bool has_free_slot = slots_count_free(core) != 0;
     all->moves_fast = all->started * MS >= core->now - all->looked_at;
-    all->needs_look = false;
-    unsigned notices = 0;
     for (struct link* at = core->callers.all.next; at != &core->callers.all; at = at->next) {
         struct sender* const caller = OWNER(at, struct sender, calling);
         if (core->now >= caller->queue.sweep_at) {
@@ -211,13 +226,8 @@ static void look(ph_core* core) {
             core->now >= head->came_at + QUEUED_MS * MS) {
             core->slots.is_stalled = core->slots.is_stalled || inbox_has_next(core, FOR_HANDLERS);
         }
-        if (has_news_for(core, caller) && ++notices <= NOTICES_PER_LOOK) {
-            const struct job* const oldest = OWNER(caller->unanswered.next, struct job, unanswered);
-            const struct frame notice = ack_frame_for(core, path_of(caller), oldest->priority);
-            output_frame(core, &notice);
-        }
-        all->needs_look |= notices > NOTICES_PER_LOOK || queue_status(core, caller) > NONE_QUEUED;
     }
+    tell_callers(core);
     all->started = 0;
     all->looked_at = core->now;
 }
@@ -233,6 +243,9 @@ uint64_t backlog_due(ph_core* core) {
     }
     if (core->now >= all->looked_at + kLook) {
         look(core);
+    } else if (all->has_news && core->now >= all->told_at + kNoticeGap) {
+        tell_callers(core);
     }
-    return earlier(next, all->looked_at + kLook);
+    return earlier(earlier(next, all->looked_at + kLook),
+                   all->has_news ? all->told_at + kNoticeGap : NEVER);
 }

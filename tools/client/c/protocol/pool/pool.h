@@ -45,21 +45,47 @@ void signal_respond(ph_core* core,
 bool recall_was_tried(const struct delivery* request);
 /* `target` gets the request; NULL: the router selects a provider. */
 void recall_start(ph_core* core, struct delivery* request, const ph_id* target);
-/* Returns the request, or NULL if the response is late. */
-struct delivery* recall_responded(ph_core* core, struct path* peer, const struct signal* response);
+/* Returns the request, or NULL if the response is late. Sets `unused_target` if the request stays.
+ */
+struct delivery* recall_responded(ph_core* core,
+                                  struct path* peer,
+                                  const struct signal* response,
+                                  ph_id* unused_target);
 uint64_t recalls_due(ph_core* core);
 
-/* --- slot_search.c: the caller looks for a free slot --- */
+/* --- remote_queues.c: the caller's queued requests --- */
 
 /* A provider has accepted the request. */
 void pool_accepted(ph_core* core, struct delivery* request);
-/* Its provider has replied successfully, and so has freed a slot. */
-void pool_replied(ph_core* core, const struct delivery* request);
 /* A receiver has acknowledged further fragments of a message. */
 void pool_upload_progressed(ph_core* core, const struct delivery* upload);
-/* The first takes an ACK frame's flags, before its entries. The second takes its queue status and
- * any signal, after them. */
+/* Takes an ACK frame's flags, before its entries. */
 void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame);
+/* Takes an ACK frame's queue status. Returns the pool of the request that it names, or NULL. */
+struct pool* pool_take_status(ph_core* core, struct path* peer, const struct frame* frame);
+/* The request that gets the next free slot: a last retry, or else a queued one. May be NULL. */
+struct delivery* pool_next_request(const ph_core* core, struct pool* pool);
+
+/* --- free_slots.c: the slots that providers have announced to the caller --- */
+
+void free_slot_add(const ph_core* core, struct pool* pool, struct path* peer);
+/* Uses up a slot that the request may get without a probe, and returns its provider, or NULL. */
+struct path* free_slot_take(const ph_core* core, struct pool* pool, const struct delivery* request);
+/* The same for a slot of any age, which a probe must confirm. */
+struct path* free_slot_take_any(struct pool* pool);
+/* Like delivery_start(), but prefers an announced slot while other providers have queues. */
+bool pool_start(ph_core* core, struct delivery* request);
+
+/* The provider has accepted the request. If the router has sent it there, it takes a slot too. */
+static inline void free_slot_note_use(const struct delivery* request, struct path* peer) {
+    peer->free_slots.count -= !request->route.has_slot_mark && peer->free_slots.count != 0 ? 1 : 0;
+}
+
+/* --- slot_search.c: the caller moves requests to free slots --- */
+
+/* The provider has replied successfully. */
+void pool_replied(ph_core* core, const struct delivery* request, struct path* peer);
+/* Takes an ACK frame's queue status and any signal, after its entries. */
 void pool_ack_frame(ph_core* core, struct path* peer, const struct frame* frame);
 uint64_t pools_due(ph_core* core);
 
@@ -74,12 +100,22 @@ void slots_occupy(ph_core* core, const struct stored* messages);
 size_t slots_count_free(ph_core* core);
 /* The program replies to the job, which may be NULL. */
 void slots_note_reply(ph_core* core, struct job* job, enum reply_kind reply);
+/* Whether a successful reply to the job announces a free slot. The job may be NULL. */
+bool slots_may_announce(const ph_core* core, const struct job* job);
+/* Whether callers may send requests for this capability past the router's selection. */
+bool slots_are_open(ph_core* core, const char* capability);
 /* A moved request is still arriving, so the slots that were promised stay reserved. */
 void slots_renew_promise(ph_core* core);
 void slots_probed(ph_core* core,
                   struct sender* caller,
                   const struct frame* probe,
                   struct signal signal);
+
+/* --- queue_timeout.c: the provider rejects requests that have waited too long --- */
+
+/* A binding queues the job behind its conversation, or starts it. The job may be NULL. */
+void queue_timeout_hold(ph_core* core, struct job* job, bool is_held);
+uint64_t queue_timeout_due(ph_core* core);
 
 /* --- handover.c: a draining provider gives up its conversations --- */
 

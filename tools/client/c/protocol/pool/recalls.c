@@ -12,6 +12,7 @@ enum { SENDS_PER_TICK = 16, LOOKS_PER_TICK = 256 };
 static const uint64_t kTick = 10 * MS;
 static const uint64_t kWaitMax = 250 * MS;     /* between two copies, or one RTO */
 static const uint64_t kTargetLasts = 250 * MS; /* plus one RTO; later the target may have died */
+static const uint64_t kLateLasts = 5000 * MS;  /* for so long the tail of a queue moves first */
 
 bool recall_was_tried(const struct delivery* request) {
     return is_being_recalled(request) || request->mobility.kept_by == request->path->incarnation;
@@ -44,7 +45,6 @@ void recall_start(ph_core* core, struct delivery* request, const ph_id* target) 
     if (target != NULL) {
         recall->target = *target;
         recall->target_until = core->now + kTargetLasts + path_timeout(core, request->path);
-        request->path->queue.awaits_recall = true;
         send_recall(core, recall);
     }
 }
@@ -58,10 +58,13 @@ static void move_standalone(ph_core* core, struct delivery* request, const ph_id
     delivery_unindex(core, request);
     request->conversation = random_id(core);
     delivery_index(core, request);
-    delivery_send(core, request, target);
+    request_send_to_slot(core, request, target);
 }
 
-struct delivery* recall_responded(ph_core* core, struct path* peer, const struct signal* response) {
+struct delivery* recall_responded(ph_core* core,
+                                  struct path* peer,
+                                  const struct signal* response,
+                                  ph_id* unused_target) {
     struct delivery* const request = request_in_hand(core, response->number, peer);
     if (request == NULL || request->conversation != response->conversation ||
         !is_being_recalled(request)) {
@@ -71,6 +74,10 @@ struct delivery* recall_responded(ph_core* core, struct path* peer, const struct
     delivery_forget_recall(request);
     if (response->kind == NOT_RECALLED || has_parts(request)) {
         request->mobility.kept_by = peer->incarnation;
+        peer->queue.recalls_late_until = core->now + kLateLasts;
+        if (core->now < recall.target_until) {
+            *unused_target = recall.target;
+        }
         if (request->sequence != NULL) {
             sequence_advance(core, request->sequence);
         }

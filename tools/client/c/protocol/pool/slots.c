@@ -107,11 +107,25 @@ void slots_note_reply(ph_core* core, struct job* job, enum reply_kind reply) {
     }
 }
 
+static bool is_selectable(const ph_core* core) {
+    return !core->closing && !core->leaving && !core->offers.draining && !core->slots.is_drained;
+}
+
+bool slots_are_open(ph_core* core, const char* capability) {
+    return is_selectable(core) && offers_cover(&core->offers.wanted, capability);
+}
+
+/* A pattern stands by once any agent offers the name itself, which only the router knows. */
+bool slots_may_announce(const ph_core* core, const struct job* job) {
+    return job != NULL && job->extended && !job->is_turn && job->count.offer != NULL &&
+           !job->count.offer->is_pattern && core->inbox.account[FOR_HANDLERS].senders == 0 &&
+           is_selectable(core) && core->registration.takes_marks;
+}
+
 static bool wants_requests(ph_core* core, const struct sender* caller, const struct frame* probe) {
     const char* const name = offers_name_of(core, probe);
-    if (core->closing || core->leaving || core->offers.draining || core->slots.is_drained ||
-        core->slots.is_stalled || (probe->flags & REPEATED) != 0 || name == NULL ||
-        !offers_cover(&core->offers.wanted, name)) {
+    if (core->slots.is_stalled || (probe->flags & REPEATED) != 0 || name == NULL ||
+        !slots_are_open(core, name)) {
         return false;
     }
     const ph_id capability = offers_id_of(core, name);

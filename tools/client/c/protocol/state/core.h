@@ -65,6 +65,7 @@ struct ph_core {
     struct inbox inbox;
     struct moves moves;
     struct backlog backlog;
+    struct queue_timeout queue_timeout;
     struct slots slots;
     struct health health;
     struct handover handover;

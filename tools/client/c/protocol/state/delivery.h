@@ -24,7 +24,7 @@ enum ONE_BYTE role {
 
 /* It is changed only by delivery_set_state(). */
 enum ONE_BYTE delivery_state {
-    WAITING,     /* for its turn in the sequence, for its lead, or for its FINDER */
+    WAITING,     /* for its turn in the sequence, its lead, its FINDER, or a free slot */
     SENDING,     /* has frames to send, or on their way */
     BACKING_OFF, /* was refused; its timer puts it back into the window */
     REPEATING,   /* its timer repeats the first frame, outside the window */
@@ -45,7 +45,8 @@ struct route {
     /* Of a FINDER. In an outage it is optional: its message can also be sent without it. */
     enum ONE_BYTE { PROBE_REQUIRED, PROBE_OPTIONAL } need;
 
-    bool overdue; /* it is counted in the outage of its path */
+    bool overdue;       /* it is counted in the outage of its path */
+    bool has_slot_mark; /* its frames have the bit FREE_SLOT */
     struct link in_path, ready;
     struct delivery* probe; /* the FINDER that it waits for; of a FINDER: the one that waits */
     ph_id last_receiver;    /* for errors, once it has left that agent's path; nil: unknown */
@@ -320,6 +321,15 @@ static inline bool has_parts(const struct delivery* request) {
 static inline bool is_repeatable(const struct delivery* delivery) {
     return !may_have_arrived(delivery) ||
            (delivery->repeat != PH_NEVER && has_repeats(delivery) && !has_parts(delivery));
+}
+
+static inline unsigned strategy_of(const struct delivery* request) {
+    return (unsigned)(request->to.addressing >> 4) % STRATEGIES;
+}
+
+/* NULL: no provider has accepted a request with this capability and strategy. */
+static inline struct pool* pool_of(const struct delivery* request) {
+    return request->origin->pools[strategy_of(request)];
 }
 
 /* Whether its provider has accepted it no earlier than its oldest queued request. */

@@ -110,7 +110,7 @@ struct stored {
 struct block {
     atomic_uint messages;           /* that were not freed yet */
     struct request_count* requests; /* if it has a request */
-    struct job* job;                /* of that, if its caller has the flag EXTENDED */
+    struct job* job;                /* of that; a basic caller's only with a queue timeout */
     struct offer_stats* stats;      /* of its requests; valid only while they are queued */
     size_t header_bytes;            /* behind the data of its only message */
     uint64_t missed;                /* before its first message */

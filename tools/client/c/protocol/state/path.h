@@ -163,6 +163,7 @@ struct path {
     size_t in_hand; /* requests */
     struct delivery* ping;
     struct remote_queue queue;      /* of a provider */
+    struct free_slots free_slots;   /* of a provider */
     struct pool* pools[STRATEGIES]; /* of a capability; NULL until a request is accepted */
 
     struct sender sender;

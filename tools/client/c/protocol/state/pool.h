@@ -5,8 +5,8 @@
 #include "protocol/base/containers.h"
 
 enum {
-    QUEUED_MS = 50,     /* a request that has waited this long may move */
-    QUEUE_TOLD_MS = 80, /* by then its provider has told the caller */
+    QUEUED_MS = 50,     /* providers of release 1.3.0 report a request that has waited this long */
+    QUEUE_TOLD_MS = 80, /* by then any provider has told the caller */
 };
 
 /* --- caller --- */
@@ -15,24 +15,37 @@ enum {
 struct remote_queue {
     enum { QUEUE_UNKNOWN, QUEUE_EMPTY, QUEUE_OCCUPIED } state;
 
-    uint16_t flags;       /* IS_DRAINING and HANDS_OVER */
-    bool head_is_for_id;  /* requests to an id may have a queue of their own */
-    bool awaits_recall;   /* no ACK frame has arrived since the last recall */
-    uint64_t head_at;     /* `accepted_at` of the oldest queued request */
-    uint64_t accepted_at; /* of the newest request */
+    uint16_t flags;              /* IS_DRAINING and HANDS_OVER */
+    bool head_is_for_id;         /* requests to an id may have a queue of their own */
+    uint64_t recalls_late_until; /* a request has recently started before its recall arrived */
+    uint64_t head_at;            /* `accepted_at` of the oldest queued request */
+    uint64_t accepted_at;        /* of the newest request */
+};
+
+/* The slots that a provider's replies have announced, and that this caller has not used. */
+struct free_slots {
+    struct link link; /* in the pool of the last such reply */
+    unsigned count;
+    bool is_announced;     /* by the reply that is being processed */
+    uint64_t announced_at; /* 0: never */
 };
 
 enum { STRATEGIES = PH_LEAST_LOADED + 1 };
 
 /* The providers of one capability under one strategy, and the search for a free slot there. */
 struct pool {
-    struct link link;     /* listed while it has requests */
-    struct link requests; /* accepted standalone ones that may be queued, oldest first */
-    uint64_t next_at;     /* of the next probe, or the timeout of the current one */
-    uint64_t probe;       /* the id of the current one, or 0 */
+    struct link link;           /* listed while it has requests */
+    struct link requests;       /* accepted standalone ones that may be queued, oldest first */
+    struct link last_retries;   /* requests that wait in this caller for a free slot */
+    struct link free_providers; /* struct path, by their latest announcement; the newest first */
+    uint64_t backlog_until;     /* a provider has recently reported one of its requests as queued */
+    uint64_t next_at;           /* of the next probe, or the timeout of the current one */
+    uint64_t probe;             /* the id of the current one, or 0 */
     uint64_t probed_at;
     unsigned misses;        /* consecutive probes that found no slot */
     unsigned holder_misses; /* consecutive probes that reached the request's own provider */
+    unsigned unanswered;    /* consecutive probes without a response */
+    bool is_idle;           /* it has no request to probe for, so `next_at` ends no pause */
     bool has_hint;
     ph_id hint; /* a provider that probably has a free slot */
 };
@@ -60,10 +73,19 @@ struct moves {
     struct link pools, recalls;
     uint64_t pools_at, recalls_at; /* nothing is due before */
     uint64_t backlog_until;        /* a provider has recently reported a queued request */
+    uint64_t last_retries_until;   /* none waits for a slot beyond this time */
     size_t searching;              /* pools that are probing */
     uint64_t uploading_until;      /* a message that the uplink delays is making progress */
     size_t upload_bytes;           /* of that message */
 };
+
+static inline void pool_serve_at(struct moves* all, struct pool* pool, uint64_t at) {
+    if (!is_listed(&pool->link)) {
+        list_append(&all->pools, &pool->link);
+    }
+    pool->next_at = at;
+    all->pools_at = earlier(all->pools_at, at);
+}
 
 /* --- provider --- */
 
@@ -96,10 +118,21 @@ struct backlog {
     size_t started;  /* since `looked_at` */
     bool moves_fast; /* so callers are told of queued requests much later */
     bool needs_look; /* although no job is queued */
-    uint64_t looked_at;
+    bool has_news;   /* a request that a caller knows as the head of its queue has left it */
+    uint64_t looked_at, told_at;
     size_t unconfirmed;   /* recalled jobs whose callers may not know it */
     uint64_t selected_at; /* by a probe, which a request to this agent's id may follow */
     uint64_t recalled_at; /* of the last recall that arrived */
+};
+
+struct queue_timeout {
+    uint64_t limit;    /* of a request's wait for a handler; 0: none */
+    uint64_t sweep_at; /* no request exceeds the limit before */
+    struct link held;  /* jobs that a binding has queued behind their conversation */
+    /* Requests that have missed their deadlines mostly by waiting, without a long gap. */
+    unsigned misses;
+    uint64_t missed_at;
+    uint64_t advise_at; /* the log names the option no sooner */
 };
 
 /* Whether other agents provide a capability whose conversations this agent has. */

@@ -17,9 +17,10 @@ struct completions {
     uint32_t buckets[DURATION_BUCKETS];
 };
 
-/* The requests, queued or running, that have lost their caller since the last report. */
+/* The requests, queued or running, that were given up since the last report. */
 struct abandonments {
     uint32_t expired, cancelled;
+    uint32_t rejected; /* by the queue timeout */
 };
 
 /* It exists while the offer has open requests or unreported counts, even after a withdrawal. */

@@ -8,7 +8,7 @@
 enum {
     PAYLOAD_MAX = DATAGRAM_MIN - HEADER - TAG_ROOM,
     COUNTS_BYTES = 21 + 4 * DURATION_BUCKETS, /* of TLV_OFFER_STATS, before the name */
-    ABANDONED_BYTES = 8,                      /* of TLV_ABANDONED_REQUESTS */
+    ABANDONED_BYTES = 12,                     /* of TLV_ABANDONED_REQUESTS */
     WINDOW = 16,       /* sequence numbers, from the oldest unacknowledged one */
     FINAL_WINDOW = 32, /* the burst that a router accepts */
     FINAL_TRIES = 4,
@@ -74,7 +74,8 @@ static size_t value_bytes(const struct offer_stats* offer) {
 }
 
 static bool has_abandonments(const struct offer_stats* offer) {
-    return offer->abandoned.expired != 0 || offer->abandoned.cancelled != 0;
+    return offer->abandoned.expired != 0 || offer->abandoned.cancelled != 0 ||
+           offer->abandoned.rejected != 0;
 }
 
 static size_t report_bytes(const struct offer_stats* offer) {
@@ -92,7 +93,8 @@ static void append_offer(struct stats_report* report, const struct offer_stats* 
     at = write_bytes(at, offer->name, strlen(offer->name));
     if (has_abandonments(offer)) {
         at = begin_tlv(at, TLV_ABANDONED_REQUESTS, ABANDONED_BYTES);
-        write32(write32(at, offer->abandoned.expired), offer->abandoned.cancelled);
+        at = write32(write32(at, offer->abandoned.expired), offer->abandoned.cancelled);
+        write32(at, offer->abandoned.rejected);
     }
     report->bytes += report_bytes(offer);
 }

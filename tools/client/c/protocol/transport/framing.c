@@ -134,7 +134,8 @@ static uint8_t marks_of(const ph_core* core, const struct delivery* delivery) {
         return FOLLOWS;
     }
     const bool may_offer = delivery->copies.attempt == 0 && core->registration.takes_marks;
-    return delivery->state == KEPT || (may_offer && asks_again(delivery)) ? ASKS_AGAIN : 0;
+    return (delivery->state == KEPT || (may_offer && asks_again(delivery)) ? ASKS_AGAIN : 0) |
+           (delivery->route.has_slot_mark ? FREE_SLOT : 0);
 }
 
 void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {

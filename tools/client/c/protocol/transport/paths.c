@@ -75,11 +75,14 @@ static void path_delete(struct deliveries* all, struct path* path) {
     assert(path->retried == NULL && path->ping == NULL && list_is_empty(&path->ready));
     table_remove(&all->paths, &path->entry);
     list_remove(&path->scheduled);
+    list_remove(&path->free_slots.link);
     sender_close(&path->sender);
     timer_close(&all->timers, &path->timer);
     for (unsigned i = 0; i < STRATEGIES; ++i) {
         if (path->pools[i] != NULL) {
             list_remove(&path->pools[i]->link);
+            while (list_take(&path->pools[i]->free_providers) != NULL) {
+            }
             free(path->pools[i]);
         }
     }

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Keeps the last retry of a request out of the providers' queues. A provider that crashes costs
+ * each of its queued requests a retry, so a request that keeps crashing providers would otherwise
+ * fail a whole backlog. pool/slot_search.c finds a free slot for the requests that wait here. */
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kWaitMax = 30000 * MS;  /* and at most half of the request's remaining time */
+static const uint64_t kDetection = 2000 * MS; /* from a provider's last ACK until it is gone */
+
+static bool is_last_retry(const struct delivery* request) {
+    return request->is_standalone && is_for_any(request) && !is_redirected(request) &&
+           request->copies.maybe_elsewhere && request->repeats_left == 0 &&
+           request->repeat != PH_NEVER && !request->has_left_silent_provider;
+}
+
+bool last_retry_must_wait(const ph_core* core, const struct delivery* request) {
+    const struct pool* const pool = is_last_retry(request) ? pool_of(request) : NULL;
+    return pool != NULL && core->now >= request->origin->outage.basic_until &&
+           ((pool->backlog_until != 0 && core->now < pool->backlog_until + kDetection) ||
+            !list_is_empty(&pool->last_retries));
+}
+
+void last_retry_wait(ph_core* core, struct delivery* request) {
+    assert(request->state == WAITING && request->path == NULL);
+    struct pool* const pool = pool_of(request);
+    const uint64_t remaining = request->deadline - earlier(request->deadline, core->now);
+    request->retry.at = core->now + earlier(remaining / 2, kWaitMax);
+    delivery_set_timer(core, request);
+    core->moves.last_retries_until = latest(core->moves.last_retries_until, request->retry.at);
+    if (list_is_empty(&pool->last_retries)) {
+        pool->unanswered = 0;
+        pool_serve_at(&core->moves, pool, pool->probe == 0 ? core->now : pool->next_at);
+    }
+    list_append(&pool->last_retries, &request->mobility.in_pool);
+}
+
+void last_retry_send(ph_core* core, struct delivery* request, const ph_id* provider) {
+    list_remove(&request->mobility.in_pool);
+    request->retry.at = NEVER;
+    request_send_to_slot(core, request, provider);
+}
+
+void last_retries_give_up(ph_core* core, struct pool* pool) {
+    for (struct link *at = pool->last_retries.next, *next; at != &pool->last_retries; at = next) {
+        struct delivery* const request = OWNER(at, struct delivery, mobility.in_pool);
+        next = at->next;
+        if (request->route.absence == FAIL_IF_ABSENT) {
+            last_retry_send(core, request, NULL);
+        }
+    }
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Remembers the providers whose replies have announced a free slot, and sends requests there. Such
+ * a request bypasses the router's selection. It names its capability, so access rules and policies
+ * apply, and it has the bit FREE_SLOT, so a provider that the router would skip refuses it. */
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/pool/pool.h"
+#include "protocol/transport/transport.h"
+
+/* For how long an announced slot is used without a probe. A router needs longer to notice a silent
+ * provider. A request without retries fails if the provider has died meanwhile. */
+static const uint64_t kLasts = 1000 * MS, kLastsWithoutRetries = 5 * MS;
+
+static struct path* newest_free_provider(struct pool* pool) {
+    while (!list_is_empty(&pool->free_providers)) {
+        struct path* const peer = OWNER(pool->free_providers.next, struct path, free_slots.link);
+        if (peer->free_slots.count != 0 && !peer->gone && peer->code == PH_OK) {
+            return peer;
+        }
+        list_remove(&peer->free_slots.link);
+    }
+    return NULL;
+}
+
+void free_slot_add(const ph_core* core, struct pool* pool, struct path* peer) {
+    struct free_slots* const slots = &peer->free_slots;
+    slots->count = core->now < slots->announced_at + kLasts ? slots->count + 1 : 1;
+    list_prepend(&pool->free_providers, &slots->link);
+}
+
+struct path* free_slot_take(const ph_core* core,
+                            struct pool* pool,
+                            const struct delivery* request) {
+    struct path* const peer = newest_free_provider(pool);
+    if (peer == NULL || !core->registration.takes_marks) {
+        return NULL;
+    }
+    /* Otherwise a probe to the provider's id would precede the request, and could fail it. */
+    const bool needs_no_probe =
+        request->route.start == AT_ONCE ||
+        (peer->incarnation != 0 && core->now < peer->incarnation_at + kLasts);
+    const uint64_t age = core->now - peer->free_slots.announced_at;
+    if (!needs_no_probe || age >= (request->repeat == PH_NEVER ? kLastsWithoutRetries : kLasts)) {
+        return NULL;
+    }
+    --peer->free_slots.count;
+    return peer;
+}
+
+struct path* free_slot_take_any(struct pool* pool) {
+    struct path* const peer = newest_free_provider(pool);
+    if (peer != NULL) {
+        --peer->free_slots.count;
+    }
+    return peer;
+}
+
+bool pool_start(ph_core* core, struct delivery* request) {
+    if (core->now >= core->moves.backlog_until || !request->is_standalone ||
+        request->to.addressing != TO_ANY) { /* the other strategies express a preference */
+        return delivery_start(core, request);
+    }
+    if (!delivery_enter(core, request)) {
+        return false;
+    }
+    struct pool* const pool = pool_of(request);
+    const struct path* const peer = pool != NULL && core->now < pool->backlog_until
+                                        ? free_slot_take(core, pool, request)
+                                        : NULL;
+    request_send_to_slot(core, request, peer != NULL ? &peer->id : NULL);
+    return true;
+}

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Tracks which requests of this caller are queued at their providers, and picks the one to move. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/pool/pool.h"
+#include "protocol/transport/transport.h"
+
+enum { LARGE_BYTES = 64 << 10 };
+
+static const uint64_t kSlowUpload = 50 * MS; /* plus four RTTs for slow start */
+static const uint64_t kReported = 200 * MS;  /* by then a queued request is known as such */
+
+/* A standalone request moves with new ids, so a silent provider could run it again. */
+static bool may_move(const struct delivery* request) {
+    return request->state == IN_HAND && is_for_any(request) && !is_redirected(request) &&
+           !has_parts(request) && !recall_was_tried(request) &&
+           !(request->is_standalone && request->has_left_silent_provider);
+}
+
+/* Without memory, the request stays where it is. */
+static void enter_pool(ph_core* core, struct delivery* request, bool is_oldest) {
+    struct pool** const pool = &request->origin->pools[strategy_of(request)];
+    if (!request->is_standalone || is_listed(&request->mobility.in_pool) || !may_move(request)) {
+        return;
+    }
+    if (*pool == NULL) {
+        if ((*pool = calloc(1, sizeof **pool)) == NULL) {
+            return;
+        }
+        list_clear(&(*pool)->requests);
+        list_clear(&(*pool)->last_retries);
+        list_clear(&(*pool)->free_providers);
+    }
+    (is_oldest ? list_prepend : list_append)(&(*pool)->requests, &request->mobility.in_pool);
+    if (!is_listed(&(*pool)->link)) {
+        pool_serve_at(&core->moves, *pool, (*pool)->next_at);
+    }
+}
+
+static void note_upload(ph_core* core, const struct delivery* upload, uint64_t until) {
+    core->moves.uploading_until = latest(core->moves.uploading_until, until);
+    core->moves.upload_bytes = upload->bytes;
+}
+
+void pool_upload_progressed(ph_core* core, const struct delivery* upload) {
+    const struct path* const path = upload->path;
+    if (core->now > upload->copies.first_at + kSlowUpload + 4 * (uint64_t)path->trip.least) {
+        note_upload(core, upload, core->now + path_timeout(core, path));
+    }
+}
+
+/* A move sends the payload again. While uploads of a similar size wait for the uplink, that delays
+ * them by as much as it gains. A draining provider may not run the request at all. */
+static bool would_delay_uploads(const ph_core* core, const struct delivery* request) {
+    return core->now < core->moves.uploading_until && request->fragments.count > 1 &&
+           request->bytes >= earlier(core->moves.upload_bytes / 8, LARGE_BYTES) &&
+           (request->path->queue.flags & IS_DRAINING) == 0;
+}
+
+static bool can_recall(const ph_core* core, const struct delivery* request) {
+    return may_move(request) && is_responsive(core, request->path) &&
+           !would_delay_uploads(core, request);
+}
+
+/* If the head of a queue starts before its recall arrives, the tail moves instead. */
+static struct delivery* reachable_in_time(const ph_core* core, struct delivery* oldest) {
+    for (struct link* at = oldest->path->deliveries.previous;
+         core->now < oldest->path->queue.recalls_late_until && at != &oldest->route.in_path;
+         at = at->previous) {
+        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        if (is_listed(&each->mobility.in_pool) && pool_of(each) == pool_of(oldest) &&
+            can_recall(core, each) && is_behind_head(each)) {
+            return each;
+        }
+    }
+    return oldest;
+}
+
+/* Also drops the requests that seem to have started. If that is wrong, their provider names them
+ * later as the head of its queue. */
+struct delivery* pool_next_request(const ph_core* core, struct pool* pool) {
+    if (!list_is_empty(&pool->last_retries)) {
+        return OWNER(pool->last_retries.next, struct delivery, mobility.in_pool);
+    }
+    for (struct link *at = pool->requests.next, *next; at != &pool->requests; at = next) {
+        struct delivery* const request = OWNER(at, struct delivery, mobility.in_pool);
+        next = at->next;
+        if (request->state != IN_HAND) {
+            continue;
+        }
+        if (!is_behind_head(request)) {
+            if (core->now >= request->mobility.accepted_at + kReported) {
+                list_remove(at);
+            }
+        } else if (can_recall(core, request)) {
+            return reachable_in_time(core, request);
+        }
+    }
+    return NULL;
+}
+
+/* After a withdrawal, later turns may be at another provider already. This one then stays. */
+static void recall_turn(ph_core* core, struct delivery* request) {
+    const struct sequence* const sequence = request->sequence;
+    if (sequence != NULL && may_move(request) && sequence->direct &&
+        same_id(&sequence->receiver, &request->path->id)) {
+        recall_start(core, request, NULL);
+    }
+}
+
+void pool_accepted(ph_core* core, struct delivery* request) {
+    struct remote_queue* const queue = &request->path->queue;
+    request->mobility.accepted_at = queue->accepted_at = latest(core->now, queue->accepted_at + 1);
+    free_slot_note_use(request, request->path);
+    enter_pool(core, request, false);
+    if ((queue->flags & HANDS_OVER) != 0) {
+        recall_turn(core, request);
+    }
+}
+
+void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame) {
+    struct remote_queue* const queue = &peer->queue;
+    if ((frame->flags & ~queue->flags & HANDS_OVER) != 0) {
+        for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
+            recall_turn(core, OWNER(at, struct delivery, route.in_path));
+        }
+    }
+    queue->flags = frame->flags & (IS_DRAINING | HANDS_OVER);
+}
+
+struct pool* pool_take_status(ph_core* core, struct path* peer, const struct frame* frame) {
+    struct remote_queue* const queue = &peer->queue;
+    if (frame->number <= NONE_QUEUED) {
+        queue->state = frame->number == NONE_QUEUED ? QUEUE_EMPTY : QUEUE_UNKNOWN;
+        return NULL;
+    }
+    peer->free_slots.count = 0;
+    core->moves.backlog_until = latest(core->moves.backlog_until, responsive_until(core, peer));
+    struct delivery* const head = request_in_hand(core, frame->number, peer);
+    if (head == NULL) { /* it has ended, or its ACK is lost */
+        queue->state = queue->state == QUEUE_EMPTY ? QUEUE_UNKNOWN : queue->state;
+        return NULL;
+    }
+    /* After a lost notice, the requests behind the head may have left their pools too. */
+    for (struct link* at = peer->deliveries.previous;
+         queue->state != QUEUE_OCCUPIED && at != &head->route.in_path;
+         at = at->previous) {
+        enter_pool(core, OWNER(at, struct delivery, route.in_path), true);
+    }
+    queue->state = QUEUE_OCCUPIED;
+    queue->head_at = head->mobility.accepted_at;
+    queue->head_is_for_id = head->to.capability[0] == 0;
+    if ((queue->flags & IS_DRAINING) != 0 && may_move(head)) { /* it moves before older ones */
+        list_remove(&head->mobility.in_pool);
+    }
+    enter_pool(core, head, true);
+    struct pool* const pool = pool_of(head);
+    if (pool != NULL) {
+        pool->backlog_until = latest(pool->backlog_until, responsive_until(core, peer));
+    }
+    return pool;
+}
