@@ -223,6 +223,18 @@ groups:
         annotations:
           summary: "More than 5% of the requests to {{ $labels.capability }} time out"
           description: Add replicas, or find the hung one with posthastectl show capability NAME.
+      # A queue timeout keeps the queues short, so the alert for a backlog may stay silent.
+      - alert: PosthasteCapabilityRejections
+        expr: >-
+          (sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_rejected_total[5m])) > 2.5)
+          > 0.05 * sum by (job, capability, kind)
+            (increase(posthaste_capability_requests_completed_total[5m]))
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.capability }} is overloaded, and rejects queued requests"
+          description: Add replicas. See posthastectl show capability NAME.
       # A caller's own timer, such as part_timeout or asyncio.wait_for(), looks like a cancellation.
       # Users cancel too, so the threshold is high.
       - alert: PosthasteCapabilityCancellations

@@ -52,6 +52,8 @@ constexpr Metric kStatsMetrics[] = {
      "Requests whose handler has failed or timed out."},
     {"capability_requests_expired", kCounter, kOfSeries, "expired",
      "Requests whose timeout passed while they were queued or running."},
+    {"capability_requests_rejected", kCounter, kOfSeries, "rejected",
+     "Requests that providers rejected without running, after their queue timeout."},
     {"capability_requests_cancelled", kCounter, kOfSeries, "cancelled",
      "Requests that their callers cancelled while they were queued or running."},
     {"capability_request_duration_seconds", MetricType::histogram, kOfSeries, "duration",
@@ -106,6 +108,7 @@ Json series_row(std::string_view text,
             {"failed", series.stats.totals().failed},
             {"expired", series.stats.totals().expired},
             {"cancelled", series.stats.totals().cancelled},
+            {"rejected", series.stats.totals().rejected},
             {"duration", series.stats.duration_histogram()}};
 }
 

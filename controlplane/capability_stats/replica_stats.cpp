@@ -29,7 +29,7 @@ void ReplicaStats::add(const routing::AgentId& agent,
     auto row = std::ranges::find(rows, report.offer, &Row::offer);
     const RequestCounts& counts = report.counts;
     if (row == rows.end() && report.gauges.is_idle() &&
-        counts.completed() + counts.expired + counts.cancelled == 0) {
+        counts.completed() + counts.expired + counts.cancelled + counts.rejected == 0) {
         return;
     }
     names_.admit(report.offer, tenant, now_ms)->stats.add(report.counts, now_ms);

@@ -25,6 +25,7 @@ void RequestStats::add(const RequestCounts& counts, std::uint64_t now_ms) {
     totals_.seconds += counts.seconds;
     totals_.expired += counts.expired;
     totals_.cancelled += counts.cancelled;
+    totals_.rejected += counts.rejected;
 
     first_report_ms_ = std::min(first_report_ms_, now_ms);
     const std::uint64_t number = now_ms / kStatsPeriodMs;
@@ -71,6 +72,7 @@ void RequestStats::add_columns(const RequestStats* stats, std::uint64_t now_ms, 
     put("failed", shown.totals_.failed);
     put("expired", shown.totals_.expired);
     put("cancelled", shown.totals_.cancelled);
+    put("rejected", shown.totals_.rejected);
     put("requests_per_second",
         quotient_or_null(1'000 * recent.completed, static_cast<double>(window_ms)));
     put("failed_percent", quotient_or_null(100 * recent.failed, recent.completed));

@@ -29,6 +29,7 @@ struct RequestCounts {
     // Whether they were queued or running. Releases before 1.4.0 report neither.
     std::uint64_t expired = 0;
     std::uint64_t cancelled = 0;
+    std::uint64_t rejected = 0;  // by the provider's queue timeout
 
     [[nodiscard]] std::uint64_t completed() const noexcept {
         return std::accumulate(by_duration.begin(), by_duration.end(), std::uint64_t{0});
@@ -53,8 +54,9 @@ class RequestStats {
     // In the form of MetricType::histogram.
     [[nodiscard]] Json duration_histogram() const;
 
-    // Adds queued, running, completed, failed, expired and cancelled, and for the last 30 to 60 s
-    // requests_per_second, failed_percent and duration_ms_mean. Without `stats`, all are null.
+    // Adds queued, running, completed, failed, expired, cancelled and rejected, and for the last
+    // 30 to 60 s requests_per_second, failed_percent and duration_ms_mean. Without `stats`, all
+    // are null.
     static void add_columns(const RequestStats* stats, std::uint64_t now_ms, Json& row);
 
   private:

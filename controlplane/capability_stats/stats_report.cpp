@@ -48,11 +48,12 @@ std::optional<StatsReport> parse_stats_report(std::span<const std::uint8_t> payl
     StatsReport report{.token = routing::read_u32(tlvs.value())};
     while (tlvs.next()) {
         if (tlvs.type() == kTlvAbandonedRequests) {
-            if (report.offers.empty() || tlvs.value().size() < 2 * sizeof(std::uint32_t)) {
+            if (report.offers.empty() || tlvs.value().size() < 3 * sizeof(std::uint32_t)) {
                 return std::nullopt;
             }
             report.offers.back().counts.expired = routing::read_u32(tlvs.value());
             report.offers.back().counts.cancelled = routing::read_u32(tlvs.value(), 4);
+            report.offers.back().counts.rejected = routing::read_u32(tlvs.value(), 8);
         }
         if (tlvs.type() != kTlvOfferStats) {
             continue;

@@ -64,6 +64,14 @@ def test_timeouts_fire_for_a_pool_that_completes_nothing(tmp_path):
     assert_firing(tmp_path, given, 8, "Timeouts", "hung")
 
 
+def test_rejections_fire_for_a_lasting_overload(tmp_path):
+    given = {}
+    for name, rejected, completed in (("overloaded", 200, 600), ("rare", 10, 600), ("idle", 0, 0)):
+        given |= series("requests_rejected_total", name, f"0+{rejected}x9")
+        given |= series("requests_completed_total", name, f"0+{completed}x9")
+    assert_firing(tmp_path, given, 8, "Rejections", "overloaded")
+
+
 def test_cancellations_fire_for_stalled_streams_but_not_for_a_fifth_of_the_users(tmp_path):
     given = {}
     for name, cancelled, completed in (("stalled", 60, 60), ("chat", 120, 600), ("rare", 1, 1)):

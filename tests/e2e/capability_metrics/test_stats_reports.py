@@ -95,12 +95,13 @@ def test_a_series_sums_its_replicas_and_its_counters_outlive_them(lab):
         one.agent.deregister()
 
 
-def test_expired_and_cancelled_requests_belong_to_the_preceding_offer(lab):
+def test_abandoned_requests_belong_to_the_preceding_offer(lab):
     network = site(lab)
-    provider, abandoned = Reporter(network, "work", "other"), (59, struct.pack("!II", 3, 4))
+    provider, abandoned = Reporter(network, "work", "other"), (59, struct.pack("!III", 3, 4, 5))
     assert provider.send(provider.frame(abandoned), provider.frame(entry(), (59, b"short"))) == 0
     with moving(network.west, "work", capability_requests_expired_total=3,
-                capability_requests_cancelled_total=4, capability_requests_completed_total=0):
+                capability_requests_cancelled_total=4, capability_requests_rejected_total=5,
+                capability_requests_completed_total=0):
         provider.report(entry("other"), entry(buckets=()), abandoned)
 
 
