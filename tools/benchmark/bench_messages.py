@@ -15,8 +15,10 @@ At a fixed rate, a message's time counts from when it was planned, so a stall de
 due in it. Such requests, and several in flight, come from one event loop: ph_sockets for Posthaste.
 CPU time covers all processes, including the load generator. These rows have special methods:
 
-  slow-workers  Each worker handles one request at a time. Both systems get the same Poisson
+  slow-workers...  Each worker handles one request at a time. Both systems get the same Poisson
               arrivals and log-normal service times. The wait is latency minus service time.
+              NATS uses JetStream: a work queue in memory, from which each worker pulls one message
+              at a time. Callers do not wait for JetStream's confirmation.
   veth...     Senders and receivers each have a link to the server, with an MTU of 1,500 bytes,
               software segmentation and GRO.
   cluster...  The caller is at the first of three servers, and the provider at the last.

@@ -104,8 +104,7 @@ def test_only_the_marked_blocks_of_the_real_pages_change(bench):
         assert "messages | 20.0 Mpps | 10.0–12.5 Mpps | 1.60–2.00× | Posthaste |" in text
         assert "bytes | 1.25 Mpps | 12.5 Mpps | 0.10× | l3fwd | 1.2 Mpps |" in text
         assert "| Zero-loss" not in text and "| p99 wait" not in text
-        assert bool(re.search(r"slow workers, p99 \| 4.00 ms .* 0.25× ", text)) \
-            == (page == pages.PERFORMANCE)
+        assert re.search(r"16 callers, p99 \| 4.00 ms .* 0.25× \| JetStream \|", text)
         assert "1,000 requests/s | 100 µs | 200 µs | 2.00× | Posthaste |" in text
         assert this_machine()["cpu"] in " ".join(text.split())
 
@@ -113,8 +112,9 @@ def test_only_the_marked_blocks_of_the_real_pages_change(bench):
 def test_every_row_is_published_with_defeats_and_losses(bench):
     blocks = bench.blocks()
     assert sum(blocks[name].count("\n") - 1 for name in ("latency", "throughput")) \
-        == sum(len(message_tables.ROWS[name].lines) for name in message_tables.PUBLISHED)
-    assert "Of 27 comparisons, Posthaste wins 22 and NATS wins 4, with 1 tie." in blocks["nats"]
+        + blocks["pools"].count("slow workers") == \
+        sum(len(message_tables.ROWS[name].lines) for name in message_tables.PUBLISHED)
+    assert "Of 25 comparisons, Posthaste wins 21 and NATS wins 3, with 1 tie." in blocks["nats"]
     assert "(90.0–110) | 115 µs (105–125) | 200 µs (190–210) | tie |" in blocks["latency"]
     assert "copies delivered | 1.00 M/s (1.00–1.00); 3 lost |" in blocks["throughput"]
     assert "| 9.00 Mpps | 4.50 µs | 27.0 µs | 9.0 frames | 0.002% |" in blocks["load"]

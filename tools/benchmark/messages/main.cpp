@@ -47,7 +47,8 @@ began_ns. `idle` is like `answer`, but its clients share an event loop, and get 
   rate=               messages a second; their times count from when they were planned
   in_flight=          requests that are on their way at once (1)
   work_ms=            Posthaste and NATS, with rate=: median service time of a request. Arrivals
-                      are then a Poisson process, and times exclude the service time
+                      are then a Poisson process, which clients= callers share, and times exclude
+                      the service time. NATS needs the JetStream work queue of servers.py
   stop_at=            `receive`, or `ask` with rate=, stops by SIGSTOP at this message number
   patience_ms=        a client waits so long for the next missing message (2000)
   synchronous=1       libnats: synchronous subscriptions
@@ -303,7 +304,8 @@ bool is_possible(const Settings& settings) {
     const bool is_single = !settings.receives && (!settings.requests || settings.has_event_loop());
     return settings.clients != 0 && settings.receivers != 0 && settings.in_flight != 0 &&
            settings.least_bytes >= (needs_numbers ? sizeof(Contents::Number) : 1) &&
-           settings.least_bytes <= settings.bytes && (!is_single || settings.clients == 1);
+           settings.least_bytes <= settings.bytes &&
+           (!is_single || settings.clients == 1 || (settings.work_ms != 0 && settings.rate != 0));
 }
 
 int run(const std::vector<std::string_view>& words) {

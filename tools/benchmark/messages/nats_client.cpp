@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The back end for libnats. A subject stands for an agent, and a queue group for a capability.
+// Slow workers pull from JetStream instead.
 #include <nats/nats.h>
 
 #include <stdexcept>
 
 #include "tools/benchmark/messages/client.h"
 #include "tools/benchmark/messages/clock.h"
+#include "tools/benchmark/messages/jetstream.h"
 #include "tools/benchmark/messages/slow_work.h"
 
 namespace message_load {
@@ -31,7 +33,12 @@ class NatsClient final : public Client {
     NatsClient(const Settings& settings, std::size_t /*index*/, Reader& reader)
         : settings_(settings), reader_(reader), subject_(settings.name.c_str()) {
         connect();
-        if (settings.receives) {
+        if (settings.receives && settings.work_ms != 0) {
+            require(natsInbox_Create(&inbox_));
+            subscribe(inbox_, false, settings.synchronous);
+            require(pull());
+            require(natsConnection_FlushTimeout(connection_, kTimeoutMs));
+        } else if (settings.receives) {
             subscribe(subject_, settings.to == To::capability, settings.synchronous);
         } else if (settings.has_event_loop() || (settings.requests && settings.synchronous)) {
             require(natsInbox_Create(&inbox_));
@@ -67,6 +74,9 @@ class NatsClient final : public Client {
     }
 
     bool ask(Bytes message) override {
+        if (settings_.work_ms != 0) {
+            return publish((std::string(jetstream::kRequestPrefix) + inbox_).c_str(), message);
+        }
         const int bytes = static_cast<int>(message.size());
         return natsConnection_PublishRequest(
                    connection_, subject_, inbox_, message.data(), bytes) == NATS_OK;
@@ -131,9 +141,19 @@ class NatsClient final : public Client {
         return natsConnection_Publish(connection_, subject, message.data(), bytes) == NATS_OK;
     }
 
+    natsStatus pull() {
+        return natsConnection_PublishRequestString(
+            connection_, jetstream::kPullSubject, inbox_, jetstream::kPullOne);
+    }
+
     void take(natsMsg* message) {
-        if (settings_.requests && settings_.receives) {
+        if (settings_.receives && settings_.work_ms != 0) {
             simulate_work(settings_, data_of(message));
+            publish(natsMsg_GetSubject(message) + jetstream::kRequestPrefix.size(),
+                    data_of(message));
+            pull();
+            publish(natsMsg_GetReply(message), {});  // the ACK
+        } else if (settings_.requests && settings_.receives) {
             publish(natsMsg_GetReply(message), data_of(message));
         } else {
             reader_.read(data_of(message));

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "tools/benchmark/messages/client.h"
+#include "tools/benchmark/messages/jetstream.h"
 #include "tools/benchmark/messages/slow_work.h"
 
 namespace message_load {
@@ -41,8 +42,12 @@ class NatsSingleClient final : public Client {
           input_(2 * settings.bytes + (settings.idle ? kIdleReadBytes : kReadBytes)) {
         connect();
         const std::string group = settings.to == To::capability ? " providers" : "";
+        const bool pulls = settings.receives && settings.work_ms != 0;
         output_ = "CONNECT {\"verbose\":false,\"pedantic\":false}\r\nSUB " +
-                  (settings.receives ? settings.name + group : inbox_) + " 1\r\n";
+                  (settings.receives && !pulls ? settings.name + group : inbox_) + " 1\r\n";
+        if (pulls) {
+            pull();
+        }
         check(flush(), "subscribe");
     }
 
@@ -57,7 +62,11 @@ class NatsSingleClient final : public Client {
 
     bool request(Bytes message) override { return ask(message) && await_increase(messages_); }
 
-    bool ask(Bytes message) override { return publish(settings_.name, inbox_, message); }
+    bool ask(Bytes message) override {
+        return settings_.work_ms == 0
+                   ? publish(settings_.name, inbox_, message)
+                   : publish(std::string(jetstream::kRequestPrefix) + inbox_, "", message);
+    }
 
     void work(std::int64_t until_ns) override {
         if (write_output() &&
@@ -180,20 +189,28 @@ class NatsSingleClient final : public Client {
         }
         const Bytes data(reinterpret_cast<const std::uint8_t*>(input.data() + head), bytes);
         ++messages_;
-        if (settings_.requests && settings_.receives) {
-            answer(fields.substr(fields.rfind(' ') + 1), data);
+        if (settings_.receives && settings_.work_ms != 0) {
+            const std::string_view rest = fields.substr(fields.find(' ') + 1);
+            work_on(rest.substr(0, rest.find(' ')), fields.substr(fields.rfind(' ') + 1), data);
+        } else if (settings_.requests && settings_.receives) {
+            publish(fields.substr(fields.rfind(' ') + 1), "", data);
         } else {
             reader_.read(data);
         }
         return length;
     }
 
-    void answer(std::string_view inbox, Bytes request) {
+    void pull() {
+        output_.append("PUB ").append(jetstream::kPullSubject).append(" ").append(inbox_);
+        output_.append(" 1\r\n").append(jetstream::kPullOne).append(kLineEnd);
+    }
+
+    // The reply, the next pull and the ACK leave in one write.
+    void work_on(std::string_view subject, std::string_view ack_subject, Bytes request) {
         simulate_work(settings_, request);
-        publish(inbox, "", request);
-        if (settings_.work_ms != 0) {
-            write_output();  // the reply must not wait for the next request's work
-        }
+        publish(subject.substr(jetstream::kRequestPrefix.size()), "", request);
+        pull();
+        publish(ack_subject, "", {});
     }
 
     const Settings& settings_;

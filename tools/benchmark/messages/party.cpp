@@ -30,6 +30,7 @@ Party::Party(const Settings& settings,
              std::condition_variable& news,
              Open open)
     : settings_(settings),
+      index_(index),
       contents_(contents),
       news_(news),
       awaited_(index * Contents::kNumbers),
@@ -112,12 +113,12 @@ void Party::stream() {
 
 void Party::send_at_rate() {
     prctl(PR_SET_TIMERSLACK, 1);  // else this thread would wake up to 50 us late
-    const Number count =
-        settings_.count != 0 ? settings_.count : settings_.rate * settings_.duration_ms() / 1'000;
+    const Number count = settings_.count != 0 ? settings_.count * settings_.clients
+                                              : settings_.rate * settings_.duration_ms() / 1'000;
     if (settings_.work_ms != 0) {
         arrivals_ns_ = poisson_arrivals(count, settings_.rate);
     }
-    for (Number number = 0; number < count; ++number) {
+    for (Number number = index_; number < count; number += settings_.clients) {
         const std::int64_t due_ns = began_ns_.get() + planned_ns(number);
         if (settings_.requests) {
             for (bool reads = number % kBetweenReads == 0; reads || now_ns() < due_ns;) {

@@ -71,6 +71,7 @@ class alignas(64) Party final : public Reader {
     std::int64_t planned_ns(Number number) const;
 
     const Settings& settings_;
+    const std::size_t index_;
     const Contents& contents_;
     std::condition_variable& news_;
     Shared began_ns_;

@@ -139,6 +139,10 @@ ROWS = (
     Row("slow-workers", (Line("{receivers} slow workers, median wait", "median_us"),
                          Line("{receivers} slow workers, 99th percentile of the wait", "p99_us")),
         True, receivers=16, warm_ms=2_000, send_ms=8_000, rate=86, work_ms=100),
+    Row("slow-workers-16", (
+        Line("{receivers} slow workers, {senders} callers, median wait", "median_us"),
+        Line("{receivers} slow workers, {senders} callers, 99th percentile of the wait", "p99_us")),
+        True, senders=16, receivers=16, warm_ms=2_000, send_ms=8_000, rate=86, work_ms=100),
     Row("veth-request", (Line("veth, request and reply, {size} bytes", "median_us"),), True,
         warm_ms=50, veth=True),
     Row("veth-1300", (Line(f"veth, {STREAM}", "per_second"),), False, least_size=700, size=1_300,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import http.client
+import json
 import pathlib
 import re
 import socket
@@ -31,6 +32,12 @@ NATS_SETTINGS = """listen: "{host}:-1"
 max_payload: 16MB
 max_pending: 1GB
 """
+# A work queue in memory, with one pull consumer for all workers; jetstream.h has the same names.
+WORK_QUEUE = {
+    "STREAM.CREATE.jobs": {"name": "jobs", "subjects": ["jobs.>"], "storage": "memory",
+                           "retention": "workqueue"},
+    "CONSUMER.DURABLE.CREATE.jobs.workers": {"stream_name": "jobs", "config": {
+        "durable_name": "workers", "ack_policy": "explicit", "mem_storage": True}}}
 VALKEY_SETTINGS = ("--bind", HOST, "--save", "", "--client-output-buffer-limit", "pubsub 0 0 0")
 
 
@@ -180,6 +187,17 @@ def start_nats(lab: Laboratory, command: list[Any]) -> tuple[int, int]:
     return int(found[1]), pid
 
 
+def create_work_queue(port: int) -> None:
+    with socket.create_connection((HOST, port), 20) as connection, connection.makefile() as lines:
+        connection.sendall(b'CONNECT {"verbose":false}\r\nSUB result 1\r\n')
+        for operation, settings in WORK_QUEUE.items():
+            text = json.dumps(settings)
+            connection.sendall(f"PUB $JS.API.{operation} result {len(text)}\r\n{text}\r\n".encode())
+            result = next((line for line in lines if line.startswith("{")), '{"error": "closed"}')
+            if error := json.loads(result).get("error"):
+                raise RuntimeError(f"JetStream has refused {operation}: {error}")
+
+
 def start_nats_servers(program: pathlib.Path, lab: Laboratory, row: Row) -> Server:
     settings = lab.folder / "nats-server.conf"
     settings.write_text(NATS_SETTINGS.format(host=host_of(row)))
@@ -189,7 +207,10 @@ def start_nats_servers(program: pathlib.Path, lab: Laboratory, row: Row) -> Serv
                                      certificate.file, "--tlskey", certificate.key])
         return Server("nats", port, port, [pid], environment, host=f"tls://{HOST}")
     if row.servers == 1:
-        port, pid = start_nats(lab, [program, "--config", settings])
+        jetstream = ["--jetstream", "--store_dir", lab.folder] if row.work_ms else []
+        port, pid = start_nats(lab, [program, "--config", settings, *jetstream])
+        if jetstream:
+            create_work_queue(port)
         return Server("nats", port, port, [pid], host=host_of(row))
     monitor, *routes = free_ports(1 + row.servers)
     ports, pids = [], []

@@ -14,8 +14,9 @@ from benchmark.report.results import Json, Run
 NATS = "nats-server"
 ROWS = {row.name: row for row in rows.ROWS if not row.idle}  # idle agents take many minutes
 PUBLISHED = ["request", "64k", "1m", "all", "mixed-150", "mixed-1300", "mixed-4k", "8k",
-             "window-32", "rate-1000", "rate-10000", "many-warm", "slow-workers", "veth-request",
-             "veth-1300", "veth-8k", "cluster", "paused", "gate", "asyncio", "node-1m"]
+             "window-32", "rate-1000", "rate-10000", "many-warm", "slow-workers",
+             "slow-workers-16", "veth-request", "veth-1300", "veth-8k", "cluster", "paused", "gate",
+             "asyncio", "node-1m"]
 WORKLOADS = {
     "request": "Back-to-back requests",
     "many": "{row.senders} clients",
@@ -29,7 +30,8 @@ WORKLOADS = {
     **dict.fromkeys(("window-32", "window-1024"), "{row.in_flight:,} requests in flight, {size}"),
     "one-way": "One-way latency at {row.rate:,} messages/s",
     **dict.fromkeys(("rate-1000", "rate-10000"), "{row.rate:,} requests/s"),
-    "slow-workers": "Wait for {row.receivers} slow workers",
+    "slow-workers": "{row.receivers} slow workers, one caller",
+    "slow-workers-16": "{row.receivers} slow workers, {row.senders} callers",
     "veth-request": "MTU 1,500, back to back",
     **dict.fromkeys(("veth-1300", "veth-8k"), "MTU 1,500, one-way, {size}"),
     "veth-100mbit": "MTU 1,500 at {row.mbits} Mbit/s, one-way, {size}",
@@ -74,6 +76,8 @@ class Line(NamedTuple):
         return workload(ROWS[self.data["row"]]) + SUFFIXES.get(self.data["figure"], "")
 
     def block(self) -> str:
+        if ROWS[self.data["row"]].work_ms:
+            return "pools"
         return "throughput" if self.data["figure"] in HIGHER_IS_BETTER else "latency"
 
     def speedup(self) -> str:
@@ -155,6 +159,7 @@ def score(lines: list[Line]) -> str:
 
 def blocks(run: Run) -> dict[str, str]:
     lines, systems = list(lines_of(run).values()), systems_of(run)
-    return {"nats": f"{method(run, lines)}\n\n{score(lines)}",
+    compared = [line for line in lines if line.block() != "pools"]
+    return {"nats": f"{method(run, lines)}\n\n{score(compared)}",
             **{block: comparison((line for line in lines if line.block() == block), systems)
                for block in ("latency", "throughput")}}

@@ -10,7 +10,7 @@ DOCS = "tools/docs"
 README, PERFORMANCE = "README.md", "tools/docs/performance.md"
 SECURITY = "tools/docs/security.md"
 LATENCY_PLOT, SIZE_PLOT = "latency-by-load.svg", "throughput-by-table-size.svg"
-MESSAGE_BLOCKS = ("results", "machine", "nats", "latency", "throughput")
+MESSAGE_BLOCKS = ("results", "pools", "machine", "nats", "latency", "throughput")
 
 
 def blocks_of(run: Run) -> dict[str, dict[str, str | None]]:
@@ -23,11 +23,11 @@ def blocks_of(run: Run) -> dict[str, dict[str, str | None]]:
     messages: dict[str, str | None] = dict.fromkeys(MESSAGE_BLOCKS)
     if run.of_kind("messages"):
         messages.update(message_tables.blocks(run), results=summary.headlines(run),
-                        machine=summary.machine(run))
+                        pools=summary.pools(run), machine=summary.machine(run))
     forwarding = summary.forwarding_headlines(run)
     return {
         README: {"forwarding-results": f"{forwarding}\n\n{latency}({DOCS}/{LATENCY_PLOT})",
-                 "results": messages["results"]},
+                 "results": messages["results"], "pools": messages["pools"]},
         PERFORMANCE: {
             "forwarding-results": forwarding,
             "forwarding-setup": summary.forwarding_setup(run),

@@ -80,3 +80,14 @@ def headlines(run: Run) -> str:
         f"Measured on loopback with {systems_of(run)[NATS]}, on {hardware(run)}. Each NATS figure "
         "is the better of two C clients: libnats and a minimal single-threaded one. In a tie, the "
         "ranges of the runs overlap.")
+
+
+def pools(run: Run) -> str:
+    rows = [[line.title(), *(line.cell(side, with_range=True) for side in ("posthaste", NATS)),
+             line.speedup(), line.winner().replace("NATS", "JetStream")]
+            for line in lines_of(run).values() if line.block() == "pools"]
+    return table(["Wait for a worker at 80% load", "Posthaste", "JetStream", "Speedup", "Better"],
+                 rows, text_columns=(0, 4)) + "\n\n" + paragraph(
+        "The wait is latency minus service time, as the median or p99 of a run. Handlers take a "
+        f"median of 100 ms. Measured on loopback with pull consumers of {systems_of(run)[NATS]} "
+        f"and memory storage, on {hardware(run)}.")
