@@ -459,6 +459,15 @@ def test_only_a_provider_that_can_be_left_behind_may_miss_a_message_to_all(secon
     assert story.found() == expected
 
 
+@pytest.mark.parametrize("fault, expected", [
+    ("5% loss", ["left out"]), ("edge MTU 1300 on the way", ["left out"]), ("kill r1", [])])
+def test_only_an_outage_explains_a_counted_loss(fault, expected):
+    story = Story(fault)
+    story.publish(21.0)
+    story.record.add_line(SUBSCRIBER, 25.0, "missed", "1")
+    assert story.found() == expected
+
+
 @pytest.mark.parametrize("seconds, expected", [(0.1, ["timeout", "untold"]),
                                                (2.1, ["timeout?", "untold?"])])
 def test_a_short_stall_excuses_no_timeout(seconds, expected):

@@ -13,7 +13,8 @@ from typing import NamedTuple
 from .faults import NO_FAULT
 from .record import Call, Process, Record, Span
 from .rules_delivery import KNOWN_SECONDS, about
-from .violation import Outages, Violation
+from .violation import Outages, Violation, damages
+from .ways import Damage
 
 SETTLE_SECONDS = 10.0  # of connectivity, after which a missing message counts as lost
 REPORT_SECONDS = 45.0  # a later count of missed messages is probably not about this message
@@ -98,7 +99,7 @@ class Notices:
 
 
 class PubSub:
-    """The verdicts and violations of a record. With `goals`, a healthy site must lose nothing."""
+    """The verdicts and violations of a record. With `goals`, each loss needs a cause."""
 
     def __init__(self, record: Record, goals: bool = True) -> None:
         self.counts: collections.Counter[Verdict] = collections.Counter()
@@ -167,7 +168,7 @@ class PubSub:
             self.counts[verdict] += 1
             if verdict is Verdict.SILENT:
                 lost["silent loss"].append(call)
-            elif self._goals and self._was_healthy(call, subscriber):
+            elif self._goals and self._was_repairable(call, subscriber):
                 lost["left out"].append(call)
         self.violations += (
             about(calls[0], rule, f"and {len(calls) - 1} more did not reach {subscriber.name}")
@@ -210,14 +211,25 @@ class PubSub:
                     "false notice", before, (subscriber.agent.name,),
                     f"{subscriber.name} got an outage notice without a fault"))
 
-    def _was_healthy(self, call: Call, subscriber: Process) -> bool:
+    def _was_repairable(self, call: Call, subscriber: Process) -> bool:
+        """Whether both ends ran without an outage for as long as a repair may take. A failover is
+        an outage, while packet loss and a narrow path are not."""
+        played, publisher = self._record.round_at(call.begin), call.sender
+        if played is None:
+            return False
         span = Span(call.begin, call.end + LEFT_BEHIND_SECONDS)
-        played = self._record.round_at(call.begin)
-        return (played is not None and played.name == NO_FAULT
-                and subscriber.opened + KNOWN_SECONDS < span.begin
-                and span.end < min(played.repaired, subscriber.closing, subscriber.ended)
-                and not any(stall.seconds >= LEFT_BEHIND_SECONDS and stall.overlaps(span)
-                            for stall in self._record.stalls))
+        if (subscriber.opened + KNOWN_SECONDS >= span.begin
+                or span.end >= min(subscriber.closing, subscriber.ended)
+                or any(stall.seconds >= LEFT_BEHIND_SECONDS and stall.overlaps(span)
+                       for stall in self._record.stalls)):
+            return False
+        if played.name == NO_FAULT:
+            return span.end < played.repaired
+        outages = publisher.outages + subscriber.outages + [
+            during for during, each in damages(self._record) if sum(each, Damage()) != Damage()]
+        repairing = Span(call.begin, call.end + SETTLE_SECONDS)
+        return (subscriber.agent.current and span.end < min(publisher.ended, self._record.end)
+                and not any(each.overlaps(repairing) for each in outages))
 
     def _check_flushes(self, publisher: Process) -> None:
         """An error does not name its message, so this is for processes that only publish.
