@@ -49,6 +49,7 @@ ph_core* ph_core_new_with(const ph_options* options,
     core->incarnation = (uint32_t)(random_id(core) % UINT32_MAX) + 1;
     core->now = core->served_at = now;
     pace_open(&core->registration.pace);
+    list_clear(&core->pacer.waiting);
     list_clear(&core->searches);
     list_clear(&core->stream_list);
     list_clear(&core->gatherings.list);
@@ -287,6 +288,17 @@ bool ph_core_input_late(
     return is_for_agent;
 }
 
+static void serve_paced_flows(ph_core* core) {
+    for (struct paced_flow* flow; (flow = pacer_next_turn(core)) != NULL;) {
+        if (flow->is_feed) {
+            feed_use_turn(core, OWNER(flow, struct feed, paced));
+        } else {
+            path_schedule(core, OWNER(flow, struct path, paced));
+            deliveries_due(core);
+        }
+    }
+}
+
 uint64_t ph_core_due(ph_core* core, uint64_t now) {
     core->now = core->served_at = now;
     uint64_t next = packs_due(core, now, now);
@@ -307,6 +319,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     if (core->queries != NULL) { /* those that end may start probes and requests */
         queries_due(core, now);
     }
+    serve_paced_flows(core);
     next = earlier(next, deliveries_due(core));
     searches_due(core);
     next = earlier(next, pools_due(core));
@@ -323,5 +336,6 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     if (core->gatherings.answers.first != NULL) {
         return now;
     }
+    next = earlier(next, pacer_due(core));
     return core->closing ? earlier(next, closing_due(core)) : next;
 }

@@ -346,8 +346,11 @@ void transfer_fragment(ph_core* core, struct arrival* arrival) {
             return;
         }
         transfer->unreported += standard_frames(core, frame->bytes);
-        urgent = transfer->unreported >= FRAGMENTS_REPORTED ||
-                 index != (transfer->held != 0 ? transfer->highest + 1 : 0);
+        const bool is_in_order = index == (transfer->held != 0 ? transfer->highest + 1 : 0);
+        urgent = transfer->unreported >= FRAGMENTS_REPORTED || !is_in_order;
+        if (!is_in_order) {
+            note_frame_loss(core);
+        }
         keep(core, transfer, frame->data, frame->bytes, index);
     }
     if (transfer->held == count) {

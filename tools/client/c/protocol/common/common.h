@@ -100,6 +100,39 @@ static inline uint16_t queue_flags(const ph_core* core) {
     return (core->offers.draining ? IS_DRAINING : 0) | (core->handover.is_active ? HANDS_OVER : 0);
 }
 
+/* A frame of a transfer to or from this agent is missing; see registration/slow_link.c. */
+static inline void note_frame_loss(ph_core* core) {
+    core->registration.slow_link.loss_at = core->now;
+}
+
+/* --- pacer.c --- */
+
+static inline bool pacer_is_active(const ph_core* core) {
+    return core->now < core->pacer.active_until;
+}
+
+/* In microseconds, with the time that a receiver may take for its ACK. */
+double pacer_round_trip(const ph_core* core);
+/* Whether the flow's frames wait for the pacer. */
+bool pacer_covers(const ph_core* core, const struct paced_flow* flow);
+/* False: the flow must wait until pacer_next_turn() returns it. */
+bool pacer_allows(ph_core* core, struct paced_flow* flow);
+void pacer_sent(ph_core* core, const struct paced_flow* flow, unsigned frames);
+/* NULL: no flow's turn has come. */
+struct paced_flow* pacer_next_turn(ph_core* core);
+uint64_t pacer_due(const ph_core* core);
+/* An RTT of the flow, and its least one. */
+void pacer_sample(ph_core* core, struct paced_flow* flow, double round_trip, double least);
+/* A pub/sub frame counts once in `frames`, and for each subscriber in `copies`, as its losses do.
+ */
+void pacer_arrived(ph_core* core, struct paced_flow* flow, unsigned frames, unsigned copies);
+/* `sent_at`: of the last of these frames. */
+void pacer_lost(
+    ph_core* core, struct paced_flow* flow, unsigned frames, unsigned copies, uint64_t sent_at);
+/* The flow joins a running pacer. Its peer may only have paused, so only the first timeout in a row
+ * counts as a loss, and only while other frames meet a queue. */
+void pacer_timed_out(ph_core* core, struct paced_flow* flow, uint64_t sent_at, bool is_first);
+
 /* --- turns.c --- */
 
 void inbox_open(struct inbox* inbox);

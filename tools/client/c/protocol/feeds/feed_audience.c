@@ -9,7 +9,7 @@ enum { SOCKET_FRAMES = 128 }; /* what the socket of a provider holds at least */
 
 static const uint64_t kCheckList = 100 * MS; /* while a member is silent */
 static const uint64_t kLateReview = 50 * MS; /* beyond that, the sender has stood still itself */
-static const uint64_t kAskMax = 250 * MS, kAskLaggardMax = 2000 * MS;
+static const uint64_t kAskLaggardMax = 2000 * MS;
 
 struct review {
     uint64_t now;
@@ -25,6 +25,9 @@ struct review {
 static uint64_t ask_time(const ph_core* core,
                          const struct feed* feed,
                          const struct member* member) {
+    if (member->repair_at == NEVER && member->repaired == 0) { /* its gaps wait for the pacer */
+        return latest(member->ask_at, member->heard_at + kAskLaggardMax);
+    }
     if (member->must_answer || member->frame < feed->first_frame || member->frame == feed->frames) {
         return member->ask_at;
     }
@@ -53,14 +56,10 @@ static bool ask_when_due(
         review->next = earlier(review->next, latest(at, review->now + MS));
         return false;
     }
-    if (member->wait != 0 &&
-        !budget_take_poll(
-            core,
-            member->wait >= kAskMax &&
-                review->now >
-                    member->heard_at +
-                        kAskLaggardMax)) { /* the random wait gives each member the same chance */
-        member->ask_at = review->now + MS + share_of(core, kAskMax);
+    const bool is_long_silent =
+        member->wait >= POLL_MAX_MS * MS && review->now > member->heard_at + kAskLaggardMax;
+    if (member->wait != 0 && !budget_take_poll(core, is_long_silent)) {
+        status_plan(core, feed, member, STATUS_OVER_BUDGET);
         review->next = earlier(review->next, member->ask_at);
         return false;
     }
@@ -71,9 +70,9 @@ static bool ask_when_due(
     const bool is_urgent = member->listed && is_unconfirmed(feed, member)
                                ? feed->unsettled
                                : member->stuck < LEAVE_BEHIND_MS * MS;
-    const uint64_t most = is_urgent ? kAskMax : kAskLaggardMax;
+    const uint64_t most = is_urgent ? POLL_MAX_MS * MS : kAskLaggardMax;
     member->wait = latest(earlier(2 * member->wait, most), timeout_for(feed, member));
-    member->ask_at = review->now + member->wait + queueing_delay(core);
+    status_plan(core, feed, member, STATUS_RETRY);
     review->next = earlier(review->next, member->ask_at);
     return true;
 }
@@ -90,8 +89,8 @@ static void count_awaited(const struct feed* feed,
     if (is_unconfirmed(feed, member) && feed->covered_at < member->expected_until &&
         !may_be_left_out(feed, member)) {
         awaited->from = earlier(awaited->from, member->next);
-        awaited->overdue |=
-            !member->listed || member->wait > timeout_for(feed, member) || member->wait >= kAskMax;
+        awaited->overdue |= !member->listed || member->wait > timeout_for(feed, member) ||
+                            member->wait >= POLL_MAX_MS * MS;
     }
 }
 

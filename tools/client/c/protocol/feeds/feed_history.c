@@ -250,6 +250,7 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
             tlvs + frame.tlv_bytes, cut->pause_ms, feed->has_list ? feed->listed_count : 0);
         frame.tlv_bytes += 2 + PACING_BYTES;
     }
+    feed->payload_bytes = (3 * feed->payload_bytes + (unsigned)frame.bytes) / 4;
     output_frame(core, &frame);
 }
 

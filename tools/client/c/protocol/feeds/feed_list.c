@@ -101,6 +101,7 @@ static void start_listing(ph_core* core, struct feed* feed) {
         ++core->feeds.listings;
     }
     feed->listing = query != NULL;
+    feed->was_list_retried = false;
     feed->listing_at = core->now;
     feed->listed_frames = feed->frames;
     feed->listing_position = feed->unsent.position;
@@ -116,6 +117,19 @@ void audience_list(ph_core* core, struct feed* feed, uint64_t age) {
     } else {
         feed->listing = true;
         list_append(&core->feeds.to_list, &feed->to_list);
+    }
+}
+
+void audience_retry_list(ph_core* core, struct feed* feed, uint64_t timeout) {
+    if (feed->was_list_retried || is_listed(&feed->to_list) ||
+        core->now < feed->listing_at + timeout) {
+        return;
+    }
+    feed->was_list_retried = true;
+    for (struct query* query = core->queries; query != NULL; query = query->next) {
+        if (query->purpose == FOR_FEED && query->feed_id == feed->id && query->wait != 0) {
+            query_send(core, query, query->wait, core->now);
+        }
     }
 }
 
@@ -182,9 +196,12 @@ static uint64_t expected_back_by(const struct feed* feed, const struct subscribe
     return (one->flags & LISTED_ROUTER_ALIVE) != 0 ? NEVER : one->changed_at + kFailover;
 }
 
-static void take_available(struct feed* feed, struct member* member, uint64_t now) {
+static void take_available(ph_core* core, struct feed* feed, struct member* member) {
+    const uint64_t now = core->now;
     if (!member->was_listed || member->absent_at != NEVER) {
-        member->ask_at = feed->has_list ? now : member->ask_at;
+        if (feed->has_list) {
+            status_plan(core, feed, member, STATUS_NEW_MEMBER);
+        }
         member->stuck = earlier(member->stuck, LEAVE_BEHIND_MS * MS);
         feed->progress_at = now;
     }
@@ -221,7 +238,7 @@ static bool take_subscriber(ph_core* core, struct feed* feed, const struct subsc
     member->is_original |=
         (one->flags & LISTED_SILENT) != 0 && one->changed_at < feed->began_at + kSilence;
     if (available) {
-        take_available(feed, member, core->now);
+        take_available(core, feed, member);
     } else {
         member->was_listed = true;
         member->expected_until = expected_back_by(feed, one);

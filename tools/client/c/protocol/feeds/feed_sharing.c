@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Decides whether a retransmission goes to one member or to the capability. A frame that was lost
  * before the fan-out must cost the publisher one repair, however many subscribers it has. */
+#include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 
 enum { SAMPLE_MAX = 64 }; /* members that are examined for one decision */
@@ -18,7 +19,7 @@ struct survey {
 };
 
 static bool has_gap(const struct member* member, uint64_t now) {
-    return member->next < member->gap_end && now < member->heard_at + kRecent;
+    return member->next < member->gaps[0].until && now < member->heard_at + kRecent;
 }
 
 static struct survey survey_members(const struct feed* feed, uint64_t position, uint64_t now) {
@@ -28,7 +29,8 @@ static struct survey survey_members(const struct feed* feed, uint64_t position, 
         if (each->listed && (each->standing == KEEPS_UP || each->standing == LEFT_BEHIND)) {
             ++survey.sampled;
             survey.have += each->next > position;
-            survey.miss += each->next <= position && position < each->gap_end && has_gap(each, now);
+            survey.miss +=
+                each->next <= position && position < each->gaps[0].until && has_gap(each, now);
         }
     }
     return survey;
@@ -83,6 +85,9 @@ static void count_failed_round(const ph_core* core,
  * router does not respond. */
 static bool await_list(ph_core* core, struct feed* feed, struct member* member) {
     audience_list(core, feed, 0);
+    if (pacer_covers(core, &feed->paced)) {
+        audience_retry_list(core, feed, response_time(core, feed, member));
+    }
     if (core->now >= latest(feed->listing_at, core->feeds.page_at) + kListWait) {
         return false;
     }
@@ -97,11 +102,17 @@ bool sharing_decide(ph_core* core, struct feed* feed, struct member* member) {
         return true;
     }
     count_failed_round(core, frame, member);
-    if (frame->is_unshareable) {
+    /* A paced round is short, so the next ones stand in for the rest of an ordinary one. */
+    if (frame->is_unshareable && frame->failed_rounds != 0 && pacer_covers(core, &feed->paced) &&
+        !is_congested(core)) {
+        feed->unshared_until = member->frame + window_for(feed, member);
+    }
+    if (frame->is_unshareable || member->frame < feed->unshared_until) {
         return true;
     }
     const struct survey survey = survey_members(feed, member->next, core->now);
-    const bool congested = is_congested(core);
+    const bool is_paced = pacer_covers(core, &feed->paced);
+    const bool congested = is_congested(core) || is_paced;
     /* Under congestion only one member is polled. The others would have confirmed an old frame. */
     const bool nobody_has_it =
         survey.have == 0 && survey.sampled > 1 && core->now >= frame->at + LAZY_MS * MS;
@@ -110,6 +121,10 @@ bool sharing_decide(ph_core* core, struct feed* feed, struct member* member) {
     const bool is_laggard = (member->lead != 0 || member->standing != KEEPS_UP) && !congested &&
                             survey.have >= survey.miss &&
                             feed->frames - member->frame > FEED_WINDOW_MAX / 4;
+    /* A loss after the fan-out may be on a shared downlink, which would carry every copy again. */
+    if (is_paced && survey.have != 0 && !is_congested(core)) {
+        return true;
+    }
     if (survey.miss >= quorum && !is_laggard) {
         if (feed->covered <= member->next) {
             return !await_list(core, feed, member);

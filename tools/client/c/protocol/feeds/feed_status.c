@@ -3,6 +3,44 @@
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 
+static uint64_t status_time(ph_core* core,
+                            const struct feed* feed,
+                            const struct member* member,
+                            enum status_reason reason) {
+    const uint64_t now = core->now;
+    switch (reason) {
+        case STATUS_NEW_MEMBER:
+            return now;
+        case STATUS_AFTER_PROGRESS:
+            return now + MS;
+        case STATUS_RETRY:
+            return now + member->wait + queueing_delay(core);
+        case STATUS_OVER_BUDGET: /* a random wait gives each member the same chance */
+            return now + MS + share_of(core, POLL_MAX_MS * MS);
+        case STATUS_GAP_AWAITED:
+            return now + response_time(core, feed, member);
+        case STATUS_LAZY:
+            return now + response_time(core, feed, member) + LAZY_MS * MS;
+        case STATUS_AFTER_SUSPECT:
+            return now + ROUND_WAIT_MS * MS;
+        case STATUS_ENDS_PACED:
+            return member->repaired_at + (uint64_t)pacer_round_trip(core);
+        case STATUS_RETRY_OF_ROUND:
+            break;
+    }
+    /* A long round may overflow a queue, which then drops the status at its end. */
+    const bool is_at_risk = member->repeats >= FEED_WINDOW_MIN && !is_congested(core);
+    return now + (is_at_risk ? ROUND_WAIT_MS : QUIET_MS) * MS + 2 * member->round_trip +
+           queueing_delay(core);
+}
+
+void status_plan(ph_core* core,
+                 const struct feed* feed,
+                 struct member* member,
+                 enum status_reason reason) {
+    member->ask_at = status_time(core, feed, member, reason);
+}
+
 /* `status` has start, floor, top and stamp. */
 static void send_status(ph_core* core,
                         const struct feed* feed,

@@ -46,6 +46,7 @@ static void delete_feed(ph_core* core, struct feed* feed) {
     table_remove(&all->by_id, &feed->by_id);
     list_remove(&feed->by_age);
     list_remove(&feed->to_list);
+    list_remove(&feed->paced.waiting);
     timer_close(&all->timers, &feed->timer);
     free(feed->members);
     free(feed);
@@ -93,6 +94,7 @@ static struct feed* new_feed(ph_core* core, const ph_address* to) {
     } while (feed_of(core, (uint64_t)id << NUMBER_BITS) != NULL);
     *feed = (struct feed){.to = *to,
                           .id = id,
+                          .paced.is_feed = true,
                           .conversation = random_id(core),
                           .began_at = core->now,
                           .review_at = NEVER,
@@ -203,6 +205,10 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
         cut.flags = WANTS_REPORT;
         feed->unmarked = 0;
     }
+    if (feed->paces_new_frames && pacer_covers(core, &feed->paced)) {
+        pacer_sent(core, &feed->paced, 1);
+        cut.flags |= core->pacer.turn_left == 0 && !is_crowd(feed) ? WANTS_REPORT : 0;
+    }
     cut.flags |= may_exceed_old_limit(feed) || is_rate_limited(core) ? WANT_ERROR : 0;
     feed->run = pause < kPause ? (unsigned)earlier(feed->run + 1, FEED_BURST) : 1;
     feed->dense += pause < MS && feed->dense < DENSE_FRAMES ? 1 : 0;
@@ -231,6 +237,9 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
         /* A refused frame would need a repair for each member, so it probes the limit slowly. */
         if (feed->basic != 0 && feed->member_count > 2 && budget_defers_costly(core)) {
             return now + kPause;
+        }
+        if (feed->paces_new_frames && !core->ended && !pacer_allows(core, &feed->paced)) {
+            return NEVER;
         }
         if (!budget_take(core, FEED_NEW)) {
             return budget_allows_at(core, FEED_NEW);
@@ -300,6 +309,13 @@ static void serve_feed(ph_core* core, struct feed* feed) {
     } else {
         timer_set(
             &all->timers, &feed->timer, is_idle ? feed->sent_at + kRelease : latest(next, now + 1));
+    }
+}
+
+void feed_use_turn(ph_core* core, struct feed* feed) {
+    repairs_use_turn(core, feed);
+    if (feed->queued != 0) {
+        serve_feed(core, feed);
     }
 }
 

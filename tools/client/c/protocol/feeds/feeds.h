@@ -104,6 +104,23 @@ static inline uint32_t stamp_of(uint64_t now) {
     return (uint32_t)now | 1;
 }
 
+enum status_reason {
+    STATUS_NEW_MEMBER,
+    STATUS_AFTER_PROGRESS,
+    STATUS_RETRY,          /* of a poll, after `wait` */
+    STATUS_OVER_BUDGET,    /* the rate limit has refused a poll */
+    STATUS_GAP_AWAITED,    /* its gap has got no repair, and the feed is in a hurry */
+    STATUS_LAZY,           /* it will probably report unasked */
+    STATUS_AFTER_SUSPECT,  /* a round that probes for a policy or a narrow path */
+    STATUS_ENDS_PACED,     /* one status serves all turns of a paced round */
+    STATUS_RETRY_OF_ROUND, /* the status behind a round has just been sent */
+};
+
+/* Sets `ask_at`, before which the member gets no further status. */
+void status_plan(ph_core* core,
+                 const struct feed* feed,
+                 struct member* member,
+                 enum status_reason reason);
 /* Sends a status, which the member answers. `size`: of its datagram; 0: it is not padded. */
 void status_ask(ph_core* core, const struct feed* feed, const struct member* member, unsigned size);
 /* The last status of a feed. */
@@ -127,6 +144,8 @@ struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, b
 /* Starts a query, unless one runs or has begun within `age`. It waits if many are open. */
 void audience_list(ph_core* core, struct feed* feed, uint64_t age);
 void audience_list_waiting(ph_core* core);
+/* Repairs wait for the open query, so it is sent once more if it is older than the timeout. */
+void audience_retry_list(ph_core* core, struct feed* feed, uint64_t timeout);
 ph_error audience_take_page(ph_core* core, struct query* query, const struct frame* reply);
 /* The query has ended. */
 void audience_listed(ph_core* core, const struct query* query, ph_error error);
@@ -174,10 +193,32 @@ bool sharing_decide(ph_core* core, struct feed* feed, struct member* member);
 /* Whether an earlier shared round has begun with the member's first missing frame. */
 bool sharing_is_retry(const struct feed* feed, const struct member* member);
 
+/* --- feed_congestion.c --- */
+
+/* Frames to all that ignore the member's window can fill its path. */
+static inline bool is_flooded(const ph_core* core,
+                              const struct feed* feed,
+                              const struct member* member) {
+    return (member->standing != KEEPS_UP || member->lead != 0) &&
+           core->now < feed->sent_at + ROUND_TRIP_MAX_MS * MS;
+}
+
+/* For the gaps of any report. */
+void congestion_count_first_copies(
+    ph_core* core, struct feed* feed, struct member* member, const struct gap* gaps, size_t count);
+/* For those of the report that ends the member's round. */
+void congestion_count_round(ph_core* core,
+                            struct feed* feed,
+                            const struct member* member,
+                            const struct gap* gaps,
+                            size_t count);
+
 /* --- feed_repairs.c --- */
 
 /* Repairs the gap that has waited. Returns when to call it next. */
 uint64_t repairs_due(ph_core* core, struct feed* feed, struct member* member);
+/* Repairs the gaps that have waited for the pacer, for the members in turn. */
+void repairs_use_turn(ph_core* core, struct feed* feed);
 void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at);
 /* Takes a router's error, if it is about a feed. */
 void repairs_error(ph_core* core, const struct frame* error);
@@ -202,8 +243,12 @@ bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now);
 void subscription_take(ph_core* core, struct subscription* subscription, const struct piece* piece);
 /* Hands over the held pieces whose turn it is, and passes what lies below the floor. */
 void subscription_release(ph_core* core, struct subscription* subscription);
-/* Writes up to FEED_GAPS_MAX ranges that are missing. */
-uint8_t* subscription_gaps(const struct subscription* subscription, uint8_t* at);
+/* Writes up to FEED_GAPS_MAX ranges that are missing, and have been overtaken by `known_by`. */
+uint8_t* subscription_gaps(const struct subscription* subscription, uint64_t known_by, uint8_t* at);
+/* When the first gap that is younger than the window reaches that age, or NEVER. */
+uint64_t subscription_next_gap_at(const struct subscription* subscription,
+                                  uint64_t now,
+                                  uint64_t window);
 void subscription_count_missed(ph_core* core, struct subscription* subscription, uint64_t count);
 /* Makes the event for `untold`, unless many wait for the program. */
 void subscription_tell(ph_core* core, struct subscription* subscription);
@@ -226,6 +271,8 @@ bool feeds_are_full(const ph_core* core);
 bool feeds_have_room(const ph_core* core, const ph_address* to);
 /* Asks the providers now, since the program waits until they have all messages. */
 void feeds_hurry(ph_core* core, uint64_t now);
+/* The pacer lets it send: first repairs, then new frames. */
+void feed_use_turn(ph_core* core, struct feed* feed);
 uint64_t feeds_due(ph_core* core);
 /* Tells the providers what they will not get, and deletes all feeds and subscriptions. */
 void feeds_end(ph_core* core);

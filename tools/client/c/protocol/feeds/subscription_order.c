@@ -389,12 +389,17 @@ void subscription_take(ph_core* core,
     subscription->full |= has_turn && !taken;
 }
 
-uint8_t* subscription_gaps(const struct subscription* subscription, uint8_t* at) {
+uint8_t* subscription_gaps(const struct subscription* subscription,
+                           uint64_t known_by,
+                           uint8_t* at) {
     const struct link* const held = &subscription->held;
     const uint8_t* const end = at + (size_t)FEED_GAPS_MAX * GAP_BYTES;
     uint64_t covered = subscription->next;
     for (const struct link* each = held->next; each != held && at < end; each = each->next) {
         const struct piece* const piece = OWNER(each, struct piece, link);
+        if (piece->start > covered && piece->at > known_by) {
+            return at; /* the publisher repairs gaps in order */
+        }
         if (piece->start > covered) {
             at = write64(write64(at, covered), piece->start);
         }
@@ -403,6 +408,21 @@ uint8_t* subscription_gaps(const struct subscription* subscription, uint8_t* at)
     return at < end && covered < subscription->top
                ? write64(write64(at, covered), subscription->top)
                : at;
+}
+
+uint64_t subscription_next_gap_at(const struct subscription* subscription,
+                                  uint64_t now,
+                                  uint64_t window) {
+    const struct link* const held = &subscription->held;
+    uint64_t covered = subscription->next;
+    for (const struct link* each = held->next; each != held && window != 0; each = each->next) {
+        const struct piece* const piece = OWNER(each, struct piece, link);
+        if (piece->start > covered && piece->at + window > now) {
+            return piece->at + window;
+        }
+        covered = latest(covered, piece->end);
+    }
+    return NEVER;
 }
 
 uint64_t ph_missed(const ph_message* message) {

@@ -11,7 +11,9 @@ enum { SUBSCRIPTIONS_MAX = 16384 };
 
 enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 }; /* for all senders; the least for one */
 
-enum { REMINDERS_MAX = 32 }; /* then the sender counts as gone */
+/* Reminders in a row after which the missing messages are given up: if the publisher is silent,
+ * and if it serves only its other feeds, since it may have closed this one. */
+enum { REMINDERS_MAX = 32, REMINDERS_WHILE_ALIVE_MAX = 192 };
 
 enum { PROMPT_REMINDERS = 8 }; /* they suffice for ordinary packet loss */
 
@@ -21,7 +23,10 @@ static const uint64_t kLazy = 100 * MS; /* up to twice as long */
 static const uint64_t kReminderPerSubscriber = 450, kReminderMax = 450 * MS;
 static const uint64_t kLossyFor = 5000 * MS;  /* after a retransmission to the router */
 static const uint64_t kFirstSpread = 20 * MS; /* while the audience is not known */
-static const uint64_t kReordering = MS;
+static const uint64_t kReordering = MS;       /* from a new gap until its ACK, at least */
+/* Unicast allows the same time for a late frame; see trip_loss_delay(). */
+static const uint64_t kReorderingMax = 10 * MS;
+static const uint64_t kReorderingLasts = 30000 * MS;
 static const uint64_t kPeriod = 100 * MS;
 static const uint64_t kLookForRoom = 5 * MS;
 static const uint64_t kIdleFeed = 10000 * MS;
@@ -35,6 +40,32 @@ static bool is_offered(const ph_core* core, const char* name) {
 static uint64_t subscription_age(const ph_core* core, const struct subscription* subscription) {
     return earlier(offers_age(&core->offers, subscription->to.capability, core->now),
                    core->now - core->subscriptions.released_at);
+}
+
+/* --- reordering --- */
+
+/* For so long a missing frame of this publisher may still be on its way. 0: none has been late. */
+static uint64_t reordering_window(const ph_core* core, const struct publisher* publisher) {
+    return core->now < publisher->reordered_at + kReorderingLasts ? publisher->reordering : 0;
+}
+
+/* The piece is no retransmission, so a held piece that follows it has overtaken it. */
+static void note_reordering(const ph_core* core,
+                            const struct subscription* subscription,
+                            const struct piece* piece) {
+    struct publisher* const publisher = subscription->publisher;
+    const struct link* const held = &subscription->held;
+    uint64_t overtaken_at = NEVER;
+    for (const struct link* at = held->previous;
+         at != held && OWNER(at, struct piece, link)->start > piece->start;
+         at = at->previous) {
+        overtaken_at = earlier(overtaken_at, OWNER(at, struct piece, link)->at);
+    }
+    if (overtaken_at != NEVER && piece->end > subscription->next) {
+        const uint64_t late = earlier((core->now - overtaken_at) * 5 / 4 + MS, kReorderingMax);
+        publisher->reordering = latest(reordering_window(core, publisher), late);
+        publisher->reordered_at = core->now;
+    }
 }
 
 /* --- reports --- */
@@ -115,7 +146,8 @@ static void send_report(ph_core* core, struct subscription* subscription) {
     at = write16(at, subscription->full ? 0 : (uint16_t)room);
     at = write32(at, (uint32_t)earlier(age / MS + 1, UINT32_MAX));
     at = write16(write32(at, subscription->stamp), (uint16_t)subscription->longest);
-    at = placed ? subscription_gaps(subscription, at) : at;
+    const uint64_t window = reordering_window(core, subscription->publisher);
+    at = placed ? subscription_gaps(subscription, core->now - window, at) : at;
     tlvs[1] = (uint8_t)(at - tlvs - 2);
     output_frame(core,
                  &(struct frame){.to = subscription->publisher->id,
@@ -244,7 +276,9 @@ static void take_status(ph_core* core, struct subscription* subscription, const 
     subscription->longest = (unsigned)latest(subscription->longest, read16(status + 28));
     subscription->unanswered = 0;
     if (subscription->stamp != 0) { /* else the sender has ended */
-        report_within(subscription, core->now);
+        const bool has_gap = subscription->placed && subscription->next < subscription->top;
+        report_within(subscription,
+                      core->now + (has_gap ? reordering_window(core, subscription->publisher) : 0));
     }
 }
 
@@ -262,7 +296,12 @@ static void take_frame(ph_core* core,
         }
         report_soon(core, subscription, now);
     } else if (piece->start > latest(subscription->top, subscription->next)) {
-        report_soon(core, subscription, now + kReordering);
+        note_frame_loss(core);
+        report_soon(core,
+                    subscription,
+                    now + latest(kReordering, reordering_window(core, subscription->publisher)));
+    } else if (pacing != NULL && piece->start < subscription->top) { /* only a first copy has it */
+        note_reordering(core, subscription, piece);
     }
     if ((frame->flags & ATTEMPT_BITS) == WANTS_REPORT) {
         note_burst(core, subscription);
@@ -353,6 +392,27 @@ static bool is_waiting(const struct subscription* subscription) {
                : !subscription->left;
 }
 
+/* The publisher's subscriptions are ordered by their last frames. */
+static bool is_publisher_silent(const struct subscription* subscription, uint64_t since) {
+    const struct link* const last =
+        subscription->publisher->has[FEED_PLACES].subscriptions.previous;
+    const struct subscription* const newest =
+        OWNER(last, struct subscription, uses[FEED_PLACES].link);
+    return newest == subscription || newest->heard_at < since;
+}
+
+/* Reminders are counted, not timed, since this process may have stood still. */
+static void count_reminder(ph_core* core, struct subscription* subscription) {
+    const bool is_silent = is_publisher_silent(subscription, subscription->reminded_at);
+    subscription->silent_reminders = is_silent ? subscription->silent_reminders + 1 : 0;
+    subscription->reminded_at = core->now;
+    if (++subscription->unanswered > REMINDERS_WHILE_ALIVE_MAX ||
+        earlier(subscription->unanswered, subscription->silent_reminders) > REMINDERS_MAX) {
+        subscription->unanswered = 0;
+        give_up_before(core, subscription, next_message_at(subscription->top));
+    }
+}
+
 static void serve_subscription(ph_core* core, struct subscription* subscription) {
     const uint64_t now = core->now;
     subscription_tell(core, subscription);
@@ -361,18 +421,16 @@ static void serve_subscription(ph_core* core, struct subscription* subscription)
         report_within(subscription, subscription->full ? NEVER : now);
     }
     if (now >= subscription->report_at) {
-        /* Reminders are counted, not timed, since this process may have stood still. */
         if (now >= subscription->reminded_at + reminder_interval(core, subscription) &&
             !subscription->full && is_waiting(subscription)) {
-            subscription->reminded_at = now;
-            if (++subscription->unanswered > REMINDERS_MAX) {
-                subscription->unanswered = 0;
-                give_up_before(core, subscription, next_message_at(subscription->top));
-            }
+            count_reminder(core, subscription);
         }
         send_report(core, subscription);
         if (!subscription->full && is_waiting(subscription)) {
             report_lazily(core, subscription);
+            report_within(subscription,
+                          subscription_next_gap_at(
+                              subscription, now, reordering_window(core, subscription->publisher)));
         }
     }
     set_timer(core, subscription);

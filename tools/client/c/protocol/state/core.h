@@ -47,6 +47,7 @@ struct ph_core {
     ph_id id;
     struct identity identity;
     struct output out;
+    struct pacer pacer;
     struct deliveries deliveries;
     struct arrivals arrivals;
     struct registration registration;

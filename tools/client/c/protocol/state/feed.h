@@ -4,6 +4,7 @@
 #pragma once
 
 #include "protocol/base/containers.h"
+#include "protocol/state/pacer.h"
 
 enum { TLV_PIECE = 64, TLV_PACING, TLV_STATUS, TLV_PROGRESS, TLV_VOID };
 
@@ -112,6 +113,13 @@ enum standing {
     HAS_LEFT,    /* it offers the capability no longer */
 };
 
+/* The positions that a member lacks. */
+struct gap {
+    uint64_t from, until;
+};
+
+enum { KEPT_GAPS = 4 };
+
 #define PASSED NEVER /* as a lead: only the history limits it */
 
 struct member {
@@ -152,13 +160,15 @@ struct member {
     uint64_t answered_at;        /* when the last status was sent that it has answered */
     uint64_t keepalive_at;       /* of the last one */
 
-    uint64_t gap_end;   /* of the first gap in its last report, or 0 */
-    uint64_t repair_at; /* that gap waits until then; 0: it does not wait */
+    struct gap gaps[KEPT_GAPS]; /* the first ones of its last report; unused ones end at 0 */
+    uint64_t repair_at; /* they wait until then; 0: they do not wait; NEVER: for the pacer */
+    uint64_t counted;   /* the pacer knows the fate of its first copies before this position */
     uint64_t gathered;  /* gaps before this position have waited for the reports of others */
 
     /* A round of repetitions lasts until the status behind them is answered. */
     uint64_t repaired; /* position; 0: there is no round */
     uint32_t repaired_stamp;
+    uint64_t repaired_at;  /* of the first frame in the round */
     bool shares_repairs;   /* this round goes to the capability */
     unsigned repeats;      /* frames in the round */
     unsigned tries;        /* rounds without progress */
@@ -193,6 +203,7 @@ struct feed {
     struct member* members; /* sorted by id */
     size_t member_count, member_size;
     bool listing, has_list;
+    bool was_list_retried;            /* the open query, ahead of its own timer */
     size_t listed_count, list_length; /* available subscribers, and all entries */
     uint64_t listing_at, listed_at;   /* when the last query began; when one last had a result */
     uint64_t listed_frames;           /* `frames` at `listing_at` */
@@ -247,6 +258,16 @@ struct feed {
     /* A router of an earlier release is on the way. All repetitions then go to the capability. */
     uint64_t old_router_until;
 
+    struct paced_flow paced; /* its repairs; new frames only with `paces_new_frames` */
+    bool paces_new_frames;   /* the last loss was before the fan-out */
+    unsigned payload_bytes;  /* a moving average over its frames */
+    /* Positions of first copies. Some member has reported the frame before each end as received, or
+     * as lost. */
+    uint64_t arrived_until, lost_until;
+    uint64_t lost_from;      /* the start of the last reported loss */
+    uint64_t unshared_until; /* a frame number; paced repairs before it go to single members */
+    size_t next_repaired;    /* the index of the member that goes first in the pacer's next turn */
+
     bool hurried;       /* the program waits until it is settled */
     bool repeats_trace; /* the last two messages have the same trace context, or none */
 };
@@ -288,10 +309,13 @@ enum {
     FEED_WINDOW_MIN = 16,
     FEED_WINDOW_MAX = 1024, /* frames */
     LEAVE_BEHIND_MS = 2000,
-    TOLERATED_MS = 50, /* a wait of the others that is no debt */
-    UNHEARD_MS = 200,  /* after that, one that has not reported probably never will */
-    LAZY_MS = 300,     /* by then a provider has reported unasked */
-    QUIET_MS = 20,     /* after a burst; then the providers that lack its end are asked */
+    TOLERATED_MS = 50,       /* a wait of the others that is no debt */
+    UNHEARD_MS = 200,        /* after that, one that has not reported probably never will */
+    LAZY_MS = 300,           /* by then a provider has reported unasked */
+    QUIET_MS = 20,           /* after a burst; then the providers that lack its end are asked */
+    ROUND_TRIP_MAX_MS = 250, /* assumed of a member at most */
+    ROUND_WAIT_MS = 5,       /* between rounds that have brought no progress */
+    POLL_MAX_MS = 250,       /* between polls of a member that the feed waits for */
     FEED_BURST = 8,
     CROWD_WINDOW_MIN = 8,
     CROWD_ROUND_MS = 40, /* for which the copies of one window may occupy a router */
@@ -413,6 +437,8 @@ struct publisher {
     ph_id id;
     struct stock_share has[FEED_STOCKS];
     struct bursts feeds;
+    uint64_t reordering; /* the time that its late frames need; 0: none has been late */
+    uint64_t reordered_at;
 };
 
 /* A frame of a feed, and the positions that it covers. */
@@ -456,11 +482,12 @@ struct subscription {
     uint64_t untold;       /* missed messages that wait for their event */
 
     uint64_t heard_at, report_at, reminded_at;
-    uint64_t period;     /* in which it last counted among the bursts */
-    unsigned audience;   /* 0: not known */
-    unsigned unanswered; /* reminders in a row */
-    uint32_t stamp;      /* of the last status */
-    unsigned longest;    /* of those since the last report */
+    uint64_t period;           /* in which it last counted among the bursts */
+    unsigned audience;         /* 0: not known */
+    unsigned unanswered;       /* reminders in a row */
+    unsigned silent_reminders; /* in a row, without a frame of any other feed of its publisher */
+    uint32_t stamp;            /* of the last status */
+    unsigned longest;          /* of those since the last report */
 };
 
 /* NULL: none is held. */

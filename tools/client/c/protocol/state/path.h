@@ -3,6 +3,7 @@
 #pragma once
 
 #include "protocol/base/congestion.h"
+#include "protocol/state/pacer.h"
 #include "protocol/state/pool.h"
 #include "protocol/state/share.h"
 
@@ -127,6 +128,7 @@ struct path {
     struct jumbo jumbo;
     struct round_trip trip;
     struct window window;
+    struct paced_flow paced;
     struct overflow overflow;
     struct link flight, ready, deliveries;
     size_t delivery_count;

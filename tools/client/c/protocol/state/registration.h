@@ -36,6 +36,8 @@ struct pace {
 /* A failover that may turn out to be needless; see slow_link.c. */
 struct slow_link {
     uint64_t message_at; /* of the last message frame; 0: none yet */
+    uint64_t loss_at;    /* when a frame of its transfers was last missing; 0: never */
+    uint64_t queued_at;  /* when a heartbeat last met a queue during such losses; 0: never */
     uint64_t since;      /* when the first overdue request was sent; 0: none is overdue */
     uint64_t heartbeat;  /* the message id whose late ACK cancels the failover; 0: none */
     uint32_t epoch;      /* before the failover */
@@ -80,6 +82,7 @@ struct trials {
     bool escapes_loss;    /* this round looks for a router without loss */
     bool suspects_loss;   /* at a router that precedes the agent's own */
     unsigned hellos;      /* that the router on trial has answered */
+    uint64_t first_trip;  /* the RTT of the first one */
 };
 
 enum drain_notice { DRAIN_NONE, DRAIN_DEFERRED, DRAIN_ANNOUNCED };

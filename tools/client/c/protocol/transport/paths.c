@@ -76,6 +76,7 @@ static void path_delete(struct deliveries* all, struct path* path) {
     table_remove(&all->paths, &path->entry);
     list_remove(&path->scheduled);
     list_remove(&path->free_slots.link);
+    list_remove(&path->paced.waiting);
     sender_close(&path->sender);
     timer_close(&all->timers, &path->timer);
     for (unsigned i = 0; i < STRATEGIES; ++i) {

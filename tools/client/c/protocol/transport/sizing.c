@@ -200,7 +200,8 @@ void size_repeated(ph_core* core, const struct delivery* delivery, size_t size) 
     }
     const unsigned repeats = path_timeout(core, delivery->path) < kDistantRto ? REPEATS : 1;
     if (++sizing->long_repeats >= repeats && core->now >= sizing->probe_at &&
-        (!uplink_is_queued(core) || core->now >= core->deliveries.sized_at + kCheck)) {
+        (!(uplink_is_queued(core) || pacer_is_active(core)) ||
+         core->now >= core->deliveries.sized_at + kCheck)) {
         core->deliveries.sized_at = core->now;
         probe(core, delivery->path, delivery);
     }

@@ -39,9 +39,29 @@ static size_t payload_of(const struct fragments* fragments, unsigned index) {
                : fragments->payload_bytes - (size_t)index * fragments->bytes;
 }
 
+/* Short messages neither wait for the pacer nor influence it. */
+static bool is_bulk(const struct delivery* delivery) {
+    return delivery->fragments.payload_bytes > DATAGRAM_MIN;
+}
+
+static bool waits_for_pacer(ph_core* core, const struct delivery* delivery, struct path* path) {
+    return is_bulk(delivery) && !pacer_allows(core, &path->paced);
+}
+
+/* A lost fragment may wait long for the pacer. Its ACK can then only be for the retransmission, and
+ * gives an RTT sample, which a path that sends nothing but retransmissions would lack. */
+static bool is_earlier_copy_gone(const ph_core* core,
+                                 const struct delivery* delivery,
+                                 unsigned index) {
+    const struct fragment* const fragment = &delivery->fragments.each[index];
+    return index != 0 && fragment->path == NULL && pacer_covers(core, &delivery->path->paced) &&
+           (double)(core->now - fragment->at) > 2 * delivery->path->trip.smoothed;
+}
+
 static void flight_send(ph_core* core, struct delivery* delivery, unsigned index) {
     struct path* const path = delivery->path;
-    const bool repeated = index < delivery->fragments.sent;
+    const bool repeated =
+        index < delivery->fragments.sent && !is_earlier_copy_gone(core, delivery, index);
     if (delivery->fragments.each[index].path != NULL) {
         flight_remove(&delivery->fragments.each[index]);
     }
@@ -58,6 +78,9 @@ static void flight_send(ph_core* core, struct delivery* delivery, unsigned index
     fragment->repeated = repeated;
     fragment->weight = (uint8_t)standard_frames(core, payload_of(&delivery->fragments, index));
     path->in_flight += fragment->weight;
+    if (is_bulk(delivery)) {
+        pacer_sent(core, &path->paced, fragment->weight);
+    }
     ++delivery->fragments.in_flight;
 }
 
@@ -156,7 +179,8 @@ void transmit_first(ph_core* core, struct delivery* delivery) {
     }
     if (!list_is_empty(&path->ready) || path->retried != NULL || is_window_full(core, path) ||
         path->trip.smoothed > kBurst || now < core->deliveries.paused_until ||
-        fills_buffers(core, delivery) || needs_probe(core, delivery)) {
+        fills_buffers(core, delivery) || needs_probe(core, delivery) ||
+        (is_bulk(delivery) && pacer_covers(core, &path->paced))) {
         delivery_enqueue(core, delivery, false);
         return;
     }
@@ -222,7 +246,7 @@ struct delivery* path_send_ready(ph_core* core, struct path* path) {
             break;
         }
         struct delivery* const delivery = OWNER(path->ready.next, struct delivery, route.ready);
-        if (fills_buffers(core, delivery)) {
+        if (fills_buffers(core, delivery) || waits_for_pacer(core, delivery, path)) {
             break;
         }
         assert(delivery->path == path && delivery->state == SENDING);
@@ -289,6 +313,13 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
         }
         return;
     }
+    if (is_bulk(delivery)) {
+        pacer_arrived(core, &path->paced, fragment->weight, fragment->weight);
+    }
+    if (pacer_covers(core, &path->paced) &&
+        fragment + 1 < delivery->fragments.each + delivery->fragments.count) {
+        path->sizing.long_repeats = 0; /* a full fragment has passed, so the MTU needs no probe */
+    }
     if (holds_window(core, path)) {
         path->window.limited = path->window.was_limited = false;
     }
@@ -345,7 +376,7 @@ static bool take_received(ph_core* core,
     return any;
 }
 
-static void take_sample(const ph_core* core, const struct news* news, bool is_answer) {
+static void take_sample(ph_core* core, const struct news* news, bool is_answer) {
     struct round_trip* const trip = &news->path->trip;
     const uint64_t time = news->now - news->at, timeout = path_timeout(core, news->path);
     const uint64_t delay = news->delay != NEVER ? news->delay : 0;
@@ -356,6 +387,9 @@ static void take_sample(const ph_core* core, const struct news* news, bool is_an
         trip_sample_late(trip, (double)(time - delay), news->now);
     } else {
         trip_sample(trip, (double)time, (double)delay);
+        if (!is_answer) {
+            pacer_sample(core, &news->path->paced, trip->latest, trip->least);
+        }
     }
 }
 
@@ -409,6 +443,9 @@ void fragment_lost(ph_core* core, struct fragment* fragment) {
         return;
     }
     flight_remove(fragment);
+    if (is_bulk(delivery) && !throttle_is_recent(core, core->now)) {
+        pacer_lost(core, &path->paced, fragment->weight, fragment->weight, fragment->at);
+    }
     note_overflow(core, path, fragment->number);
     for (unsigned i = 0; i < fragment->weight; ++i) {
         window_lost(&path->window, fragment->number, path->next_number, &path->trip);
@@ -507,6 +544,12 @@ void path_check_timeout(ph_core* core, struct path* path) {
         /* New messages postpone the timeout, even if none is acknowledged. */
         const uint64_t check_at = outage_check(core, oldest(path)->delivery);
         if (at <= core->now) {
+            if (is_bulk(oldest(path)->delivery)) {
+                pacer_timed_out(core, &path->paced, oldest(path)->at, path->timeouts == 0);
+            }
+            if (waits_for_pacer(core, oldest(path)->delivery, path)) {
+                return;
+            }
             time_out(core, path);
             path_schedule(core, path);
         } else {

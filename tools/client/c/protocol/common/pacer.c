@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Paces the flows that lose frames on a shared link. Each flow has a window of its own, but that
+ * has a floor, so many flows, or many agents, would overload a link for as long as they send. The
+ * pacer counts no frames in flight, so a silent peer blocks nobody. */
+#include "protocol/common/common.h"
+
+enum {
+    LOSING_FLOWS = 3, /* that start the pacer; fewer are left to their own windows */
+    EVIDENCE = 8,     /* lost frames, below which their fraction means little */
+    TURN_MAX = 16,    /* frames */
+    CLEAN_TO_LEAVE = 32,
+    DEPARTURES_MAX = 6,
+    SMALL_WINDOW = 3,
+};
+
+static const uint64_t kLingers = 1000 * MS;     /* after the last wait for a turn */
+static const uint64_t kMembership = 30000 * MS; /* after a flow's last loss */
+static const uint64_t kSeriesGap = 200 * MS;    /* plus four RTTs */
+static const double kAckDelay = 1 * MS;
+static const double kCredit = 1 * MS; /* of frames that may leave at once */
+static const double kWindowMin = 1.0 / 16, kPauseMax = 250 * MS;
+static const double kDecrease = 0.7, kIncrease = 0.5; /* as for a single flow */
+static const double kFastIncrease = 0.25;
+static const double kLossy = 0.2; /* without a queue, less loss is taken for random */
+
+static double smaller(double a, double b) {
+    return a < b ? a : b;
+}
+
+double pacer_round_trip(const ph_core* core) {
+    const double measured = core->pacer.round_trip;
+    return (measured > 0 ? measured : (double)core->registration.pace.round_trip) + kAckDelay;
+}
+
+static double count(struct fading_count* count, double added, double span, uint64_t now) {
+    if (now != count->at) {
+        count->frames /= 1 + (double)(now - count->at) / span;
+        count->at = now;
+    }
+    return count->frames += added;
+}
+
+/* Timeouts reveal losses later than ACKs reveal arrivals, so the span covers an RTO. */
+static double evidence_span(const ph_core* core) {
+    return 4 * pacer_round_trip(core) + TIMEOUT_MIN;
+}
+
+/* --- turns --- */
+
+bool pacer_covers(const ph_core* core, const struct paced_flow* flow) {
+    return pacer_is_active(core) && flow->lost_at != 0 && core->now < flow->lost_at + kMembership;
+}
+
+bool pacer_allows(ph_core* core, struct paced_flow* flow) {
+    struct pacer* const pacer = &core->pacer;
+    if (!pacer_covers(core, flow) || (pacer->holder == flow && pacer->turn_left != 0) ||
+        (list_is_empty(&pacer->waiting) && pacer->next_at <= (double)core->now)) {
+        return true;
+    }
+    pacer->active_until = latest(core->now, (uint64_t)pacer->next_at) + kLingers;
+    pacer->waited_at = core->now;
+    if (!is_listed(&flow->waiting)) {
+        list_append(&pacer->waiting, &flow->waiting);
+    }
+    return false;
+}
+
+void pacer_sent(ph_core* core, const struct paced_flow* flow, unsigned frames) {
+    struct pacer* const pacer = &core->pacer;
+    if (pacer_covers(core, flow)) {
+        pacer->turn_left -= (unsigned)earlier(pacer->turn_left, frames);
+        pacer->next_at = larger(pacer->next_at, (double)core->now - kCredit) +
+                         frames * pacer_round_trip(core) / pacer->window;
+    }
+}
+
+struct paced_flow* pacer_next_turn(ph_core* core) {
+    struct pacer* const pacer = &core->pacer;
+    struct paced_flow* const flow =
+        pacer_due(core) <= core->now ? OWNER(list_take(&pacer->waiting), struct paced_flow, waiting)
+                                     : NULL;
+    pacer->holder = flow;
+    pacer->turn_left = (unsigned)smaller(TURN_MAX, 1 + pacer->window / 8);
+    return flow;
+}
+
+uint64_t pacer_due(const ph_core* core) {
+    return list_is_empty(&core->pacer.waiting) ? NEVER : (uint64_t)core->pacer.next_at + 1;
+}
+
+/* --- the rate --- */
+
+void pacer_sample(ph_core* core, struct paced_flow* flow, double round_trip, double least) {
+    struct pacer* const pacer = &core->pacer;
+    if (pacer_is_active(core) && !pacer_covers(core, flow)) {
+        return;
+    }
+    const bool is_queued = round_trip > least + larger(MS, least / 8);
+    flow->clean = is_queued ? 0 : flow->clean;
+    round_trip = smaller(round_trip, least + 300 * MS); /* more comes from a paused peer */
+    pacer->round_trip += (round_trip - pacer->round_trip) / (pacer->round_trip > 0 ? 4 : 1);
+    pacer->queued += (is_queued - pacer->queued) / (pacer->window < 3 ? 2 : 4);
+}
+
+/* A small window gets few ACKs, so each one without a loss counts for more than the one before. */
+static void grow(struct pacer* pacer, double delivered) {
+    const double window = pacer->window;
+    const bool has_room = pacer->queued < 0.5;
+    if (window > 2 * delivered + 1) {
+        return; /* the link does not carry this rate, and losses will show that soon */
+    }
+    if (has_room && (pacer->slow_start || (window < SMALL_WINDOW && pacer->clean >= 3))) {
+        pacer->window += smaller(window, 1);
+    } else if (window < SMALL_WINDOW) {
+        pacer->window += smaller(window, 1) * smaller(pacer->clean / 32.0, 0.5);
+    } else {
+        pacer->window += has_room && pacer->lossy < kLossy / 2 ? kFastIncrease : kIncrease / window;
+    }
+}
+
+/* A flow without losses tries its own window again. It returns with its next loss, unless it has
+ * become much faster than the pacer, and so cannot be on the same link. */
+static void release_if_clean(ph_core* core, struct paced_flow* flow) {
+    struct pacer* const pacer = &core->pacer;
+    if (flow->clean >= (unsigned)CLEAN_TO_LEAVE << flow->departures && pacer->losing_flows > 1 &&
+        (double)(core->now - pacer->departed_at) >= 4 * pacer_round_trip(core) + kSeriesGap) {
+        flow->lost_at = flow->clean = 0;
+        flow->departures += flow->departures < DEPARTURES_MAX ? 1 : 0;
+        pacer->departed_at = core->now;
+    }
+}
+
+/* Whether the losing flows are few, and get a rate that their own windows can keep to. */
+static bool windows_suffice(const struct pacer* pacer,
+                            const struct paced_flow* flow,
+                            double frames) {
+    return pacer->losing_flows < LOSING_FLOWS && !flow->has_many_receivers &&
+           frames >= FEED_WINDOW_MIN;
+}
+
+void pacer_arrived(ph_core* core, struct paced_flow* flow, unsigned frames, unsigned copies) {
+    struct pacer* const pacer = &core->pacer;
+    const double round_trip = pacer_round_trip(core);
+    count(&flow->delivered, frames, round_trip, core->now);
+    if (pacer_is_active(core) && !pacer_covers(core, flow)) {
+        return;
+    }
+    count(&pacer->arrived, copies, evidence_span(core), core->now);
+    const double delivered = count(&pacer->delivered, frames, round_trip, core->now);
+    if (!pacer_is_active(core)) {
+        return;
+    }
+    const bool is_limiting =
+        !list_is_empty(&pacer->waiting) || (double)(core->now - pacer->waited_at) < 2 * round_trip;
+    for (unsigned i = 0; i < frames && i < FEED_WINDOW_MAX; ++i) {
+        pacer->lossy -= pacer->lossy / 16;
+        ++pacer->clean;
+        if (is_limiting) {
+            grow(pacer, delivered);
+        }
+    }
+    flow->clean += frames;
+    release_if_clean(core, flow);
+    if (windows_suffice(pacer, flow, pacer->window)) {
+        pacer->active_until = core->now;
+    }
+}
+
+static void count_losing_flow(ph_core* core, struct paced_flow* flow) {
+    struct pacer* const pacer = &core->pacer;
+    if ((double)(core->now - pacer->last_loss_at) > 4 * pacer_round_trip(core) + kSeriesGap &&
+        !pacer_is_active(core)) {
+        pacer->losing_since = core->now;
+        pacer->losing_flows = 0;
+    }
+    pacer->losing_flows += flow->lost_at < pacer->losing_since ? 1 : 0;
+    pacer->last_loss_at = flow->lost_at = core->now;
+    flow->clean = 0;
+}
+
+/* Whether the windows of the flows cannot cope with the loss by themselves. */
+static bool is_overloaded(const struct pacer* pacer) {
+    const bool has_evidence = pacer->lost_frames.frames >= EVIDENCE;
+    const double lost = pacer->lost.frames, arrived = pacer->arrived.frames;
+    if (pacer->losing_flows >= LOSING_FLOWS) {
+        return pacer->queued > 0.5 || (has_evidence && lost > arrived / 3);
+    }
+    return has_evidence && lost > 2 * arrived;
+}
+
+static void start(ph_core* core, double delivered) {
+    struct pacer* const pacer = &core->pacer;
+    pacer->active_until = core->now + kLingers;
+    pacer->window = larger(pacer->queued > 0.5 ? 0.3 : 1, delivered);
+    pacer->next_at = (double)core->now;
+    pacer->slow_start = true;
+    pacer->decreased_at = core->now;
+    pacer->lossy = pacer->clean = 0;
+}
+
+static void decrease(ph_core* core) {
+    struct pacer* const pacer = &core->pacer;
+    const double round_trip = pacer_round_trip(core), window = pacer->window;
+    const double delivered = window < 1 ? 0 : count(&pacer->delivered, 0, round_trip, core->now);
+    const double least = smaller(1, larger(kWindowMin, round_trip / kPauseMax));
+    pacer->window = larger(least, smaller(kDecrease * window, larger(delivered, window / 2)));
+    pacer->slow_start = false;
+    pacer->decreased_at = core->now;
+}
+
+void pacer_lost(
+    ph_core* core, struct paced_flow* flow, unsigned frames, unsigned copies, uint64_t sent_at) {
+    struct pacer* const pacer = &core->pacer;
+    const double round_trip = pacer_round_trip(core), span = evidence_span(core);
+    note_frame_loss(core);
+    if (pacer_is_active(core) && !pacer_covers(core, flow) &&
+        count(&flow->delivered, 0, round_trip, core->now) > 4 * pacer->window + EVIDENCE) {
+        return;
+    }
+    const bool was_paced = pacer_covers(core, flow) && sent_at >= flow->joined_at;
+    flow->joined_at = pacer_covers(core, flow) ? flow->joined_at : core->now;
+    count_losing_flow(core, flow);
+    count(&pacer->lost_frames, frames, span, core->now);
+    count(&pacer->lost, copies, span, core->now);
+    count(&pacer->arrived, 0, span, core->now);
+    const double delivered = count(&pacer->delivered, 0, round_trip, core->now);
+    if (!pacer_is_active(core)) {
+        if (is_overloaded(pacer) && !windows_suffice(pacer, flow, delivered)) {
+            start(core, delivered);
+        }
+        return;
+    }
+    if (sent_at <= pacer->decreased_at || !was_paced) {
+        return;
+    }
+    pacer->clean = 0;
+    for (unsigned i = 0; i < copies && i < 16; ++i) {
+        pacer->lossy += (1 - pacer->lossy) / 16;
+    }
+    if (pacer->queued > 0.5 || pacer->lossy > kLossy || pacer->window < 1) {
+        decrease(core);
+    }
+}
+
+void pacer_timed_out(ph_core* core, struct paced_flow* flow, uint64_t sent_at, bool is_first) {
+    const struct pacer* const pacer = &core->pacer;
+    note_frame_loss(core);
+    if (pacer_is_active(core) && !pacer_covers(core, flow)) {
+        flow->joined_at = core->now;
+        count_losing_flow(core, flow);
+    } else if (pacer_is_active(core) && is_first && pacer->queued > 0.5 &&
+               pacer->window >= SMALL_WINDOW &&
+               sent_at > latest(pacer->decreased_at, flow->joined_at)) {
+        decrease(core);
+    }
+}

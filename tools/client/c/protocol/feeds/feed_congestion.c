@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Tells the pacer which frames of a feed have arrived and which were lost, as its members report.
+ */
+#include "protocol/common/common.h"
+#include "protocol/feeds/feeds.h"
+
+static unsigned frames_between(const struct feed* feed, uint64_t from, uint64_t until) {
+    from = latest(from, floor_of(feed));
+    until = earlier(until, feed->unsent.position);
+    return from < until
+               ? (unsigned)(history_frame_at(feed, until - 1) + 1 - history_frame_at(feed, from))
+               : 0;
+}
+
+/* Short frames bypass the pacer, as short messages to one peer do. A backlog of them is packed into
+ * long ones. A rate limit has its own budget. */
+static bool loss_counts(const ph_core* core, const struct feed* feed) {
+    return feed->payload_bytes > DATAGRAM_MIN / 2 && !is_rate_limited(core);
+}
+
+void congestion_count_round(ph_core* core,
+                            struct feed* feed,
+                            const struct member* member,
+                            const struct gap* gaps,
+                            size_t count) {
+    unsigned lost = 0;
+    for (size_t i = 0; i < count; ++i) {
+        lost += frames_between(feed, gaps[i].from, earlier(gaps[i].until, member->repaired));
+    }
+    lost = (unsigned)earlier(lost, member->repeats);
+    pacer_arrived(core, &feed->paced, member->repeats - lost, member->repeats - lost);
+    if (lost != 0 && !is_flooded(core, feed, member) && loss_counts(core, feed)) {
+        pacer_lost(core, &feed->paced, lost, lost, member->repaired_at);
+    }
+}
+
+/* Moves the member's count to this position. Returns the frames that it passes, or 0 if the feed
+ * does not wait for the member, which then loses frames without congestion. */
+static unsigned count_until(const struct feed* feed, struct member* member, uint64_t until) {
+    const uint64_t from = member->counted;
+    member->counted = latest(from, earlier(until, feed->unsent.position));
+    return member->listed && member->standing == KEEPS_UP && member->lead == 0
+               ? frames_between(feed, from, member->counted)
+               : 0;
+}
+
+static void count_arrived(ph_core* core, struct feed* feed, struct member* member, uint64_t until) {
+    const uint64_t from = member->counted;
+    const unsigned copies = count_until(feed, member, until);
+    if (copies == 0) {
+        return;
+    }
+    if (from <= feed->lost_from && feed->lost_from < member->counted &&
+        frames_between(feed, feed->lost_from, NEVER) != 0 &&
+        sent_frame(feed, history_frame_at(feed, feed->lost_from))->shared_at == 0) {
+        feed->paces_new_frames = false; /* the first copy has passed the fan-out after all */
+    }
+    const unsigned frames = frames_between(feed, latest(from, feed->arrived_until), until);
+    feed->arrived_until = latest(feed->arrived_until, member->counted);
+    pacer_arrived(core, &feed->paced, frames, copies);
+}
+
+static void count_lost(ph_core* core, struct feed* feed, struct member* member, uint64_t until) {
+    const uint64_t from = member->counted;
+    const unsigned copies = count_until(feed, member, until);
+    if (copies == 0 || !loss_counts(core, feed)) {
+        return;
+    }
+    feed->paces_new_frames = from >= feed->arrived_until;
+    /* A queue on the publisher's own link makes the members share their repairs. */
+    feed->paced.has_many_receivers = feed->listed_count > 2 && !is_congested(core);
+    feed->lost_from = from;
+    const unsigned frames = frames_between(feed, latest(from, feed->lost_until), member->counted);
+    feed->lost_until = latest(feed->lost_until, member->counted);
+    const struct sent* const last = sent_frame(feed, history_frame_at(feed, member->counted - 1));
+    pacer_lost(core, &feed->paced, frames, copies, last->at);
+}
+
+void congestion_count_first_copies(
+    ph_core* core, struct feed* feed, struct member* member, const struct gap* gaps, size_t count) {
+    count_arrived(core, feed, member, member->next);
+    for (size_t i = 0; i < count; ++i) {
+        count_arrived(core, feed, member, gaps[i].from);
+        count_lost(core, feed, member, gaps[i].until);
+    }
+}
