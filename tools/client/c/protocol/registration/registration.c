@@ -386,7 +386,8 @@ static void hello_answered(ph_core* core, const struct frame* frame, uint64_t no
         return;
     }
     if (frame->type != TYPE_COOKIE || core->offers.draining ||
-        !trials_is_better(&r->trials, condition_in(frame, CONDITION_UNKNOWN))) {
+        !trials_is_better(&r->trials, condition_in(frame, CONDITION_UNKNOWN)) ||
+        trials_see_queue_drain(r, now)) {
         give_up_trial(core, retry_at_of(core, frame, now), now);
         return;
     }
@@ -431,6 +432,9 @@ static void handle_timer(ph_core* core, uint64_t now) {
     } else if (r->on_trial) {
         give_up_trial(core, 0, now);
     } else {
+        if (slow_link_copy_at(r, now) != NEVER) {
+            send_request(core); /* its ACK cancels the failover */
+        }
         next_router(core, r->leave_by == 0, now);
     }
 }
@@ -449,13 +453,16 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
     }
     if (now >= r->next_at) {
         handle_timer(core, now);
+    } else if (now >= slow_link_copy_at(r, now)) {
+        send_request(core);
+        r->pace.repeated_at = now;
     }
     /* A change never replaces an open request, whose timer detects a dead router. */
     if (has_pending_changes(&core->offers) && r->asked == 0 && has_session(r) && r->leave_by == 0 &&
         now < r->next_at) {
         registration_start(core, now);
     }
-    return next_due(r);
+    return earlier(next_due(r), slow_link_copy_at(r, now));
 }
 
 /* Another endpoint claims the id. A new heartbeat shows that this agent lives. */
@@ -695,10 +702,11 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
         hello_answered(core, frame, now);
         return;
     }
+    const bool is_own_loss = r->asked == TYPE_HEARTBEAT && slow_link_explains_loss(r, now);
     const bool was_lost =
         pace_answered(&r->pace, frame->type != TYPE_COOKIE && may_be_held(core), now);
     if (r->asked == TYPE_HEARTBEAT && may_try_others(core)) {
-        trials_note_heartbeat(r, was_lost && r->tries > 1 ? r->tries - 1 : 0, now);
+        trials_note_heartbeat(r, was_lost && !is_own_loss && r->tries > 1 ? r->tries - 1 : 0, now);
     }
     if (frame->type == TYPE_COOKIE) {
         return_cookie(core, frame, now);

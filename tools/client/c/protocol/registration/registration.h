@@ -137,6 +137,10 @@ uint64_t reachability_due(ph_core* core, uint64_t now);
 
 /* --- slow_link.c --- */
 
+/* For the ACK of a heartbeat: whether the agent's own traffic overflows a queue on its way. */
+bool slow_link_explains_loss(struct registration* registration, uint64_t now);
+/* When the overdue heartbeat is sent again between its regular retries, or NEVER. */
+uint64_t slow_link_copy_at(const struct registration* registration, uint64_t now);
 /* A request of a registered agent is overdue. Returns whether its router may only be slow. */
 bool slow_link_suspect(ph_core* core, uint64_t now);
 /* Whether no message has come since that request. False if none is overdue. */
@@ -156,6 +160,9 @@ enum { TLV_CONDITION = 49 };
 unsigned trials_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now);
 /* For the answer of the router that was asked. */
 bool trials_is_better(const struct trials* trials, enum condition condition);
+/* For the answer to a hello: whether a queue has drained since the first one. The loss at the
+ * agent's router may then have come from congestion that is over. */
+bool trials_see_queue_drain(struct registration* registration, uint64_t now);
 /* Counts that answer. False: the router must answer another hello. */
 bool trials_take_hello(struct registration* registration, uint64_t now);
 /* A heartbeat was answered after `lost` of its copies were not. */

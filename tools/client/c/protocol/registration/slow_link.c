@@ -4,13 +4,20 @@
  * In both cases a heartbeat is overdue while messages arrive. The failover therefore starts on
  * time, but is not reported. Its first register only fetches a cookie. On a slow link, that cookie
  * waits in the same queue as the heartbeat's ACK, so the ACK arrives first and cancels the
- * failover. */
+ * failover.
+ *
+ * A link that the agent's own traffic overloads loses heartbeats instead of delaying them. The
+ * agent then sends more copies in the same time, and a last one as the failover starts. */
 #include "protocol/registration/registration.h"
 
 enum { BULK_BYTES = 32 << 10 };
 
 static const uint64_t kInFlight = 100 * MS; /* frames from a dead router may still arrive */
 static const uint64_t kGapMax = 5000 * MS;  /* between frames, while TCP repairs a loss */
+static const uint64_t kLossMemory = 2000 * MS;
+static const uint64_t kQueue = 2 * MS; /* a smaller delay may come from the hosts */
+/* Gives 16 copies before a failover, of which one gets through even at 70% loss. */
+static const uint64_t kCopyInterval = 60 * MS;
 
 static bool is_congested(const ph_core* core) {
     return core->arrivals.transfers.count != 0 || core->deliveries.bytes >= BULK_BYTES ||
@@ -20,6 +27,29 @@ static bool is_congested(const ph_core* core) {
 bool slow_link_is_silent(const struct registration* registration) {
     const struct slow_link* const link = &registration->slow_link;
     return link->since != 0 && link->message_at <= link->since + kInFlight;
+}
+
+static bool is_recent(uint64_t at, uint64_t now) {
+    return at != 0 && now < at + kLossMemory;
+}
+
+bool slow_link_explains_loss(struct registration* registration, uint64_t now) {
+    struct slow_link* const link = &registration->slow_link;
+    const struct pace* const pace = &registration->pace;
+    const uint64_t last_copy_at = latest(pace->asked_at, pace->repeated_at);
+    if (is_recent(link->loss_at, now) &&
+        now > later(last_copy_at, pace->base_round_trip * 9 / 8 + kQueue)) {
+        link->queued_at = now;
+    }
+    return is_recent(link->queued_at, now);
+}
+
+uint64_t slow_link_copy_at(const struct registration* registration, uint64_t now) {
+    const struct registration* const r = registration;
+    return (is_recent(r->slow_link.loss_at, now) || r->trials.loss_score != 0) &&
+                   r->asked == TYPE_HEARTBEAT && r->tries > 1 && r->pace.silent == 0
+               ? r->pace.repeated_at + latest(kCopyInterval, r->pace.round_trip / 4)
+               : NEVER;
 }
 
 bool slow_link_suspect(ph_core* core, uint64_t now) {

@@ -29,6 +29,7 @@ enum { LOSS_WEIGHT = 4, LOST_COPIES_MAX = 2, LOSS_SCORE_MAX = 14 };
 enum { HELLOS_TO_LEAVE = 16, HELLOS_TO_RETURN = 8, HELLOS_AFTER_LOSS = 32 };
 
 static const uint64_t kSampleInterval = 10 * MS;
+static const uint64_t kQueueDrain = 10 * MS; /* more than the jitter of a busy host */
 
 static bool measures_loss(const struct registration* r, uint64_t now) {
     return r->routers > 1 && r->pace.told <= kSecond && !pace_is_idle(&r->pace, now);
@@ -101,6 +102,13 @@ static unsigned hellos_needed(const struct registration* r, uint64_t now) {
         return HELLOS_AFTER_LOSS;
     }
     return measures_loss(r, now) ? HELLOS_TO_RETURN : 1; /* loss may have looked like silence */
+}
+
+bool trials_see_queue_drain(struct registration* registration, uint64_t now) {
+    struct trials* const t = &registration->trials;
+    const uint64_t round_trip = now - earlier(now, registration->pace.asked_at);
+    t->first_trip = t->hellos == 0 ? round_trip : t->first_trip;
+    return t->escapes_loss && t->condition != CUT_OFF && round_trip + kQueueDrain < t->first_trip;
 }
 
 /* No heartbeat leaves during a series, so a slow series is cut short. */
