@@ -67,7 +67,7 @@ GROUPS = {"quick": QUICK, "rest": REST}
 APPLIANCE = ("package", "image", "container")
 NEED_ALL_RELEASES = ("timed", "timed-extra", "old-releases", "asan-e2e", "arm64")
 NAMED = ("release", *APPLIANCE, "numa", "history", "search", "link", "lint", "old-core",
-         "benchmarks", *NEED_ALL_RELEASES)
+         "benchmarks", "congestion", *NEED_ALL_RELEASES)
 PARTS = (*GROUPS, *QUICK, *REST, *NAMED, *ALIASES)
 CHROOT_STEPS = (*FIRST_STEPS, *GROUPS, "package", "image")  # unless others are named
 # The option of tools/bootstrap for each part that needs more than the quick ones.
@@ -76,7 +76,8 @@ PACKAGES = {**dict.fromkeys((*REST, *NEED_ALL_RELEASES, "numa", "history", "benc
             "package": "--appliance", "image": "--appliance", "container": "--podman",
             "arm64": "--arm64"}
 SANITIZED = {"asan-sample", "asan-e2e"}
-RUN_PROGRAMS = {*SELECTIONS, *SANITIZED, "vm", "numa", "history", "link", "arm64", *APPLIANCE}
+RUN_PROGRAMS = {*SELECTIONS, *SANITIZED, "vm", "numa", "history", "link", "congestion", "arm64",
+                *APPLIANCE}
 
 ENVIRONMENT_LINES = "\n".join(f"  {name:10} {it.description}" for name, it in ENVIRONMENTS.items())
 EPILOG = f"""\
@@ -116,6 +117,7 @@ only by name:
   numa       starts in emulated servers with up to eight NUMA nodes
   history    an hour of faults on a whole site, with goals for the failover times
   link       posthaste-link with 4,096 callers, and through nine minutes of outage
+  congestion 12 traffic shapes on 9 simulated networks; run it after changing the transport
   arm64      the C library and posthaste-link under qemu-user
   debian12, debian13, debian-testing
              bootstrap, quickstart, tests, packages and image in a chroot
@@ -225,6 +227,8 @@ class Plan:
                 self.start(run_part, part)
             if "numa" in parts:
                 self.start(run_part, "numa", "-s")
+            if "congestion" in parts:
+                self.start(run_part, "congestion", "-rP", *PARALLEL)
         if {OPTIMIZED.name, ADDRESS.name} <= self.compiled:
             for part in sorted(parts & SANITIZED):
                 self.start(run_sanitized, part)
@@ -285,6 +289,7 @@ def skip_named_parts(report: Report) -> None:
                      "C++ tests of the benchmarks"))))
     for part, why in {**dict.fromkeys(APPLIANCE, "they download a Debian system"),
                       "numa": "they boot seven emulated servers",
+                      "congestion": "they take minutes",
                       "link": "they take a quarter of an hour"}.items():
         skip_pytest(report, part, why, deferred=True)
     for part, why in {"arm64": "it downloads Debian's libraries for arm64",

@@ -22,6 +22,7 @@ from testing.jobs import TEST_JOBS
 PYTEST_PARTS = {"vm": ("emulated NICs", "vm/test_*.py"),
                 "numa": ("NUMA nodes", "vm/numa_matrix.py"),
                 "link": ("limits of the link", "e2e/link/link_limits.py"),
+                "congestion": ("congestion sweep", "sim/congestion/sweep.py"),
                 "package": ("Debian packages", "appliance/test_package.py"),
                 "image": ("disk image", "appliance/test_image.py"),
                 "container": ("container image", "appliance/test_container.py")}

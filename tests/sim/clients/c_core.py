@@ -67,6 +67,7 @@ PROTOTYPES = {
     "offer_sharing": (None, P), "siphash_of": (c_uint64, P, c_uint64),
     "pubsub_entries_of": (SIZE, P), "set_jumbo_bytes": (None, P, c_uint),
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
+    "set_inbox_bytes": (None, P, SIZE),
     "connection_step": (c_int, P, P, c_uint, P), "connection_used": (None, P, P, TIME),
     "connection_heard": (None, P), "connection_changed": (None, P, P, c_uint, c_int, TIME),
     "ph_core_new_as": (P, P, P, c_uint, TIME), "ph_core_id": (IdValue, P),

@@ -41,6 +41,11 @@ void set_burst_frames(ph_core* core, unsigned frames) {
     core->deliveries.burst_frames = frames;
 }
 
+/* The simulation's default is small, so that tests can fill it. */
+void set_inbox_bytes(ph_core* core, size_t bytes) {
+    core->inbox.bytes_max = bytes;
+}
+
 /* As a host does for the MTU of its route. */
 void set_jumbo_bytes(ph_core* core, unsigned bytes) {
     core->deliveries.host_jumbo_bytes = (uint16_t)bytes;

@@ -11,6 +11,7 @@ extern "C" {
 bool has_ended(const ph_core* core);
 size_t leftovers_of(const ph_core* core);
 size_t pubsub_entries_of(const ph_core* core);
+void set_inbox_bytes(ph_core* core, size_t bytes);
 void set_jumbo_bytes(ph_core* core, unsigned bytes);
 void set_burst_frames(ph_core* core, unsigned frames);
 double window_after_loss(double least_trip, double recent_trip);
