@@ -13,8 +13,9 @@ CAPACITY = {"limit": 100, "uplink": 190}  # messages of 200 bytes per second
 
 
 @pytest.fixture(name="world")
-def publisher_at_one_router(core):
-    with contextlib.closing(Audience(1 + FIRST_SEED, {"c": core}, "c", ["c"])) as world:
+def publisher_at_one_router(core, request):
+    seed = getattr(request, "param", 1) + FIRST_SEED
+    with contextlib.closing(Audience(seed, {"c": core}, "c", ["c"])) as world:
         yield world
 
 
@@ -89,6 +90,7 @@ def test_an_overload_keeps_the_throughput_and_ends(world, bottleneck, subscriber
 
 
 @pytest.mark.parametrize("bottleneck", CAPACITY)
+@pytest.mark.parametrize("world", [1, 3], indirect=True)
 @pytest.mark.slow
 def test_more_subscribers_than_the_capacity_recover_too(world, bottleneck):
     constrain(world.begin(200), bottleneck)
@@ -99,6 +101,7 @@ def test_more_subscribers_than_the_capacity_recover_too(world, bottleneck):
 
 
 @pytest.mark.parametrize("bottleneck", CAPACITY)
+@pytest.mark.parametrize("world", [1, 2], indirect=True)
 @pytest.mark.slow
 def test_many_topics_recover_too(world, bottleneck):
     subscribers = [world.start("c", ["user/*"]) for _ in range(4)]
@@ -113,6 +116,19 @@ def test_many_topics_recover_too(world, bottleneck):
     publish(world, 50, 2, topics=100)
     assert min(each.taken for each in subscribers) >= 995
     assert world.sender.up.datagrams - before < 220  # a message and a query for each topic
+
+
+def test_a_topic_is_awaited_while_its_publisher_serves_another(world):
+    (subscriber := world.start("c", ["news", "user/0"])).checks = False
+    world.clock.run(3)
+    publish(world, 10, 1)
+    lost = [True, False]  # leaves a gap, and all later frames of the topic are lost too
+    world.script.lose = lambda frame: b"news" in frame and (not lost or lost.pop(0))
+    publish(world, 100, 0.02)
+    publish(world, 20, 8, topics=1)
+    world.script.lose = lambda frame: False
+    world.clock.run(3)
+    assert (subscriber.taken, subscriber.core.missed()) == (10 + 2 + 160, 0)
 
 
 @pytest.mark.parametrize("variant", ["basic", "dead", "distant", "no errors", "first frame"])

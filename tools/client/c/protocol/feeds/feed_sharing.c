@@ -70,45 +70,41 @@ bool sharing_holds_back(const ph_core* core, const struct feed* feed) {
 }
 
 /* A round has failed if the status right behind it has arrived. Congestion tends to drop both. */
-static void count_failed_round(const ph_core* core,
-                               struct sent* frame,
-                               const struct member* member) {
+static void count_failed_round(struct sent* frame, const struct member* member) {
     if (frame->shared_at != 0 && member->answered_at >= frame->shared_at &&
         member->answered_at < frame->shared_at + kBehind) {
         frame->shared_at = 0;
-        frame->is_unshareable |=
-            ++frame->failed_rounds >= (is_congested(core) ? 2 : 1) * FAILED_ROUNDS_MAX;
+        frame->is_unshareable |= ++frame->failed_rounds >= FAILED_ROUNDS_MAX;
     }
 }
 
-/* Only a list that is newer than the frame shows that no basic subscriber has got it. False: the
- * router does not respond. */
-static bool await_list(ph_core* core, struct feed* feed, struct member* member) {
+/* Only a list that is newer than the frame shows that no basic subscriber has got it. Returns when
+ * to look again, or 0 if the router does not respond. */
+static uint64_t await_list(ph_core* core, struct feed* feed, const struct member* member) {
     audience_list(core, feed, 0);
     if (pacer_covers(core, &feed->paced)) {
         audience_retry_list(core, feed, response_time(core, feed, member));
     }
     if (core->now >= latest(feed->listing_at, core->feeds.page_at) + kListWait) {
-        return false;
+        return 0;
     }
-    member->repair_at = core->now + MS + earlier((core->now - feed->listing_at) / 8, QUIET_MS * MS);
-    return true;
+    return core->now + MS + earlier((core->now - feed->listing_at) / 8, QUIET_MS * MS);
 }
 
-bool sharing_decide(ph_core* core, struct feed* feed, struct member* member) {
+uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member) {
     struct sent* const frame = frame_with(feed, member->next);
     member->shares_repairs = false;
     if (feed->basic != 0 || frame == NULL) {
-        return true;
+        return 0;
     }
-    count_failed_round(core, frame, member);
+    count_failed_round(frame, member);
     /* A paced round is short, so the next ones stand in for the rest of an ordinary one. */
     if (frame->is_unshareable && frame->failed_rounds != 0 && pacer_covers(core, &feed->paced) &&
         !is_congested(core)) {
         feed->unshared_until = member->frame + window_for(feed, member);
     }
     if (frame->is_unshareable || member->frame < feed->unshared_until) {
-        return true;
+        return 0;
     }
     const struct survey survey = survey_members(feed, member->next, core->now);
     const bool is_paced = pacer_covers(core, &feed->paced);
@@ -123,21 +119,20 @@ bool sharing_decide(ph_core* core, struct feed* feed, struct member* member) {
                             feed->frames - member->frame > FEED_WINDOW_MAX / 4;
     /* A loss after the fan-out may be on a shared downlink, which would carry every copy again. */
     if (is_paced && survey.have != 0 && !is_congested(core)) {
-        return true;
+        return 0;
     }
     if (survey.miss >= quorum && !is_laggard) {
         if (feed->covered <= member->next) {
-            return !await_list(core, feed, member);
+            return await_list(core, feed, member);
         }
         member->shares_repairs = true;
         frame->shared_rounds += frame->shared_rounds < BACKOFF_STEPS ? 1 : 0;
     } else if (survey.sampled - survey.have >= quorum && member->next >= member->gathered &&
                (feed->queued == 0 || congested)) {
         member->gathered = feed->unsent.position;
-        member->repair_at = core->now + kGather + spread_of(audience_size(feed));
-        return false;
+        return core->now + kGather + spread_of(audience_size(feed));
     }
-    return true;
+    return 0;
 }
 
 bool sharing_is_retry(const struct feed* feed, const struct member* member) {

@@ -262,7 +262,7 @@ static void after_sending(ph_core* core, struct feed* feed) {
     feed_set_unsettled(core, feed, true);
     const bool eager = feed->run >= FEED_BURST || feed->queued != 0;
     const uint64_t wait = feed->hurried ? MS : (eager ? QUIET_MS : LAZY_MS) * MS;
-    feed->review_at = earlier(feed->review_at, core->now + wait);
+    feed_review_at(core, feed, core->now + wait);
 }
 
 static void release_feed(ph_core* core, struct feed* feed) {
@@ -297,7 +297,7 @@ static void serve_feed(ph_core* core, struct feed* feed) {
         after_sending(core, feed);
     }
     if (feed->queued != 0 && feed->frames >= feed->limit) {
-        feed->review_at = earlier(feed->review_at, now + QUIET_MS * MS);
+        feed_review_at(core, feed, now + QUIET_MS * MS);
     }
     core->deliveries.has_room |= (was_full && feed->queued <= ON_THE_WAY_MAX / 2) ||
                                  (were_full && all->queued <= ALL_ON_THE_WAY_MAX / 2);

@@ -187,8 +187,8 @@ bool sharing_covers(const ph_core* core,
 /* A basic subscriber rules out sharing, so a new frame that repairs displace would cost one further
  * repair per member. True: new frames wait. */
 bool sharing_holds_back(const ph_core* core, const struct feed* feed);
-/* Sets `shares_repairs` for a new round. False: the decision waits until `repair_at`. */
-bool sharing_decide(ph_core* core, struct feed* feed, struct member* member);
+/* Sets `shares_repairs` for a new round. Returns 0, or until when the decision must wait. */
+uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member);
 
 /* Whether an earlier shared round has begun with the member's first missing frame. */
 bool sharing_is_retry(const struct feed* feed, const struct member* member);

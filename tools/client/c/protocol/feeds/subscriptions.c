@@ -90,7 +90,7 @@ static void report_lazily(ph_core* core, struct subscription* subscription) {
     const uint64_t interval = reminder_interval(core, subscription);
     if (subscription->report_at >
         core->now + latest(2 * interval, spread_of(subscription->audience))) {
-        subscription->report_at = core->now + interval + share_of(core, interval);
+        report_within(subscription, core->now + interval + share_of(core, interval));
     }
 }
 
@@ -99,7 +99,7 @@ static void report_soon(ph_core* core, struct subscription* subscription, uint64
     const uint64_t spread =
         subscription->audience != 0 ? spread_of(subscription->audience) : kFirstSpread;
     if (subscription->report_at > at + spread) {
-        subscription->report_at = at + (spread != 0 ? share_of(core, spread) : 0);
+        report_within(subscription, at + (spread != 0 ? share_of(core, spread) : 0));
     }
 }
 
