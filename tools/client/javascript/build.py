@@ -26,7 +26,7 @@ from testing.jobs import COMPILE_JOBS  # noqa: E402
 
 C = HERE.parent / "c"
 # wasm/ precedes the C library, since it replaces one of its headers.
-COMPILER = ["clang", "--target=wasm32-wasi", "--sysroot=/usr", "-Os", "-mbulk-memory"]
+COMPILER = ["clang", "--target=wasm32-wasi", "--sysroot=/usr", "-Oz", "-mbulk-memory"]
 COMPILE = ["-std=c11", "-DNDEBUG", "-fvisibility=hidden", "-isystem", "/usr/include/wasm32-wasi",
            f"-I{HERE}/wasm", f"-I{C}"]
 EXPORTS = ("malloc", "free", "pattern_matches", "ph_error_text", "ph_binding_call",
@@ -106,6 +106,9 @@ def core() -> pathlib.Path:
             list(pool.map(lambda source, to: run(*COMPILER, *COMPILE, "-c", source, "-o", to),
                           sources, objects))
         run(*COMPILER, *LINK, *objects, "-o", folder / "core.wasm")
+        if shutil.which("wasm-opt"):  # saves a few percent of the browser bundle
+            run("wasm-opt", "-Oz", "--enable-bulk-memory", "core.wasm", "-o", "core.wasm",
+                folder=folder)
     return cached("core-wasm", files, fill) / "core.wasm"
 
 
