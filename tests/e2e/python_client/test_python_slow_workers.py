@@ -339,7 +339,7 @@ def test_the_bounded_batch_of_the_guide(hosts: TwoHosts) -> None:
         running = set()
         async def handle(message):
             running.add(message)
-            await asyncio.sleep(0.01)
+            await agent.providers("vision/ocr")  # takes a round trip
             running.remove(message)
             return message.data * (len(running) < 8)
         agent.serve("vision/ocr", handle)

@@ -187,7 +187,7 @@ class Parser(argparse.ArgumentParser):
         super().error(re.sub(r"\w+://\S+", lambda url: label_of(url[0]), message))
 
 
-def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
+def parser_with_global_options() -> argparse.ArgumentParser:
     parser = Parser(
         prog="posthaste-agent", epilog=EPILOG,
         description="Send, receive and serve Posthaste messages from the command line.",
@@ -212,6 +212,11 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
                         help="key of the client certificate (default: read from --cert-file)")
     parser.add_argument("--timeout", type=number(float, 0, 1e6), default=5.0,
                         help="timeout in seconds (default: %(default)s)")
+    return parser
+
+
+def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
+    parser = parser_with_global_options()
     commands = parser.add_subparsers(dest="command", required=True)
 
     def add(command: Command) -> argparse.ArgumentParser:
