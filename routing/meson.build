@@ -53,6 +53,7 @@ routing_lib = static_library(
     'lookup/route_table_probe.cpp',
     'memory_estimate.cpp',
     'pattern/exclusive_names.cpp',
+    'pattern/glob_tree.cpp',
     'pattern/name_automaton.cpp',
     'pattern/pattern.cpp',
     'pattern/pattern_database.cpp',

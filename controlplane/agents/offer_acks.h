@@ -3,7 +3,7 @@
 // message published after the ACK reaches the new subscriber. Control thread only.
 //
 // Most offers are applied before their ACK is built. One waits here if its provider set has just
-// been published, or if it is a pattern that must be compiled.
+// been published, or if it is a new pattern that known names must be matched against.
 #pragma once
 
 #include <cstdint>

@@ -184,6 +184,10 @@ void Patterns::drop(std::span<const std::uint32_t> patterns) {
 void Patterns::turn(std::uint64_t now_ms) {
     try_regexes();
     build(now_ms);
+    const std::uint64_t late_globs = directory_.table().counts().late_globs;
+    if (std::exchange(late_globs_seen_, late_globs) != late_globs) {
+        index_.match_again();
+    }
     directory_.expire(now_ms, kExpiredPerTurn);
     forget();
 }

@@ -2,7 +2,7 @@
 // Patterns: finds the patterns that match a capability name. Control thread only.
 //
 // It checks the patterns in registrations and keeps a directory of them, which follows the Rib's
-// changes. The builder thread compiles the directory and tries new regular expressions. Names
+// changes. The builder thread tries and compiles new regular expressions. Names
 // that match a pattern are put into the capability index. A registration with an untried regular
 // expression waits here as a copy of its frame.
 #pragma once
@@ -126,6 +126,7 @@ class Patterns final : public PatternValidator {
     std::uint64_t reserved_bytes_ = 0;
     std::uint64_t kept_count_ = 0;                    // requests kept since the start
     std::optional<routing::PatternJob> refused_job_;  // the builder's queue was full
+    std::uint64_t late_globs_seen_ = 0;
     bool trying_ = false;
     PatternsCounts counts_;
 };

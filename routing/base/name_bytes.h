@@ -46,8 +46,19 @@ class NameBytes {
 
     [[nodiscard]] constexpr int count() const noexcept { return std::popcount(bits_); }
 
-    [[nodiscard]] constexpr char first() const noexcept {
-        return kNameAlphabet[static_cast<std::size_t>(std::countr_zero(bits_))];
+    // In kNameAlphabet.
+    [[nodiscard]] constexpr std::size_t first_index() const noexcept {
+        return static_cast<std::size_t>(std::countr_zero(bits_));
+    }
+
+    [[nodiscard]] constexpr char first() const noexcept { return kNameAlphabet[first_index()]; }
+
+    [[nodiscard]] constexpr NameBytes without_first() const noexcept {
+        return NameBytes(bits_ & (bits_ - 1));
+    }
+
+    [[nodiscard]] constexpr NameBytes within(NameBytes other) const noexcept {
+        return NameBytes(bits_ & other.bits_);
     }
 
     [[nodiscard]] constexpr bool contains(char byte) const noexcept {

@@ -3,6 +3,7 @@
 #include "routing/pattern/pattern.h"
 
 #include <array>
+#include <utility>
 #include <vector>
 
 #include "routing/base/name_bytes.h"
@@ -16,14 +17,6 @@ namespace {
 constexpr bool is_range_byte(char c) noexcept {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
 }
-
-// An element of a glob: one character of a set, or any number of them.
-struct GlobStep {
-    NameBytes bytes;
-    bool any_number = false;
-
-    friend bool operator==(const GlobStep&, const GlobStep&) = default;
-};
 
 constexpr GlobStep kOne = {NameBytes::of_segments(), false};
 constexpr GlobStep kAnyInSegment = {NameBytes::of_segments(), true};
@@ -114,7 +107,7 @@ std::string glob_text(const GlobStep& step) {
 }
 
 tl::expected<ReadPattern, std::string> read_glob(std::string_view text) {
-    const auto steps = read_steps(text);
+    auto steps = read_steps(text);
     if (!steps) {
         return tl::unexpected(steps.error());
     }
@@ -131,6 +124,7 @@ tl::expected<ReadPattern, std::string> read_glob(std::string_view text) {
     if (!demands) {
         return tl::unexpected(std::string(kTooBroad));
     }
+    read.steps = std::move(*steps);
     return read;
 }
 

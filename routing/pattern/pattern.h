@@ -19,6 +19,9 @@
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
+#include <vector>
+
+#include "routing/base/name_bytes.h"
 
 namespace posthaste::routing {
 
@@ -36,6 +39,14 @@ struct Pattern {
     friend bool operator==(const Pattern&, const Pattern&) = default;
 };
 
+// An element of a glob: one character of a set, or any number of them.
+struct GlobStep {
+    NameBytes bytes;
+    bool any_number = false;
+
+    friend bool operator==(const GlobStep&, const GlobStep&) = default;
+};
+
 struct ReadPattern {
     Pattern pattern;  // globs are normalised: equal wildcards are written alike
     // The pattern as a regular expression without anchors, in a syntax that Hyperscan, PCRE and
@@ -44,6 +55,7 @@ struct ReadPattern {
     std::uint32_t positions = 0;
     // positions where a match may branch; they determine the size of a database
     std::uint32_t wildcards = 0;
+    std::vector<GlobStep> steps{};  // empty for a regular expression
 };
 
 // The error is a sentence for the agent or operator that registers the pattern.

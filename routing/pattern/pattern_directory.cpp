@@ -28,7 +28,9 @@ PatternJobDone run_pattern_job(PatternJob job) {
 
 bool PatternDirectory::remove(std::uint32_t number) {
     names_.pattern_gone(number);
-    return table_.remove(number);
+    const bool was_in_table = table_.remove(number);
+    follow_globs();
+    return was_in_table;
 }
 
 std::optional<PatternJob> PatternDirectory::next_job(std::uint64_t now_ms) {

@@ -3,7 +3,8 @@
 //
 // Control thread only. A pure state machine: time is an argument. It combines PatternTable and
 // PatternNames. When a pattern is added or removed, exactly the cached names that it matches are
-// discarded; in a large cache that takes several calls of expire(). Patterns are compiled by jobs:
+// discarded; in a large cache that takes several calls of expire(). Jobs compile regular
+// expressions:
 //
 // next_job() -> run_pattern_job(), on the builder thread -> finish()
 #pragma once
@@ -56,6 +57,7 @@ class PatternDirectory {
              std::uint64_t now_ms,
              std::uint16_t tenant = 0) {
         table_.add(number, std::move(pattern), now_ms, tenant);
+        follow_globs();
     }
 
     // False: the pattern was not in the table.
@@ -95,6 +97,7 @@ class PatternDirectory {
     void set_options(const PatternTableOptions& table, const PatternNamesOptions& names) {
         table_.set_options(table);
         names_.set_options(names);
+        follow_globs();
     }
 
   private:
@@ -102,8 +105,17 @@ class PatternDirectory {
         return names_.matched() + names_.unmatched() > kNamesInJobMax;
     }
 
+    // A new glob may match cached names.
+    void follow_globs() noexcept {
+        if (globs_seen_ != table_.counts().globs) {
+            globs_seen_ = table_.counts().globs;
+            names_.check_all();
+        }
+    }
+
     PatternTable table_;
     PatternNames names_;
+    std::uint64_t globs_seen_ = 0;
     std::array<std::uint32_t, kPatternMatchesMax + 1> matches_{};
 };
 

@@ -13,6 +13,9 @@
 namespace posthaste::routing {
 
 std::uint32_t expected_bytes(const ReadPattern& pattern) noexcept {
+    if (pattern.pattern.kind == PatternKind::glob) {
+        return GlobTree::bytes_for(pattern.steps.size());
+    }
     return 2'048 + 128 * pattern.positions + 512 * std::min(pattern.wildcards, 100U);
 }
 
@@ -49,14 +52,32 @@ void PatternTable::add(std::uint32_t number,
                        ReadPattern pattern,
                        std::uint64_t now_ms,
                        std::uint16_t tenant) {
-    const Entry entry{
-        .version = ++last_version_,
-        .cost = pattern.positions + std::min(pattern.wildcards, kPatternPositionsMax),
-        .bytes = expected_bytes(pattern),
-        .tenant = tenant,
-        .expression = std::make_shared<const std::string>(std::move(pattern.expression))};
-    CHECK(entries_.emplace(number, entry).second);
-    wait_again(number, now_ms);
+    const auto [at, is_new] = entries_.emplace(
+        number,
+        Entry{.version = ++last_version_,
+              .cost = pattern.positions + std::min(pattern.wildcards, kPatternPositionsMax),
+              .bytes = expected_bytes(pattern),
+              .tenant = tenant});
+    CHECK(is_new);
+    if (pattern.pattern.kind == PatternKind::glob) {
+        at->second.steps = std::move(pattern.steps);
+        add_glob(number, at->second);
+    } else {
+        at->second.expression = std::make_shared<const std::string>(std::move(pattern.expression));
+        wait_again(number, now_ms);
+    }
+}
+
+bool PatternTable::add_glob(std::uint32_t number, Entry& entry) {
+    if (auto no_room = refuse(entry.bytes)) {
+        entry.shard = kCannotBeBuilt;
+        failed_.emplace(number, std::move(*no_room));
+        return false;
+    }
+    entry.shard = kInGlobTree;
+    entry.leaf = globs_.add(std::exchange(entry.steps, {}), number);
+    ++counts_.globs;
+    return true;
 }
 
 void PatternTable::wait_again(std::uint32_t number, std::uint64_t now_ms) {
@@ -80,6 +101,8 @@ bool PatternTable::remove(std::uint32_t number) {
     if (entry.shard == kWaits) {
         --waiting_count_;
         waiting_bytes_ -= entry.bytes;
+    } else if (entry.shard == kInGlobTree) {
+        globs_.remove(entry.leaf);
     }
     for (Shard& shard : shards_) {
         if (shard.serial == entry.shard) {
@@ -96,7 +119,11 @@ bool PatternTable::remove(std::uint32_t number) {
 
 void PatternTable::retry_failed() {
     for (const auto& [number, why] : std::exchange(failed_, {})) {
-        wait_again(number, waits_since_ms_);
+        if (Entry& entry = entries_.at(number); entry.expression == nullptr) {
+            counts_.late_globs += add_glob(number, entry) ? 1 : 0;
+        } else {
+            wait_again(number, waits_since_ms_);
+        }
     }
 }
 
@@ -125,7 +152,7 @@ void PatternTable::drop_empty() {
 }
 
 std::uint64_t PatternTable::bytes() const noexcept {
-    std::uint64_t bytes = waiting_bytes_;
+    std::uint64_t bytes = waiting_bytes_ + globs_.bytes();
     for (const Shard& shard : shards_) {
         bytes += shard.database->bytes();
     }
@@ -217,6 +244,7 @@ void PatternTable::give_back(const PatternBuild& build, const PatternDatabase::F
 PatternDatabase::Matches PatternTable::match(std::string_view name,
                                              std::span<std::uint32_t> numbers) {
     found_.clear();
+    globs_.match(name, found_);
     for (const Shard& shard : shards_) {
         places_.resize(std::max(places_.size(), shard.members.size()));
         const auto found = shard.database->match(name, scratch_, places_);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PatternTable: all registered patterns, in several compiled databases. Control thread only. A pure
-// state machine: time is an argument.
+// PatternTable: all registered patterns. Globs are in a GlobTree, and match at once. Regular
+// expressions are in several compiled databases. Control thread only. A pure state machine: time is
+// an argument.
 //
 // Several databases bound the time of a build: one build takes at most kBuildPatternsMax patterns
 // with a total cost of kBuildCostMax. New patterns are compiled into a small database first, and
@@ -24,13 +25,14 @@
 #include <unordered_map>
 #include <vector>
 
+#include "routing/pattern/glob_tree.h"
 #include "routing/pattern/pattern.h"
 #include "routing/pattern/pattern_database.h"
 
 namespace posthaste::routing {
 
 struct PatternTableOptions {
-    std::uint64_t bytes_max = 64U << 20;  // limit for all compiled databases together
+    std::uint64_t bytes_max = 64U << 20;  // limit for the globs and all databases together
     std::uint32_t coalesce_ms = 5;        // delay from the first new pattern to the build
 };
 
@@ -42,7 +44,7 @@ struct PatternMember {
     std::shared_ptr<const std::string> expression;
 };
 
-// Upper estimate of the pattern's share of a database, from measurements with random patterns.
+// Upper estimate of the pattern's memory; for a database, from measurements with random patterns.
 [[nodiscard]] std::uint32_t expected_bytes(const ReadPattern& pattern) noexcept;
 
 // Input of the builder thread. Shares only immutable texts with the table.
@@ -71,7 +73,9 @@ struct PatternTableCounts {
     std::uint64_t builds = 0;
     std::uint64_t merges = 0;  // builds that added no pattern
     std::uint64_t failures = 0;
-    std::uint64_t overflows = 0;  // lookups that found more than kPatternMatchesMax patterns
+    std::uint64_t globs = 0;       // that have begun to match
+    std::uint64_t late_globs = 0;  // of these, after they had found no room
+    std::uint64_t overflows = 0;   // lookups that found more than kPatternMatchesMax patterns
 };
 
 enum class PatternState : std::uint8_t { waiting, ready, failed };
@@ -136,7 +140,7 @@ class PatternTable {
 
     [[nodiscard]] std::size_t databases() const noexcept { return shards_.size(); }
 
-    // Size of the databases, plus the expected size of the waiting patterns.
+    // Size of the globs and the databases, plus the expected size of the waiting patterns.
     [[nodiscard]] std::uint64_t bytes() const noexcept;
 
     [[nodiscard]] const PatternTableCounts& counts() const noexcept { return counts_; }
@@ -146,6 +150,7 @@ class PatternTable {
   private:
     static constexpr std::uint64_t kWaits = 0;
     static constexpr std::uint64_t kCannotBeBuilt = ~std::uint64_t{0};
+    static constexpr std::uint64_t kInGlobTree = kCannotBeBuilt - 1;
 
     struct Entry {
         std::uint64_t version = 0;
@@ -153,7 +158,9 @@ class PatternTable {
         std::uint32_t cost = 0;
         std::uint32_t bytes = 0;  // expected size
         std::uint16_t tenant = 0;
-        std::shared_ptr<const std::string> expression;
+        GlobTree::Leaf leaf = 0;
+        std::shared_ptr<const std::string> expression{};  // null for a glob
+        std::vector<GlobStep> steps{};                    // of a glob that is not in the tree
     };
 
     // A database and its members. A member's index is the number that the database reports.
@@ -178,6 +185,8 @@ class PatternTable {
     void drop_empty();
     void give_back(const PatternBuild& build, const PatternDatabase::Failure& failure);
     void wait_again(std::uint32_t number, std::uint64_t now_ms);
+    // False: there is no room.
+    bool add_glob(std::uint32_t number, Entry& entry);
     void retry_failed();
 
     PatternTableOptions options_;
@@ -187,6 +196,7 @@ class PatternTable {
     std::uint64_t waiting_bytes_ = 0;
     std::uint64_t waits_since_ms_ = 0;
     std::map<std::uint32_t, std::string> failed_;  // by number: why it cannot be compiled
+    GlobTree globs_;
     std::vector<Shard> shards_;
     PatternScratch scratch_;
     std::vector<std::uint32_t> places_;          // buffer of match(): results of one database

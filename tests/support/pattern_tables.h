@@ -22,6 +22,13 @@ inline routing::ReadPattern glob(std::string_view text) {
     return routing::read_pattern(routing::PatternKind::glob, text).value();
 }
 
+// The regular expression that matches what this glob does. Unlike the glob, it must be compiled.
+inline routing::ReadPattern regex_like(std::string_view text) {
+    routing::ReadPattern pattern = glob(text);
+    pattern.pattern.kind = routing::PatternKind::regex;
+    return pattern;
+}
+
 inline Numbers patterns_matching(PatternTable& table, std::string_view name) {
     std::array<std::uint32_t, routing::kPatternMatchesMax> numbers{};
     const auto found = table.match(name, numbers);

@@ -386,12 +386,14 @@ TEST_F(patterns, no_more_are_taken_than_the_memory_for_them_allows) {
     config_.database_mb = 1;
     patterns_->set_options(config_);
     std::string long_one;
-    for (int i = 0; i < 99; ++i) {
+    for (int i = 0; i < 98; ++i) {
         long_one += "*b";
     }
     std::vector<Offer> offers;
-    for (char first = 'a'; first <= 'z'; ++first) {
-        offers.push_back(glob(first + long_one));
+    for (int first = 10; first < 100; ++first) {
+        for (const char last : {'x', 'y', 'z'}) {
+            offers.push_back(glob(std::to_string(first) + long_one + last));
+        }
     }
     const auto refused = patterns_->judge(offers, false);
     ASSERT_FALSE(refused.has_value()) << "together they are expected to take more";
@@ -410,11 +412,10 @@ TEST_F(patterns, no_more_are_taken_than_the_memory_for_them_allows) {
 TEST_F(patterns, one_that_could_not_be_compiled_is_refused_from_then_on) {
     std::vector<Offer> offers = {glob("vision/*")};
     ASSERT_TRUE(patterns_->judge(offers, false).has_value());
-    offer(1, offers);
     config_.database_mb = 0;
     patterns_->set_options(config_);
+    offer(1, offers);
     settle();
-    EXPECT_EQ(patterns_->counts().build_fails, 1U);
     EXPECT_EQ(patterns_->directory().table().failed(), 1U);
     EXPECT_EQ(ask("vision/ocr"), Patterns::Answer::unmatched);
     const auto refused = patterns_->judge(offers, false);

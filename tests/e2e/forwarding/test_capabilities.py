@@ -253,7 +253,7 @@ def test_patterns_answer_for_names_nobody_has(network):
     sender.call("sound/speech", want_error=True, named=True)
     assert client.error_name(sender.receive(2.0).error[0]) == "unknown-capability"
     after = network.west.command("show", "capabilities")
-    assert after["matching"]["databases"] > 0
+    assert after["matching"]["bytes"] > 0 == after["matching"]["databases"]
     for key in ("matched", "unmatched"):
         assert after["matching"][key] > before["matching"][key]
     for key, frames in (("to_all", 1), ("copies", 1)):

@@ -16,7 +16,7 @@ TEST_P(pattern_counts, are_all_found) {
     const std::uint32_t count = GetParam();
     for (std::uint32_t number = 1; number <= count; ++number) {
         const std::string word = "w" + std::to_string(number);
-        table.add(number, glob(number % 9 != 0 ? word + "/*" : "**/" + word), 0);
+        table.add(number, regex_like(number % 9 != 0 ? word + "/*" : "**/" + word), 0);
     }
     EXPECT_GE(build_all(table), count / PatternTable::kBuildPatternsMax);
     EXPECT_EQ(table.waiting() + table.failed(), 0U);

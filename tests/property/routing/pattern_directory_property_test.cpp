@@ -69,10 +69,18 @@ class Scene {
         for (int i = *rc::gen::inRange(1, 5); i > 0; --i) {
             glob += *rc::gen::element<std::string>("a", "b", "/", "*", "**", "?", "[ab]");
         }
-        if (auto read = read_pattern(PatternKind::glob, glob)) {
-            directory_.add(number, std::move(*read), now_);
-            models_[number] = {glob};
+        auto read = read_pattern(PatternKind::glob, glob);
+        if (!read) {
+            return;
         }
+        const bool is_compiled = *rc::gen::arbitrary<bool>();
+        read->pattern.kind = is_compiled ? PatternKind::regex : PatternKind::glob;
+        directory_.add(number, std::move(*read), now_);
+        models_[number] = {glob, !is_compiled};
+        while (directory_.names().is_behind()) {
+            directory_.expire(now_, 0);
+        }
+        forget();
     }
 
     void remove() {

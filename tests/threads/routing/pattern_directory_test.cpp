@@ -12,8 +12,10 @@
 #include <thread>
 
 #include "routing/capability/capability_name.h"
+#include "tests/support/pattern_tables.h"
 
 using namespace posthaste::routing;
+using posthaste::support::regex_like;
 
 namespace {
 
@@ -78,10 +80,6 @@ class OneJobBuilder {
     std::thread thread_;
 };
 
-ReadPattern glob(std::string_view text) {
-    return read_pattern(PatternKind::glob, text).value();
-}
-
 }  // namespace
 
 TEST(pattern_directory, names_are_looked_up_while_patterns_are_built_and_go) {
@@ -102,7 +100,7 @@ TEST(pattern_directory, names_are_looked_up_while_patterns_are_built_and_go) {
         }
     };
     for (std::uint32_t number = 1; number <= kPatterns; ++number) {
-        directory.add(number, glob("w" + std::to_string(number % 40) + "/*"), number);
+        directory.add(number, regex_like("w" + std::to_string(number % 40) + "/*"), number);
         if (number > 40 && number % 3 == 0) {
             directory.remove(number - 40);
         }
@@ -133,7 +131,7 @@ TEST(pattern_database, threads_with_scratches_of_their_own_match_at_once) {
     std::vector<std::string> expressions;
     std::vector<NumberedExpression> numbered;
     for (int i = 0; i < 50; ++i) {
-        expressions.push_back(glob("w" + std::to_string(i) + "/**").expression);
+        expressions.push_back(regex_like("w" + std::to_string(i) + "/**").expression);
     }
     for (std::uint32_t i = 0; i < expressions.size(); ++i) {
         numbered.push_back({i, expressions[i]});

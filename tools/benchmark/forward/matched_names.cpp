@@ -27,18 +27,7 @@ struct Patterns {
         : directory({.bytes_max = ~std::uint64_t{0}},
                     {.matched_max = names_max, .unmatched_max = 1, .unmatched_ttl_ms = 1}) {}
 
-    // In the router, the builder thread does this.
-    [[nodiscard]] tl::expected<void, std::string> build() {
-        while (auto job = directory.next_job(kNow)) {
-            if (std::string failure = directory.finish(routing::run_pattern_job(std::move(*job)));
-                !failure.empty()) {
-                return tl::unexpected(std::move(failure));
-            }
-        }
-        return {};
-    }
-
-    static constexpr std::uint64_t kNow = 1'000;  // past every wait from time 0
+    static constexpr std::uint64_t kNow = 1'000;
     routing::OfferNames names{routing::KeyHash::random_key()};
     routing::PatternDirectory directory;
 };
@@ -69,9 +58,6 @@ tl::expected<void, std::string> put_matched_names(const Population& population,
             index.apply(change, 0);
         }
         index.publish_all(0, kTableVersion);
-    }
-    if (auto built = patterns.build(); !built.has_value()) {
-        return built;
     }
     for (std::uint32_t i = 0; i < population.capabilities; ++i) {
         const std::string name = capability_name(i, OfferKind::glob);

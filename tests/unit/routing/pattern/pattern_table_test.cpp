@@ -12,7 +12,7 @@ TEST(pattern_table, a_pattern_matches_once_it_is_built_and_until_it_goes) {
     PatternTable table({});
     EXPECT_FALSE(table.next_due_ms().has_value());
     EXPECT_EQ(patterns_matching(table, "a/b"), Numbers{});
-    table.add(7, glob("a/*"), 100);
+    table.add(7, regex_like("a/*"), 100);
     EXPECT_TRUE(table.contains(7));
     EXPECT_EQ(table.waiting(), 1U);
     EXPECT_EQ(patterns_matching(table, "a/b"), Numbers{});
@@ -28,10 +28,10 @@ TEST(pattern_table, a_pattern_matches_once_it_is_built_and_until_it_goes) {
 
 TEST(pattern_table, patterns_that_come_together_are_built_together) {
     PatternTable table({.coalesce_ms = 5});
-    table.add(1, glob("a/*"), 100);
+    table.add(1, regex_like("a/*"), 100);
     EXPECT_EQ(table.next_due_ms(), 105U);
     EXPECT_FALSE(table.next_build(104).has_value());
-    table.add(2, glob("b/*"), 104);
+    table.add(2, regex_like("b/*"), 104);
     auto build = table.next_build(105);
     ASSERT_TRUE(build.has_value());
     EXPECT_TRUE(build->adds());
@@ -46,18 +46,18 @@ TEST(pattern_table, patterns_that_come_together_are_built_together) {
 
 TEST(pattern_table, a_number_that_became_another_patterns_matches_as_that_one) {
     PatternTable table({});
-    table.add(1, glob("a/*"), 0);
-    table.add(2, glob("**/x"), 0);
+    table.add(1, regex_like("a/*"), 0);
+    table.add(2, regex_like("**/x"), 0);
     build_all(table);
     table.remove(1);
-    table.add(1, glob("b/*"), 0);
+    table.add(1, regex_like("b/*"), 0);
     EXPECT_EQ(patterns_matching(table, "a/x"), Numbers{2});
     EXPECT_EQ(patterns_matching(table, "b/x"), Numbers{2}) << "not built yet";
     auto build = table.next_build(1'000);
     ASSERT_TRUE(build.has_value());
     PatternBuilt built = build_patterns(std::move(*build));
     table.remove(1);
-    table.add(1, glob("c/*"), 0);  // while the other one was being built
+    table.add(1, regex_like("c/*"), 0);  // while the other one was being built
     EXPECT_EQ(table.adopt(std::move(built)).added, Numbers{});
     EXPECT_EQ(patterns_matching(table, "b/x"), Numbers{2});
     EXPECT_EQ(table.waiting(), 1U);
@@ -68,9 +68,9 @@ TEST(pattern_table, a_number_that_became_another_patterns_matches_as_that_one) {
 
 TEST(pattern_table, what_comes_during_a_build_is_built_after_it) {
     PatternTable table({});
-    table.add(1, glob("a/*"), 0);
+    table.add(1, regex_like("a/*"), 0);
     auto build = table.next_build(1'000);
-    table.add(2, glob("a/?"), 1'000);
+    table.add(2, regex_like("a/?"), 1'000);
     EXPECT_EQ(table.waiting(), 2U);
     table.adopt(build_patterns(std::move(*build)));
     EXPECT_EQ(patterns_matching(table, "a/b"), Numbers{1});
@@ -86,7 +86,7 @@ TEST(pattern_table, each_pattern_is_compiled_a_few_times_however_many_come) {
     std::size_t compiled = 0;
     std::size_t largest_with_new = 0;
     for (std::uint32_t number = 1; number <= 6'000; ++number) {
-        table.add(number, glob("w" + std::to_string(number) + "/*"), number);
+        table.add(number, regex_like("w" + std::to_string(number) + "/*"), number);
         if (number % 50 != 0) {
             continue;
         }
@@ -110,7 +110,7 @@ TEST(pattern_table, each_pattern_is_compiled_a_few_times_however_many_come) {
 TEST(pattern_table, a_merge_gets_rid_of_patterns_that_are_gone) {
     PatternTable table({});
     for (std::uint32_t number = 1; number <= 40; ++number) {
-        table.add(number, glob("w" + std::to_string(number) + "/*"), 0);
+        table.add(number, regex_like("w" + std::to_string(number) + "/*"), 0);
     }
     build_all(table);
     for (std::uint32_t number = 1; number <= 35; ++number) {
@@ -129,28 +129,28 @@ TEST(pattern_table, a_merge_gets_rid_of_patterns_that_are_gone) {
 
 TEST(pattern_table, above_its_bytes_it_refuses_and_keeps_what_it_has) {
     PatternTable table({.bytes_max = 40'000});
-    table.add(1, glob("a/*"), 0);
+    table.add(1, regex_like("a/*"), 0);
     build_all(table);
     std::uint32_t number = 2;
-    while (!table.refuse(expected_bytes(glob("x" + std::to_string(number) + "/*")))) {
-        table.add(number, glob("x" + std::to_string(number) + "/*"), 0);
+    while (!table.refuse(expected_bytes(regex_like("x" + std::to_string(number) + "/*")))) {
+        table.add(number, regex_like("x" + std::to_string(number) + "/*"), 0);
         ASSERT_LT(++number, 100U);
     }
-    EXPECT_EQ(*table.refuse(expected_bytes(glob("y/*"))),
+    EXPECT_EQ(*table.refuse(expected_bytes(regex_like("y/*"))),
               "the compiled patterns would take more than 40000 bytes");
     build_all(table);
     EXPECT_LE(table.bytes(), 40'000U);
     EXPECT_EQ(patterns_matching(table, "a/b"), Numbers{1});
-    EXPECT_FALSE(table.refuse(expected_bytes(glob("y/*"))).has_value())
+    EXPECT_FALSE(table.refuse(expected_bytes(regex_like("y/*"))).has_value())
         << "built, they take less than expected";
 }
 
 TEST(pattern_table, one_that_cannot_be_built_harms_no_other) {
     PatternTable table({});
-    table.add(1, glob("a/*"), 0);
+    table.add(1, regex_like("a/*"), 0);
     build_all(table);
     for (std::uint32_t number = 2; number <= 9; ++number) {
-        ReadPattern pattern = glob("a/**");
+        ReadPattern pattern = regex_like("a/**");
         if (number == 5) {
             pattern.expression = "(x)\\1";
         }
@@ -177,7 +177,7 @@ TEST(pattern_table, one_that_cannot_be_built_harms_no_other) {
 
 TEST(pattern_table, what_found_no_room_is_tried_again_once_there_is_more) {
     PatternTable table({.bytes_max = 0});
-    table.add(1, glob("a/*"), 0);
+    table.add(1, regex_like("a/*"), 0);
     EXPECT_EQ(table.state(1), PatternState::waiting);
     table.adopt(build_patterns(*table.next_build(1'000)));
     EXPECT_EQ(table.state(1), PatternState::failed);
@@ -200,7 +200,7 @@ TEST(pattern_table, of_more_matches_than_may_be_the_first_numbers_count) {
         for (unsigned bit = 0; bit < 9; ++bit) {
             text[bit] = (number >> bit & 1U) != 0 ? '?' : text[bit];
         }
-        table.add(number, glob(text), 0);
+        table.add(number, regex_like(text), 0);
     }
     build_all(table);
     std::array<std::uint32_t, kPatternMatchesMax> numbers{};
@@ -224,20 +224,59 @@ TEST(pattern_table, of_more_matches_than_may_be_the_first_numbers_count) {
 
 TEST(pattern_table, what_found_no_room_is_tried_again_once_another_goes) {
     PatternTable table({});
-    table.add(1, glob("a/*"), 0);
+    table.add(1, regex_like("a/*"), 0);
     build_all(table);
     const std::uint64_t one = table.bytes();
     table.set_options({.bytes_max = one + one / 2});
-    table.add(2, glob("b/*/c/**/d"), 0);
+    table.add(2, regex_like("b/*/c/**/d"), 0);
     while (auto build = table.next_build(1'000)) {
         table.adopt(build_patterns(std::move(*build)));
     }
     EXPECT_EQ(patterns_matching(table, "a/b"), Numbers{1}) << "the old database stays";
     EXPECT_EQ(table.databases(), 1U);
     table.set_options({});
-    table.add(3, glob("c/*"), 0);
+    table.add(3, regex_like("c/*"), 0);
     table.remove(3);
     build_all(table);
     EXPECT_EQ(patterns_matching(table, "b/x/c/d"), Numbers{});
     EXPECT_EQ(patterns_matching(table, "b/x/c/y/d"), Numbers{2});
+}
+
+TEST(pattern_table, a_glob_matches_without_a_build_and_leaves_no_memory_behind) {
+    PatternTable table({});
+    table.add(7, glob("a/*"), 100);
+    table.add(8, glob("a/*/c"), 100);
+    table.add(9, regex_like("**/b"), 100);
+    EXPECT_EQ(table.state(7), PatternState::ready);
+    EXPECT_EQ(patterns_matching(table, "a/b"), Numbers{7});
+    build_all(table);
+    EXPECT_EQ(patterns_matching(table, "a/b"), (Numbers{7, 9}));
+    table.remove(7);
+    table.remove(9);
+    EXPECT_EQ(patterns_matching(table, "a/b"), Numbers{});
+    EXPECT_EQ(patterns_matching(table, "a/b/c"), Numbers{8});
+    table.remove(8);
+    EXPECT_EQ(table.bytes(), 0U);
+}
+
+TEST(pattern_table, a_glob_beyond_the_memory_limit_waits_for_room) {
+    PatternTable table({.bytes_max = expected_bytes(glob("a/*"))});
+    table.add(1, glob("a/*"), 0);
+    table.add(2, glob("b/*"), 0);
+    EXPECT_EQ(table.state(2), PatternState::failed);
+    EXPECT_EQ(patterns_matching(table, "b/x"), Numbers{});
+    table.remove(1);
+    EXPECT_EQ(patterns_matching(table, "b/x"), Numbers{2});
+    EXPECT_EQ(table.counts().late_globs, 1U);
+}
+
+TEST(pattern_table, a_glob_that_would_make_a_matcher_backtrack_covers_the_longest_name) {
+    PatternTable table({});
+    std::string text;
+    for (int i = 0; i < 99; ++i) {
+        text += "*a";
+    }
+    table.add(1, glob(text + "*b"), 0);
+    EXPECT_EQ(patterns_matching(table, std::string(100, 'a')), Numbers{});
+    EXPECT_EQ(patterns_matching(table, std::string(99, 'a') + "b"), Numbers{1});
 }
