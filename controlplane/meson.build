@@ -218,6 +218,7 @@ controlplane_lib = static_library(
     'store/store_thread.cpp',
     'store/stored.cpp',
     'handover/handover_socket.cpp',
+    'handover/key_transfer.cpp',
     'handover/session_feed.cpp',
     'trace/capability_names.cpp',
     'trace/frame_report.cpp',

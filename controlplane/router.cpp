@@ -203,7 +203,7 @@ void Router::add_network() {
     const auto& workers = get<Workers>();
     auto& io = get<FrameIo>();
     auto& store = add<StoreModule>({config_, clock_, tables.rib(), *publisher_, io});
-    add<HandoverModule>({config_, tables.rib(), store});
+    add<HandoverModule>({config_, tables.rib(), tables.fib(), store});
     auto& ports = add<Ports>(
         {config_, clock_, pools_, tables.qsbr(), *publisher_, workers, events_, plan_.nodes});
     add<PortCommands>({config_, clock_, ports, workers, io, tables.rib(), cpus_});
@@ -272,6 +272,7 @@ void Router::add_agents() {
                                           neighbours,
                                           store,
                                           spare_threads_});
+    get<HandoverModule>().pass_on(identity.authenticator().exchange_secret());
     auto& agents = add<AgentsModule>({config_,
                                       tables,
                                       *publisher_,

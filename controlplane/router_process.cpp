@@ -13,6 +13,7 @@
 #include "controlplane/cluster/cluster_module.h"
 #include "controlplane/handover/handover_module.h"
 #include "controlplane/handover/predecessor.h"
+#include "controlplane/identity/identity_module.h"
 #include "controlplane/policy/policy_module.h"
 #include "controlplane/process/eal.h"
 #include "controlplane/process/handover.h"
@@ -139,12 +140,16 @@ RouterProcess::Result RouterProcess::claim(std::chrono::milliseconds patience) {
 RouterProcess::Result RouterProcess::take_over(Router& router) {
     const SystemConfig& system = config_.system;
     const Modules& modules = router.modules();
-    const auto outcome = predecessor_.take_over({.config = router.config(),
-                                                 .clock = router.clock(),
-                                                 .rib = modules.find<Tables>()->rib(),
-                                                 .publisher = *modules.find<Publisher>(),
-                                                 .store = *modules.find<StoreModule>(),
-                                                 .settle = [&] { return router.settle_tables(); }});
+    const auto outcome = predecessor_.take_over(
+        {.config = router.config(),
+         .clock = router.clock(),
+         .rib = modules.find<Tables>()->rib(),
+         .fib = modules.find<Tables>()->fib(),
+         .publisher = *modules.find<Publisher>(),
+         .store = *modules.find<StoreModule>(),
+         .settle = [&] { return router.settle_tables(); },
+         .use_exchange_secret = std::bind_front(&Authenticator::use_exchange_secret,
+                                                &modules.find<IdentityModule>()->authenticator())});
     if (!outcome) {
         return tl::unexpected(outcome.error());
     }
@@ -214,8 +219,9 @@ bool RouterProcess::serve(int& code) {
     });
     const bool drained = loop_->drains();
     loop_.reset();
+    auto& handover = module<HandoverModule>();
+    handover.send_last_keys();
     router_->release();
-    const auto& handover = module<HandoverModule>();
     instance_.reset();
     service_.pause_watchdog(handover.has_handed_over());
     const auto* const cluster = router_->modules().find<ClusterModule>();

@@ -15,6 +15,7 @@ routing_lib = static_library(
     'capability/offer.cpp',
     'capability/offer_lists.cpp',
     'capability/offer_names.cpp',
+    'capability/possible_choices.cpp',
     'capability/provider_choice.cpp',
     'capability/provider_layer.cpp',
     'capability/provider_memory.cpp',

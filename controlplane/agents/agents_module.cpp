@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <numeric>
 #include <string_view>
 #include <vector>
 
@@ -199,8 +200,9 @@ void AgentsModule::receive_frames() {
 }
 
 tl::expected<void, std::string> AgentsModule::configure(const Config& config,
-                                                        std::uint64_t /*now_ms*/) {
+                                                        std::uint64_t now_ms) {
     foreign_offers_.configure(config);
+    capabilities_.note_configured(now_ms);
     capabilities_.set_access_rules(access_rules_of(config));
     capabilities_.set_options(config.capabilities);
     patterns_.set_options(config.capabilities);
@@ -235,6 +237,7 @@ bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
             serve_tried_registrations(now_ms);
             break;
         case Phase::timers:
+            update_retry_rate(now_ms);
             parts_.publisher.invalidate_if(told_heartbeat_ms() !=
                                            parts_.publisher.state().heartbeat_ms);
             return expire_leases(now_ms) || foreign_offers_.is_reviewing();
@@ -263,6 +266,17 @@ bool AgentsModule::is_work_pending() const {
 void AgentsModule::contribute(dataplane::ForwardingState& state) const {
     state.patterns = patterns_.any();
     state.heartbeat_ms = told_heartbeat_ms();
+    state.retries_per_second = retries_per_second_;
+}
+
+void AgentsModule::update_retry_rate(std::uint64_t now_ms) {
+    const RegistrarCounters& counters = registrar_.counters();
+    RetryRate& rate = registrar_.retry_rate();
+    rate.update(
+        std::accumulate(counters.accepted.begin(), counters.accepted.end(), counters.deregistered),
+        now_ms);
+    parts_.publisher.invalidate_if(std::exchange(retries_per_second_, rate.per_second()) !=
+                                   rate.per_second());
 }
 
 std::uint32_t AgentsModule::told_heartbeat_ms() const {
@@ -490,6 +504,7 @@ void AgentsModule::hold_leases_of_herds(std::uint64_t now_ms) {
     for (std::size_t port = 0; port < herds_back_at_ms_.size(); ++port) {
         const auto at_ms = static_cast<std::uint32_t>(any.herd(port).back_at_ms.read());
         if (std::exchange(herds_back_at_ms_[port], at_ms) != at_ms) {
+            registrar_.retry_rate().note_backlog();
             const auto ahead_ms =
                 static_cast<std::int32_t>(at_ms - static_cast<std::uint32_t>(now_ms));
             rib_.hold_leases(static_cast<std::uint16_t>(port),

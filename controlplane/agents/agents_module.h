@@ -113,6 +113,7 @@ class AgentsModule final : public Module {
     void apply_changes(std::uint64_t now_ms);
     void set_unreachable(const ClosedPort& closed, std::uint64_t now_ms);
     [[nodiscard]] std::uint32_t told_heartbeat_ms() const;
+    void update_retry_rate(std::uint64_t now_ms);
     void hold_leases_of_herds(std::uint64_t now_ms);
     [[nodiscard]] bool expire_leases(std::uint64_t now_ms);
     void watch_names();
@@ -128,8 +129,9 @@ class AgentsModule final : public Module {
     Registered registered_ = [](const routing::AgentId&) {};
     std::array<TableAlarm, 3> alarms_;  // in the order of watch_names()
     ShareReports shares_;
-    std::vector<std::uint32_t> hosts_learnt_;      // by hash: the rest of it, plus the time
-    std::vector<std::uint32_t> herds_back_at_ms_;  // as last read, by port
+    std::vector<std::uint32_t> hosts_learnt_;        // by hash: the rest of it, plus the time
+    std::vector<std::uint32_t> herds_back_at_ms_;    // as last read, by port
+    std::uint32_t retries_per_second_ = UINT32_MAX;  // as the workers are told
     bool has_started_ = false;
     std::uint64_t crashed_providers_ = 0;
     bool draining_ = false;

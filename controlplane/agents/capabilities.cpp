@@ -8,6 +8,7 @@
 
 #include "controlplane/agents/patterns.h"
 #include "routing/capability/capability_name.h"
+#include "routing/capability/possible_choices.h"
 
 namespace posthaste::controlplane {
 
@@ -87,6 +88,7 @@ std::vector<std::uint32_t> Capabilities::take_changes(std::span<const routing::O
         if (change.remove && change.provider.state != routing::AgentState::stopped) {
             note_former(change, now_ms);
         }
+        log_change(change, now_ms);
         index_.apply(change, now_ms);
         const routing::OfferNames::Name& name = rib_.names().at(change.number);
         history_.note(name.kind, name.id, change.remove, now_ms);
@@ -128,6 +130,72 @@ void Capabilities::note_former(const routing::OfferChange& change, std::uint64_t
                   .tenant = provider.tenant,
                   .kind = name.kind,
                   .text = name.text});
+}
+
+// A search asks all providers of a small set, so its changes need no log.
+void Capabilities::log_change(const routing::OfferChange& change, std::uint64_t now_ms) {
+    constexpr std::uint32_t kLargeSet = 16;
+    const routing::OfferNames::Name& name = rib_.names().at(change.number);
+    const routing::ProviderSet* const set = index_.providers_of(change.number);
+    if (name.kind != routing::OfferKind::name) {
+        return;
+    }
+    if (set == nullptr || set->totals().count < kLargeSet) {
+        changes_.skip(name.id, now_ms);
+        return;
+    }
+    const routing::Provider& after = change.provider;
+    if (const routing::Provider* const before = set->of_slot(after.agent_slot, &after.agent)) {
+        changes_.add(name.id, *before, now_ms);
+    }
+    if (!change.remove) {
+        changes_.add(name.id, after, now_ms);
+    }
+}
+
+// For a name that patterns serve, only the absence of changes is known.
+std::optional<std::vector<routing::Provider>> Capabilities::changes_since(
+    std::string_view name, std::uint64_t at_ms) const {
+    const std::uint32_t offer = rib_.names().find(routing::OfferKind::name, name);
+    auto changes = changes_.since(routing::capability_id(name), at_ms);
+    if (index_.is_offered(offer)) {
+        return index_.has_published(offer, at_ms) ? changes : std::nullopt;
+    }
+    const OfferHistory::Changes& patterns = history_.of_patterns();
+    return changes && changes->empty() && std::max(patterns.removed_ms, patterns.updated_ms) < at_ms
+               ? changes
+               : std::nullopt;
+}
+
+// Other routers may have learned of a change up to a settling period after this one.
+std::optional<std::vector<const routing::Provider*>> Capabilities::possible_choices(
+    const Query& query,
+    const routing::ProviderSet& set,
+    std::uint64_t conversation,
+    std::uint64_t now_ms) const {
+    const std::uint64_t sent_ms = query.sent_ms(now_ms);
+    const std::uint64_t from_ms = sent_ms - std::min(sent_ms, Settling::kSettleMs);
+    const auto changes = changes_since(query.name, from_ms);
+    if (!changes || configured_ms_ >= sent_ms || has_lost_router_since(sent_ms) ||
+        !formers(query, now_ms).is_complete) {
+        return std::nullopt;
+    }
+    const auto is_hidden = [&](const routing::Provider& one) { return hides(one, query.tenant); };
+    const auto was_usable = [&](const routing::Provider& one) {
+        const bool was_out =
+            one.router < outages_.size() && outages_[one.router].ended_ms >= from_ms;
+        return one.agent != query.asker && !was_out && !fib_.routers_to_avoid().out(one.router) &&
+               settled_for_ms(one, now_ms) > now_ms - sent_ms;
+    };
+    auto choices = routing::possible_choices(
+        {.set = set, .changes = *changes, .was_usable = was_usable, .local_first = local_first_},
+        routing::conversation_key(conversation, routing::capability_id(query.name)));
+    // In place of a provider that refuses the sender, workers search the whole set.
+    const bool is_known = choices && std::ranges::none_of(*changes, is_hidden) &&
+                          std::ranges::none_of(*choices, [&](const routing::Provider* one) {
+                              return is_hidden(*one);
+                          });
+    return is_known ? choices : std::nullopt;
 }
 
 bool Capabilities::may_use_patterns(std::string_view name, std::uint64_t sent_ms) const {

@@ -13,6 +13,7 @@
 
 #include "controlplane/agents/former_providers.h"
 #include "controlplane/agents/offer_history.h"
+#include "controlplane/agents/provider_changes.h"
 #include "controlplane/agents/providers_here.h"
 #include "controlplane/agents/query.h"
 #include "controlplane/config/config.h"
@@ -59,6 +60,9 @@ class Capabilities final : public Directory, public ProvidersHere {
 
     void set_options(const CapabilitiesConfig& config);
 
+    // Workers may have chosen providers by other settings until now.
+    void note_configured(std::uint64_t now_ms) noexcept { configured_ms_ = now_ms; }
+
     // Queries show only the providers that these rules let the asker use.
     void set_access_rules(std::span<const routing::AccessRule> rules);
 
@@ -97,6 +101,11 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] bool is_complete(const Query& query,
                                    const routing::ProviderSet& set,
                                    std::uint64_t now_ms) const override;
+    [[nodiscard]] std::optional<std::vector<const routing::Provider*>> possible_choices(
+        const Query& query,
+        const routing::ProviderSet& set,
+        std::uint64_t conversation,
+        std::uint64_t now_ms) const override;
     [[nodiscard]] Formers formers(const Query& query, std::uint64_t now_ms) const override;
     [[nodiscard]] std::string_view router_name(std::uint16_t router) const override;
 
@@ -126,6 +135,10 @@ class Capabilities final : public Directory, public ProvidersHere {
 
     void follow_outages(std::uint64_t now_ms);
     void note_former(const routing::OfferChange& change, std::uint64_t now_ms);
+    void log_change(const routing::OfferChange& change, std::uint64_t now_ms);
+    // nullopt: they are not known.
+    [[nodiscard]] std::optional<std::vector<routing::Provider>> changes_since(
+        std::string_view name, std::uint64_t at_ms) const;
     [[nodiscard]] bool may_use_patterns(std::string_view name, std::uint64_t sent_ms) const;
 
     routing::Rib& rib_;
@@ -139,6 +152,8 @@ class Capabilities final : public Directory, public ProvidersHere {
     const Settling* settling_ = nullptr;
     OfferHistory history_;
     FormerProviders formers_;
+    ProviderChanges changes_;
+    std::uint64_t configured_ms_ = 0;
     std::vector<Outage> outages_;  // by router
     std::uint64_t router_changes_ = 0;
     bool cycle_begins_ = true;

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "controlplane/agents/retry_rate.h"
 #include "routing/base/retry_schedule.h"
 #include "routing/rib/rib.h"
 
@@ -28,8 +29,11 @@ class ComeBacks {
         constexpr std::uint32_t kFullPerSecond = 300;  // below the default rate of errors
         Schedules& own = schedules_[{port, tenant}];
         const auto now = static_cast<std::uint32_t>(now_ms);
-        if (refusal.served_per_second != 0) {
-            const auto wait_ms = own.behind.take(now, refusal.served_per_second);
+        if (refusal.postponed == routing::Postponed::by_backlog) {
+            rate_.note_backlog();
+        }
+        if (refusal.postponed != routing::Postponed::no) {
+            const auto wait_ms = own.behind.take(now, rate_.per_second());
             rib_.hold_leases(port, now_ms + own.behind.wait_ms());
             return wait_ms;
         }
@@ -39,6 +43,8 @@ class ComeBacks {
         return wait_ms ? std::optional(kFullWaitMs + *wait_ms) : std::nullopt;
     }
 
+    [[nodiscard]] RetryRate& rate() noexcept { return rate_; }
+
   private:
     struct Schedules {
         routing::RetrySchedule behind;
@@ -46,6 +52,7 @@ class ComeBacks {
     };
 
     routing::Rib& rib_;
+    RetryRate rate_;
     std::map<std::pair<std::uint16_t, std::uint64_t>, Schedules> schedules_;
 };
 

@@ -18,6 +18,9 @@ constexpr std::size_t kFormerBytes = 24;  // a provider TLV without a router's n
 constexpr std::size_t kSearchTrailerBytes = 2 * routing::kTlvHeadBytes + 4 + 1;
 constexpr std::size_t kFormersPerPage = 2'048;     // that are looked at
 constexpr std::size_t kFormerPatternsPerPage = 4;  // that are compiled
+// In the reply's kTlvFormerProviders.
+constexpr std::uint8_t kHasAllFormers = 1;
+constexpr std::uint8_t kIsNarrowed = 2;
 
 bool former_pattern_matches(const FormerProviders::Former& former, std::string_view name) {
     const bool is_glob = former.kind == routing::OfferKind::glob;
@@ -141,9 +144,12 @@ std::optional<std::size_t> SearchPage::write(std::span<std::uint8_t> room) const
         return std::nullopt;
     }
     std::size_t bytes = 0;
+    std::optional<std::size_t> narrowed;
     if (set != nullptr && query.cursor < kFormerCursor) {
         const auto current = room.first(room.size() - kSearchTrailerBytes);
-        bytes = write_reply(query, *set, directory, current, now_ms).value_or(0);
+        narrowed = write_possible_choices(query, *set, directory, current, now_ms);
+        bytes =
+            narrowed ? *narrowed : write_reply(query, *set, directory, current, now_ms).value_or(0);
         if (has_cursor_tlv(room.first(bytes))) {
             return bytes;
         }
@@ -151,7 +157,8 @@ std::optional<std::size_t> SearchPage::write(std::span<std::uint8_t> room) const
     routing::TlvWriter tlvs(room.subspan(bytes));
     const bool is_complete = write_formers(*this, tlvs, room.size() - bytes);
     if (set != nullptr || tlvs.size() != 0) {
-        tlvs.put_u8(static_cast<routing::Tlv>(kTlvFormerProviders), is_complete ? 1 : 0);
+        tlvs.put_u8(static_cast<routing::Tlv>(kTlvFormerProviders),
+                    (is_complete ? kHasAllFormers : 0) | (narrowed ? kIsNarrowed : 0));
     }
     return bytes + tlvs.size();
 }

@@ -31,6 +31,13 @@ class OfferHistory {
         }
     };
 
+    static constexpr std::size_t kBuckets = 16'384;
+
+    // The id of a name is a hash.
+    [[nodiscard]] static std::size_t bucket(const routing::AgentId& id) noexcept {
+        return routing::read_u32(std::span(id.bytes).last(4)) % kBuckets;
+    }
+
     void note(routing::OfferKind kind,
               const routing::AgentId& id,
               bool removed,
@@ -46,13 +53,6 @@ class OfferHistory {
     [[nodiscard]] const Changes& of_patterns() const noexcept { return patterns_; }
 
   private:
-    static constexpr std::size_t kBuckets = 16'384;
-
-    // The id of a name is a hash.
-    [[nodiscard]] static std::size_t bucket(const routing::AgentId& id) noexcept {
-        return routing::read_u32(std::span(id.bytes).last(4)) % kBuckets;
-    }
-
     std::vector<Changes> names_ = std::vector<Changes>(kBuckets);
     Changes patterns_;
 };

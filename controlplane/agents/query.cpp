@@ -306,4 +306,38 @@ std::optional<std::size_t> write_reply(const Query& query,
     return tlvs.size();
 }
 
+std::optional<std::size_t> write_possible_choices(const Query& query,
+                                                  const routing::ProviderSet& set,
+                                                  const Directory& directory,
+                                                  std::span<std::uint8_t> room,
+                                                  std::uint64_t now_ms) {
+    if ((query.flags & query_flag::possible_choices) == 0 || query.candidates.size() != 1 ||
+        !query.since_ms || query.cursor != 0) {
+        return std::nullopt;
+    }
+    const SearchCandidate& candidate = query.candidates.front();
+    const auto choices = directory.possible_choices(query, set, candidate.conversation, now_ms);
+    const auto is_candidate = [&](const Provider* provider) {
+        return candidate_digest(provider->agent) == candidate.id_digest;
+    };
+    // If the retransmission went elsewhere, another router knows more than this one.
+    if (!choices || std::ranges::none_of(*choices, is_candidate)) {
+        return std::nullopt;
+    }
+    std::array<std::uint8_t, kProviderFixedBytes + kRouterNameMax> value{};
+    routing::TlvWriter tlvs(room);
+    for (const Provider* const provider : *choices) {
+        if (is_long_out(*provider, query, directory, now_ms) ||
+            is_long_silent(*provider, query, directory, now_ms)) {
+            continue;
+        }
+        const std::size_t bytes = describe(*provider, directory, value);
+        if (tlvs.size() + routing::kTlvHeadBytes + bytes > room.size()) {
+            return std::nullopt;
+        }
+        tlvs.put(Tlv::provider, std::span<const std::uint8_t>(value).first(bytes));
+    }
+    return tlvs.size();
+}
+
 }  // namespace posthaste::controlplane

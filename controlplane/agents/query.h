@@ -27,6 +27,8 @@ inline constexpr std::uint8_t local_only = 2;  // only agents attached to this r
 // Only agents that are draining, stopped or behind a dead router, with or without all_states.
 inline constexpr std::uint8_t unavailable_only = 4;
 inline constexpr std::uint8_t listeners = 8;  // all that get a message to all
+// Only those that the sticky strategy may have chosen for the query's one candidate, if known.
+inline constexpr std::uint8_t possible_choices = 16;
 }  // namespace query_flag
 
 // In the header of an unsettled reply: see Directory::is_complete().
@@ -46,6 +48,7 @@ struct Query {
     // Providers that have been at a router out of use for longer are left out.
     std::optional<std::uint32_t> since_ms;
     std::uint64_t tenant = 0;  // of the asker, as in Credentials; it is not in the payload
+    routing::AgentId asker{};
     std::uint64_t asker_here_ms = UINT64_MAX;  // time since the asker registered at this router
     std::optional<routing::AgentId> subscribers_after{};  // asks for a subscriber list
     bool wants_formers = false;
@@ -125,6 +128,16 @@ class Directory {
         return false;
     }
 
+    // The providers of `set` that the sticky strategy may have chosen for this conversation in the
+    // query's period. nullopt: they are many, or not known.
+    [[nodiscard]] virtual std::optional<std::vector<const routing::Provider*>> possible_choices(
+        const Query& /*query*/,
+        const routing::ProviderSet& /*set*/,
+        std::uint64_t /*conversation*/,
+        std::uint64_t /*now_ms*/) const {
+        return std::nullopt;
+    }
+
     struct Formers {
         const FormerProviders* log = nullptr;
         bool is_complete = false;    // it covers the query's period
@@ -173,5 +186,13 @@ inline constexpr std::size_t kQueryRoom = 64;
                                                      const Directory& directory,
                                                      std::span<std::uint8_t> room,
                                                      std::uint64_t now_ms);
+
+// Writes the providers that query_flag::possible_choices asks for. Returns the bytes written.
+// nullopt: the query lacks that flag, they are not known, or they do not fit.
+[[nodiscard]] std::optional<std::size_t> write_possible_choices(const Query& query,
+                                                                const routing::ProviderSet& set,
+                                                                const Directory& directory,
+                                                                std::span<std::uint8_t> room,
+                                                                std::uint64_t now_ms);
 
 }  // namespace posthaste::controlplane

@@ -135,8 +135,16 @@ bool asks_for(const ControlRequest& request, std::uint8_t tlv) {
 }
 
 bool reports_outages(const ControlRequest& request, const routing::AgentRecord* adds_to) {
-    return adds_to != nullptr ? adds_to->registration.reports_outages
-                              : asks_for(request, kTlvOutages);
+    return (adds_to != nullptr && adds_to->registration.reports_outages) ||
+           asks_for(request, kTlvOutages);
+}
+
+// Another process with the agent's key must not inherit the offers of the one that holds the id.
+bool is_by_other_process(const routing::Rib& rib, const ControlRequest& request) {
+    const routing::AgentRecord* const held = rib.find_agent(request.header.source);
+    return held != nullptr && held->registration.is_extended &&
+           !held->registration.credentials.owner.is_none() &&
+           held->registration.credentials.process != request.header.conversation;
 }
 
 std::size_t acknowledge_registration(const ControlRequest& request,
@@ -191,6 +199,7 @@ Registrar::Registrar(routing::Rib& rib,
 
 void Registrar::set_options(const RegistrarOptions& options) {
     smallest_mtu_ = options.smallest_mtu;
+    come_backs_.rate().set_limit(static_cast<std::uint32_t>(options.registrations.places));
     // A reload that keeps the rate grants no new burst.
     if (std::exchange(request_limits_, options.registrations) != options.registrations) {
         requests_ = routing::SharedRate(request_limits_);
@@ -308,11 +317,10 @@ bool Registrar::within_rate(const ControlRequest& request, std::uint64_t now_ms)
     return false;
 }
 
-tl::unexpected<Registrar::Refusal> Registrar::too_many_registrations() const {
-    return tl::unexpected(
-        Refusal{.code = ErrorCode::rate_limited,
-                .detail = "too many registrations",
-                .served_per_second = static_cast<std::uint32_t>(request_limits_.places)});
+tl::unexpected<Registrar::Refusal> Registrar::too_many_registrations() {
+    return tl::unexpected(Refusal{.code = ErrorCode::rate_limited,
+                                  .detail = "too many registrations",
+                                  .postponed = routing::Postponed::by_rate_limit});
 }
 
 Registrar::Refusal Registrar::refusal_of(std::uint16_t ingress, RibError error) {
@@ -332,12 +340,11 @@ std::optional<Registrar::Refusal> Registrar::refusal_of_change(
     if ((why.empty() && may_wait) || (rib_.holds(wanted) && !is_unsaved_(wanted.agent))) {
         return std::nullopt;
     }
-    constexpr std::uint32_t kStoredPerSecond = 30'000;  // about
     Refusal refusal =
         why.empty()
             ? refusal_of(ingress, {ErrorCode::overloaded, {}, ShareUsed{.what = Shared::answers}})
             : Refusal{ErrorCode::overloaded, std::string(why)};
-    refusal.served_per_second = may_wait ? 0 : kStoredPerSecond;
+    refusal.postponed = may_wait ? routing::Postponed::no : routing::Postponed::by_backlog;
     return refusal;
 }
 
@@ -413,7 +420,8 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
             Refusal{ErrorCode::superseded, "a later request of the agent was served first"});
     }
     const AgentId agent = request.header.source;
-    if (asked->adds && !add_to_held(rib_, agent, request.from, *asked)) {
+    if (asked->adds &&
+        (is_by_other_process(rib_, request) || !add_to_held(rib_, agent, request.from, *asked))) {
         return tl::unexpected(Refusal{.code = ErrorCode::unauthorised,
                                       .detail = "register here first, then add",
                                       .cause = routing::RefusalCause::not_registered});
@@ -527,6 +535,7 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     if (!query) {
         return tl::unexpected(Refusal{ErrorCode::malformed, query.error()});
     }
+    query->asker = request.header.source;
     query->tenant = asker->registration.credentials.tenant;
     query->asker_here_ms = now_ms - std::min(now_ms, asker->registered_at_ms);
     const routing::ProviderSet* const set = providers_for(*query, directory_, now_ms);
@@ -581,7 +590,7 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
     const auto wait_ms = is_query
                              ? std::nullopt
                              : come_backs_.wait_after(refusal, ingress, requester.tenant, now_ms);
-    if (!(can_wait && wait_ms && refusal.served_per_second != 0) &&
+    if (!(can_wait && wait_ms && refusal.postponed != routing::Postponed::no) &&
         !may_send_error(ingress, frame, view, now_ms)) {
         return outcome;
     }

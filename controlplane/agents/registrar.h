@@ -158,6 +158,8 @@ class Registrar {
 
     [[nodiscard]] const RegistrarCounters& counters() const noexcept { return counters_; }
 
+    [[nodiscard]] RetryRate& retry_rate() noexcept { return come_backs_.rate(); }
+
     // Identifies the agent's session, its process and this router's process. Never 0.
     [[nodiscard]] std::uint32_t stats_token(const routing::AgentRecord& agent) const noexcept;
 
@@ -184,7 +186,7 @@ class Registrar {
                                                     std::uint64_t now_ms);
     [[nodiscard]] bool awaits_store(const ControlRequest& request) const;
     [[nodiscard]] bool within_rate(const ControlRequest& request, std::uint64_t now_ms);
-    [[nodiscard]] tl::unexpected<Refusal> too_many_registrations() const;
+    [[nodiscard]] static tl::unexpected<Refusal> too_many_registrations();
     // The Rib's error as the agent gets it.
     [[nodiscard]] Refusal refusal_of(std::uint16_t ingress, routing::RibError error);
     [[nodiscard]] std::optional<Refusal> refusal_of_change(const ControlRequest& request,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/handover/handover_module.h"
 
+#include <poll.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -28,7 +29,7 @@ bool watch_edges(const Descriptor& epoll, const Descriptor& socket, std::uint32_
     return ::epoll_ctl(epoll.get(), EPOLL_CTL_ADD, socket.get(), &event) == 0;
 }
 
-ssize_t send_at_once(const Descriptor& socket, const std::string& bytes) {
+ssize_t send_at_once(const Descriptor& socket, std::string_view bytes) {
     return ::send(socket.get(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
@@ -127,7 +128,9 @@ bool HandoverModule::receive() {
     const ssize_t count = ::recv(successor_.get(), words.data(), words.size(), MSG_DONTWAIT);
     for (ssize_t i = 0; i < count && !asked_; ++i) {
         const HandoverWord word = words[static_cast<std::size_t>(i)];
-        if (word == HandoverWord::send_sessions) {
+        if (word == HandoverWord::send_keys && exchange_secret_ != nullptr) {
+            feed_->include_keys({parts_.config, parts_.fib, *exchange_secret_});
+        } else if (word == HandoverWord::send_sessions) {
             parts_.store.note_changes();
             feed_->begin();
         } else if (word == HandoverWord::take_over) {
@@ -174,6 +177,25 @@ bool HandoverModule::try_to_hand_over() {
     parts_.store.hand_over();
     handed_over_ = true;
     return true;
+}
+
+// If the new process gets only a part, it sees the end of the stream and discards the keys.
+void HandoverModule::send_last_keys() {
+    constexpr int kWaitMaxMs = 5'000;
+    if (!handed_over_ || !feed_) {
+        return;
+    }
+    const std::string bytes = feed_->last_keys();
+    pollfd writable{.fd = successor_.get(), .events = POLLOUT, .revents = 0};
+    for (std::string_view rest = bytes; !rest.empty();) {
+        const bool has_room = ::poll(&writable, 1, kWaitMaxMs) > 0;
+        const ssize_t count = has_room ? send_at_once(successor_, rest) : 0;
+        if (count <= 0) {
+            ::shutdown(successor_.get(), SHUT_WR);
+            return;
+        }
+        rest.remove_prefix(static_cast<std::size_t>(count));
+    }
 }
 
 HandoverModule::Successor HandoverModule::await_successor() const {

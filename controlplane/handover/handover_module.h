@@ -20,6 +20,7 @@ class HandoverModule final : public Module {
     struct Parts {
         const Config& config;
         const routing::Rib& rib;
+        const routing::Fib& fib;
         StoreModule& store;
     };
 
@@ -27,6 +28,11 @@ class HandoverModule final : public Module {
 
     explicit HandoverModule(const Parts& parts);
     ~HandoverModule() override;
+
+    // The router's X25519 key. It must outlive the last cycle.
+    void pass_on(const routing::Bytes32& exchange_secret) noexcept {
+        exchange_secret_ = &exchange_secret;
+    }
 
     // From now on a new process may connect. The caller holds the instance lock. An error is only
     // logged.
@@ -41,6 +47,9 @@ class HandoverModule final : public Module {
     [[nodiscard]] bool try_to_hand_over();
 
     [[nodiscard]] bool has_handed_over() const noexcept { return handed_over_; }
+
+    // Call it when the workers have stopped. After a handover, it sends the last replay counters.
+    void send_last_keys();
 
     enum class Successor : std::uint8_t {
         forwards,
@@ -60,6 +69,7 @@ class HandoverModule final : public Module {
     void give_up(const std::string& why);
 
     Parts parts_;
+    const routing::Bytes32* exchange_secret_ = nullptr;
     Descriptor epoll_;
     Descriptor listener_;
     Descriptor successor_;

@@ -77,6 +77,8 @@ tl::expected<Predecessor::Outcome, std::string> Predecessor::take_over(const Par
         if (parts.config.cluster.address) {
             parts.rib.track_claims();
         }
+        keys_.emplace(parts.config, parts.rib, parts.fib);
+        say(HandoverWord::send_keys);
         say(HandoverWord::send_sessions);
         const std::uint64_t began_ms = parts.clock.now_ms();
         loaded = load_until(SessionItem::all_sent, parts);
@@ -98,9 +100,24 @@ tl::expected<Predecessor::Outcome, std::string> Predecessor::take_over(const Par
         return Outcome::broken_off;
     }
     if (loads) {
+        load_last_keys(parts);
         parts.store.adopt(std::move(adoption_));
     }
     return Outcome::stops;
+}
+
+// They arrive once the other process has stopped its workers.
+void Predecessor::load_last_keys(const Parts& parts) {
+    const std::optional<routing::Bytes32> secret = reader_.exchange_secret();
+    if (!secret || !keys_) {
+        return;
+    }
+    parts.use_exchange_secret(*secret);
+    if (const auto loaded = load_until(SessionItem::keys_end, parts); !loaded) {
+        log_warning("--replace: " + loaded.error() + "; agents with a key must register again");
+        keys_->end_all();
+        parts.publisher.publish_routes(parts.clock.now_ms());
+    }
 }
 
 void Predecessor::ready() {
@@ -155,17 +172,23 @@ tl::expected<void, std::string> Predecessor::load_until(SessionItem last, const 
 
 void Predecessor::load(SessionItem item, const Parts& parts, std::uint64_t now_ms) {
     const routing::AgentId agent = reader_.agent().agent;
+    const std::optional<LiveSession>& live = reader_.live();
     if ((item == SessionItem::session || item == SessionItem::gone) &&
         parts.rib.find_agent(agent) != nullptr) {
         static_cast<void>(parts.rib.deregister_agent(agent, nullptr));
     }
     if (item == SessionItem::session) {
-        const Restored outcome = restore(parts.rib, reader_.agent(), parts.store.ports(), now_ms);
+        const bool keeps_key =
+            live && keys_ && keys_->accepts(reader_.agent(), *live, parts.store.ports());
+        const Restored outcome = restore(
+            parts.rib, reader_.agent(), parts.store.ports(), now_ms, keeps_key ? &*live : nullptr);
         adoption_.without_room += outcome == Restored::no_room ? 1 : 0;
         if (outcome == Restored::no_place) {
             ++adoption_.without_place;
             adoption_.unwritten.awaited.push_back(agent);  // its row is deleted
         }
+    } else if (item == SessionItem::key && live && keys_) {
+        keys_->update(agent, live->key);
     } else if (item == SessionItem::unsaved) {
         adoption_.unwritten.awaited.push_back(agent);
     } else if (item == SessionItem::deferred) {

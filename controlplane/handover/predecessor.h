@@ -8,12 +8,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <tl/expected.hpp>
 
 #include "controlplane/config/config.h"
 #include "controlplane/files/descriptor.h"
 #include "controlplane/handover/handover_socket.h"
+#include "controlplane/handover/key_transfer.h"
 #include "controlplane/store/session_stream.h"
 #include "controlplane/store/store_module.h"
 
@@ -25,10 +27,13 @@ class Predecessor {
         const Config& config;
         const ControlClock& clock;
         routing::Rib& rib;
+        routing::Fib& fib;
         Publisher& publisher;
         StoreModule& store;
         // Does some of the work that changed agents have caused. True: there is more.
         std::function<bool()> settle;
+        // Takes the running router's X25519 key, from which the session keys follow.
+        std::function<void(const routing::Bytes32&)> use_exchange_secret;
     };
 
     enum class Outcome : std::uint8_t {
@@ -48,11 +53,13 @@ class Predecessor {
     [[nodiscard]] tl::expected<SessionItem, std::string> next_item();
     [[nodiscard]] tl::expected<void, std::string> load_until(SessionItem last, const Parts& parts);
     void load(SessionItem item, const Parts& parts, std::uint64_t now_ms);
+    void load_last_keys(const Parts& parts);
     void say(HandoverWord word) const;
 
     Descriptor socket_;
     SessionReader reader_;
     Adoption adoption_;
+    std::optional<KeyReceiver> keys_;  // during take_over()
 };
 
 }  // namespace posthaste::controlplane

@@ -18,6 +18,15 @@ SessionFeed::SessionFeed(const routing::Rib& rib, const StoreMark& store)
     writer_.put(store);
 }
 
+void SessionFeed::include_keys(KeySender keys) {
+    writer_.put(keys_.emplace(std::move(keys)).exchange_secret());
+}
+
+void SessionFeed::put_session(const routing::AgentRecord& session,
+                              std::span<const SavedPort> ports) {
+    writer_.put(session, ports, keys_ ? keys_->take(session) : std::nullopt);
+}
+
 void SessionFeed::note_changed(const routing::AgentId& agent) {
     if (bucket_ && (changed_.empty() || changed_.back() != agent)) {
         changed_.push_back(agent);
@@ -39,7 +48,7 @@ bool SessionFeed::has_more() const noexcept {
 void SessionFeed::put_change(const routing::AgentId& agent, std::span<const SavedPort> ports) {
     const routing::AgentRecord* const session = rib_.find_agent(agent);
     if (session != nullptr && session->registration.origin == routing::Origin::registered) {
-        writer_.put(*session, ports);
+        put_session(*session, ports);
     } else {
         writer_.put(SessionItem::gone, agent);
     }
@@ -52,7 +61,7 @@ std::string SessionFeed::next(std::span<const SavedPort> ports) {
     const auto has_room = [this] { return writer_.size() < kSliceBytes; };
     for (unsigned i = 0; i < kWalksPerSlice && bucket_ && !walked_ && has_room(); ++i) {
         bucket_ = walk_sessions(rib_, *bucket_, [&](const routing::AgentRecord& session) {
-            writer_.put(session, ports);
+            put_session(session, ports);
         });
         walked_ = *bucket_ >= rib_.agents().bucket_count();
         if (walked_) {
@@ -74,6 +83,13 @@ std::string SessionFeed::next(std::span<const SavedPort> ports) {
 
 std::string SessionFeed::end() {
     writer_.put(SessionItem::end);
+    return writer_.take();
+}
+
+std::string SessionFeed::last_keys() {
+    if (keys_) {
+        keys_->put_changed_keys(writer_);
+    }
     return writer_.take();
 }
 

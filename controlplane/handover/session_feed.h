@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 
+#include "controlplane/handover/key_transfer.h"
 #include "controlplane/store/saved_agents.h"
 #include "controlplane/store/session_stream.h"
 #include "routing/rib/rib.h"
@@ -23,6 +24,9 @@ class SessionFeed {
 
     // The other process wants the sessions. Without this call it gets none.
     void begin() noexcept { bucket_ = 0; }
+
+    // The other process wants the session keys too. Call it before begin().
+    void include_keys(KeySender keys);
 
     void note_changed(const routing::AgentId& agent);
 
@@ -40,11 +44,16 @@ class SessionFeed {
     // The last bytes. They are valid while has_more() is false.
     [[nodiscard]] std::string end();
 
+    // What follows end() once the workers have stopped. Empty without include_keys().
+    [[nodiscard]] std::string last_keys();
+
   private:
+    void put_session(const routing::AgentRecord& session, std::span<const SavedPort> ports);
     void put_change(const routing::AgentId& agent, std::span<const SavedPort> ports);
 
     const routing::Rib& rib_;
     SessionWriter writer_;
+    std::optional<KeySender> keys_;
     std::optional<std::size_t> bucket_;  // the next of the walk; nullopt: it has not begun
     bool walked_ = false;
     bool closes_ = false;

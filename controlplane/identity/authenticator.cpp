@@ -25,10 +25,10 @@ routing::RibError as_id_in_use(routing::RibError error) {
     return error;
 }
 
-tl::unexpected<routing::RibError> too_many_signatures(std::uint32_t per_second) {
+tl::unexpected<routing::RibError> too_many_signatures() {
     return tl::unexpected(routing::RibError{.code = routing::ErrorCode::rate_limited,
                                             .detail = "too many signatures to verify",
-                                            .served_per_second = per_second});
+                                            .postponed = routing::Postponed::by_backlog});
 }
 
 // Whether the agent has all that its port and its id demand.
@@ -64,9 +64,14 @@ Authenticator::Authenticator(const routing::Rib& rib, const Config& config, Owne
     : rib_(rib),
       config_(config),
       ownership_(ownership),
-      cookies_(random_secret(), config.agents.agents_max),
-      exchange_(std::make_shared<routing::KeyExchange>(random_secret())) {
+      cookies_(random_secret(), config.agents.agents_max) {
+    use_exchange_secret(random_secret());
     follow_config();
+}
+
+void Authenticator::use_exchange_secret(const routing::Bytes32& secret) {
+    exchange_secret_ = secret;
+    exchange_ = std::make_shared<routing::KeyExchange>(secret);
 }
 
 bool Authenticator::follow_config() {
@@ -180,7 +185,7 @@ std::optional<std::vector<std::uint8_t>> Authenticator::challenge(ControlRequest
 Authenticator::Checked Authenticator::take_key_operation(std::uint64_t now_ms) {
     key_operations_ = std::exchange(cycle_ms_, now_ms) == now_ms ? key_operations_ + 1 : 1;
     if (key_operations_ > kKeyOperationsMax) {
-        return too_many_signatures(KeyWork::kPerThreadAndSecond);
+        return too_many_signatures();
     }
     return {};
 }
@@ -215,7 +220,7 @@ tl::expected<bool, routing::RibError> Authenticator::is_ready(const ControlReque
         return true;
     }
     if (!key_work_->add(request, verifies, exchanges ? exchange_ : nullptr)) {
-        return too_many_signatures(key_work_->per_second());
+        return too_many_signatures();
     }
     return false;
 }

@@ -38,6 +38,14 @@ class Authenticator {
     // It must outlive the object. Default: no request waits for other threads.
     void pass_work_to(KeyWork& work) noexcept { key_work_ = &work; }
 
+    // The router's X25519 key. With that of a replaced process, an agent that registers again keeps
+    // its session key, so its messages in flight stay valid.
+    [[nodiscard]] const routing::Bytes32& exchange_secret() const noexcept {
+        return exchange_secret_;
+    }
+
+    void use_exchange_secret(const routing::Bytes32& secret);
+
     // Call it after the configuration has changed. True: the standing of some agents may have
     // changed.
     bool follow_config();
@@ -122,6 +130,7 @@ class Authenticator {
     const Config& config_;
     Ownership& ownership_;
     Cookies cookies_;
+    routing::Bytes32 exchange_secret_{};
     std::shared_ptr<const routing::KeyExchange> exchange_;
     KeyWork* key_work_ = nullptr;
     routing::TokenBucket own_key_operations_{kOwnPerSecond};

@@ -24,7 +24,6 @@ class KeyWork {
   public:
     // One thread does this many in 0.15 s, which is before clients repeat their requests.
     static constexpr std::size_t kWaitingMax = 1'024;
-    static constexpr std::uint32_t kPerThreadAndSecond = 8'000;  // about
 
     struct Request {
         std::uint16_t port = 0;
@@ -50,10 +49,6 @@ class KeyWork {
     [[nodiscard]] std::optional<Request> take();
 
     [[nodiscard]] std::size_t waiting() const noexcept { return waiting_.size(); }
-
-    [[nodiscard]] std::uint32_t per_second() const noexcept {
-        return static_cast<std::uint32_t>(threads_.threads()) * kPerThreadAndSecond;
-    }
 
   private:
     // While a thread works on it, the control thread reads only `done`.

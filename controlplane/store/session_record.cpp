@@ -48,6 +48,17 @@ std::optional<std::uint8_t> stored_source(const SavedPort& port, const StoredAge
     return port.sources.number_of(*used);
 }
 
+// The oldest version of the rules makes the SessionReview check the agent against the current ones.
+void resume(routing::Registration& registration, const LiveSession& live) noexcept {
+    registration.credentials.session = live.key;
+    registration.credentials.session.rules_version = routing::SessionKey::kFirstRules;
+    registration.credentials.process = live.process;
+    registration.ip_hop_limit = live.ip_hop_limit;
+    registration.is_extended = live.is_extended;
+    registration.has_gate = live.has_gate;
+    registration.reports_outages = live.reports_outages;
+}
+
 }  // namespace
 
 std::string stored_port(const SavedPort& port, const routing::Endpoint& agent) {
@@ -81,17 +92,25 @@ StoredAgent stored_from(const routing::Rib& rib,
             .keyless_extended = held.is_extended && held.credentials.owner.is_none()};
 }
 
+std::optional<std::uint16_t> port_of(const StoredAgent& stored, std::span<const SavedPort> ports) {
+    const auto port =
+        std::ranges::find(ports, stored.port.substr(0, stored.port.find('@')), &SavedPort::name);
+    return port == ports.end() || !port->edge
+               ? std::nullopt
+               : std::optional(static_cast<std::uint16_t>(port - ports.begin()));
+}
+
 Restored restore(routing::Rib& rib,
                  StoredAgent& stored,
                  std::span<const SavedPort> ports,
-                 std::uint64_t now_ms) {
-    const auto port =
-        std::ranges::find(ports, stored.port.substr(0, stored.port.find('@')), &SavedPort::name);
+                 std::uint64_t now_ms,
+                 const LiveSession* live) {
+    const std::optional<std::uint16_t> port = port_of(stored, ports);
     // An agent in the Rib is in the ini file, or has registered since.
-    if (port == ports.end() || !port->edge || rib.find_agent(stored.agent) != nullptr) {
+    if (!port || rib.find_agent(stored.agent) != nullptr) {
         return Restored::no_place;
     }
-    const auto source = stored_source(*port, stored);
+    const auto source = stored_source(ports[*port], stored);
     if (!source) {
         return Restored::no_place;
     }
@@ -99,26 +118,32 @@ Restored restore(routing::Rib& rib,
                                      .source = *source,
                                      .udp_port = stored.udp_port,
                                      .mac = stored.mac,
-                                     .port = static_cast<std::uint16_t>(port - ports.begin())};
+                                     .port = *port};
     const routing::SessionKey key{.rules_version = stored.owner.is_none()
                                                        ? routing::SessionKey::kNone
                                                        : routing::SessionKey::kLost};
-    const auto outcome =
-        rib.register_agent({.agent = stored.agent,
-                            .endpoint = endpoint,
-                            .origin = Origin::registered,
-                            .state = stored.state,
-                            .multi = stored.multi,
-                            .is_extended = stored.keyless_extended,
-                            .epoch = stored.epoch,
-                            .moves = stored.moves,
-                            .since = stored.since,
-                            .lease_ms = stored.lease_ms,
-                            .name = std::move(stored.name),
-                            .offers = std::move(stored.offers),
-                            .credentials = {stored.owner, stored.tenant, key, stored.secret}},
-                           now_ms);
+    routing::Registration registration{
+        .agent = stored.agent,
+        .endpoint = endpoint,
+        .origin = Origin::registered,
+        .state = stored.state,
+        .multi = stored.multi,
+        .is_extended = stored.keyless_extended,
+        .epoch = stored.epoch,
+        .moves = stored.moves,
+        .since = stored.since,
+        .lease_ms = stored.lease_ms,
+        .name = std::move(stored.name),
+        .offers = std::move(stored.offers),
+        .credentials = {stored.owner, stored.tenant, key, stored.secret}};
+    if (live != nullptr) {
+        resume(registration, *live);
+    }
+    const auto outcome = rib.register_agent(std::move(registration), now_ms);
     if (outcome == routing::RegisterOutcome::added) {
+        if (live != nullptr && live->is_drained) {
+            static_cast<void>(rib.set_state(stored.agent, routing::AgentState::draining));
+        }
         return Restored::added;
     }
     const bool full =

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <tl/expected.hpp>
@@ -33,6 +34,22 @@ struct SavedPort {
                                       const routing::AgentRecord& session,
                                       std::span<const SavedPort> ports);
 
+// What only a running process knows of a session. No file ever gets it.
+struct LiveSession {
+    routing::SessionKey key;
+    std::uint64_t process = 0;
+    std::uint64_t admission_digest = 0;  // of the settings that the agent has registered under
+    std::uint8_t ip_hop_limit = 0;
+    bool is_extended = false;
+    bool has_gate = false;
+    bool reports_outages = false;
+    bool is_drained = false;  // by an operator
+};
+
+// The index of the agent's port. nullopt: there is no edge port of that name.
+[[nodiscard]] std::optional<std::uint16_t> port_of(const StoredAgent& stored,
+                                                   std::span<const SavedPort> ports);
+
 enum class Restored : std::uint8_t {
     added,
     no_place,  // its port is gone, or the Rib has the agent already
@@ -40,10 +57,12 @@ enum class Restored : std::uint8_t {
 };
 
 // Adds the agent to the Rib, with a lease that starts at `now_ms`. Moves its texts out of `stored`.
+// Without `live`, an agent with a key must register again.
 [[nodiscard]] Restored restore(routing::Rib& rib,
                                StoredAgent& stored,
                                std::span<const SavedPort> ports,
-                               std::uint64_t now_ms);
+                               std::uint64_t now_ms,
+                               const LiveSession* live = nullptr);
 
 // Removes all registered agents from the Rib. Not for a router that runs: it takes long.
 void forget_sessions(routing::Rib& rib);

@@ -57,6 +57,57 @@ struct FlatName {
     std::uint16_t text_bytes;
 };
 
+struct FlatKey {
+    std::array<std::uint8_t, 16> bytes;
+    std::uint64_t last_message;
+    std::uint32_t rules_version;
+    std::uint16_t udp_port;
+    std::uint16_t is_secret;
+};
+
+// In a handover, it may follow the offers of a session.
+struct FlatLive {
+    FlatKey key;
+    std::uint64_t process;
+    std::uint64_t admission_digest;
+    std::uint32_t ip_hop_limit;
+    std::uint8_t is_extended;
+    std::uint8_t has_gate;
+    std::uint8_t reports_outages;
+    std::uint8_t is_drained;
+};
+
+FlatKey flatten(const routing::SessionKey& key) noexcept {
+    return {key.bytes, key.last_message, key.rules_version, key.udp_port, key.is_secret};
+}
+
+FlatLive flatten(const LiveSession& live) noexcept {
+    return {flatten(live.key),
+            live.process,
+            live.admission_digest,
+            live.ip_hop_limit,
+            live.is_extended,
+            live.has_gate,
+            live.reports_outages,
+            live.is_drained};
+}
+
+LiveSession unflatten(const FlatLive& flat) noexcept {
+    return {.key = {.bytes = flat.key.bytes,
+                    .last_message = flat.key.last_message,
+                    .rules_version = flat.key.rules_version,
+                    .is_secret = flat.key.is_secret != 0,
+                    .udp_port = flat.key.udp_port},
+            .process = flat.process,
+            .admission_digest = flat.admission_digest,
+            .ip_hop_limit = static_cast<std::uint8_t>(flat.ip_hop_limit),
+            .is_extended = flat.is_extended != 0,
+            .has_gate = flat.has_gate != 0,
+            .reports_outages = flat.reports_outages != 0,
+            .is_drained = flat.is_drained != 0};
+}
+
+static_assert(sizeof(FlatLive) == 56 && std::has_unique_object_representations_v<FlatLive>);
 static_assert(sizeof(FlatSession) == 104 && std::has_unique_object_representations_v<FlatSession>);
 
 template <typename Value>
@@ -152,7 +203,9 @@ void SessionWriter::put_names(const routing::AgentRecord& session) {
     }
 }
 
-void SessionWriter::put(const routing::AgentRecord& session, std::span<const SavedPort> ports) {
+void SessionWriter::put(const routing::AgentRecord& session,
+                        std::span<const SavedPort> ports,
+                        const std::optional<LiveSession>& live) {
     put_names(session);
     const routing::Registration& held = session.registration;
     const std::string port = stored_port(ports[held.endpoint.port], held.endpoint);
@@ -160,7 +213,8 @@ void SessionWriter::put(const routing::AgentRecord& session, std::span<const Sav
     const std::size_t offers = session.offers.size();
     begin_record(records_,
                  SessionItem::session,
-                 sizeof(FlatSession) + port.size() + name.size() + offers * sizeof(FlatOffer));
+                 sizeof(FlatSession) + port.size() + name.size() + offers * sizeof(FlatOffer) +
+                     (live ? sizeof(FlatLive) : 0));
     append_flat(
         records_,
         FlatSession{.agent = held.agent,
@@ -186,6 +240,20 @@ void SessionWriter::put(const routing::AgentRecord& session, std::span<const Sav
     for (const routing::HeldOffer& offer : session.offers) {
         append_flat(records_, FlatOffer{offer.number, offer.priority, offer.weight});
     }
+    if (live) {
+        append_flat(records_, flatten(*live));
+    }
+}
+
+void SessionWriter::put(const routing::AgentId& agent, const routing::SessionKey& key) {
+    begin_record(records_, SessionItem::key, sizeof agent + sizeof(FlatKey));
+    append_flat(records_, agent);
+    append_flat(records_, flatten(key));
+}
+
+void SessionWriter::put(const routing::Bytes32& exchange_secret) {
+    begin_record(records_, SessionItem::exchange_secret, sizeof exchange_secret);
+    append_flat(records_, exchange_secret);
 }
 
 void SessionWriter::put(SessionItem item, const routing::AgentId& agent) {
@@ -267,7 +335,7 @@ tl::expected<std::optional<SessionItem>, std::string> SessionReader::next() {
         }
         at_ += sizeof head + (head >> 8);
         block_left_ -= sizeof head + (head >> 8);
-        if (item > SessionItem::name && item <= SessionItem::deferred) {
+        if (item > SessionItem::name && item <= SessionItem::keys_end) {
             return item;
         }
     }
@@ -291,6 +359,15 @@ bool SessionReader::read(SessionItem item, std::string_view content) {
         case SessionItem::unsaved:
         case SessionItem::deferred:
             return take_flat(content, agent_.agent.bytes);
+        case SessionItem::exchange_secret:
+            return take_flat(content, exchange_secret_.emplace());
+        case SessionItem::key: {
+            FlatLive flat{};
+            const bool is_whole =
+                take_flat(content, agent_.agent.bytes) && take_flat(content, flat.key);
+            live_ = unflatten(flat);
+            return is_whole;
+        }
         case SessionItem::router: {
             std::uint32_t path_bytes = 0;
             return take_flat(content, store_.generation) && take_flat(content, path_bytes) &&
@@ -334,6 +411,8 @@ bool SessionReader::read_session(std::string_view content) {
         agent_.offers.push_back(
             {name->second.kind, offer.priority, offer.weight, name->second.text});
     }
+    FlatLive live{};
+    live_ = take_flat(content, live) ? std::optional(unflatten(live)) : std::nullopt;
     return true;
 }
 

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "controlplane/store/session_record.h"
+#include "routing/identity/crypto.h"
 #include "routing/rib/rib.h"
 
 namespace posthaste::controlplane {
@@ -42,6 +43,10 @@ enum class SessionItem : std::uint8_t {
     all_sent,  // only changes follow
     unsaved,   // the store may lack the last change of this agent
     deferred,  // the store lacks only its epoch, or the start of its session
+    // Only if the new process has asked for keys:
+    exchange_secret,  // the router's X25519 key, before the first session
+    key,              // after `end`: a session key as the workers have left it
+    keys_end,
 };
 
 // The store of a running router.
@@ -54,8 +59,12 @@ class SessionWriter {
   public:
     explicit SessionWriter(const routing::Rib& rib) : rib_(rib) {}
 
-    // `ports` is indexed by port.
-    void put(const routing::AgentRecord& session, std::span<const SavedPort> ports);
+    // `ports` is indexed by port. `live` is only for a handover.
+    void put(const routing::AgentRecord& session,
+             std::span<const SavedPort> ports,
+             const std::optional<LiveSession>& live = std::nullopt);
+    void put(const routing::AgentId& agent, const routing::SessionKey& key);
+    void put(const routing::Bytes32& exchange_secret);
     // For gone, unsaved and deferred.
     void put(SessionItem item, const routing::AgentId& agent);
     void put(const StoreMark& store);
@@ -88,6 +97,13 @@ class SessionReader {
     // Of the last item. Items that have only an id set only `agent().agent`.
     [[nodiscard]] StoredAgent& agent() noexcept { return agent_; }
 
+    // Of the last item `session`. An item `key` sets only the key.
+    [[nodiscard]] const std::optional<LiveSession>& live() const noexcept { return live_; }
+
+    [[nodiscard]] const std::optional<routing::Bytes32>& exchange_secret() const noexcept {
+        return exchange_secret_;
+    }
+
     [[nodiscard]] const StoreMark& store() const noexcept { return store_; }
 
   private:
@@ -102,6 +118,8 @@ class SessionReader {
     bool begun_ = false;
     std::unordered_map<std::uint32_t, routing::Offer> names_;
     StoredAgent agent_;
+    std::optional<LiveSession> live_;
+    std::optional<routing::Bytes32> exchange_secret_;
     StoreMark store_;
 };
 

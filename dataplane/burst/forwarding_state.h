@@ -104,7 +104,8 @@ struct ForwardingState {
 
     std::uint64_t version = 0;
     std::uint32_t heartbeat_ms = 0;  // that acks tell idle agents; 0: one second, which is not told
-    std::uint32_t registrations_per_second = 100'000;  // the rate at which a herd returns
+    std::uint32_t registrations_per_second = 100'000;  // the configured limit
+    std::uint32_t retries_per_second = UINT32_MAX;     // the rate at which a herd returns, if lower
     bool draining = false;                             // shutting down: acks of heartbeats say so
     bool gives_agents_away = false;  // cut off, and another router is not: acks say "draining" too
     bool acks_omit_condition = false;

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/stages/herd.h"
 
+#include <algorithm>
 #include <array>
+#include <optional>
 
 #include "dataplane/stages/answer.h"
 #include "dataplane/stages/error_text.h"
 #include "dataplane/stages/segments.h"
+#include "routing/base/mix.h"
 
 namespace posthaste::dataplane {
 
@@ -41,6 +44,23 @@ bool has_ended_key(const Burst& burst, unsigned lane, const routing::SessionKeys
            keys.get(burst.src_route[lane]->agent_slot).rules_version == routing::SessionKey::kLost;
 }
 
+// A slow router's schedule has fewer times than a large herd needs. The others return at random in
+// its second half, because a client without an answer would retry four times per second.
+std::optional<std::uint32_t> take_retry_time(const Burst& burst,
+                                             unsigned lane,
+                                             const ForwardingState& forwarding,
+                                             Herd& herd) noexcept {
+    constexpr std::uint32_t kHalfMs = routing::RetrySchedule::kWaitMaxMs / 2;
+    const std::uint32_t limit = forwarding.registrations_per_second;
+    const std::uint32_t rate = std::min(limit, forwarding.retries_per_second);
+    const auto wait_ms = herd.schedule.take(burst.now_ms, rate);
+    if (wait_ms || rate == limit || !herd.overflow.take(burst.now_ms, limit - rate)) {
+        return wait_ms;
+    }
+    const std::uint64_t drawn = routing::mix(header_in(burst, lane).conversation + burst.now_ms);
+    return kHalfMs + static_cast<std::uint32_t>(drawn % kHalfMs);
+}
+
 }  // namespace
 
 void turn_away_newcomers(Burst& burst, const PuntRing& registrations) noexcept {
@@ -72,8 +92,7 @@ void answer_herd(Burst& burst,
         } else if (burst.reason[lane] == routing::Drop::punt_full &&
                    (is_request(burst, lane, routing::Type::register_agent) ||
                     is_request(burst, lane, routing::Type::deregister))) {
-            const auto wait_ms =
-                herd.schedule.take(burst.now_ms, forwarding.registrations_per_second);
+            const auto wait_ms = take_retry_time(burst, lane, forwarding, herd);
             const std::uint32_t back_at_ms = burst.now_ms + herd.schedule.wait_ms();
             if (herd.back_at_ms.read() != back_at_ms) {
                 herd.back_at_ms.set(back_at_ms);

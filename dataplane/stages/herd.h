@@ -18,6 +18,7 @@ namespace posthaste::dataplane {
 // The herd of one port. All workers share it.
 struct Herd {
     routing::RetrySchedule schedule;
+    routing::RetrySchedule overflow;  // limits the answers once `schedule` is full
     // For the control thread: when the last who was turned away may come back, modulo 2^32.
     routing::Counter back_at_ms;
 };

@@ -67,15 +67,18 @@ enum class RegisterOutcome : std::uint8_t { added, refreshed, moved, changed };
 inline constexpr std::array<std::string_view, 4> kRegisterOutcomeNames = {
     "added", "refreshed", "moved", "changed"};
 
+// A refusal that only asks the agent to come back later.
+enum class Postponed : std::uint8_t { no, by_rate_limit, by_backlog };
+
 struct RibError {
     ErrorCode code = ErrorCode::none;
     std::string detail;                        // one sentence for the agent or operator
     std::optional<ShareUsed> share_used = {};  // the reason, if it is this one
     RefusalCause cause = RefusalCause::other;  // other: the code tells it
     bool holder_is_down = false;  // the id is in use, but nobody can tell whether its holder lives
-    std::uint32_t served_per_second = 0;  // not 0: the router is only behind, and serves so many
-    bool is_taken = false;                // another sender has registered the id
-    std::optional<Shared> table = {};     // the table of offers that has no room
+    Postponed postponed = Postponed::no;
+    bool is_taken = false;             // another sender has registered the id
+    std::optional<Shared> table = {};  // the table of offers that has no room
 };
 
 class Rib {

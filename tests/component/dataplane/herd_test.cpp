@@ -93,3 +93,16 @@ TEST_F(herd, an_ack_tells_the_interval_beside_other_news) {
     state.acks_omit_condition = true;
     EXPECT_EQ(tlvs_of_ack(), (FrameBytes{50, 4, 0, 0, 0x12, 0x34}));
 }
+
+TEST_F(herd, times_follow_the_measured_rate_and_go_on_when_its_schedule_is_full) {
+    dataplane::ForwardingState state = small_world();
+    state.retries_per_second = 1;
+    router_.publish(state);
+    const std::vector<std::uint32_t> waits_ms = send(register_with({}), 150);
+    ASSERT_GE(waits_ms.size(), 150U - 63);
+    EXPECT_EQ(waits_ms[1] - waits_ms[0], 1'000U);
+    for (const std::uint32_t wait_ms : std::span(waits_ms).subspan(20)) {
+        EXPECT_GE(wait_ms, routing::RetrySchedule::kWaitMaxMs / 2);
+        EXPECT_LT(wait_ms, routing::RetrySchedule::kWaitMaxMs);
+    }
+}

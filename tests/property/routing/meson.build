@@ -6,6 +6,7 @@ test(
       'pattern_directory_property_test.cpp',
       'pattern_property_test.cpp',
       'policy_property_test.cpp',
+      'possible_choices_test.cpp',
       'provider_routers_property_test.cpp',
       'provider_set_property_test.cpp',
       'provider_updates_test.cpp',
