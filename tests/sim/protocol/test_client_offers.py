@@ -158,3 +158,24 @@ def test_a_refused_weight_is_restored_even_if_the_old_offers_are_refused_too(wir
     register, offers = wire.offers_in_register()
     assert offers == {"a", "b", "c"}
     assert (36, struct.pack("!HH", 50, 100) + b"a") in read_tlvs(register[64:])
+
+
+def test_a_new_name_is_registered_alone_and_any_other_change_with_all(core):
+    wire, names = Wire(core, "first"), {"first"}
+    for number in range(60):
+        wire.core.offer(name := f"a/long/name/for/a/topic/{number}", wire.now)
+        register, offers = wire.offers_in_register()
+        assert offers == {name} and 42 in dict(read_tlvs(register[64:]))
+        wire.answer(register, ACK)
+        assert not wire.sent(REGISTER)
+        names.add(name)
+    for change in "first@7", "first":
+        wire.core.offer(change, wire.now)
+        wire.core.offer(f"beside/{len(change)}", wire.now)
+        names.add(f"beside/{len(change)}")
+        sent = set()
+        while registers := wire.sent(REGISTER):
+            sent |= {value[4:].decode() for kind, value in read_tlvs(registers[-1][64:])
+                     if kind == 36}
+            wire.answer(registers[-1], ACK)
+        assert sent == names

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """When a core asks a crowded or full router, in virtual time."""
 import collections
+import functools
 
 import pytest
 
+from sim.clients.c_core import AgentOptions, Notify
 from sim.clients.calls import Call
 from sim.clients.processes import World
 from sim.clients.routers import SETTLE_SECONDS
@@ -274,15 +276,30 @@ def test_a_new_agent_asks_its_other_routers_before_a_long_wait(sites, waits, rou
     assert [each.router for each in asked] == routers and asked[-1].at >= asked[0].at + seconds
 
 
-@pytest.mark.parametrize("named, count", [(0.1, 4), (5, 1)])
-def test_a_deregister_waits_only_for_a_short_time(sites, named, count):
+@pytest.mark.parametrize("named, counts", [(0.1, range(30, 41)), (1.5, [3]), (5, [1])])
+@pytest.mark.parametrize("offers", [(), ("work",)])
+def test_a_deregister_follows_the_retry_times_for_four_seconds(sites, named, counts, offers):
     site = sites()
-    agent = idle_agent(site)
+    agent = idle_agent(site, *offers)
     site.script.waits[0, DEREGISTER] = named
     agent.later(0, lambda: agent.core.end(site.clock.now))
-    asked = site.requests(20)
-    assert [each.kind for each in asked] == [DEREGISTER] * count
-    assert all(gap >= named for gap in gaps(asked))
+    asked = site.requests(4)
+    assert {each.kind for each in asked} == {DEREGISTER} and len(asked) in counts
+    assert all(gap >= named for gap in gaps(asked)) and agent.core.has_ended()
+
+
+@pytest.mark.parametrize("busy_seconds, stays", [(2, False), (10, True)])
+def test_an_agent_that_stays_registered_says_so(sites, core, busy_seconds, stays):
+    site, notices = sites(), []
+    options = AgentOptions(notify=Notify(lambda _, error, text: notices.append(text)))
+    site.cores[""] = functools.partial(core, options=options)
+    agent = idle_agent(site, "work")
+    site.script.waits[0, DEREGISTER] = 1.2
+    site.clock.after(busy_seconds, site.script.waits.clear)
+    agent.later(0, lambda: agent.core.end(site.clock.now))
+    site.clock.run(5)
+    assert (site.router_of(agent) is not None) == stays
+    assert [b"stays registered" in text for text in notices] == [True] * stays
 
 
 def at_the_second_router(site, count):

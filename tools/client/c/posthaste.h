@@ -186,11 +186,12 @@ typedef struct ph_identity {
     /* Gets the cause of PH_IDENTITY, the router's reason when it refuses or ends the registration,
      * why there is no connection to a gate (PH_GATE_REFUSED, or PH_NO_ANSWER if that may pass),
      * how many messages ph_end() has not delivered, that ph_leave() has left requests unserved,
-     * that queued requests keep missing their deadlines (PH_FAILED), and PH_CONFLICT at most once a
-     * second. Any thread may call it. It must return soon, and must not use the agent.
-     * A ph_agent makes one call at a time, with no library lock held. ph_open_as(), ph_end(),
-     * ph_finish(), ph_close() and a refused change of offers wait for pending calls. The reason for
-     * a final state arrives before the state. Beyond 64 pending calls, the oldest are dropped. */
+     * that queued requests keep missing their deadlines or that a closed agent stays registered at
+     * a busy router (PH_FAILED), and PH_CONFLICT at most once a second. Any thread may call it. It
+     * must return soon, and must not use the agent. A ph_agent makes one call at a time, with no
+     * library lock held. ph_open_as(), ph_end(), ph_finish(), ph_close() and a refused change of
+     * offers wait for pending calls. The reason for a final state arrives before the state. Beyond
+     * 64 pending calls, the oldest are dropped. */
     void (*notify)(void* context, ph_error what, const char* text);
     void* context;
 } ph_identity;

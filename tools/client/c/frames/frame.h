@@ -87,7 +87,7 @@ enum { ASK = 1, CANCEL, PROBE_BYTES = 9 }; /* what a probe wants, and its payloa
 
 enum { CLOSING_PING = 1 }; /* its conversation id; other pings have 0 */
 
-enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4 }; /* flags of a query */
+enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4, POSSIBLE_CHOICES = 16 }; /* flags of a query */
 
 enum { FAILURE = 0x07, INFORM = 0x08, PROXY = 0x0e, REQUEST = 0x13 }; /* FIPA00069 */
 

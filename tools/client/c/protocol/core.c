@@ -51,6 +51,7 @@ ph_core* ph_core_new_with(const ph_options* options,
     pace_open(&core->registration.pace);
     list_clear(&core->pacer.waiting);
     list_clear(&core->searches);
+    list_clear(&core->paced_probes.searches);
     list_clear(&core->stream_list);
     list_clear(&core->gatherings.list);
     list_clear(&core->moves.pools);
@@ -320,6 +321,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
         queries_due(core, now);
     }
     serve_paced_flows(core);
+    paced_probes_send(core);
     next = earlier(next, deliveries_due(core));
     searches_due(core);
     next = earlier(next, pools_due(core));
@@ -336,6 +338,6 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     if (core->gatherings.answers.first != NULL) {
         return now;
     }
-    next = earlier(next, pacer_due(core));
+    next = earlier(next, earlier(pacer_due(core), paced_probes_due(core)));
     return core->closing ? earlier(next, closing_due(core)) : next;
 }

@@ -14,6 +14,8 @@
 /* For a router that knows no provider to ask the other routers. */
 static const uint64_t kDiscover = 100 * MS;
 
+enum { HAS_ALL_FORMERS = 1, IS_NARROWED = 2 }; /* in TLV_FORMERS of a reply */
+
 /* For a query of the program. Returns its ticket. */
 static uint64_t begin_query(ph_core* core, struct query* query) {
     if (query == NULL) {
@@ -131,7 +133,8 @@ static void end(ph_core* core, struct query** at, ph_error error) {
                                     error != PH_OK,
                                     query->unsettled,
                                     query->incomplete,
-                                    query->lacks_formers};
+                                    query->lacks_formers,
+                                    query->is_narrowed};
     if (query->purpose == FOR_NOTE) {
         search_noted(core, &query->to.id, &listing);
     } else if (query->purpose == FOR_UNREACHABLE) {
@@ -188,6 +191,23 @@ static ph_error take_page(const ph_core* core, struct query* query, const struct
     return PH_OK;
 }
 
+/* The list exceeds one page. False: nobody waits for the rest, since it would cost frames in
+ * proportion to the pool. */
+static bool needs_long_list(ph_core* core, struct query* query) {
+    if (query->cursor != 0 || query->is_narrowed || !core->registration.tells_departures) {
+        return true;
+    }
+    if (query->purpose == FOR_NOTE && !query->unsettled) {
+        search_skip_note(core, &query->to);
+        return false;
+    }
+    if (query->flags != 0 && (query->purpose == FOR_SEARCHES || query->purpose == FOR_RECHECKS)) {
+        searches_meet_long_list(core, &query->searches);
+        return !list_is_empty(&query->searches);
+    }
+    return true;
+}
+
 /* Takes a page, and asks for the next one. */
 static void take_reply(ph_core* core, struct query** at, const struct frame* frame) {
     struct query* const query = *at;
@@ -195,13 +215,17 @@ static void take_reply(ph_core* core, struct query** at, const struct frame* fra
     const ph_error error =
         for_feed ? audience_take_page(core, query, frame) : take_page(core, query, frame);
     const uint8_t* const formers = payload_tlv(frame, TLV_FORMERS, 1);
-    query->lacks_formers |= formers != NULL && formers[0] == 0;
+    query->lacks_formers |= formers != NULL && (formers[0] & HAS_ALL_FORMERS) == 0;
+    query->is_narrowed |= formers != NULL && (formers[0] & IS_NARROWED) != 0;
     const uint8_t* const cursor = payload_tlv(frame, TLV_CURSOR, 4);
     const uint8_t* const after =
         for_feed ? payload_tlv(frame, TLV_SUBSCRIBERS_AFTER, sizeof(ph_id)) : NULL;
     if (error == PH_OK && after != NULL && memcmp(after, &query->after, sizeof(ph_id)) > 0) {
         memcpy(&query->after, after, sizeof(ph_id));
         ++query->pages;
+    } else if (error == PH_OK && cursor != NULL && !needs_long_list(core, query)) {
+        delete_query(at);
+        return;
     } else if (error == PH_OK && cursor != NULL && read32(cursor) > query->cursor) {
         query->cursor = read32(cursor);
     } else {

@@ -99,6 +99,7 @@ void search_end(ph_core* core, struct search* search) {
     search->delivery->search.running = NULL;
     list_remove(&search->link);
     questions_end(core, &search->probes);
+    free(search->unasked);
     free(search);
 }
 

@@ -116,12 +116,16 @@ ph_error answer_start(ph_core* core,
                       struct delivery* answer);
 
 /* --- suspects.c --- */
+enum { PROBE_WINDOW = 32 }; /* a search with more providers to ask paces its probes */
+
 enum { LISTING_MS = 2000 }; /* the timeout of a query for providers */
 
 /* Notes the providers while a message gets no report. One that has begun it may stand still until
  * its lease ends, and then an older or restarted router does not list it. */
 void search_note(ph_core* core, struct delivery* delivery);
-/* The result of that. */
+/* The list exceeds one page. The router's record of former providers stands in for it. */
+void search_skip_note(ph_core* core, const ph_address* to);
+/* The result of search_note(). */
 void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing);
 /* Finds the message's inquiry, or starts one. NULL: no memory. */
 struct inquiry* inquiry_of(ph_core* core, struct delivery* delivery);
@@ -158,6 +162,11 @@ void search_replacement(ph_core* core, struct delivery* request);
 void search_answered(ph_core* core, struct delivery* probe, ph_error error);
 /* Starts the queries that searches wait for. */
 void searches_due(ph_core* core);
+/* The provider list of these searches exceeds one page. Those that can get a shorter one, or have
+ * tried to, leave the query. */
+void searches_meet_long_list(ph_core* core, struct link* searches);
+void paced_probes_send(ph_core* core);
+uint64_t paced_probes_due(const ph_core* core);
 /* A query has ended. */
 void searches_listed(ph_core* core, struct link* searches, const struct listing* listing);
 

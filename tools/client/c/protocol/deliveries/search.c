@@ -109,12 +109,22 @@ static void conclude(ph_core* core, struct search* search) {
     }
 }
 
+/* The start of the period in which a router may have forwarded the first copy. */
+static uint64_t period_start(const ph_core* core, const struct delivery* delivery) {
+    const uint64_t first_at = delivery->copies.first_at;
+    const uint64_t slack = first_at < core->registration.joined_at
+                               ? kNews
+                               : kSlack + core->registration.pace.round_trip;
+    return first_at - earlier(first_at, slack);
+}
+
 /* Another router may have given the first copy to a provider that was too new for the list. That
  * copy has passed the router now that its providers have responded, so they are listed again. */
 static void recheck(ph_core* core, struct search* search) {
     const ph_address* const to = &search->delivery->to;
-    struct query* query = core->queries;
-    while (query != NULL && (query->purpose != FOR_RECHECKS || !same_id(&query->to.id, &to->id))) {
+    struct query* query = search->narrowing == NARROW ? NULL : core->queries;
+    while (query != NULL && (query->purpose != FOR_RECHECKS || query->flags != 0 ||
+                             !same_id(&query->to.id, &to->id))) {
         query = query->next;
     }
     if (query == NULL || query->wait != 0 || query->again_at < core->now + kRecheck * 2 / 3) {
@@ -127,8 +137,19 @@ static void recheck(ph_core* core, struct search* search) {
         }
         query->again_at = at;
     }
+    if (search->narrowing == NARROW) {
+        query->flags = ALL_STATES | POSSIBLE_CHOICES;
+        query->since = period_start(core, search->delivery);
+        query->candidates = 1;
+    }
     search->recheck = RECHECK_STARTED;
     list_append(&query->searches, &search->link);
+}
+
+static void proceed_if_all_answered(ph_core* core, struct search* search) {
+    if (list_is_empty(&search->probes) && search->unasked_count == 0) {
+        (search->recheck == RECHECK_DUE ? recheck : conclude)(core, search);
+    }
 }
 
 /* The lease of a provider that has the message may end just as it is asked. So the search for a
@@ -142,6 +163,7 @@ void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
     if (search == NULL) {
         return;
     }
+    core->paced_probes.open -= core->paced_probes.open != 0 ? 1 : 0;
     const ph_error code = error == PH_GONE ? probe->code : error;
     /* A provider that was already gone at the last retry does not cost another one. */
     if (code != PH_OK && !(probe->origin->gone &&
@@ -151,8 +173,8 @@ void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
     if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && has_been_silent(search->delivery) &&
                                   departure_of(core, probe->origin) != PEER_GONE)) {
         search_end(core, search);
-    } else if (list_is_empty(&search->probes)) {
-        (search->recheck == RECHECK_DUE ? recheck : conclude)(core, search);
+    } else {
+        proceed_if_all_answered(core, search);
     }
 }
 
@@ -174,6 +196,15 @@ static bool ask_one(ph_core* core, struct search* search, const ph_id* provider)
     return true;
 }
 
+/* Defers the probe if the search is paced. False: no memory. */
+static bool ask_or_defer(ph_core* core, struct search* search, const ph_id* provider) {
+    if (search->unasked == NULL) {
+        return ask_one(core, search, provider);
+    }
+    search->unasked[search->unasked_count++] = *provider;
+    return true;
+}
+
 /* A provider that has the message reports it, and that ends the search. The others report the
  * probe, and refuse a late copy from then on. */
 static void ask(ph_core* core, struct search* search, const struct listing* listing) {
@@ -181,22 +212,57 @@ static void ask(ph_core* core, struct search* search, const struct listing* list
     if (inquiry != NULL) {
         questions_end(core, &inquiry->survey);
     }
+    const bool adds_vanished = search->recheck != RECHECK_STARTED && !listing->is_narrowed;
     bool has_asked = true;
+    if (listing->count > PROBE_WINDOW) {
+        const size_t most = listing->count + search->delivery->path->listed_count;
+        has_asked = (search->unasked = malloc(most * sizeof *search->unasked)) != NULL;
+    }
     for (size_t i = 0; has_asked && i < listing->count; ++i) {
-        has_asked = ask_one(core, search, &listing->providers[i].id);
+        has_asked = ask_or_defer(core, search, &listing->providers[i].id);
         if (search->recheck == NO_RECHECK && listing->providers[i].router[0] != 0) {
             search->recheck = RECHECK_DUE;
         }
     }
     size_t at = 0;
-    for (const ph_id* id; has_asked && search->recheck != RECHECK_STARTED &&
+    for (const ph_id* id; has_asked && adds_vanished &&
                           (id = next_vanished(core, search->delivery, listing, &at)) != NULL;) {
-        has_asked = ask_one(core, search, id);
+        has_asked = ask_or_defer(core, search, id);
     }
     if (!has_asked) {
         search_end(core, search);
+    } else if (search->unasked != NULL) {
+        list_append(&core->paced_probes.searches, &search->link);
     } else if (list_is_empty(&search->probes)) {
         conclude(core, search);
+    }
+}
+
+uint64_t paced_probes_due(const ph_core* core) {
+    const struct paced_probes* const paced = &core->paced_probes;
+    return list_is_empty(&paced->searches) ? NEVER
+           : paced->open < PROBE_WINDOW    ? core->now
+                                           : paced->expires_at;
+}
+
+void paced_probes_send(ph_core* core) {
+    struct paced_probes* const paced = &core->paced_probes;
+    paced->open = core->now < paced->expires_at ? paced->open : 0;
+    while (paced->open < PROBE_WINDOW && !list_is_empty(&paced->searches)) {
+        struct search* const search = OWNER(paced->searches.next, struct search, link);
+        const struct link* const last_probe = search->probes.previous;
+        if (!ask_one(core, search, &search->unasked[--search->unasked_count])) {
+            search_end(core, search);
+            continue;
+        }
+        paced->open += search->probes.previous != last_probe ? 1 : 0;
+        paced->expires_at = core->now + path_timeout(core, search->delivery->path);
+        if (search->unasked_count == 0) {
+            list_remove(&search->link);
+            free(search->unasked);
+            search->unasked = NULL;
+            proceed_if_all_answered(core, search);
+        }
     }
 }
 
@@ -242,15 +308,42 @@ static bool has_lost_track(ph_core* core,
                            const struct listing* listing) {
     size_t at = 0;
     return core->registration.tells_departures
-               ? listing->lacks_formers && has_been_silent(delivery) && delivery->search.unobserved
+               ? listing->lacks_formers && has_been_silent(delivery) &&
+                     (delivery->search.unobserved ||
+                      delivery->copies.first_at <= delivery->path->unlisted_at)
                : next_vanished(core, delivery, listing, &at) != NULL;
+}
+
+static void list_again(ph_core* core, struct search* search) {
+    search->narrowing = search->narrowing == NARROW ? WIDE : NARROW;
+    search->recheck = NO_RECHECK;
+    list_append(&core->searches, &search->link);
+    core->searches_changed = true;
+}
+
+/* Only the router that has forwarded the first copy knows which providers it could choose from. */
+void searches_meet_long_list(ph_core* core, struct link* searches) {
+    for (struct link *at = searches->next, *next; at != searches; at = next) {
+        struct search* const search = OWNER(at, struct search, link);
+        const struct delivery* const delivery = search->delivery;
+        next = at->next;
+        if (search->narrowing != WIDE && search->has_candidate &&
+            delivery->to.addressing == TO_ANY &&
+            (search->narrowing == NARROW ||
+             delivery->copies.first_at >= core->registration.joined_at)) {
+            list_again(core, search);
+        }
+    }
 }
 
 void searches_listed(ph_core* core, struct link* searches, const struct listing* listing) {
     core->searches_changed = true;
     for (struct link* at; (at = list_take(searches)) != NULL;) {
         struct search* const search = OWNER(at, struct search, link);
-        if (search->recheck == RECHECK_STARTED) {
+        if (listing->is_narrowed && (listing->lacks_formers || search->delivery->copies.first_at <
+                                                                   core->registration.joined_at)) {
+            list_again(core, search);
+        } else if (search->recheck == RECHECK_STARTED) {
             ask(core, search, listing); /* if the query has failed, the first list stands */
         } else if (listing->failed ||
                    (search->flags != 0 && (!is_complete(core, search->delivery, listing) ||
@@ -274,15 +367,12 @@ void searches_due(ph_core* core) {
     core->searches_changed = false;
     for (struct link *at = core->searches.next, *next; at != &core->searches; at = next) {
         const struct search* const search = OWNER(at, struct search, link);
-        const uint64_t first_at = search->delivery->copies.first_at;
-        const uint64_t slack = first_at < core->registration.joined_at
-                                   ? kNews
-                                   : kSlack + core->registration.pace.round_trip;
-        struct link* const sharing = query_for_searches(core,
-                                                        &search->delivery->to,
-                                                        search->flags,
-                                                        first_at - earlier(first_at, slack),
-                                                        core->now + LISTING_MS * MS);
+        struct link* const sharing = query_for_searches(
+            core,
+            &search->delivery->to,
+            search->narrowing == NARROW ? ALL_STATES | POSSIBLE_CHOICES : search->flags,
+            period_start(core, search->delivery),
+            core->now + LISTING_MS * MS);
         next = at->next;
         if (sharing != NULL) {
             list_append(sharing, at);

@@ -110,8 +110,8 @@ static size_t survey(ph_core* core, struct delivery* delivery) {
 
 /* A provider that was asked announces its deregistration, which covers the remaining messages. */
 static void survey_all(ph_core* core, const struct path* path) {
-    if (path->listed_count < 2 || core->now < path->outage.basic_until ||
-        uplink_is_saturated(core)) {
+    if (path->listed_count < 2 || path->listed_count > PROBE_WINDOW ||
+        core->now < path->outage.basic_until || uplink_is_saturated(core)) {
         return;
     }
     size_t questions = 0;
@@ -136,6 +136,13 @@ void search_note(ph_core* core, struct delivery* delivery) {
     if (path->listed_at < delivery->copies.first_at &&
         query_new(core, FOR_NOTE, &delivery->to, core->now + LISTING_MS * MS) != NULL) {
         path->listed_at = core->now;
+    }
+}
+
+void search_skip_note(ph_core* core, const ph_address* to) {
+    struct path* const path = path_find(core, &to->id);
+    if (path != NULL) {
+        path->unlisted_at = path->listed_at;
     }
 }
 

@@ -79,6 +79,7 @@ void changes_forget_offer(ph_core* core, const char* name) {
     if (sent != NULL && (size_t)(sent - offers->sent.each) < core->registration.offered) {
         --core->registration.offered;
     }
+    offers->is_sent_registered = false;
     offers_remove(&offers->sent, name);
     offers_remove(&offers->accepted, name);
     for (size_t i = 0; i < offers->changes.logged; ++i) {
@@ -101,8 +102,22 @@ bool changes_hand_over(ph_core* core, const char* name) {
     return offers->wanted.count != before;
 }
 
+bool changes_only_add(const struct offers* offers) {
+    const struct offer_list *const sent = &offers->sent, *const wanted = &offers->wanted;
+    bool only_adds = offers->is_sent_registered && !offers->draining &&
+                     !offers->changes.are_withheld && offers->changes.refused == 0 &&
+                     sent->count != 0 && sent->count < wanted->count;
+    for (size_t i = 0; only_adds && i < sent->count; ++i) {
+        const struct offer *const before = &sent->each[i], *const now = &wanted->each[i];
+        only_adds = strcmp(before->name, now->name) == 0 && before->priority == now->priority &&
+                    before->weight == now->weight;
+    }
+    return only_adds;
+}
+
 void changes_select(struct offers* offers) {
     struct offer_changes* const changes = &offers->changes;
+    offers->is_sent_registered = false;
     if (changes->are_withheld) {
         changes->sent = changes->answered;
     } else if (changes->refused > changes->answered && has_complete_log(changes)) {

@@ -48,16 +48,15 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
     if (query->flags != 0) {
         at = write_bytes(begin_tlv(at, TLV_FLAGS, 1), &query->flags, 1);
     }
-    if (query->flags != 0 && query->purpose == FOR_SEARCHES &&
-        core->registration.tells_departures) {
+    const bool is_for_search = query->purpose == FOR_SEARCHES || query->purpose == FOR_RECHECKS;
+    if (query->flags != 0 && is_for_search && core->registration.tells_departures) {
         at = write_formers_tlv(query, at);
     }
     if (query->purpose == FOR_FEED) {
         write_bytes(
             begin_tlv(at, TLV_SUBSCRIBERS_AFTER, sizeof(ph_id)), &query->after, sizeof(ph_id));
     }
-    if (query->flags != 0 &&
-        (query->purpose == FOR_SEARCHES || query->purpose == FOR_UNREACHABLE)) {
+    if (query->flags != 0 && (is_for_search || query->purpose == FOR_UNREACHABLE)) {
         const uint64_t since_ms = earlier((now - query->since) / MS, UINT32_MAX);
         write32(begin_tlv(at, TLV_SINCE, 4), (uint32_t)since_ms);
     }
@@ -92,7 +91,7 @@ struct query* query_new(ph_core* core,
 
 struct link* query_for_searches(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline) {
-    struct query* query = core->queries;
+    struct query* query = (flags & POSSIBLE_CHOICES) != 0 ? NULL : core->queries;
     while (query != NULL &&
            (query->purpose != FOR_SEARCHES || query->flags != flags ||
             !same_id(&query->to.id, &to->id) || query->candidates == CANDIDATES_MAX)) {
@@ -106,6 +105,6 @@ struct link* query_for_searches(
         return NULL;
     }
     query->since = earlier(query->since, since);
-    query->candidates += (flags & ONLY_UNAVAILABLE) != 0 ? 1 : 0;
+    query->candidates += (flags & (ONLY_UNAVAILABLE | POSSIBLE_CHOICES)) != 0 ? 1 : 0;
     return &query->searches;
 }

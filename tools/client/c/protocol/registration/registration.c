@@ -49,6 +49,11 @@ static bool adds_offers(const struct registration* r) {
     return r->tlv_bytes != 0 && r->tlvs[0] == TLV_ADDS;
 }
 
+/* Whether the current register is a later frame of a registration that replaces all offers. */
+static bool continues_offers(const struct registration* r) {
+    return adds_offers(r) && !r->only_adds;
+}
+
 static bool may_beat(const struct registration* r) {
     return r->state == PH_REGISTERED && !(r->retry_after.waits && r->returning);
 }
@@ -90,6 +95,12 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
     r->state = state;
     if (ends) { /* the core ends all calls first, and then tells the program */
         r->end_error = error;
+        if (r->is_deregister_postponed) {
+            identity_notify(&core->identity,
+                            PH_FAILED,
+                            "the router was too busy to deregister the agent, which stays "
+                            "registered until its lease ends");
+        }
         if (state == PH_REFUSED) {
             changes_fail(core, error);
         }
@@ -213,6 +224,7 @@ static enum drain_notice choose_drain_notice(const ph_core* core, uint64_t now) 
 static void write_first_register(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     changes_select(&core->offers);
+    r->only_adds = false;
     r->offered = r->leave_by != 0 ? core->offers.sent.count : 0;
     r->drain = choose_drain_notice(core, now);
     const bool tells_age = r->state != PH_NEW && has_key(&core->identity);
@@ -241,6 +253,25 @@ static void send_register(ph_core* core, uint64_t now) {
 void registration_start(ph_core* core, uint64_t now) {
     core->registration.slow_link.heartbeat = 0; /* no ACK makes this register needless */
     send_register(core, now);
+}
+
+/* Sends the pending changes. Additions cost the same however many offers the agent has. Whatever
+ * interrupts them is followed by a whole registration. */
+static void register_changes(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (!changes_only_add(&core->offers) || r->retry_after.waits || r->on_trial ||
+        r->router != r->joined) {
+        registration_start(core, now);
+        return;
+    }
+    r->slow_link.heartbeat = 0;
+    r->only_adds = true;
+    r->offered = core->offers.sent.count;
+    changes_select(&core->offers);
+    /* A router that has restarted since needs the two requests again. */
+    uint8_t* const at = begin_tlv(begin_tlv(r->tlvs, TLV_ADDS, 0), TLV_OUTAGES, 0);
+    write_offers(core, begin_tlv(at, TLV_STATS_TOKEN, 0), false);
+    ask(core, TYPE_REGISTER, now);
 }
 
 static void heartbeat(ph_core* core, uint64_t now) {
@@ -293,6 +324,7 @@ void registration_end(ph_core* core, uint64_t now) {
     const bool is_provider = core->offers.wanted.count + core->offers.withdrawn.count != 0;
     const bool is_awaited =
         r->state == PH_NEW ? may_have_unconfirmed_session(core) : r->tells_departures;
+    r->closing_at = now;
     r->leave_by = is_provider && is_awaited ? now + kLeaving : NEVER;
     if (must_reach_router(r) && r->returning && r->asked == TYPE_REGISTER &&
         r->pace.silent < r->routers) {
@@ -460,7 +492,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
     /* A change never replaces an open request, whose timer detects a dead router. */
     if (has_pending_changes(&core->offers) && r->asked == 0 && has_session(r) && r->leave_by == 0 &&
         now < r->next_at) {
-        registration_start(core, now);
+        register_changes(core, now);
     }
     return earlier(next_due(r), slow_link_copy_at(r, now));
 }
@@ -521,23 +553,24 @@ static void repeat_at(struct registration* r, uint8_t asked, uint64_t at) {
     r->next_at = at;
 }
 
-/* Closing does not wait long for a full router. The lease ends the registration then. */
+/* Closing follows the retry times of a full router for as long as a provider may look for one. */
 static void deregistered(ph_core* core,
                          const struct frame* frame,
                          uint64_t retry_at,
                          uint64_t now) {
+    struct registration* const r = &core->registration;
+    r->is_deregister_postponed = frame->type == TYPE_ERROR && is_for_a_while(frame->performative);
     if (frame->type == TYPE_ERROR && frame->performative == PH_UNKNOWN_AGENT &&
-        must_reach_router(&core->registration)) {
+        must_reach_router(r)) {
         heartbeat(core, now); /* its error tells whether another process has the id */
-    } else if (frame->type == TYPE_ACK && must_reach_router(&core->registration) &&
-               core->registration.routers > 1 && has_key(&core->identity)) {
+    } else if (frame->type == TYPE_ACK && must_reach_router(r) && r->routers > 1 &&
+               has_key(&core->identity)) {
         /* A response shows that the router has lived long enough to tell the others. */
-        core->registration.pace.busy_at = NEVER;
-        repeat_at(&core->registration, TYPE_HELLO, now + kLastSession / 2);
+        r->pace.busy_at = NEVER;
+        repeat_at(r, TYPE_HELLO, now + kLastSession / 2);
         encode_request(core, now);
-    } else if (retry_at != 0 && !is_long_wait(retry_at, now) &&
-               ++core->registration.delays < DELAYS_MAX) {
-        repeat_at(&core->registration, TYPE_DEREGISTER, retry_at);
+    } else if (retry_at != 0 && retry_at < r->closing_at + kLeaving) {
+        repeat_at(r, TYPE_DEREGISTER, retry_at);
     } else {
         changed(core, PH_ENDED, PH_OK);
     }
@@ -555,7 +588,7 @@ static void told_to_wait(ph_core* core, const struct frame* frame, uint64_t at, 
     }
     if (!stays) {
         ask_next(core, 0, now);
-    } else if (may_beat(r) && is_long_wait(at, now) && !adds_offers(r)) {
+    } else if (may_beat(r) && is_long_wait(at, now) && !continues_offers(r)) {
         heartbeat(core, now); /* the router has the agent, so heartbeats go on meanwhile */
     } else {
         repeat_at(r, TYPE_REGISTER, at);
@@ -651,7 +684,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         core->deliveries.router_jumbo_bytes = limit != NULL ? read16(limit) : 0;
         r->moving = r->on_trial = false;
         pace_take_lease(&r->pace, frame);
-        if (!adds_offers(r)) {
+        if (!adds_offers(r) || has_tlv(frame, TLV_STATS_TOKEN)) {
             stats_take_token(core, frame);
         }
         r->has_wide_path |= !r->narrow && r->request_bytes > NARROW_BYTES;
@@ -670,6 +703,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         r->refusals = 0;
         r->refusal = PH_OK;
         r->retry_after = (struct retry_after){0};
+        core->offers.is_sent_registered = r->leave_by == 0;
         changes_accepted(core);
     } else {
         pace_take_interval(&r->pace, frame);

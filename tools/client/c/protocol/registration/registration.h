@@ -72,6 +72,8 @@ void changes_forget_offer(ph_core* core, const char* name);
 /* Withdraws the offers that cover the name, but still accepts messages for them that are addressed
  * to the agent's id. False: there was none. */
 bool changes_hand_over(ph_core* core, const char* name);
+/* Whether the pending changes only append offers to those that the router has. */
+bool changes_only_add(const struct offers* offers);
 /* Sets the offers that a registration sends. */
 void changes_select(struct offers* offers);
 void changes_accepted(ph_core* core);
@@ -215,6 +217,7 @@ struct query {
     bool unsettled;       /* the list may be incomplete */
     bool incomplete;      /* an unsettled page lacked the flag COMPLETE */
     bool lacks_formers;   /* as in struct listing */
+    bool is_narrowed;     /* as in struct listing */
     bool asked_again;     /* after the router had no provider */
     bool small;           /* its pages */
     /* For a feed. Only routers of earlier releases use `cursor` for it. */

@@ -48,6 +48,7 @@ struct ph_core {
     struct identity identity;
     struct output out;
     struct pacer pacer;
+    struct paced_probes paced_probes;
     struct deliveries deliveries;
     struct arrivals arrivals;
     struct registration registration;

@@ -426,7 +426,20 @@ struct search {
     uint8_t flags; /* of the query; 0: any other provider may begin the message */
 
     enum { NO_RECHECK, RECHECK_DUE, RECHECK_STARTED } recheck; /* of the provider list */
+
+    /* Whether it asks the router for the few providers that may have been chosen. */
+    enum { NARROW_IF_LONG, NARROW, WIDE } narrowing;
+
     struct link probes;
+    ph_id* unasked; /* providers whose probes wait; the search is then in `paced_probes` */
+    size_t unasked_count;
+};
+
+/* The probes of all searches with long provider lists share one window. */
+struct paced_probes {
+    struct link searches;
+    unsigned open;       /* probes without a response */
+    uint64_t expires_at; /* of those, since silent providers must not block the window */
 };
 
 struct deliveries {

@@ -98,8 +98,11 @@ struct registration {
     bool takes_marks;      /* else the bits beside the priority are reserved there */
     bool tells_departures; /* `joined` tells how providers have left */
     uint64_t leave_by;     /* the agent deregisters, and gives up then; 0: it stays */
+    uint64_t closing_at;   /* when the agent began to deregister */
+    bool is_deregister_postponed; /* by the last response of a busy router */
     char* name;
     size_t offered; /* offers that were sent in this registration */
+    bool only_adds; /* this registration adds offers to the last one, and changes nothing else */
     uint32_t lease_ms;
     uint32_t epoch;
     uint64_t conversation, number;
@@ -141,6 +144,7 @@ struct listing {
     bool unsettled;     /* it may be incomplete */
     bool incomplete;    /* and the router has not ruled that out */
     bool lacks_formers; /* the router may not know all providers that have left */
+    bool is_narrowed;   /* to the providers that routers may have chosen for one conversation */
 };
 
 struct offer_list {
@@ -174,6 +178,7 @@ struct offers {
     struct offer_list withdrawn;   /* the last ones; messages for them may still come */
     struct offer_list handed_over; /* withdrawn by a handover */
     struct offer_changes changes;
+    bool is_sent_registered; /* the router has acknowledged exactly the list `sent` */
     bool draining;
     struct asked_name* asked; /* names that came with messages; NULL until there is a pattern */
     char said[NAME_MAX_BYTES + 1]; /* by the last frame to the agent's id */
