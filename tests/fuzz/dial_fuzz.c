@@ -82,7 +82,7 @@ static struct outcome run_dial(const struct gate_url* url, const struct field* i
             const bool has_login = url->proxy_login != NULL && *url->proxy_login != 0;
             check_request(stream, ends[1], 3 + has_login);
             rest = in[PROXY_RESPONSE];
-            rest.bytes = earlier(rest.bytes, HTTP_HEAD_MAX - 1); /* TLS would read any more */
+            rest.bytes = min_u64(rest.bytes, HTTP_HEAD_MAX - 1); /* TLS would read any more */
         } else if (dial.step != before) {
             const bool has_login = url->login != NULL && *url->login != 0;
             check_request(stream, ends[1], 7 + url->has_tls + has_login);
@@ -91,7 +91,7 @@ static struct outcome run_dial(const struct gate_url* url, const struct field* i
         if (rest.bytes == 0 || stream->end != STREAM_OPEN) {
             break;
         }
-        const ssize_t written = write(ends[1], rest.text, earlier(chunk, rest.bytes));
+        const ssize_t written = write(ends[1], rest.text, min_u64(chunk, rest.bytes));
         assert(written > 0);
         rest = (struct field){rest.text + written, rest.bytes - (size_t)written};
     }

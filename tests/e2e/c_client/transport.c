@@ -41,7 +41,7 @@ static ph_event next_event(struct client* client) {
             return event;
         }
         CHECK(ready.fd == transport_fd(&client->transport) && due != NEVER);
-        poll(&ready, 1, (int)((latest(due, now) - now + MS - 1) / MS));
+        poll(&ready, 1, (int)((max_u64(due, now) - now + MS - 1) / MS));
     }
 }
 

@@ -25,7 +25,7 @@ size_t leftovers_of(const ph_core* core) {
                  (core->ended ? 0 : core->shares.sums.held[HANDLERS]) +
                  (list_is_empty(&core->moves.recalls) ? 0 : 1);
     for (const struct link* at = all->paths_by_age.next; at != &all->paths_by_age; at = at->next) {
-        const struct path* const path = OWNER(at, struct path, by_age);
+        const struct path* const path = CONTAINER_OF(at, struct path, by_age);
         sum += path->in_flight + path->in_hand + path->delivery_count;
     }
     return sum;

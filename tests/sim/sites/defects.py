@@ -67,7 +67,7 @@ DEFECTS = (
     Defect("pub/sub: closing does not wait for a failover", CORE + "feeds/feed_list.c",
            "(LISTED_DRAINING | LISTED_STOPPED)", "LISTED_UNAVAILABLE"),
     Defect("pub/sub: registering again resets the offer's age", CORE + "registration/offer_list.c",
-           "offer->accepted_at != 0 ? offer->accepted_at : latest(now, 1)", "now"),
+           "offer->accepted_at != 0 ? offer->accepted_at : max_u64(now, 1)", "now"),
 )
 
 

@@ -86,7 +86,7 @@ static ph_error deliver(ph_agent* agent,
 }
 
 static void await_deregistration(ph_agent* agent, uint64_t deadline) {
-    deadline = earlier(deadline, deadline_in(DEREGISTER_MS));
+    deadline = min_u64(deadline, deadline_in(DEREGISTER_MS));
     while (agent->state != PH_ENDED &&
            await_despite_signals(agent, FOR_CHANGE, deadline) == PH_OK) {
     }
@@ -94,7 +94,7 @@ static void await_deregistration(ph_agent* agent, uint64_t deadline) {
 
 static void tell_and_free(struct link* kept, ph_undelivered* undelivered, void* context) {
     for (struct link* at; (at = list_take(kept)) != NULL;) {
-        struct delivery* const delivery = OWNER(at, struct delivery, in_core);
+        struct delivery* const delivery = CONTAINER_OF(at, struct delivery, in_core);
         struct records records = records_of(delivery);
         for (struct record record; undelivered != NULL && next_record(&records, &record);) {
             undelivered(context, &delivery->to, record.data, record.bytes, delivery->error);
@@ -211,7 +211,7 @@ static void suggest_handover(ph_agent* agent) {
 
 ph_error ph_leave(ph_agent* agent, int timeout_ms, ph_serve* serve, void* context) {
     const uint64_t deadline = deadline_in(timeout_ms);
-    ph_error error = ph_drain(agent, ms_until(earlier(deadline, deadline_in(DRAIN_MS))));
+    ph_error error = ph_drain(agent, ms_until(min_u64(deadline, deadline_in(DRAIN_MS))));
     if (error != PH_FORKED && error != PH_INTERRUPTED) {
         refuse_new_messages(agent);
         error = serve_all(agent, deadline, serve, context);

@@ -162,7 +162,7 @@ ph_error ph_request_stream(ph_agent* agent,
     pthread_mutex_lock(&agent->lock);
     await_room(agent, &to, deadline); /* if that fails, the request waits in the core */
     const uint64_t now = now_us();
-    const uint64_t timeout = deadline != NEVER ? deadline - earlier(deadline, now) : NEVER;
+    const uint64_t timeout = deadline != NEVER ? deadline - min_u64(deadline, now) : NEVER;
     *made =
         (ph_stream){.agent = agent,
                     .to = to,

@@ -238,5 +238,5 @@ static inline uint64_t microseconds(double seconds) {
 
 /* For ph_core_set_queue_timeout(). No positive time is rounded to "no limit". */
 static inline uint64_t queue_timeout_of(double seconds) {
-    return seconds > 0 ? latest(microseconds(seconds), 1) : 0;
+    return seconds > 0 ? max_u64(microseconds(seconds), 1) : 0;
 }

@@ -62,7 +62,7 @@ static void add_data(struct batch* batch, struct binding_record* record, ph_mess
         ph_free(message);
         return;
     }
-    struct stored* const stored = OWNER(message, struct stored, message);
+    struct stored* const stored = CONTAINER_OF(message, struct stored, message);
     stored->next = NULL;
     stored_append(&binding->long_data, &(struct stored_list){stored, stored});
     record->flags |= RECORD_LONG;
@@ -235,7 +235,7 @@ static size_t messages_max(const ph_core* core) {
     if (threads <= 1 || core->backlog.jobs == 0 || core->backlog.moves_fast || core->closing) {
         return RECORDS_MAX - 1;
     }
-    return earlier(running < threads ? threads - running : 1, RECORDS_MAX - 1);
+    return min_u64(running < threads ? threads - running : 1, RECORDS_MAX - 1);
 }
 
 static void take_messages(struct batch* batch, unsigned account) {

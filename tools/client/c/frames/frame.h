@@ -122,15 +122,15 @@ static inline size_t padded(size_t tlv_bytes) {
 }
 
 /* A point in time; NEVER if the wait is that long. */
-static inline uint64_t later(uint64_t now, uint64_t wait) {
+static inline uint64_t add_saturating(uint64_t now, uint64_t wait) {
     return wait < NEVER - now ? now + wait : NEVER;
 }
 
-static inline uint64_t earlier(uint64_t a, uint64_t b) {
+static inline uint64_t min_u64(uint64_t a, uint64_t b) {
     return a < b ? a : b;
 }
 
-static inline uint64_t latest(uint64_t a, uint64_t b) {
+static inline uint64_t max_u64(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
 

@@ -95,7 +95,7 @@ static int digit_value(char digit) {
 
 uint64_t conversation_of(const ph_id* secret, const char* name, size_t bytes) {
     const ph_id id = id_of_name(secret, name, bytes);
-    return latest(1, read64(id.bytes) ^ read64(id.bytes + 8));
+    return max_u64(1, read64(id.bytes) ^ read64(id.bytes + 8));
 }
 
 bool id_from_text(ph_id* id, const char* text) {

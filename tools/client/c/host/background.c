@@ -38,7 +38,7 @@ static void wake_thread(void) {
 }
 
 static int poll_ms(uint64_t until, uint64_t now) {
-    return (int)((earlier(until - earlier(until, now), 1000 * MS) + MS - 1) / MS);
+    return (int)((min_u64(until - min_u64(until, now), 1000 * MS) + MS - 1) / MS);
 }
 
 /* --- one connection, with its lock --- */
@@ -57,18 +57,18 @@ static void plan_visit(struct connection* connection, uint64_t now) {
     const bool keeps_time = sleeps ? connection->due_at < connection->sleeps_until : is_busy;
     uint64_t at = keeps_time ? connection->due_at : NEVER;
     if (now < connection->held_at + kTicksFor || (core->out.blocked && !sleeps)) {
-        at = earlier(at, now + kTick);
+        at = min_u64(at, now + kTick);
     } else if (now < connection->traffic_at + kLook) {
-        at = earlier(at, now + kLook);
+        at = min_u64(at, now + kLook);
     }
     if (!sleeps && has_events(connection, connection->wakes_for_messages)) {
-        at = earlier(at, connection->was_told ? connection->told_at + kRound : now + kTick);
+        at = min_u64(at, connection->was_told ? connection->told_at + kRound : now + kTick);
     }
     atomic_store_explicit(
         &connection->watched, is_busy && connection->neglected && !sleeps, memory_order_relaxed);
     atomic_store_explicit(&connection->round_at, connection->due_at, memory_order_relaxed);
     atomic_store(&connection->visit_at, at);
-    if (!connection->closed && later(at, kTick) < atomic_load(&process.wake_at)) {
+    if (!connection->closed && add_saturating(at, kTick) < atomic_load(&process.wake_at)) {
         wake_thread();
     }
 }
@@ -131,7 +131,7 @@ void connection_called(struct connection* connection, bool is_awaited, uint64_t 
     }
     if (follows && now < connection->worked_at + kHeldBackMax) {
         connection->holds_back = true;
-        connection->due_at = earlier(connection->due_at, now + kHeldBackMax);
+        connection->due_at = min_u64(connection->due_at, now + kHeldBackMax);
     } else {
         /* A program that only sends takes the reports itself. */
         const bool reads = follows && connection->sleepers == 0;
@@ -203,7 +203,7 @@ static int sleep_on_socket(struct connection* connection, uint64_t until, uint64
     const bool blocked = connection->transport.awaits_room;
     struct pollfd socket = {.fd = transport_fd(&connection->transport),
                             .events = blocked ? POLLIN | POLLOUT : POLLIN};
-    connection->sleeps_until = until = earlier(until, connection->due_at);
+    connection->sleeps_until = until = min_u64(until, connection->due_at);
     connection->neglected = false;
     ++connection->sleepers;
     plan_visit(connection, now);
@@ -217,7 +217,7 @@ static int sleep_on_socket(struct connection* connection, uint64_t until, uint64
 bool connection_wait(struct connection* connection, uint64_t timeout) {
     pthread_mutex_lock(&connection->lock);
     uint64_t now = now_us();
-    const uint64_t until = later(now, timeout);
+    const uint64_t until = add_saturating(now, timeout);
     connection->called_at = 0;
     if (connection->holds_back && !connection->closed) {
         send_held_back(connection, false, now);
@@ -306,7 +306,7 @@ static void visit_readable(const struct watch_list* list) {
 static void make_round(struct watch_list* list, uint64_t now) {
     list->count = 0;
     for (struct link* at = process.all.next; at != &process.all; at = at->next) {
-        struct connection* const connection = OWNER(at, struct connection, in_process);
+        struct connection* const connection = CONTAINER_OF(at, struct connection, in_process);
         if (now >= atomic_load_explicit(&connection->round_at, memory_order_relaxed)) {
             visit(connection);
         } else {
@@ -324,11 +324,11 @@ static uint64_t visit_due(struct watch_list* list, uint64_t now) {
     list->count = 0;
     watch(list, process.wake.fd, NULL);
     for (struct link* at = process.all.next; at != &process.all; at = at->next) {
-        struct connection* const connection = OWNER(at, struct connection, in_process);
+        struct connection* const connection = CONTAINER_OF(at, struct connection, in_process);
         if (now >= atomic_load(&connection->visit_at)) {
             visit(connection);
         }
-        next = earlier(next, atomic_load(&connection->visit_at));
+        next = min_u64(next, atomic_load(&connection->visit_at));
         if (atomic_load_explicit(&connection->watched, memory_order_relaxed)) {
             watch(list, transport_fd(&connection->transport), connection);
         }
@@ -340,7 +340,8 @@ static uint64_t visit_due(struct watch_list* list, uint64_t now) {
 static uint64_t first_visit(void) {
     uint64_t first = NEVER;
     for (struct link* at = process.all.next; at != &process.all; at = at->next) {
-        first = earlier(first, atomic_load(&OWNER(at, struct connection, in_process)->visit_at));
+        first =
+            min_u64(first, atomic_load(&CONTAINER_OF(at, struct connection, in_process)->visit_at));
     }
     return first;
 }
@@ -360,9 +361,9 @@ static void* serve_all(void* unused) {
             make_round(&list, now);
             round_at = now + kRound;
         }
-        uint64_t wake_at = earlier(round_at, visit_due(&list, now));
+        uint64_t wake_at = min_u64(round_at, visit_due(&list, now));
         atomic_store(&process.wake_at, wake_at);
-        wake_at = earlier(wake_at, first_visit());
+        wake_at = min_u64(wake_at, first_visit());
         process.has_lost_one = false;
         pthread_mutex_unlock(&process.lock);
         const int ready = poll(list.each, (nfds_t)list.count, poll_ms(wake_at, now_us()));
@@ -483,7 +484,8 @@ uint64_t connection_next_unattended(void) {
         wakeup_clear(&process.news);
     }
     const struct link* const first = list_take(&process.unattended);
-    const uint64_t token = first != NULL ? OWNER(first, struct connection, unattended)->token : 0;
+    const uint64_t token =
+        first != NULL ? CONTAINER_OF(first, struct connection, unattended)->token : 0;
     unlock_process();
     return token;
 }

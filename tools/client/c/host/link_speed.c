@@ -78,7 +78,7 @@ void link_speed_count(struct link_speed* speed, int fd, size_t bytes, uint64_t n
     if (speed->sent >= FAST_BYTES && system_unsent(fd) < QUEUE_BYTES) {
         speed->pads_until = now + kFastFor;
         speed->trial_at = speed->period_ends = 0;
-    } else if (speed->sent >= BUSY_BYTES && now >= latest(speed->trial_at, speed->pads_until) &&
+    } else if (speed->sent >= BUSY_BYTES && now >= max_u64(speed->trial_at, speed->pads_until) &&
                system_unsent(fd) < QUEUE_BYTES) {
         speed->pads_until = now + kTrial;
         speed->trial_at = now + kBetweenTrials;

@@ -75,7 +75,7 @@ static void* look_up(void* argument) {
     lookup->result = result;
     lookup->running = false;
     for (struct link* at; (at = list_take(&lookup->waiting)) != NULL;) {
-        const struct lookup_user* const user = OWNER(at, struct lookup_user, link);
+        const struct lookup_user* const user = CONTAINER_OF(at, struct lookup_user, link);
         if (user->poller != NULL) {
             poller_wake(user->poller);
         }

@@ -79,8 +79,8 @@ static uint64_t run_lookups(struct transport* transport, uint64_t now) {
         if (name->wanted || (name->running && lookup_take(user, &found))) {
             take_addresses(transport, i, found);
         } else if (name->running && !transport->has_poller) {
-            const uint64_t pause = (now - earlier(now, name->lookup_at)) / 4;
-            due = earlier(due, now + earlier(latest(pause, kLookupPollMin), kLookupPollMax));
+            const uint64_t pause = (now - min_u64(now, name->lookup_at)) / 4;
+            due = min_u64(due, now + min_u64(max_u64(pause, kLookupPollMin), kLookupPollMax));
         }
     }
     return due;
@@ -214,7 +214,7 @@ static void close_descriptors(struct transport* transport) {
  * unreachable". */
 static void close_in_child(void) {
     for (struct link* at; (at = list_take(&open_transports)) != NULL;) {
-        struct transport* const transport = OWNER(at, struct transport, in_process);
+        struct transport* const transport = CONTAINER_OF(at, struct transport, in_process);
         transport->forked = true;
         if (transport->gates != NULL) {
             gates_abandon(transport->gates);
@@ -329,7 +329,7 @@ static uint64_t start(struct transport* transport, uint64_t now) {
     if (transport->routers.state == ROUTERS_READY && !transport->has_poller) {
         tell_left_out(transport);
     }
-    return earlier(poll_at, start_at);
+    return min_u64(poll_at, start_at);
 }
 
 uint64_t transport_work(struct transport* transport, uint64_t now) {
@@ -343,7 +343,7 @@ uint64_t transport_work(struct transport* transport, uint64_t now) {
     transport_send(transport, now);
     while (transport->gates != NULL) { /* a failure makes the core ask its next router */
         const int before = hold_cancel();
-        due = earlier(due, gates_work(transport->gates, now));
+        due = min_u64(due, gates_work(transport->gates, now));
         allow_cancel(before);
         if (core->out.used == 0 || core->out.blocked) {
             break;
@@ -351,11 +351,11 @@ uint64_t transport_work(struct transport* transport, uint64_t now) {
         transport_send(transport, now);
     }
     if (transport->lookups != NULL) { /* after the channels have followed the core's indexes */
-        due = earlier(due, run_lookups(transport, now));
+        due = min_u64(due, run_lookups(transport, now));
     }
     if (core->out.blocked && !(transport->connected && transport->awaits_room) &&
         !is_gate(&transport->channel[transport->joined].router)) {
-        due = earlier(due, now + kFullSocket);
+        due = min_u64(due, now + kFullSocket);
     }
-    return earlier(due, core->registration.next_at); /* sending may have begun a heartbeat */
+    return min_u64(due, core->registration.next_at); /* sending may have begun a heartbeat */
 }

@@ -113,10 +113,10 @@ static void fit_datagrams(struct transport* transport) {
     const unsigned headers = v6 ? IPV6_UDP : IPV4_UDP;
     const unsigned mtu = is_gate(router) ? 0 : mtu_towards(router);
     all->datagram_bytes =
-        (unsigned)earlier(v6 ? transport->ipv6_bytes : all->datagram_max,
-                          mtu > headers ? latest(mtu - headers, DATAGRAM_MIN) : NEVER);
-    const uint64_t jumbo = is_gate(router) ? JUMBO_MTU : earlier(mtu, JUMBO_MTU);
-    all->host_jumbo_bytes = (uint16_t)(jumbo - earlier(jumbo, headers));
+        (unsigned)min_u64(v6 ? transport->ipv6_bytes : all->datagram_max,
+                          mtu > headers ? max_u64(mtu - headers, DATAGRAM_MIN) : NEVER);
+    const uint64_t jumbo = is_gate(router) ? JUMBO_MTU : min_u64(mtu, JUMBO_MTU);
+    all->host_jumbo_bytes = (uint16_t)(jumbo - min_u64(jumbo, headers));
     transport->mtu_is_stale = false;
 }
 

@@ -102,7 +102,7 @@ static atomic_uint late_reads;
 static void note_wait(ph_core* core, uint64_t waited, uint64_t now) {
     unsigned count = now < late_at + kBusyFor ? late_reads : 0;
     if (waited >= kBusyWait) {
-        late_reads = count = (unsigned)earlier(count + 1, BUSY_READS);
+        late_reads = count = (unsigned)min_u64(count + 1, BUSY_READS);
         late_at = now;
     }
     core->deliveries.busy_timeout = count == BUSY_READS ? kBusyTimeout : 0;
@@ -154,7 +154,7 @@ static size_t give_to_core(struct transport* transport,
 static void take_round_trip(struct transport* transport, uint64_t asked_at, uint64_t real_arrival) {
     if (!is_loopback(&transport->channel[transport->joined].router)) {
         const uint64_t real_now = clock_us(CLOCK_REALTIME), now = now_us();
-        const uint64_t total = now - asked_at, unread = real_now - earlier(real_now, real_arrival);
+        const uint64_t total = now - asked_at, unread = real_now - min_u64(real_now, real_arrival);
         link_speed_take_round_trip(
             &transport->speed, unread <= total ? total - unread : total, now);
     }
@@ -173,9 +173,9 @@ static uint64_t read_socket(struct transport* transport, int fd, struct buffer* 
         struct system_message* const message = &buffer->message[i];
         const struct notes notes = notes_of(message);
         const uint64_t late =
-            earlier(real_now - earlier(real_now, notes.came_at), now - transport->empty_at);
+            min_u64(real_now - min_u64(real_now, notes.came_at), now - transport->empty_at);
         if (transport->connected || is_router(transport, &buffer->slot[i].source)) {
-            longest_wait = latest(longest_wait, late);
+            longest_wait = max_u64(longest_wait, late);
             const uint64_t asked_at = r->asked == TYPE_HEARTBEAT ? r->pace.asked_at : NEVER;
             const size_t frame_bytes =
                 give_to_core(transport,

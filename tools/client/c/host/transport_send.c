@@ -130,7 +130,7 @@ static bool join_train(struct transport* transport,
 /* Takes frames from the core until the batch is full. Some leave at once, ahead of it. */
 static void fill(struct transport* transport, struct batch* batch, uint64_t now) {
     const struct output* const out = &transport->core->out;
-    const size_t end = earlier(out->used, out->taken + BATCH_BYTES);
+    const size_t end = min_u64(out->used, out->taken + BATCH_BYTES);
     batch_clear(batch, transport->core->registration.shares);
     while (!batch_is_full(batch) && out->taken < end) {
         const uint8_t* frame;
@@ -281,5 +281,5 @@ void transport_send(struct transport* transport, uint64_t now) {
     const size_t each =
         all->datagram_bytes + (transport->trains.pass ? OVERHEAD_IN_TRAIN : OVERHEAD_ALONE);
     const size_t room = has_gate ? GATE_BURST_BYTES : transport->buffer_bytes / 4 * 3;
-    all->burst_frames = (unsigned)latest(WINDOW_MIN, room / each);
+    all->burst_frames = (unsigned)max_u64(WINDOW_MIN, room / each);
 }

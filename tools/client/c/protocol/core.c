@@ -292,9 +292,9 @@ bool ph_core_input_late(
 static void serve_paced_flows(ph_core* core) {
     for (struct paced_flow* flow; (flow = pacer_next_turn(core)) != NULL;) {
         if (flow->is_feed) {
-            feed_use_turn(core, OWNER(flow, struct feed, paced));
+            feed_use_turn(core, CONTAINER_OF(flow, struct feed, paced));
         } else {
-            path_schedule(core, OWNER(flow, struct path, paced));
+            path_schedule(core, CONTAINER_OF(flow, struct path, paced));
             deliveries_due(core);
         }
     }
@@ -306,14 +306,14 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     core->registration.pace.had_work |=
         !list_is_empty(&core->deliveries.open) || core->queries != NULL;
     const ph_state before = core->registration.state;
-    next = earlier(next, registration_due(core, now));
+    next = min_u64(next, registration_due(core, now));
     follow_registration(core, before);
-    next = earlier(next, reachability_due(core, now));
-    next = earlier(next, arrivals_due(core));
-    next = earlier(next, callers_due(core));
-    next = earlier(next, queue_timeout_due(core));
-    next = earlier(next, backlog_due(core));
-    next = earlier(next, stats_due(core));
+    next = min_u64(next, reachability_due(core, now));
+    next = min_u64(next, arrivals_due(core));
+    next = min_u64(next, callers_due(core));
+    next = min_u64(next, queue_timeout_due(core));
+    next = min_u64(next, backlog_due(core));
+    next = min_u64(next, stats_due(core));
     if (core->shares.contended) {
         tenants_due(core);
     }
@@ -322,22 +322,22 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     }
     serve_paced_flows(core);
     paced_probes_send(core);
-    next = earlier(next, deliveries_due(core));
+    next = min_u64(next, deliveries_due(core));
     searches_due(core);
-    next = earlier(next, pools_due(core));
-    next = earlier(next, recalls_due(core));
-    next = earlier(next, handover_due(core));
-    next = earlier(next, earlier(feeds_due(core), subscriptions_due(core)));
+    next = min_u64(next, pools_due(core));
+    next = min_u64(next, recalls_due(core));
+    next = min_u64(next, handover_due(core));
+    next = min_u64(next, min_u64(feeds_due(core), subscriptions_due(core)));
     if (core->queries != NULL) { /* deliveries may have started some */
-        next = earlier(next, queries_due(core, now));
+        next = min_u64(next, queries_due(core, now));
     }
     if (core->gatherings.answers.first != NULL) {
         gatherings_due(core);
-        next = earlier(next, deliveries_due(core));
+        next = min_u64(next, deliveries_due(core));
     }
     if (core->gatherings.answers.first != NULL) {
         return now;
     }
-    next = earlier(next, earlier(pacer_due(core), paced_probes_due(core)));
-    return core->closing ? earlier(next, closing_due(core)) : next;
+    next = min_u64(next, min_u64(pacer_due(core), paced_probes_due(core)));
+    return core->closing ? min_u64(next, closing_due(core)) : next;
 }

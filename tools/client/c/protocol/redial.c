@@ -17,13 +17,13 @@ static uint64_t backoff(const struct redial* redial,
                         enum redial_failure failure) {
     const struct registration* const r = &core->registration;
     const uint64_t failing = redial->failing_since != 0 ? core->now - redial->failing_since : 0;
-    const uint64_t pause = earlier((failing - earlier(failing, kBackoffAfter)) / 2, kBackoffMax);
-    const uint64_t expires_at = later(r->pace.renewed_at, r->pace.lease);
+    const uint64_t pause = min_u64((failing - min_u64(failing, kBackoffAfter)) / 2, kBackoffMax);
+    const uint64_t expires_at = add_saturating(r->pace.renewed_at, r->pace.lease);
     if (r->joins == 0 || core->now >= expires_at) {
         return pause;
     }
     const bool may_restart = failure == GATE_UNCLEAR && failing < kRestartMax;
-    return may_restart ? 0 : earlier(pause, (expires_at - core->now) / 2);
+    return may_restart ? 0 : min_u64(pause, (expires_at - core->now) / 2);
 }
 
 /* The agent has been served since the failures began, perhaps elsewhere, and now needs this gate.
@@ -60,7 +60,7 @@ enum redial_step redial_next(struct redial* redial, ph_core* core, unsigned rout
         step = redial->state == CONNECTING ? REDIAL_GIVE_UP : REDIAL_CONNECT;
     }
     if (now < at) {
-        *due = earlier(*due, at);
+        *due = min_u64(*due, at);
         return REDIAL_WAIT;
     }
     if (step == REDIAL_PING) { /* from now on, since the process may have stood still */
@@ -101,15 +101,15 @@ void redial_ended(struct redial* redial,
     const uint64_t now = core->now;
     const bool was_open = redial->state == CONNECTED;
     const bool has_lasted = was_open && now >= redial->at + kPauseMax;
-    redial->pause = has_lasted ? 0 : earlier(latest(2 * redial->pause, kPauseFirst), kPauseMax);
+    redial->pause = has_lasted ? 0 : min_u64(max_u64(2 * redial->pause, kPauseFirst), kPauseMax);
     const bool has_timed_out = !was_open && now >= redial->at, is_refusal = failure == GATE_REFUSES;
     if (has_lasted || has_timed_out || failure == GATE_ABSENT) {
         redial->failing_since = 0;
     } else if (redial->failing_since == 0) {
         redial->failing_since = now;
     }
-    const uint64_t pause = is_refusal ? kAfterRefusal : latest(redial->pause, MS);
-    redial->at = now + jitter(core, latest(pause, backoff(redial, core, failure)));
+    const uint64_t pause = is_refusal ? kAfterRefusal : max_u64(redial->pause, MS);
+    redial->at = now + jitter(core, max_u64(pause, backoff(redial, core, failure)));
     redial->state = NOT_CONNECTED;
     if (was_open) {
         return; /* the next attempt tells whether the gate is gone */

@@ -156,7 +156,7 @@ static uint64_t attend_gates(ph_core* core) {
             redial_next(&network.gates[gate], core, router_of(gate), &due);
         if (step != REDIAL_WAIT) {
             host_redial(gate, step);
-            due = earlier(due, core->now + MS);
+            due = min_u64(due, core->now + MS);
         }
     }
     return due;
@@ -180,7 +180,7 @@ static uint64_t work(ph_core* core, uint64_t now) {
     network.timeouts = core->deliveries.timeouts;
     send_output(core);
     begin_lookups(now);
-    return earlier(earlier(due, attend_gates(core)), core->out.blocked ? now + MS : NEVER);
+    return min_u64(min_u64(due, attend_gates(core)), core->out.blocked ? now + MS : NEVER);
 }
 
 void connection_flush(struct connection* connection, uint64_t now) {
@@ -222,7 +222,7 @@ EXPORT(dueAt) double network_due_at(void) {
 
 EXPORT(found) void network_found(unsigned name, const uint32_t* endpoints, unsigned count) {
     struct router_address found[ADDRESSES_MAX] = {0};
-    count = (unsigned)earlier(count, ADDRESSES_MAX);
+    count = (unsigned)min_u64(count, ADDRESSES_MAX);
     for (unsigned i = 0; i < count; ++i) {
         write32(found[i].bytes, endpoints[i]);
     }
@@ -233,7 +233,7 @@ EXPORT(found) void network_found(unsigned name, const uint32_t* endpoints, unsig
 EXPORT(setBuffer) void network_set_buffer(size_t bytes) {
     struct deliveries* const all = &kConnection->core->deliveries;
     all->burst_frames =
-        (unsigned)latest(WINDOW_MIN, bytes / 4 * 3 / (all->datagram_bytes + DATAGRAM_OVERHEAD));
+        (unsigned)max_u64(WINDOW_MIN, bytes / 4 * 3 / (all->datagram_bytes + DATAGRAM_OVERHEAD));
 }
 
 EXPORT(datagram) void network_datagram(const uint8_t* data, size_t bytes) {

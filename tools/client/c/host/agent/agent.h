@@ -136,7 +136,7 @@ static inline uint64_t timeout_of(int timeout_ms) {
 }
 
 static inline uint64_t deadline_in(int timeout_ms) {
-    return timeout_ms < 0 ? NEVER : later(now_us(), (uint64_t)timeout_ms * MS);
+    return timeout_ms < 0 ? NEVER : add_saturating(now_us(), (uint64_t)timeout_ms * MS);
 }
 
 static inline int ms_until(uint64_t deadline) {
@@ -144,7 +144,7 @@ static inline int ms_until(uint64_t deadline) {
         return -1;
     }
     const uint64_t now = now_us();
-    return deadline > now ? (int)earlier((deadline - now + MS - 1) / MS, INT_MAX) : 0;
+    return deadline > now ? (int)min_u64((deadline - now + MS - 1) / MS, INT_MAX) : 0;
 }
 
 /* --- signals.c --- */

@@ -11,12 +11,12 @@ void alarm_set(ph_agent* agent, uint64_t horizon) {
     struct poller* const poller = &agent->transport.poller;
     uint64_t at = polling->flush_at;
     if (polling->reader == NULL) {
-        at = earlier(
-            at, earlier(polling->due_at, polling->callers_read ? polling->grace_until : NEVER));
+        at = min_u64(
+            at, min_u64(polling->due_at, polling->callers_read ? polling->grace_until : NEVER));
     } else if (polling->due_at < polling->reader_until) {
-        at = earlier(at, polling->due_at);
+        at = min_u64(at, polling->due_at);
     } else {
-        at = earlier(at, later(polling->reader_until, READER_LATE_US));
+        at = min_u64(at, add_saturating(polling->reader_until, READER_LATE_US));
     }
     if (at < poller->alarm_at || (at > poller->alarm_at && poller->alarm_at < horizon)) {
         poller_set_alarm(poller, at);
@@ -25,7 +25,7 @@ void alarm_set(ph_agent* agent, uint64_t horizon) {
 }
 
 void wake_at(ph_agent* agent, uint64_t at) {
-    agent->polling.due_at = earlier(agent->polling.due_at, at);
+    agent->polling.due_at = min_u64(agent->polling.due_at, at);
     alarm_set(agent, 0);
 }
 

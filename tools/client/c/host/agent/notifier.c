@@ -18,7 +18,7 @@ struct queued_notice {
 
 static struct queued_notice* take_oldest(struct notifier* notifier) {
     --notifier->queued;
-    return OWNER(list_take(&notifier->queue), struct queued_notice, link);
+    return CONTAINER_OF(list_take(&notifier->queue), struct queued_notice, link);
 }
 
 void notifier_flush(ph_agent* agent) {

@@ -57,7 +57,7 @@ static void end_reading(struct reader* reader) {
     polling->callers_read = allows_grace(reader->agent);
     const uint64_t waits = polling->last_wait < kQuiet ? GRACE_WAITS * polling->last_wait : 0;
     polling->grace_until =
-        reader->now + (only_asks ? latest(kLongGrace, earlier(waits, kQuiet)) : GRACE_US);
+        reader->now + (only_asks ? max_u64(kLongGrace, min_u64(waits, kQuiet)) : GRACE_US);
     alarm_update(reader->agent, reader->now);
 }
 
@@ -109,7 +109,7 @@ static bool poll_unlocked(struct reader* reader, uint64_t time, uint64_t awake) 
         sched_yield();
     }
     int count = spin(reader, awake);
-    count = count != 0 ? count : poll_for(reader, time - earlier(time, reader->wasted));
+    count = count != 0 ? count : poll_for(reader, time - min_u64(time, reader->wasted));
     signalled = count < 0 && errno == EINTR;
     hold_cancel();
     pthread_cleanup_pop(0);
@@ -126,15 +126,15 @@ static bool sleep_and_work(struct reader* reader, uint64_t longest) {
     ready[0] = (struct pollfd){.fd = transport_fd(&agent->transport), .events = POLLIN};
     ready[1] = (struct pollfd){.fd = agent->transport.poller.reader.fd, .events = POLLIN};
     polling->callers_read = true;
-    polling->reader_until = latest(reader->now, earlier(polling->due_at, reader->now + longest));
+    polling->reader_until = max_u64(reader->now, min_u64(polling->due_at, reader->now + longest));
     alarm_set(agent, reader->now + ALARM_NEAR_US + 2 * polling->last_wait);
     polling->reader_sleeps = true;
     const uint64_t time = polling->reader_until - reader->now;
     const bool spins = polling->last_wait < polling->spin && reader->now >= polling->spin_at;
     const bool uninterrupted =
-        poll_unlocked(reader, time, spins ? earlier(polling->spin, time) : 0);
+        poll_unlocked(reader, time, spins ? min_u64(polling->spin, time) : 0);
     if (reader->wasted != 0) {
-        polling->spin_at = reader->now + earlier(SPIN_PAUSE * reader->wasted, kSpinPauseMax);
+        polling->spin_at = reader->now + min_u64(SPIN_PAUSE * reader->wasted, kSpinPauseMax);
     }
     polling->reader_sleeps = false;
     if (ready[1].revents != 0) {

@@ -17,7 +17,8 @@ static void sleep_and_read(ph_agent* agent) {
     if (polling->callers_read && polling->reader == NULL) {
         polling->callers_read = now < polling->grace_until;
         transport_read(&agent->transport);
-    } else if (polling->callers_read && now >= later(polling->reader_until, READER_LATE_US)) {
+    } else if (polling->callers_read &&
+               now >= add_saturating(polling->reader_until, READER_LATE_US)) {
         polling->callers_read = false;
         polling->reader_until = NEVER;
         transport_read(&agent->transport);

@@ -87,7 +87,7 @@ uint64_t waiters_due(ph_agent* agent, uint64_t now) {
         if (now >= (*at)->deadline) {
             wake(at);
         } else {
-            agent->alarm_at = earlier(agent->alarm_at, (*at)->deadline);
+            agent->alarm_at = min_u64(agent->alarm_at, (*at)->deadline);
             at = &(*at)->next;
         }
     }

@@ -89,7 +89,7 @@ void agent_work_without_alarm(ph_agent* agent, uint64_t now) {
     atomic_store_explicit(&agent->holds_back,
                           agent->polling.flush_at != NEVER || packs_are_waiting(agent->core),
                           memory_order_relaxed);
-    agent->polling.due_at = earlier(due, waiters_due(agent, now));
+    agent->polling.due_at = min_u64(due, waiters_due(agent, now));
 }
 
 void agent_work(ph_agent* agent, uint64_t now) {

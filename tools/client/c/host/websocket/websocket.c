@@ -94,7 +94,7 @@ static ssize_t write_piece(const uint8_t* data, size_t bytes, int flags, void* c
     struct websocket* const socket = context;
     (void)flags;
     for (size_t at = 0, count = 0; at < bytes; at += count) {
-        count = earlier(bytes - at, TLS_RECORD_BYTES - socket->record_bytes);
+        count = min_u64(bytes - at, TLS_RECORD_BYTES - socket->record_bytes);
         if (count == TLS_RECORD_BYTES) {
             tcp_write(&socket->tcp, data + at, count);
             continue;
@@ -111,7 +111,7 @@ static ssize_t write_piece(const uint8_t* data, size_t bytes, int flags, void* c
 
 static ssize_t read_piece(uint8_t* to, size_t bytes, int flags, void* context) {
     struct websocket* const socket = context;
-    size_t got = earlier(bytes, socket->head_bytes - socket->head_taken);
+    size_t got = min_u64(bytes, socket->head_bytes - socket->head_taken);
     (void)flags;
     if (got != 0) {
         memcpy(to, socket->head + socket->head_taken, got);
@@ -173,7 +173,7 @@ void websocket_ping(struct websocket* socket) {
 
 void websocket_close(struct websocket* socket, enum close_code code, const char* reason) {
     uint8_t payload[sizeof socket->control];
-    const size_t bytes = earlier(strlen(reason), sizeof payload - 2);
+    const size_t bytes = min_u64(strlen(reason), sizeof payload - 2);
     write_bytes(write16(payload, (uint16_t)code), reason, bytes);
     send_message(socket, CLOSE, payload, 2 + bytes);
     socket->has_sent_close = true;

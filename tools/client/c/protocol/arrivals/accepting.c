@@ -79,7 +79,7 @@ void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code) {
 
 static bool has_queued_turn(const ph_core* core, const struct order* order) {
     for (const struct link* at = order->jobs.next; at != &order->jobs; at = at->next) {
-        const struct job* const job = OWNER(at, struct job, in_order);
+        const struct job* const job = CONTAINER_OF(at, struct job, in_order);
         if (job->stage == JOB_QUEUED && is_wanted(job, core->now)) {
             return true;
         }
@@ -93,7 +93,7 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
         ((frame->flags & EXTENDED) != 0 && !same_id(&frame->to, &core->id) &&
          seen_before(core, fence_of(arrival->hash)))) {
         uint8_t offered[4];
-        write32(offered, (uint32_t)earlier(offered_time(core, core->now) / MS, UINT32_MAX));
+        write32(offered, (uint32_t)min_u64(offered_time(core, core->now) / MS, UINT32_MAX));
         seen_add(core, fence_of(arrival->hash));
         report(core, frame, NOT_SEEN, offered, sizeof offered, 0);
         return false;
@@ -151,7 +151,7 @@ void arrival_complete(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     if (is_early(arrival)) {
         if (arrival_keep(arrival) && order_hold(core, arrival)) {
-            core->arrivals.check_at = earlier(core->arrivals.check_at, core->now + GIVE_UP_MS * MS);
+            core->arrivals.check_at = min_u64(core->arrivals.check_at, core->now + GIVE_UP_MS * MS);
             report(core, frame, HELD, NULL, 0, 0);
         }
         return;

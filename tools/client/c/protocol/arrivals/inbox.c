@@ -125,7 +125,7 @@ static unsigned sort_message(ph_core* core, ph_message* message, struct stored_l
         ph_free(message); /* the request waits no longer */
         return 0;
     }
-    struct stored* const stored = OWNER(message, struct stored, message);
+    struct stored* const stored = CONTAINER_OF(message, struct stored, message);
     if (message->performative == REQUEST) {
         stats_add_request(core, message);
     }

@@ -24,7 +24,7 @@ static uint64_t hash_turn(const struct order* order, uint32_t turn) {
 static struct early* find_early(ph_core* core, const struct order* order, uint32_t turn) {
     struct entry* at = NULL;
     while ((at = table_find(&core->arrivals.early, hash_turn(order, turn), at)) != NULL) {
-        struct early* const early = OWNER(at, struct early, entry);
+        struct early* const early = CONTAINER_OF(at, struct early, entry);
         if (early->arrival.order == order && early->arrival.turn == turn) {
             return early;
         }
@@ -46,16 +46,16 @@ static struct arrival take(ph_core* core, struct early* early) {
 
 void order_drop(ph_core* core, struct order* order) {
     for (struct link* at; (at = list_take(&order->early)) != NULL;) {
-        ph_free(take(core, OWNER(at, struct early, link)).message);
+        ph_free(take(core, CONTAINER_OF(at, struct early, link)).message);
     }
 }
 
 static void delete_oldest(ph_core* core) {
     struct arrivals* const all = &core->arrivals;
-    struct order* const order = OWNER(list_take(&all->orders_by_age), struct order, by_age);
+    struct order* const order = CONTAINER_OF(list_take(&all->orders_by_age), struct order, by_age);
     order_drop(core, order);
     while (!list_is_empty(&order->jobs)) {
-        job_leave_order(OWNER(order->jobs.next, struct job, in_order));
+        job_leave_order(CONTAINER_OF(order->jobs.next, struct job, in_order));
     }
     table_remove(&all->orders, &order->entry);
     free(order);
@@ -66,8 +66,8 @@ static struct order* find_or_add(ph_core* core, const struct key* key, uint32_t 
     const uint64_t hash = hash_key(core, &key->from, key->conversation, key->number);
     struct entry* at = NULL;
     while ((at = table_find(&all->orders, hash, at)) != NULL) {
-        if (memcmp(&OWNER(at, struct order, entry)->key, key, sizeof *key) == 0) {
-            return OWNER(at, struct order, entry);
+        if (memcmp(&CONTAINER_OF(at, struct order, entry)->key, key, sizeof *key) == 0) {
+            return CONTAINER_OF(at, struct order, entry);
         }
     }
     if (all->orders.count >= ORDERS_MAX) {
@@ -95,7 +95,7 @@ struct order* order_get(ph_core* core, const struct frame* frame, uint32_t run, 
     if (precedes(order->next, floor)) {
         order->next = floor;
         for (struct link *at = order->early.next, *next; at != &order->early; at = next) {
-            struct early* const early = OWNER(at, struct early, link);
+            struct early* const early = CONTAINER_OF(at, struct early, link);
             next = at->next;
             if (precedes(early->arrival.turn, floor)) {
                 ph_free(take(core, early).message);
@@ -112,7 +112,7 @@ bool order_holds(ph_core* core, const struct order* order, uint32_t turn) {
 void orders_drop_silent(ph_core* core, uint64_t silence) {
     const struct link* const holding = &core->arrivals.holding;
     for (struct link *at = holding->next, *next; at != holding; at = next) {
-        struct order* const order = OWNER(at, struct order, holding);
+        struct order* const order = CONTAINER_OF(at, struct order, holding);
         next = at->next;
         if (core->now >= order->heard_at + silence) {
             order_drop(core, order);

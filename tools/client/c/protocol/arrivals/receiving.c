@@ -240,19 +240,19 @@ uint64_t arrivals_due(ph_core* core) {
     struct arrivals* const all = &core->arrivals;
     if (core->now >= all->check_at) {
         orders_drop_silent(core, GIVE_UP_MS * MS);
-        all->check_at = earlier(transfers_due(core),
+        all->check_at = min_u64(transfers_due(core),
                                 list_is_empty(&all->holding) ? NEVER : core->now + GIVE_UP_MS * MS);
     }
-    return earlier(all->check_at, reports_due(core));
+    return min_u64(all->check_at, reports_due(core));
 }
 
 void arrivals_close(ph_core* core) {
     struct arrivals* const all = &core->arrivals;
     while (!list_is_empty(&all->transfers_by_age)) {
-        transfer_end(core, OWNER(all->transfers_by_age.next, struct transfer, by_age));
+        transfer_end(core, CONTAINER_OF(all->transfers_by_age.next, struct transfer, by_age));
     }
     while (!list_is_empty(&all->jobs_by_age)) {
-        job_forget(core, OWNER(all->jobs_by_age.next, struct job, by_age));
+        job_forget(core, CONTAINER_OF(all->jobs_by_age.next, struct job, by_age));
     }
     orders_close(core);
     assert(all->open_bytes == 0 && core->shares.sums.held[EARLY_BYTES] == 0 &&

@@ -28,7 +28,7 @@ static const uint64_t kTrickleAge = 250 * MS, kTrickle = 10000 * MS;
 
 /* A short message counts for its place in the table. */
 static size_t weight_of(size_t room) {
-    return latest(room, OPEN_BYTES_MAX / TRANSFERS_MAX);
+    return max_u64(room, OPEN_BYTES_MAX / TRANSFERS_MAX);
 }
 
 static bool has(const struct transfer* transfer, unsigned index) {
@@ -38,7 +38,7 @@ static bool has(const struct transfer* transfer, unsigned index) {
 struct transfer* transfer_find(ph_core* core, const struct frame* frame, uint64_t hash) {
     struct entry* at = NULL;
     while ((at = table_find(&core->arrivals.transfers, hash, at)) != NULL) {
-        struct transfer* const transfer = OWNER(at, struct transfer, entry);
+        struct transfer* const transfer = CONTAINER_OF(at, struct transfer, entry);
         const struct frame* const first = &transfer->first.frame;
         if (first->number == frame->number && first->conversation == frame->conversation &&
             same_id(&first->from, &frame->from)) {
@@ -63,7 +63,7 @@ void transfer_end(ph_core* core, struct transfer* transfer) {
 /* --- room --- */
 
 static bool trickles(const struct transfer* transfer, uint64_t now) {
-    const uint64_t age = now - earlier(now, transfer->begun_at);
+    const uint64_t age = now - min_u64(now, transfer->begun_at);
     return transfer->progress_at >= transfer->begun_at + kTrickleAge &&
            age * (transfer->count - transfer->held) > kTrickle * transfer->held;
 }
@@ -75,8 +75,9 @@ static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, s
     const struct link* const all = &core->arrivals.transfers_by_age;
     const struct sender* const sender = arrival->sender;
     if (!list_is_empty(all) &&
-        core->now >= OWNER(all->next, struct transfer, by_age)->progress_at + STALLED_MS * MS) {
-        return OWNER(all->next, struct transfer, by_age);
+        core->now >=
+            CONTAINER_OF(all->next, struct transfer, by_age)->progress_at + STALLED_MS * MS) {
+        return CONTAINER_OF(all->next, struct transfer, by_age);
     }
     if (arrival->index != 0 || is_early(arrival) ||
         sender->held[TRANSFER_BYTES] == core->shares.sums.held[TRANSFER_BYTES]) {
@@ -86,7 +87,7 @@ static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, s
     const bool may_be_fast = sender->held[TRANSFER_BYTES] == 0 && core->now >= sender->slow_until;
     struct transfer* loser = NULL;
     for (struct link* at = all->next; at != all; at = at->next) {
-        struct transfer* const each = OWNER(at, struct transfer, by_age);
+        struct transfer* const each = CONTAINER_OF(at, struct transfer, by_age);
         const struct sender* const holder = each->first.sender;
         const bool is_lighter_tenant =
             holder->tenant != sender->tenant && share_exceeds(sender, holder, TRANSFER_BYTES, 0);
@@ -149,7 +150,7 @@ static struct transfer* begin(ph_core* core, struct arrival* arrival) {
     transfer->first.name = block_of(message)->capability;
     transfer->first.frame.tlv_bytes = 0; /* they lie in the datagram */
     transfer->count = transfer->gap = count;
-    transfer->granted = (unsigned)earlier(FIRST_FRAGMENTS, count);
+    transfer->granted = (unsigned)min_u64(FIRST_FRAGMENTS, count);
     transfer->fragment_bytes = fragment_bytes;
     transfer->room = bytes;
     transfer->asked_at = transfer->begun_at = transfer->progress_at = core->now;
@@ -158,7 +159,7 @@ static struct transfer* begin(ph_core* core, struct arrival* arrival) {
     list_append(&core->arrivals.transfers_by_age, &transfer->by_age);
     core->arrivals.open_bytes += bytes;
     share_take(core, arrival->sender, TRANSFER_BYTES, weight_of(bytes));
-    core->arrivals.check_at = earlier(core->arrivals.check_at, core->now + GIVE_UP_MS * MS);
+    core->arrivals.check_at = min_u64(core->arrivals.check_at, core->now + GIVE_UP_MS * MS);
     return transfer;
 }
 
@@ -175,7 +176,7 @@ static void keep(
     if (index > expected && expected < transfer->gap) {
         transfer->gap = expected;
     }
-    transfer->highest = (unsigned)latest(index, transfer->highest);
+    transfer->highest = (unsigned)max_u64(index, transfer->highest);
     transfer->progress_at = core->now;
     transfer->wait = kAskAgain;
     list_append(&core->arrivals.transfers_by_age, &transfer->by_age);
@@ -219,7 +220,7 @@ static struct frame with_attempt(const struct transfer* transfer, struct frame f
 static void report_partial(ph_core* core, struct transfer* transfer, bool urgent) {
     uint8_t details[4 + FRAGMENTS_AHEAD / 8 + 2];
     const unsigned first = transfer->received / 8;
-    const size_t end = earlier(transfer->highest, transfer->received + FRAGMENTS_AHEAD) / 8 + 1;
+    const size_t end = min_u64(transfer->highest, transfer->received + FRAGMENTS_AHEAD) / 8 + 1;
     const size_t bytes = end > first ? end - first : 0;
     const struct frame frame = with_attempt(transfer, transfer->first.frame);
     write16(write16(details, (uint16_t)transfer->count), (uint16_t)transfer->received);
@@ -248,19 +249,19 @@ static void ask(ph_core* core, const struct transfer* transfer, unsigned at, uns
 
 /* A basic sender waits for grants, and repeats only what it is asked for. */
 static void grant(ph_core* core, struct transfer* transfer) {
-    const size_t share = latest(8, GRANTED / core->arrivals.transfers.count);
-    const unsigned granted = (unsigned)earlier(transfer->received + share, transfer->count);
+    const size_t share = max_u64(8, GRANTED / core->arrivals.transfers.count);
+    const unsigned granted = (unsigned)min_u64(transfer->received + share, transfer->count);
     const bool lost = transfer->highest >= transfer->gap + GAP_AGE;
     if (lost || granted >= transfer->granted + 8 ||
         (granted == transfer->count && transfer->granted < granted)) {
-        transfer->granted = (unsigned)latest(granted, transfer->granted);
+        transfer->granted = (unsigned)max_u64(granted, transfer->granted);
         ask(core,
             transfer,
             transfer->gap,
-            lost ? (unsigned)earlier(transfer->highest, transfer->granted) : 0);
+            lost ? (unsigned)min_u64(transfer->highest, transfer->granted) : 0);
         transfer->gap = lost ? transfer->count : transfer->gap;
     }
-    core->arrivals.check_at = earlier(core->arrivals.check_at, core->now + transfer->wait);
+    core->arrivals.check_at = min_u64(core->arrivals.check_at, core->now + transfer->wait);
 }
 
 /* --- fragments --- */
@@ -364,8 +365,8 @@ void transfer_fragment(ph_core* core, struct arrival* arrival) {
 
 /* When a basic sender is asked again. Its fragments queue behind those of the other senders. */
 static uint64_t ask_at(const struct transfer* transfer, size_t senders) {
-    return latest(transfer->asked_at, transfer->progress_at) +
-           earlier(transfer->wait * senders, kAskMax);
+    return max_u64(transfer->asked_at, transfer->progress_at) +
+           min_u64(transfer->wait * senders, kAskMax);
 }
 
 uint64_t transfers_due(ph_core* core) {
@@ -373,25 +374,26 @@ uint64_t transfers_due(ph_core* core) {
     const struct link* const all = &core->arrivals.transfers_by_age;
     size_t senders = 0;
     for (const struct link* at = all->next; at != all; at = at->next) {
-        senders += now < OWNER(at, struct transfer, by_age)->progress_at + STALLED_MS * MS ? 1 : 0;
+        senders +=
+            now < CONTAINER_OF(at, struct transfer, by_age)->progress_at + STALLED_MS * MS ? 1 : 0;
     }
-    senders = latest(senders, 1);
+    senders = max_u64(senders, 1);
     uint64_t first = NEVER;
     for (struct link *at = all->next, *next; at != all; at = next) {
-        struct transfer* const transfer = OWNER(at, struct transfer, by_age);
+        struct transfer* const transfer = CONTAINER_OF(at, struct transfer, by_age);
         next = at->next;
         if (now >= transfer->progress_at + GIVE_UP_MS * MS) {
             transfer_end(core, transfer);
             continue;
         }
-        first = earlier(first, transfer->progress_at + GIVE_UP_MS * MS);
+        first = min_u64(first, transfer->progress_at + GIVE_UP_MS * MS);
         if ((transfer->first.frame.flags & EXTENDED) == 0) {
             if (now >= ask_at(transfer, senders)) {
-                transfer->wait = earlier(2 * transfer->wait, kAskMax);
+                transfer->wait = min_u64(2 * transfer->wait, kAskMax);
                 transfer->asked_at = now;
                 ask(core, transfer, transfer->received, transfer->granted);
             }
-            first = earlier(first, ask_at(transfer, senders));
+            first = min_u64(first, ask_at(transfer, senders));
         }
     }
     return first;

@@ -50,11 +50,11 @@ void trip_sample_late(struct round_trip* trip, double time, uint64_t now) {
 
 uint64_t trip_timeout(const struct round_trip* trip, uint64_t to_router) {
     if (trip->smoothed <= 0) {
-        return latest(kFirstTimeout, 3 * to_router);
+        return max_u64(kFirstTimeout, 3 * to_router);
     }
     const double estimate = larger(trip->basic ? kBasicWait : TIMEOUT_MIN,
                                    trip->smoothed + 4 * trip->variation + kReportSlack);
-    return earlier((uint64_t)estimate, latest(kEstimateMax, 3 * to_router));
+    return min_u64((uint64_t)estimate, max_u64(kEstimateMax, 3 * to_router));
 }
 
 uint64_t trip_loss_delay(const struct round_trip* trip) {

@@ -6,7 +6,8 @@
 
 #include "frames/frame.h"
 
-#define OWNER(pointer, type, member) ((type*)(void*)((char*)(pointer)-offsetof(type, member)))
+#define CONTAINER_OF(pointer, type, member) \
+    ((type*)(void*)((char*)(pointer)-offsetof(type, member)))
 
 /* A member of a ring, or its head. All zero: a member that is in no list. */
 struct link {

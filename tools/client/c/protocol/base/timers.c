@@ -61,7 +61,7 @@ void timer_close(struct timers* timers, struct timer* timer) {
 }
 
 static struct timer* in_line(const struct link* link) {
-    return OWNER(link, struct timer, in_line);
+    return CONTAINER_OF(link, struct timer, in_line);
 }
 
 void timer_set(struct timers* timers, struct timer* timer, uint64_t at) {

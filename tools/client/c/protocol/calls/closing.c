@@ -56,7 +56,7 @@ static void tell_waiting_callers(ph_core* core) {
     const bool is_provider = core->offers.wanted.count + core->offers.withdrawn.count != 0;
     const struct link* const paths = &core->deliveries.paths_by_age;
     for (struct link *at = paths->previous, *previous; at != paths; at = previous) {
-        const struct path* const peer = OWNER(at, struct path, by_age);
+        const struct path* const peer = CONTAINER_OF(at, struct path, by_age);
         const struct sender* const caller = &peer->sender;
         previous = at->previous; /* a report moves the path to the end */
         const struct frame nothing = {.from = peer->id, .flags = EXTENDED};
@@ -77,12 +77,12 @@ static uint64_t linger_for_turns(ph_core* core) {
         uint64_t longest = 0;
         const struct link* const paths = &core->deliveries.paths_by_age;
         for (const struct link* at = paths->next; at != paths; at = at->next) {
-            const struct path* const peer = OWNER(at, struct path, by_age);
+            const struct path* const peer = CONTAINER_OF(at, struct path, by_age);
             if (may_send_turn(core, peer) && !peer->basic) {
-                longest = latest(longest, path_timeout(core, peer));
+                longest = max_u64(longest, path_timeout(core, peer));
             }
         }
-        core->end.lingers_until = core->now + earlier(longest, kLingerMax);
+        core->end.lingers_until = core->now + min_u64(longest, kLingerMax);
         if (longest != 0) {
             tell_waiting_callers(core);
         }
@@ -121,7 +121,7 @@ static uint64_t prepare_exit(ph_core* core) {
 static void drop_queued_requests(ph_core* core) {
     const struct link* const jobs = &core->arrivals.jobs_by_age;
     for (struct link *at = jobs->next, *next; at != jobs; at = next) {
-        struct job* const job = OWNER(at, struct job, by_age);
+        struct job* const job = CONTAINER_OF(at, struct job, by_age);
         next = at->next;
         if (job->stage == JOB_QUEUED && job->extended) {
             count_discard(job, core->now);
@@ -153,7 +153,7 @@ void closing_deliver(ph_core* core, uint64_t timeout, enum closing_wait wait, ui
         core->end = (struct ending){.step = DELIVERING,
                                     .wait = wait,
                                     .begun_at = now,
-                                    .deadline = later(now, timeout),
+                                    .deadline = add_saturating(now, timeout),
                                     .progress = core->deliveries.progress,
                                     .progress_at = now};
     }
@@ -167,7 +167,7 @@ void ph_core_finish(ph_core* core, uint64_t timeout, uint64_t now) {
 static void tell_unsent(ph_core* core) {
     struct link* const failed = &core->deliveries.failed;
     while (!list_is_empty(failed)) { /* they have ended from the last to the first */
-        struct delivery* const unsent = OWNER(failed->previous, struct delivery, in_core);
+        struct delivery* const unsent = CONTAINER_OF(failed->previous, struct delivery, in_core);
         const bool to_all = unsent->to.addressing == TO_ALL;
         if (to_all || unsent->role >= AN_ANSWER) {
             ph_message* const message =
@@ -214,17 +214,17 @@ uint64_t closing_due(ph_core* core) {
         end->progress = core->deliveries.progress;
         end->progress_at = now;
     }
-    const uint64_t give_up_at = earlier(end->deadline, patience_ends_at(core));
+    const uint64_t give_up_at = min_u64(end->deadline, patience_ends_at(core));
     if (now >= give_up_at || all_sent(core)) {
         const uint64_t next = now < give_up_at ? prepare_exit(core) : 0;
         if (next != 0) {
-            return earlier(give_up_at, next);
+            return min_u64(give_up_at, next);
         }
         closing_give_up(core, now);
         return now;
     }
     if (ph_core_unreported(core) == 0) { /* the socket is full, or requests are moving */
-        return earlier(give_up_at, now + MS);
+        return min_u64(give_up_at, now + MS);
     }
     if (end->step == DELIVERING && now >= end->begun_at + kSlow) {
         end->step = DELIVERING_SLOWLY;
@@ -234,5 +234,5 @@ uint64_t closing_due(ph_core* core) {
         }
         return now;
     }
-    return earlier(give_up_at, end->step == DELIVERING ? end->begun_at + kSlow : NEVER);
+    return min_u64(give_up_at, end->step == DELIVERING ? end->begun_at + kSlow : NEVER);
 }

@@ -49,7 +49,7 @@ size_t ph_core_datagram_bytes(ph_core* core, ph_id to) {
 }
 
 uint64_t ph_core_datagrams_wait_until(const ph_core* core, uint64_t now) {
-    return latest(core->deliveries.paused_until, core->out.blocked ? now + kFullSocket : 0);
+    return max_u64(core->deliveries.paused_until, core->out.blocked ? now + kFullSocket : 0);
 }
 
 bool datagrams_frame(ph_core* core, const struct frame* frame) {
@@ -90,6 +90,6 @@ void datagrams_error(ph_core* core, const struct frame* error) {
     const ph_refusal refusal = {.conversation = error->conversation,
                                 .error = error->performative,
                                 .kind = kind_of(core, error),
-                                .bytes_max = limit - earlier(limit, header_length(core, 0))};
+                                .bytes_max = limit - min_u64(limit, header_length(core, 0))};
     core->receiver.refusal(core->receiver.context, &refusal);
 }

@@ -89,7 +89,7 @@ static void gathering_delete(ph_core* core, struct gathering* gathering) {
 
 static struct gathering* gathering_find(const ph_core* core, uint64_t ticket) {
     struct entry* const found = table_find_number(&core->gatherings.all, ticket);
-    return found != NULL ? OWNER(found, struct gathering, entry) : NULL;
+    return found != NULL ? CONTAINER_OF(found, struct gathering, entry) : NULL;
 }
 
 uint64_t gather_start(ph_core* core,
@@ -105,7 +105,7 @@ uint64_t gather_start(ph_core* core,
     expect(core, &gathering->query, gathering);
     gathering->to = *to;
     gathering->ticket = gathering->query.ticket;
-    gathering->deadline = later(now, call->timeout);
+    gathering->deadline = add_saturating(now, call->timeout);
     table_add_number(&core->gatherings.all, &gathering->entry, gathering->ticket);
     list_append(&core->gatherings.list, &gathering->link);
     const uint64_t ticket = providers_start(core, to, 0, call->timeout, now);
@@ -149,7 +149,7 @@ static bool ask_each(ph_core* core, struct gathering* gathering, const ph_messag
         return false;
     }
     const uint64_t deadline = gathering->deadline;
-    gathering->call.timeout = deadline == NEVER ? NEVER : deadline - earlier(deadline, core->now);
+    gathering->call.timeout = deadline == NEVER ? NEVER : deadline - min_u64(deadline, core->now);
     for (size_t i = 0; i < listed; ++i) {
         struct member_call* const request = &gathering->requests[gathering->count];
         memcpy(&request->provider, list->data + i * sizeof(ph_provider), sizeof(ph_id));
@@ -204,7 +204,7 @@ bool gatherings_due(ph_core* core) {
     for (struct queued* event; (event = events_take(&core->gatherings.answers)) != NULL;) {
         struct entry* const found = table_find_number(&core->gatherings.calls, event->event.ticket);
         if (found != NULL) {
-            take_answer(core, OWNER(found, struct member_call, entry), event);
+            take_answer(core, CONTAINER_OF(found, struct member_call, entry), event);
         } else { /* the program has forgotten the gathering */
             ph_free(event->event.message);
             free(event);
@@ -272,7 +272,7 @@ void ph_core_forget(ph_core* core, uint64_t ticket, uint64_t now) {
 
 void gatherings_close(ph_core* core) {
     for (struct link* at; (at = list_take(&core->gatherings.list)) != NULL;) {
-        forget(core, OWNER(at, struct gathering, link));
+        forget(core, CONTAINER_OF(at, struct gathering, link));
     }
     free(core->gatherings.all.buckets);
     free(core->gatherings.calls.buckets);

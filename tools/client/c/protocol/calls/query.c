@@ -33,7 +33,7 @@ static uint64_t begin_query(ph_core* core, struct query* query) {
 uint64_t providers_start(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t timeout, uint64_t now) {
     core->now = now;
-    struct query* const query = query_new(core, FOR_PROVIDERS, to, later(now, timeout));
+    struct query* const query = query_new(core, FOR_PROVIDERS, to, add_saturating(now, timeout));
     if (query != NULL) {
         query->flags = flags;
     }
@@ -47,8 +47,8 @@ uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeo
 
 uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now) {
     core->now = now;
-    return begin_query(core,
-                       query_new(core, FOR_TENANT, &(ph_address){.id = of}, later(now, timeout)));
+    return begin_query(
+        core, query_new(core, FOR_TENANT, &(ph_address){.id = of}, add_saturating(now, timeout)));
 }
 
 /* These queries count against the router's rate of registrations, so few leave at a time. */
@@ -66,7 +66,8 @@ void tenants_due(ph_core* core) {
         ++open;
     }
     while (open < OPEN_MAX && !list_is_empty(&all->unasked)) {
-        const struct sender* const sender = OWNER(list_take(&all->unasked), struct sender, unasked);
+        const struct sender* const sender =
+            CONTAINER_OF(list_take(&all->unasked), struct sender, unasked);
         if (!sender_is_idle(sender)) {
             query_new(core,
                       FOR_TENANT,
@@ -153,7 +154,7 @@ static void end(ph_core* core, struct query** at, ph_error error) {
 static bool is_repeated(const struct query* query, size_t before_page, const uint8_t* id) {
     enum { LOOK_BACK = 256 };
 
-    for (size_t i = before_page - earlier(before_page, LOOK_BACK); i < before_page; ++i) {
+    for (size_t i = before_page - min_u64(before_page, LOOK_BACK); i < before_page; ++i) {
         if (memcmp(&query->providers[i].id, id, sizeof(ph_id)) == 0) {
             return true;
         }
@@ -296,10 +297,10 @@ uint64_t queries_due(ph_core* core, uint64_t now) {
         if (now >= query->again_at) {
             query_send(core,
                        query,
-                       earlier(latest(2 * query->wait, QUERY_WAIT_FIRST), QUERY_WAIT_MAX),
+                       min_u64(max_u64(2 * query->wait, QUERY_WAIT_FIRST), QUERY_WAIT_MAX),
                        now);
         }
-        next = earlier(next, earlier(query->again_at, query->deadline));
+        next = min_u64(next, min_u64(query->again_at, query->deadline));
         at = &query->next;
     }
     return next;

@@ -12,7 +12,7 @@ static const uint64_t kCancel = 5000 * MS; /* for how long a cancellation is rep
 enum { REPEAT_KINDS = 256, REPEATS_DEFAULT = 2, REPEATS_MAX = 254 };
 
 ph_repeat ph_repeat_up_to(ph_repeat when, unsigned providers) {
-    return (ph_repeat)(when % REPEAT_KINDS + (earlier(providers, REPEATS_MAX) + 1) * REPEAT_KINDS);
+    return (ph_repeat)(when % REPEAT_KINDS + (min_u64(providers, REPEATS_MAX) + 1) * REPEAT_KINDS);
 }
 
 bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t now) {
@@ -138,7 +138,7 @@ uint64_t request_start(ph_core* core,
     if (request != NULL) {
         request->number = ticket;
         request->flags |= call->in_parts ? PART : 0;
-        request->deadline = later(now, call->timeout);
+        request->deadline = add_saturating(now, call->timeout);
         request->stream = stream;
     }
     if (request != NULL && pool_start(core, request)) {
@@ -200,7 +200,7 @@ static void cancel(ph_core* core, const struct delivery* request) {
         struct delivery* const probe =
             probe_new(core, NOTICE, request, receiver_of(request), CANCEL);
         if (probe != NULL) {
-            probe->deadline = earlier(request->deadline, core->now + kCancel);
+            probe->deadline = min_u64(request->deadline, core->now + kCancel);
             probe_start(core, probe);
         }
     }
@@ -225,7 +225,7 @@ void requests_end(ph_core* core) {
     struct link requests;
     list_clear(&requests);
     for (struct link* at = open->next; at != open; at = at->next) {
-        struct delivery* const delivery = OWNER(at, struct delivery, in_core);
+        struct delivery* const delivery = CONTAINER_OF(at, struct delivery, in_core);
         if (delivery->role == A_REQUEST) {
             list_prepend(&requests, &delivery->picked); /* the latest first, so that none is sent */
         }

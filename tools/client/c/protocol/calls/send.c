@@ -76,7 +76,7 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge) {
 /* Gives a full pack the length of all others, so that they form a train. The filler is an answer
  * that nobody waits for. */
 static void fill_pack(ph_core* core, struct pack* pack, size_t room, bool acknowledge) {
-    const size_t bytes = room - earlier(room, pack->used);
+    const size_t bytes = room - min_u64(room, pack->used);
     if (core->out.pads && pack->uneven && bytes >= RECORD_HEAD && bytes <= room / FILLER_SHARE) {
         uint8_t* const filler = memset(pack->bytes + pack->used, 0, bytes);
         *write16(filler, (uint16_t)(OWN_IDS | (bytes - RECORD_HEAD))) = INFORM;
@@ -137,7 +137,7 @@ static uint64_t send_packs(ph_core* core, struct path* peer, uint64_t until) {
         if (pack->records != 0 && pack->due_at <= until) {
             send_pack(core, peer, acknowledge != 0);
         }
-        due = earlier(due, pack->records != 0 ? pack->due_at : NEVER);
+        due = min_u64(due, pack->records != 0 ? pack->due_at : NEVER);
     }
     return due;
 }
@@ -313,7 +313,7 @@ ph_error send_start(ph_core* core,
     message->priority = priority_in(given);
     message->conversation = call->context.conversation;
     message->has_conversation = call->has_conversation;
-    message->timeout = call->receipt != NO_RECEIPT ? latest(call->timeout, 1) : 0;
+    message->timeout = call->receipt != NO_RECEIPT ? max_u64(call->timeout, 1) : 0;
     const bool may_fail =
         message->acknowledge || message->headers != NULL || may_exceed_mtu(core, message->bytes);
     if (call->receipt != NO_RECEIPT && may_fail) {
@@ -390,11 +390,11 @@ uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {
     uint64_t first = batches_due(core, until);
     for (struct link *at = all->next, *next; at != all; at = next) {
         next = at->next;
-        const uint64_t due = send_packs(core, OWNER(at, struct path, packing), until);
+        const uint64_t due = send_packs(core, CONTAINER_OF(at, struct path, packing), until);
         if (due == NEVER) {
             list_remove(at);
         }
-        first = earlier(first, due);
+        first = min_u64(first, due);
     }
     return first;
 }

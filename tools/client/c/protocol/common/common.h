@@ -57,7 +57,7 @@ static inline bool share_admits(
 /* Whether a request of this caller may begin. */
 static inline bool may_answer(ph_core* core, const struct sender* caller, bool in_parts) {
     return !(in_parts &&
-             core->now < latest(caller->no_streams_until, caller->tenant->no_streams_until)) &&
+             core->now < max_u64(caller->no_streams_until, caller->tenant->no_streams_until)) &&
            share_admits(
                core, caller, ANSWER_BYTES, 1, in_parts ? STREAM_BYTES_MAX : ANSWER_BYTES_MAX);
 }

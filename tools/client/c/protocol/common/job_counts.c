@@ -73,7 +73,7 @@ void count_completed(struct job* job, bool failed, uint64_t now) {
     }
     count_abandonment(job, false, now);
     struct completions* const completed = &job->count.offer->completed;
-    const uint64_t duration = now - earlier(now, job->count.started_at);
+    const uint64_t duration = now - min_u64(now, job->count.started_at);
     completed->duration += duration;
     job->count.started_at += duration;
     job->count.seen_for = 0;
@@ -112,8 +112,8 @@ void count_unwanted(const ph_core* core, struct job* job) {
     const bool is_first = awaits_outcome(&job->count);
     count_abandonment(job, true, core->now);
     if (has_handler(core, job)) {
-        const uint64_t running_for = core->now - earlier(core->now, job->count.started_at);
-        job->count.seen_for = (uint32_t)earlier(running_for, UINT32_MAX);
+        const uint64_t running_for = core->now - min_u64(core->now, job->count.started_at);
+        job->count.seen_for = (uint32_t)min_u64(running_for, UINT32_MAX);
     } else { /* nothing tells when a C program frees a request without a reply */
         count_end(job, false, is_first ? core->now : job->count.started_at + job->count.seen_for);
     }

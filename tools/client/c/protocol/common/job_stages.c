@@ -39,7 +39,7 @@ void job_set_stage(ph_core* core, struct job* job, enum job_stage stage) {
     if (stage == JOB_QUEUED) {
         struct caller_queue* const queue = &job->caller->queue;
         list_append(&queue->jobs[job->account], &job->in_stage);
-        queue->sweep_at = earlier(queue->sweep_at, job->deadline);
+        queue->sweep_at = min_u64(queue->sweep_at, job->deadline);
         ++queue->counts[job->account];
         ++core->backlog.jobs;
     } else if (stage == JOB_IN_SLOT) {
@@ -55,7 +55,7 @@ void job_set_stage(ph_core* core, struct job* job, enum job_stage stage) {
 
 const struct job* queue_head(const struct sender* caller, unsigned account) {
     const struct link* const jobs = &caller->queue.jobs[account];
-    return list_is_empty(jobs) ? NULL : OWNER(jobs->next, struct job, in_stage);
+    return list_is_empty(jobs) ? NULL : CONTAINER_OF(jobs->next, struct job, in_stage);
 }
 
 /* The starts since the last look count too, since a burst is reported before the next one. */

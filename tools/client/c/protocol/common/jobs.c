@@ -118,7 +118,7 @@ bool job_is_dropped(const ph_core* core, const struct job* job) {
 static void tidy(ph_core* core, uint64_t now) {
     struct arrivals* const all = &core->arrivals;
     for (struct link *at = all->jobs_by_age.next, *next; at != &all->jobs_by_age; at = next) {
-        struct job* const job = OWNER(at, struct job, by_age);
+        struct job* const job = CONTAINER_OF(at, struct job, by_age);
         next = at->next;
         if ((job_is_dropped(core, job) && (!was_recalled(job) || now >= job->deadline)) ||
             all->jobs.count > JOBS_MAX / 2) {
@@ -133,7 +133,7 @@ struct job* job_add(ph_core* core,
                     const ph_message* request,
                     uint64_t deadline) {
     struct arrivals* const all = &core->arrivals;
-    if (all->jobs.count >= latest(TIDY_FIRST, all->jobs_tidy_at)) {
+    if (all->jobs.count >= max_u64(TIDY_FIRST, all->jobs_tidy_at)) {
         tidy(core, core->now);
     }
     struct job* const job = caller != NULL ? malloc(sizeof *job) : NULL;
@@ -153,7 +153,7 @@ struct job* job_add(ph_core* core,
         if (!is_listed(&job->caller->calling)) {
             list_append(&core->callers.all, &job->caller->calling);
         }
-        core->callers.look_at = earlier(core->callers.look_at, core->now + CALLERS_LOOK_MS * MS);
+        core->callers.look_at = min_u64(core->callers.look_at, core->now + CALLERS_LOOK_MS * MS);
     }
     return job;
 }
@@ -162,7 +162,7 @@ struct job* job_find(ph_core* core, const ph_id* from, uint64_t conversation, ui
     const uint64_t hash = hash_key(core, from, conversation, number);
     struct entry* at = NULL;
     while ((at = table_find(&core->arrivals.jobs, hash, at)) != NULL) {
-        struct job* const job = OWNER(at, struct job, entry);
+        struct job* const job = CONTAINER_OF(at, struct job, entry);
         if (job->key.number == number && job->key.conversation == conversation &&
             same_id(&job->key.from, from)) {
             return job;

@@ -57,7 +57,7 @@ bool pacer_allows(ph_core* core, struct paced_flow* flow) {
         (list_is_empty(&pacer->waiting) && pacer->next_at <= (double)core->now)) {
         return true;
     }
-    pacer->active_until = latest(core->now, (uint64_t)pacer->next_at) + kLingers;
+    pacer->active_until = max_u64(core->now, (uint64_t)pacer->next_at) + kLingers;
     pacer->waited_at = core->now;
     if (!is_listed(&flow->waiting)) {
         list_append(&pacer->waiting, &flow->waiting);
@@ -68,7 +68,7 @@ bool pacer_allows(ph_core* core, struct paced_flow* flow) {
 void pacer_sent(ph_core* core, const struct paced_flow* flow, unsigned frames) {
     struct pacer* const pacer = &core->pacer;
     if (pacer_covers(core, flow)) {
-        pacer->turn_left -= (unsigned)earlier(pacer->turn_left, frames);
+        pacer->turn_left -= (unsigned)min_u64(pacer->turn_left, frames);
         pacer->next_at = larger(pacer->next_at, (double)core->now - kCredit) +
                          frames * pacer_round_trip(core) / pacer->window;
     }
@@ -77,8 +77,9 @@ void pacer_sent(ph_core* core, const struct paced_flow* flow, unsigned frames) {
 struct paced_flow* pacer_next_turn(ph_core* core) {
     struct pacer* const pacer = &core->pacer;
     struct paced_flow* const flow =
-        pacer_due(core) <= core->now ? OWNER(list_take(&pacer->waiting), struct paced_flow, waiting)
-                                     : NULL;
+        pacer_due(core) <= core->now
+            ? CONTAINER_OF(list_take(&pacer->waiting), struct paced_flow, waiting)
+            : NULL;
     pacer->holder = flow;
     pacer->turn_left = (unsigned)smaller(TURN_MAX, 1 + pacer->window / 8);
     return flow;
@@ -250,7 +251,7 @@ void pacer_timed_out(ph_core* core, struct paced_flow* flow, uint64_t sent_at, b
         count_losing_flow(core, flow);
     } else if (pacer_is_active(core) && is_first && pacer->queued > 0.5 &&
                pacer->window >= SMALL_WINDOW &&
-               sent_at > latest(pacer->decreased_at, flow->joined_at)) {
+               sent_at > max_u64(pacer->decreased_at, flow->joined_at)) {
         decrease(core);
     }
 }

@@ -10,7 +10,7 @@ static struct receipt* take(ph_core* core, uint64_t number) {
         return NULL;
     }
     table_remove(&core->receipts.table, found);
-    return OWNER(found, struct receipt, entry);
+    return CONTAINER_OF(found, struct receipt, entry);
 }
 
 void receipt_enter(ph_core* core, struct outgoing* message, uint64_t number) {

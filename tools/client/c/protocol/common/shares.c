@@ -97,7 +97,7 @@ bool share_has_room(
                                           : held == 0 && tenant->holders[kind] == 1;
     return ((is_bystander ? total / 2 : total) < limit && held < share &&
             tenant->held[kind] < tenant_share) ||
-           held + amount <= latest(share / FLOOR, 1);
+           held + amount <= max_u64(share / FLOOR, 1);
 }
 
 bool share_exceeds(const struct sender* one, const struct sender* other, unsigned kind, size_t by) {
@@ -109,7 +109,7 @@ bool share_exceeds(const struct sender* one, const struct sender* other, unsigne
 /* NULL: no memory. */
 static struct tenant* tenant_get(struct shares* all, const char* name, size_t bytes) {
     for (struct link* at = all->tenants.next; at != &all->tenants; at = at->next) {
-        struct tenant* const tenant = OWNER(at, struct tenant, link);
+        struct tenant* const tenant = CONTAINER_OF(at, struct tenant, link);
         if (tenant->name[bytes] == 0 && (bytes == 0 || memcmp(tenant->name, name, bytes) == 0)) {
             return tenant;
         }

@@ -16,7 +16,7 @@ struct stream* stream_new(ph_core* core, uint64_t ticket) {
 
 struct stream* stream_find(const ph_core* core, uint64_t ticket) {
     struct entry* const found = table_find_number(&core->streams, ticket);
-    return found != NULL ? OWNER(found, struct stream, entry) : NULL;
+    return found != NULL ? CONTAINER_OF(found, struct stream, entry) : NULL;
 }
 
 void stream_delete(ph_core* core, struct stream* stream) {
@@ -31,7 +31,7 @@ void stream_delete(ph_core* core, struct stream* stream) {
 
 void streams_close(ph_core* core) {
     for (struct link* at; (at = list_take(&core->stream_list)) != NULL;) {
-        stream_delete(core, OWNER(at, struct stream, link));
+        stream_delete(core, CONTAINER_OF(at, struct stream, link));
     }
     free(core->streams.buckets);
 }
@@ -55,7 +55,7 @@ ph_error stream_refusal(struct stream* stream, const struct frame* part) {
 }
 
 void stream_add(ph_core* core, struct stream* stream, ph_message* part) {
-    struct stored* const stored = OWNER(part, struct stored, message);
+    struct stored* const stored = CONTAINER_OF(part, struct stored, message);
     tell_news(core, stream);
     stored_append(&stream->parts, &(struct stored_list){stored, stored});
     ++stream->count;

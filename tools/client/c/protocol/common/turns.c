@@ -175,9 +175,9 @@ static struct sender* next_sender(ph_core* core, unsigned account, const struct 
     const struct link* const tenants = in_order(&core->inbox.account[account].turns);
     for (struct link* tenant = tenants->next; tenant != tenants; tenant = tenant->next) {
         const struct link* const senders =
-            in_order(&OWNER(tenant - account, struct tenant, turn)->turns[account]);
+            in_order(&CONTAINER_OF(tenant - account, struct tenant, turn)->turns[account]);
         for (struct link* at = senders->next; at != senders; at = at->next) {
-            struct sender* const sender = OWNER(at - account, struct sender, turn);
+            struct sender* const sender = CONTAINER_OF(at - account, struct sender, turn);
             if (sender != but && may_begin(core, sender, account)) {
                 return sender;
             }
@@ -214,9 +214,9 @@ void inbox_settle(ph_core* core, unsigned account) {
 static size_t batch_size(ph_core* core, unsigned account, uint64_t now) {
     struct account* const all = &core->inbox.account[account];
     const size_t* const held = core->shares.sums.held;
-    const uint64_t time = now - earlier(now, all->taken_at);
+    const uint64_t time = now - min_u64(now, all->taken_at);
     if (time > (all->had_more ? BATCH_US : PAUSE_US)) {
-        all->batch = latest(1, all->last_batch * BATCH_US / time);
+        all->batch = max_u64(1, all->last_batch * BATCH_US / time);
     } else if (time < BATCH_US / 2 && all->last_batch >= all->batch) {
         all->batch *= 2;
     }
@@ -253,7 +253,7 @@ struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint
     if (is_stopped(core, account)) {
         return batch;
     }
-    most = earlier(most, batch_size(core, account, now));
+    most = min_u64(most, batch_size(core, account, now));
     size_t count = 0, bytes = 0, requests = 0;
     bool is_full = false;
     for (struct sender* sender; !is_full && all->senders != 0 && all->loans < LOANS_MAX &&
@@ -264,7 +264,7 @@ struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint
         struct loan loan = {.sender = sender};
         do {
             const size_t row =
-                earlier(row_from(waiting->first), earlier(turn - loan.messages, most - count));
+                min_u64(row_from(waiting->first), min_u64(turn - loan.messages, most - count));
             taken.last = waiting->first + row - 1;
             waiting->first = taken.last->next;
             loan.bytes += row * taken.last->block->weight;

@@ -21,7 +21,7 @@ bool keeps_batch_trace(const struct path* peer, const struct trace* trace) {
 }
 
 void pause_packs(struct path* capability, uint64_t time, uint64_t now) {
-    capability->flow.alone_until = latest(capability->flow.alone_until, now + time);
+    capability->flow.alone_until = max_u64(capability->flow.alone_until, now + time);
 }
 
 /* The router may ask for tags before a pack has arrived. */
@@ -150,7 +150,7 @@ static void send_lead(ph_core* core, struct delivery* batch) {
         lead->batching.partner = followers;
         followers->batching.partner = lead;
         list_append(&all->leads, &lead->batching.leading);
-        all->leads_look_at = earlier(all->leads_look_at, core->now + kLeadLook);
+        all->leads_look_at = min_u64(all->leads_look_at, core->now + kLeadLook);
     }
     lead->origin->named |= is_best_effort(lead); /* an error that asks for the name may be lost */
     delivery_send(core, lead, NULL);
@@ -170,7 +170,7 @@ static bool cut_in_sequence(ph_core* core, struct delivery* batch, struct path* 
     struct link pieces;
     cut_up(core, batch, room, leads ? kWhole : room, &pieces);
     while (!list_is_empty(&pieces)) {
-        struct delivery* const piece = OWNER(pieces.previous, struct delivery, picked);
+        struct delivery* const piece = CONTAINER_OF(pieces.previous, struct delivery, picked);
         list_remove(&piece->picked);
         piece->batching.state = leads && piece->records == 1 ? LEAD : BATCHED;
         list_prepend(&sequence->waiting, &piece->place.link);
@@ -225,7 +225,7 @@ static void look_at_lead(ph_core* core, struct delivery* lead) {
     }
     const bool sent = followers->copies.first_at != 0;
     if (sent ? core->now <
-                   followers->copies.first_at + latest(kOverdue, 2 * path_timeout(core, origin))
+                   followers->copies.first_at + max_u64(kOverdue, 2 * path_timeout(core, origin))
              : may_pack(origin, core->now)) {
         return;
     }
@@ -250,7 +250,7 @@ void leads_due(ph_core* core) {
         list_append_all(&waiting, &all->leads);
         for (struct link* at; (at = list_take(&waiting)) != NULL;) {
             list_append(&all->leads, at);
-            look_at_lead(core, OWNER(at, struct delivery, batching.leading));
+            look_at_lead(core, CONTAINER_OF(at, struct delivery, batching.leading));
         }
         all->leads_look_at = list_is_empty(&all->leads) ? NEVER : core->now + kLeadLook;
     }

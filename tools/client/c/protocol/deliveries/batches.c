@@ -81,7 +81,7 @@ static bool has_late_lead(const struct path* origin, uint64_t now) {
         return false;
     }
     const uint64_t sent_at =
-        OWNER(origin->deliveries.next, struct delivery, route.in_path)->copies.first_at;
+        CONTAINER_OF(origin->deliveries.next, struct delivery, route.in_path)->copies.first_at;
     const uint64_t wait = origin->flow.leads < LONG_STREAM ? kLeadIsLate : kLeadOfLongStreamIsLate;
     return sent_at != 0 && now > sent_at + wait + 2 * (uint64_t)origin->trip.smoothed;
 }
@@ -97,7 +97,7 @@ static size_t records_allowed(const struct path* origin,
     if (conversation != 0) {
         return acknowledge && origin->flow.count > NAMED_ALONE ? BATCH_RECORDS_MAX : 0;
     }
-    const size_t share = earlier(origin->flow.count / BATCH_SHARE, BATCH_RECORDS_MAX);
+    const size_t share = min_u64(origin->flow.count / BATCH_SHARE, BATCH_RECORDS_MAX);
     return share >= BATCH_RECORDS_MIN ? share : 0;
 }
 
@@ -106,7 +106,7 @@ static size_t records_allowed(const struct path* origin,
 static struct batch* find_batch(ph_core* core, const struct batch* like, size_t* count) {
     const struct link* const all = &core->deliveries.batches;
     for (struct link* at = all->next; at != all; at = at->next, ++*count) {
-        struct batch* const batch = OWNER(at, struct batch, link);
+        struct batch* const batch = CONTAINER_OF(at, struct batch, link);
         if (batch->origin == like->origin && batch->conversation == like->conversation &&
             (batch->to.addressing == like->to.addressing || like->conversation != 0) &&
             batch->acknowledge == like->acknowledge) {
@@ -137,7 +137,7 @@ static struct batch* begin_batch(ph_core* core, const struct batch* like) {
 /* Returns whether the message follows the last one soon. */
 static bool count_in_stream(struct path* origin, uint64_t now) {
     struct flow* const flow = &origin->flow;
-    const uint64_t gap = now - earlier(now, flow->last_at);
+    const uint64_t gap = now - min_u64(now, flow->last_at);
     const bool begins = (gap > kStreamGap && origin->bytes == 0) || !may_pack(origin, now);
     flow->count = begins ? 1 : flow->count + 1;
     flow->leads = begins ? 0 : flow->leads;
@@ -199,7 +199,7 @@ bool batch_add(ph_core* core, struct outgoing* message) {
 void batches_send_to(ph_core* core, const ph_id* capability) {
     const struct link* const all = &core->deliveries.batches;
     for (struct link *at = all->next, *next; at != all; at = next) {
-        struct batch* const batch = OWNER(at, struct batch, link);
+        struct batch* const batch = CONTAINER_OF(at, struct batch, link);
         next = at->next;
         if (same_id(&batch->to.id, capability)) {
             start_batch(core, batch);
@@ -211,12 +211,12 @@ uint64_t batches_due(ph_core* core, uint64_t until) {
     const struct link* const all = &core->deliveries.batches;
     uint64_t first = NEVER;
     for (struct link *at = all->next, *next; at != all; at = next) {
-        struct batch* const batch = OWNER(at, struct batch, link);
+        struct batch* const batch = CONTAINER_OF(at, struct batch, link);
         next = at->next;
         if (batch->due_at <= until) {
             start_batch(core, batch);
         } else {
-            first = earlier(first, batch->due_at);
+            first = min_u64(first, batch->due_at);
         }
     }
     return first;

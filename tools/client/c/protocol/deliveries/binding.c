@@ -78,7 +78,7 @@ void delivery_await(ph_core* core, struct delivery* delivery, struct delivery* f
 
 void questions_end(ph_core* core, struct link* questions) {
     for (struct link* at; (at = list_take(questions)) != NULL;) {
-        struct delivery* const probe = OWNER(at, struct delivery, search.link);
+        struct delivery* const probe = CONTAINER_OF(at, struct delivery, search.link);
         probe->search.running = NULL;
         delivery_close(core, probe, false);
     }

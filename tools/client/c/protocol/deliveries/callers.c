@@ -41,10 +41,10 @@ static bool needs_ping(const ph_core* core,
         return true;
     }
     if (core->now >=
-        latest(latest(job->came_at, caller->authorized_at), path->pinged_at) + kAuthorized) {
+        max_u64(max_u64(job->came_at, caller->authorized_at), path->pinged_at) + kAuthorized) {
         return true; /* its ACKs pass even if an access rule no longer accepts it */
     }
-    return core->now >= latest(job->came_at, path->pinged_at) + kSilent &&
+    return core->now >= max_u64(job->came_at, path->pinged_at) + kSilent &&
            (silence >= kSilent || job->came_at >= caller->confirmed_at);
 }
 
@@ -54,12 +54,12 @@ static bool needs_ping(const ph_core* core,
 static void watch(ph_core* core, struct sender* caller) {
     struct path* const path = path_of(caller);
     while (!list_is_empty(&caller->unanswered)) {
-        struct job* const job = OWNER(caller->unanswered.next, struct job, unanswered);
+        struct job* const job = CONTAINER_OF(caller->unanswered.next, struct job, unanswered);
         if (!is_wanted(job, core->now)) {
             job_cancel(core, job);
             continue;
         }
-        const uint64_t silence = core->now - earlier(core->now, caller->frame_at);
+        const uint64_t silence = core->now - min_u64(core->now, caller->frame_at);
         if (silence >= kSilent && path->code != PH_OK && !path->unreachable &&
             !caller_outlives_errors(core, path) &&
             ((path->code == PH_NO_PROVIDER && path->gone) ||
@@ -79,7 +79,7 @@ static bool is_stalled(const ph_core* core, const struct job* job, uint64_t pati
         job->sequence != NULL ? job->sequence->heard_at : path_of(job->caller)->heard_at;
     return job->collected == NULL &&
            core->now >= (job->refused ? job->progress_at + patience
-                                      : latest(job->progress_at, heard_at) + kOutage);
+                                      : max_u64(job->progress_at, heard_at) + kOutage);
 }
 
 static void end_unread(ph_core* core, struct job* job) {
@@ -92,13 +92,13 @@ static struct job* stalled_of_heaviest(const ph_core* core) {
     const struct link* const callers = &core->callers.all;
     const struct sender* heaviest = NULL;
     for (const struct link* at = callers->next; at != callers; at = at->next) {
-        const struct sender* const each = OWNER(at, struct sender, calling);
+        const struct sender* const each = CONTAINER_OF(at, struct sender, calling);
         heaviest =
             heaviest == NULL || share_exceeds(each, heaviest, ANSWER_BYTES, 1) ? each : heaviest;
     }
     const struct link* at = heaviest != NULL ? heaviest->owed.next : NULL;
     for (unsigned i = 0; at != NULL && at != &heaviest->owed && i < LOOKS_MAX; ++i, at = at->next) {
-        struct job* const job = OWNER(at, struct job, owed);
+        struct job* const job = CONTAINER_OF(at, struct job, owed);
         if (!job->abandoned && is_stalled(core, job, 0)) {
             return job;
         }
@@ -153,7 +153,7 @@ static uint64_t blocked_due(ph_core* core) {
         (core->inbox.handlers_max != SIZE_MAX && !all_handlers_run(core))) {
         return NEVER;
     }
-    const uint64_t look_at = latest(all->blocked_look_at, inbox->taken_at + kHeldUp);
+    const uint64_t look_at = max_u64(all->blocked_look_at, inbox->taken_at + kHeldUp);
     if (core->now < look_at) {
         return look_at;
     }
@@ -161,7 +161,7 @@ static uint64_t blocked_due(ph_core* core) {
     all->blocked_look_at = core->now + kHeldUp;
     struct link* at = all->blocked.next;
     for (unsigned i = 0; at != &all->blocked && i < LOOKS_MAX; at = at->next) {
-        struct job* const job = OWNER(at, struct job, blocked);
+        struct job* const job = CONTAINER_OF(at, struct job, blocked);
         i += job->holds_up ? 1 : 0;
         if (job->holds_up && inbox_has_others(core, job->caller)) {
             next = core->now + kUnreadAgain;
@@ -177,7 +177,7 @@ static void look_at_all(ph_core* core) {
     struct callers* const all = &core->callers;
     bool has_work = false;
     for (struct link *at = all->all.next, *next; at != &all->all; at = next) {
-        struct sender* const caller = OWNER(at, struct sender, calling);
+        struct sender* const caller = CONTAINER_OF(at, struct sender, calling);
         next = at->next;
         watch(core, caller);
         has_work |= !list_is_empty(&caller->unanswered) || !list_is_empty(&caller->owed);
@@ -187,7 +187,7 @@ static void look_at_all(ph_core* core) {
     }
     answers_make_room(core, 0);
     for (struct link *at = all->blocked.next, *next; at != &all->blocked; at = next) {
-        struct job* const job = OWNER(at, struct job, blocked);
+        struct job* const job = CONTAINER_OF(at, struct job, blocked);
         next = at->next;
         if (job_has_room(core, job)) { /* others have made it */
             job_wake(core, job);
@@ -203,5 +203,5 @@ uint64_t callers_due(ph_core* core) {
     if (core->now >= core->callers.look_at) {
         look_at_all(core);
     }
-    return earlier(core->callers.look_at, blocked_due(core));
+    return min_u64(core->callers.look_at, blocked_due(core));
 }

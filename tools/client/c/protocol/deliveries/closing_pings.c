@@ -17,7 +17,7 @@ static bool may_send_request(const ph_core* core, const struct path* peer) {
 void closing_pings_send(ph_core* core) {
     const struct link* const paths = &core->deliveries.paths_by_age;
     for (struct link *at = paths->previous, *previous; at != paths; at = previous) {
-        const struct path* const peer = OWNER(at, struct path, by_age);
+        const struct path* const peer = CONTAINER_OF(at, struct path, by_age);
         previous = at->previous; /* a ping moves the path to the end */
         if (!may_send_request(core, peer)) {
             continue;
@@ -35,7 +35,7 @@ void closing_pings_send(ph_core* core) {
 bool closing_pings_are_pending(const ph_core* core) {
     const struct link* const open = &core->deliveries.open;
     for (const struct link* at = open->previous; at != open; at = at->previous) {
-        const struct delivery* const each = OWNER(at, struct delivery, in_core);
+        const struct delivery* const each = CONTAINER_OF(at, struct delivery, in_core);
         if (each->role == NOTICE && (each->flags & PART) != 0 &&
             each->conversation == CLOSING_PING) {
             return true;
@@ -48,7 +48,7 @@ bool closing_ping_accept(struct path* provider, uint64_t now) {
     path_set_gone(provider, true, now); /* later turns select another provider */
     const struct link* const all = &provider->deliveries;
     for (const struct link* at = all->next; at != all; at = at->next) {
-        const struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        const struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         const bool needs_refusal =
             !is_repeatable(each) || (each->repeat == PH_NEVER && is_for_any(each));
         if (each->role == A_REQUEST && each->state != IN_HAND && needs_refusal) {

@@ -227,7 +227,7 @@ enum { STALL_MS = 500 }; /* by which a timer is late if the process stood still 
 
 /* Whether this process has just stood still, and so has counted no timeouts. */
 static inline bool has_stalled(const ph_core* core) {
-    return core->now > later(core->deliveries.due_at, STALL_MS * MS) ||
+    return core->now > add_saturating(core->deliveries.due_at, STALL_MS * MS) ||
            core->now < core->deliveries.stalled_until;
 }
 

@@ -21,7 +21,7 @@ bool departure_matters(const ph_core* core, const struct path* peer) {
     for (const struct link* at = peer->deliveries.next;
          core->registration.tells_departures && at != &peer->deliveries;
          at = at->next) {
-        if (depends_on_provider(OWNER(at, struct delivery, route.in_path))) {
+        if (depends_on_provider(CONTAINER_OF(at, struct delivery, route.in_path))) {
             return true;
         }
     }
@@ -47,7 +47,7 @@ void departure_ask(ph_core* core, struct path* peer) {
         }
     }
     peer->departure.ask_at =
-        core->now + earlier(kAskAgainMin + (core->now - peer->absent_at) / 2, kAskAgainMax);
+        core->now + min_u64(kAskAgainMin + (core->now - peer->absent_at) / 2, kAskAgainMax);
     query_new(core, FOR_DEPARTURE, &(ph_address){.id = peer->id}, core->now + LISTING_MS * MS);
 }
 
@@ -58,6 +58,6 @@ void departure_told(ph_core* core, struct path* peer, const struct frame* reply)
         peer->departure.verdict = (enum departure_verdict)verdict[0];
         peer->departure.told_at = core->now;
         peer->departure.gone_at =
-            core->now - earlier(core->now, age != NULL ? read32(age) * MS : 0);
+            core->now - min_u64(core->now, age != NULL ? read32(age) * MS : 0);
     }
 }

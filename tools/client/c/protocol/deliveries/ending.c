@@ -108,14 +108,15 @@ static void tell_blocked(ph_core* core, struct job* job, ph_error cause, unsigne
 /* The caller may live after all, and must not wait for its timeout then. */
 void fail_jobs(ph_core* core, struct sender* caller, uint64_t before, ph_error cause) {
     while (!list_is_empty(&caller->unanswered) &&
-           OWNER(caller->unanswered.next, struct job, unanswered)->came_at < before) {
-        tell_blocked(core, OWNER(list_take(&caller->unanswered), struct job, unanswered), cause, 0);
+           CONTAINER_OF(caller->unanswered.next, struct job, unanswered)->came_at < before) {
+        tell_blocked(
+            core, CONTAINER_OF(list_take(&caller->unanswered), struct job, unanswered), cause, 0);
     }
 }
 
 void fail_given_up(ph_core* core, const ph_id* caller) {
     struct callers* const all = &core->callers;
-    for (unsigned i = 0; i < earlier(all->given_up_count, GIVEN_UP_MAX); ++i) {
+    for (unsigned i = 0; i < min_u64(all->given_up_count, GIVEN_UP_MAX); ++i) {
         if (same_id(&all->given_up[i].from, caller)) {
             struct job ended = {
                 .key = all->given_up[i], .deadline = NEVER, .abandoned = true, .extended = true};
@@ -150,7 +151,7 @@ static void ping_ended(ph_core* core, const struct delivery* ping, ph_error erro
 static void count_progress(const ph_core* core, struct job* job, size_t bytes) {
     enum { PROGRESS_BYTES = 256 << 10, PROGRESS_PARTS = 16 };
 
-    job->progress += latest(bytes, PROGRESS_BYTES / PROGRESS_PARTS);
+    job->progress += max_u64(bytes, PROGRESS_BYTES / PROGRESS_PARTS);
     if (job->progress >= PROGRESS_BYTES) {
         job->progress = 0;
         job->progress_at = core->now;
@@ -195,7 +196,8 @@ static void answer_ended(ph_core* core, const struct delivery* answer, ph_error 
 
 static void end_all(ph_core* core, const struct link* list) {
     while (!list_is_empty(list)) {
-        delivery_finish(core, OWNER(list->previous, struct delivery, place.link), PH_CLOSED, NULL);
+        delivery_finish(
+            core, CONTAINER_OF(list->previous, struct delivery, place.link), PH_CLOSED, NULL);
     }
 }
 
@@ -297,7 +299,7 @@ void questions_fail(ph_core* core, const struct path* peer) {
     struct link questions;
     list_clear(&questions);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         if (each->role == QUESTION) {
             list_append(&questions, &each->picked);
         }
@@ -311,6 +313,7 @@ void questions_fail(ph_core* core, const struct path* peer) {
 void deliveries_end(ph_core* core) {
     struct link* const open = &core->deliveries.open;
     while (!list_is_empty(open)) {
-        delivery_finish(core, OWNER(open->previous, struct delivery, in_core), PH_CLOSED, NULL);
+        delivery_finish(
+            core, CONTAINER_OF(open->previous, struct delivery, in_core), PH_CLOSED, NULL);
     }
 }

@@ -24,10 +24,10 @@ bool last_retry_must_wait(const ph_core* core, const struct delivery* request) {
 void last_retry_wait(ph_core* core, struct delivery* request) {
     assert(request->state == WAITING && request->path == NULL);
     struct pool* const pool = pool_of(request);
-    const uint64_t remaining = request->deadline - earlier(request->deadline, core->now);
-    request->retry.at = core->now + earlier(remaining / 2, kWaitMax);
+    const uint64_t remaining = request->deadline - min_u64(request->deadline, core->now);
+    request->retry.at = core->now + min_u64(remaining / 2, kWaitMax);
     delivery_set_timer(core, request);
-    core->moves.last_retries_until = latest(core->moves.last_retries_until, request->retry.at);
+    core->moves.last_retries_until = max_u64(core->moves.last_retries_until, request->retry.at);
     if (list_is_empty(&pool->last_retries)) {
         pool->unanswered = 0;
         pool_serve_at(&core->moves, pool, pool->probe == 0 ? core->now : pool->next_at);
@@ -43,7 +43,7 @@ void last_retry_send(ph_core* core, struct delivery* request, const ph_id* provi
 
 void last_retries_give_up(ph_core* core, struct pool* pool) {
     for (struct link *at = pool->last_retries.next, *next; at != &pool->last_retries; at = next) {
-        struct delivery* const request = OWNER(at, struct delivery, mobility.in_pool);
+        struct delivery* const request = CONTAINER_OF(at, struct delivery, mobility.in_pool);
         next = at->next;
         if (request->route.absence == FAIL_IF_ABSENT) {
             last_retry_send(core, request, NULL);

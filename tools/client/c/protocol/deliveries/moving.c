@@ -6,7 +6,7 @@
 /* A new run, since the next provider knows nothing of this one. */
 static void restart_sequence(ph_core* core, struct sequence* sequence, bool same) {
     for (struct link* at; (at = list_take(&sequence->open)) != NULL;) {
-        struct delivery* const delivery = OWNER(at, struct delivery, place.link);
+        struct delivery* const delivery = CONTAINER_OF(at, struct delivery, place.link);
         list_remove(&delivery->place.parked);
         delivery->place.state = UNNUMBERED;
     }
@@ -26,7 +26,7 @@ void deliveries_move(
     struct link failed;
     list_clear(&failed);
     for (struct link *at = picked->previous, *previous; at != picked; at = previous) {
-        struct delivery* const delivery = OWNER(at, struct delivery, picked);
+        struct delivery* const delivery = CONTAINER_OF(at, struct delivery, picked);
         struct sequence* const sequence = delivery->sequence;
         previous = at->previous;
         if (delivery->state == ENDED) { /* a probe, with its message */
@@ -81,7 +81,7 @@ void request_take_back(ph_core* core, struct delivery* request, struct path* pee
     size_t left = sequence != NULL ? sequence->users : 1;
     for (struct link* at = &request->route.in_path; at != &peer->deliveries && left != 0;
          at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         left -= each->sequence == sequence ? 1 : 0;
         if (each->sequence == sequence && each->state == IN_HAND) {
             list_append(&picked, &each->picked);
@@ -92,7 +92,7 @@ void request_take_back(ph_core* core, struct delivery* request, struct path* pee
         pick_open(&picked, sequence);
     }
     for (struct link* at = picked.next; at != &picked; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, picked);
+        struct delivery* const each = CONTAINER_OF(at, struct delivery, picked);
         if (each->role == A_REQUEST) {
             each->copies.open = 0;
             each->returned_by = peer->incarnation;

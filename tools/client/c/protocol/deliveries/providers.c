@@ -118,10 +118,10 @@ void provider_watch_due(ph_core* core, struct path* peer) {
         peer->watch_at = peer->in_hand != 0 ? core->now + kWatch : NEVER;
         /* A live provider pings a silent caller, so a saturated one can wait for that. */
         const uint64_t silent_at =
-            earlier(peer->sender.frame_at + kProviderPing + core->registration.pace.round_trip,
+            min_u64(peer->sender.frame_at + kProviderPing + core->registration.pace.round_trip,
                     peer->heard_at + kWatchSaturated);
         if (peer->in_hand != 0 && uplink_is_saturated(core) && core->now < silent_at) {
-            peer->watch_at = earlier(peer->watch_at, silent_at);
+            peer->watch_at = min_u64(peer->watch_at, silent_at);
         } else if (peer->in_hand != 0) {
             provider_ping(core, peer);
         }

@@ -67,7 +67,7 @@ static bool has_stale_candidate(ph_core* core, const struct search* search) {
     return peer != NULL &&
            (peer->gone || (path->outage.has_extended &&
                            core->now > search->started_at +
-                                           latest(kFreshCandidate, 4 * path_timeout(core, path))));
+                                           max_u64(kFreshCandidate, 4 * path_timeout(core, path))));
 }
 
 static void conclude(ph_core* core, struct search* search) {
@@ -115,7 +115,7 @@ static uint64_t period_start(const ph_core* core, const struct delivery* deliver
     const uint64_t slack = first_at < core->registration.joined_at
                                ? kNews
                                : kSlack + core->registration.pace.round_trip;
-    return first_at - earlier(first_at, slack);
+    return first_at - min_u64(first_at, slack);
 }
 
 /* Another router may have given the first copy to a provider that was too new for the list. That
@@ -249,7 +249,7 @@ void paced_probes_send(ph_core* core) {
     struct paced_probes* const paced = &core->paced_probes;
     paced->open = core->now < paced->expires_at ? paced->open : 0;
     while (paced->open < PROBE_WINDOW && !list_is_empty(&paced->searches)) {
-        struct search* const search = OWNER(paced->searches.next, struct search, link);
+        struct search* const search = CONTAINER_OF(paced->searches.next, struct search, link);
         const struct link* const last_probe = search->probes.previous;
         if (!ask_one(core, search, &search->unasked[--search->unasked_count])) {
             search_end(core, search);
@@ -324,7 +324,7 @@ static void list_again(ph_core* core, struct search* search) {
 /* Only the router that has forwarded the first copy knows which providers it could choose from. */
 void searches_meet_long_list(ph_core* core, struct link* searches) {
     for (struct link *at = searches->next, *next; at != searches; at = next) {
-        struct search* const search = OWNER(at, struct search, link);
+        struct search* const search = CONTAINER_OF(at, struct search, link);
         const struct delivery* const delivery = search->delivery;
         next = at->next;
         if (search->narrowing != WIDE && search->has_candidate &&
@@ -339,7 +339,7 @@ void searches_meet_long_list(ph_core* core, struct link* searches) {
 void searches_listed(ph_core* core, struct link* searches, const struct listing* listing) {
     core->searches_changed = true;
     for (struct link* at; (at = list_take(searches)) != NULL;) {
-        struct search* const search = OWNER(at, struct search, link);
+        struct search* const search = CONTAINER_OF(at, struct search, link);
         if (listing->is_narrowed && (listing->lacks_formers || search->delivery->copies.first_at <
                                                                    core->registration.joined_at)) {
             list_again(core, search);
@@ -366,7 +366,7 @@ void searches_due(ph_core* core) {
     }
     core->searches_changed = false;
     for (struct link *at = core->searches.next, *next; at != &core->searches; at = next) {
-        const struct search* const search = OWNER(at, struct search, link);
+        const struct search* const search = CONTAINER_OF(at, struct search, link);
         struct link* const sharing = query_for_searches(
             core,
             &search->delivery->to,

@@ -41,7 +41,7 @@ static bool awaits_earlier_turn(const struct sequence* sequence) {
     const struct link* const turns = &sequence->in_hand;
     for (const struct link* at = turns->next; !sequence->direct && !sequence->basic && at != turns;
          at = at->next) {
-        const struct delivery* const each = OWNER(at, struct delivery, place.link);
+        const struct delivery* const each = CONTAINER_OF(at, struct delivery, place.link);
         if (is_being_recalled(each) || (may_replace_provider(each) && each->path->code != PH_OK) ||
             (each->path->closed_at != 0 && is_repeatable(each))) {
             return true;
@@ -56,7 +56,7 @@ static bool may_send_next(const struct sequence* sequence) {
     const struct delivery* const first = first_open(sequence);
     return first == NULL ||
            ((sequence->direct || sequence->basic) && first->state != BACKING_OFF &&
-            is_wholly_sent(OWNER(sequence->open.previous, struct delivery, place.link)) &&
+            is_wholly_sent(CONTAINER_OF(sequence->open.previous, struct delivery, place.link)) &&
             list_is_empty(&sequence->parked));
 }
 
@@ -66,7 +66,7 @@ bool sequence_may_leave(const struct sequence* sequence, const struct path* prov
     }
     const struct link* const all = &provider->deliveries;
     for (const struct link* at = all->next; at != all; at = at->next) {
-        if (OWNER(at, struct delivery, route.in_path)->sequence == sequence) {
+        if (CONTAINER_OF(at, struct delivery, route.in_path)->sequence == sequence) {
             return false;
         }
     }
@@ -77,7 +77,7 @@ void sequence_advance(ph_core* core, struct sequence* sequence) {
     while (!list_is_empty(&sequence->waiting) && may_send_next(sequence) &&
            !awaits_earlier_turn(sequence)) {
         struct delivery* const delivery =
-            OWNER(list_take(&sequence->waiting), struct delivery, place.link);
+            CONTAINER_OF(list_take(&sequence->waiting), struct delivery, place.link);
         assert(delivery->sequence == sequence && !is_numbered(delivery));
         const struct path* const peer =
             sequence->direct ? path_find(core, &sequence->receiver) : NULL;
@@ -106,7 +106,7 @@ static void unpark(ph_core* core, struct sequence* sequence) {
     }
     for (int i = 0; i < 2 && !list_is_empty(&sequence->parked); ++i) {
         struct delivery* const parked =
-            OWNER(list_take(&sequence->parked), struct delivery, place.parked);
+            CONTAINER_OF(list_take(&sequence->parked), struct delivery, place.parked);
         if (parked->state == BACKING_OFF) {
             delivery_resend(core, parked, false);
         }
@@ -147,7 +147,7 @@ void sequence_detach(ph_core* core, struct delivery* delivery) {
  * turn without an ACK, which another provider may still get. */
 static struct delivery* next_to_depart(const struct sequence* sequence, const struct path* from) {
     for (struct link* at = sequence->in_hand.next; at != &sequence->in_hand; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, place.link);
+        struct delivery* const each = CONTAINER_OF(at, struct delivery, place.link);
         if (each->path == from && may_replace_provider(each)) {
             return each;
         }

@@ -100,7 +100,7 @@ static size_t survey(ph_core* core, struct delivery* delivery) {
         if (probe == NULL) {
             continue;
         }
-        probe->deadline = core->now + 2 * latest(kSilent, 2 * path_timeout(core, path));
+        probe->deadline = core->now + 2 * max_u64(kSilent, 2 * path_timeout(core, path));
         if (probe_start(core, probe)) {
             list_append(&inquiry->survey, &probe->search.link);
         }
@@ -118,7 +118,7 @@ static void survey_all(ph_core* core, const struct path* path) {
     for (struct link* at = path->deliveries.next;
          at != &path->deliveries && questions < SURVEY_QUESTIONS;
          at = at->next) {
-        questions += survey(core, OWNER(at, struct delivery, route.in_path));
+        questions += survey(core, CONTAINER_OF(at, struct delivery, route.in_path));
     }
 }
 
@@ -126,7 +126,7 @@ void search_note(ph_core* core, struct delivery* delivery) {
     struct path* const path = delivery->path;
     if (delivery->search.state >= SEARCHED || is_probe(delivery) || path->code != PH_OK ||
         !may_have_arrived(delivery) ||
-        core->now < delivery->copies.first_at + latest(kSilent, 2 * path_timeout(core, path))) {
+        core->now < delivery->copies.first_at + max_u64(kSilent, 2 * path_timeout(core, path))) {
         return;
     }
     if (delivery->search.state == NOT_SEARCHED) {
@@ -159,8 +159,8 @@ void search_noted(ph_core* core, const ph_id* capability, const struct listing* 
     }
     uint64_t oldest = path->listed_at;
     for (const struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
-        const struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
-        oldest = earlier(oldest, has_been_silent(delivery) ? delivery->copies.first_at : NEVER);
+        const struct delivery* const delivery = CONTAINER_OF(at, struct delivery, route.in_path);
+        oldest = min_u64(oldest, has_been_silent(delivery) ? delivery->copies.first_at : NEVER);
     }
     size_t kept = 0;
     for (size_t i = 0; i < listing->count; ++i) {

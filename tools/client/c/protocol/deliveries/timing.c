@@ -30,7 +30,7 @@ static void expire(ph_core* core, struct delivery* delivery) {
     if (delivery->patience != 0 &&
         ((first != NULL && first != delivery) || delivery->copies.attempt == 0)) {
         const uint64_t heard_at = sequence != NULL ? sequence->heard_at : path->heard_at;
-        delivery->deadline = latest(delivery->deadline, heard_at + delivery->patience);
+        delivery->deadline = max_u64(delivery->deadline, heard_at + delivery->patience);
         if (delivery->deadline > core->now) {
             return;
         }
@@ -59,7 +59,7 @@ static void expire(ph_core* core, struct delivery* delivery) {
 
 static void delete_all(struct link* list) {
     for (struct link* at; (at = list_take(list)) != NULL;) {
-        delivery_delete(OWNER(at, struct delivery, in_core));
+        delivery_delete(CONTAINER_OF(at, struct delivery, in_core));
     }
 }
 
@@ -98,7 +98,7 @@ static void wake(ph_core* core, struct delivery* delivery) {
     if (delivery->repeat == PH_IF_SILENT && is_for_any(delivery) && delivery->path != NULL &&
         delivery->state != BACKING_OFF && delivery->copies.first_at != 0 &&
         now >=
-            latest(is_direct(delivery) ? delivery->path->heard_at : 0, delivery->copies.first_at) +
+            max_u64(is_direct(delivery) ? delivery->path->heard_at : 0, delivery->copies.first_at) +
                 IF_SILENT_MS * MS) {
         search_replacement(core, delivery);
     } else if (delivery->state == IN_HAND && delivery->sequence != NULL) {
@@ -123,24 +123,24 @@ static void serve_path(ph_core* core, struct path* path) {
 
 uint64_t deliveries_due(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
-    if (core->now > later(all->due_at, STALL_MS * MS)) {
+    if (core->now > add_saturating(all->due_at, STALL_MS * MS)) {
         all->stalled_until = core->now + kAfterStall;
     }
     leads_due(core);
     while (true) {
         struct timer* const timer = timers_take(&all->timers, core->now);
         if (timer != NULL && timer->of_path) {
-            path_schedule(core, OWNER(timer, struct path, timer));
+            path_schedule(core, CONTAINER_OF(timer, struct path, timer));
         } else if (timer != NULL) {
-            wake(core, OWNER(timer, struct delivery, timer));
+            wake(core, CONTAINER_OF(timer, struct delivery, timer));
         } else if (!list_is_empty(&all->scheduled)) {
-            serve_path(core, OWNER(list_take(&all->scheduled), struct path, scheduled));
+            serve_path(core, CONTAINER_OF(list_take(&all->scheduled), struct path, scheduled));
         } else {
             break;
         }
     }
     delete_all(&all->ended);
     paths_tidy(core);
-    all->due_at = earlier(timers_first_at(&all->timers), all->leads_look_at);
+    all->due_at = min_u64(timers_first_at(&all->timers), all->leads_look_at);
     return all->due_at;
 }

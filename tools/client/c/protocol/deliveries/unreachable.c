@@ -37,7 +37,7 @@ void unreachable_leave(ph_core* core, struct path* peer) {
     struct link moved;
     list_clear(&moved);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         if (has_selected_provider(each) && each->sequence == NULL && !may_have_arrived(each) &&
             (is_long_silent || !has_reported_fragments(each))) {
             ++each->retry.bounces;
@@ -53,7 +53,7 @@ void unreachable_leave(ph_core* core, struct path* peer) {
 static bool is_worth_moving(const ph_core* core, const struct sequence* sequence) {
     bool helps = !list_is_empty(&sequence->waiting);
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
-        const struct delivery* const each = OWNER(at, struct delivery, place.link);
+        const struct delivery* const each = CONTAINER_OF(at, struct delivery, place.link);
         if (may_have_arrived(each) && core->now < each->copies.first_at + kErrorDelay) {
             return false;
         }
@@ -82,7 +82,7 @@ void unreachable_listed(ph_core* core,
     struct link moved;
     list_clear(&moved);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-        const struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        const struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         if (leads_conversation(each) && same_id(&each->to.id, capability) &&
             is_worth_moving(core, each->sequence)) {
             pick_open(&moved, each->sequence);
@@ -90,7 +90,7 @@ void unreachable_listed(ph_core* core,
     }
     /* The provider may be alive, so messages that it may have received fail instead of moving. */
     for (struct link* at = moved.next; at != &moved; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, picked);
+        struct delivery* const each = CONTAINER_OF(at, struct delivery, picked);
         if (may_have_arrived(each) && each->repeat != PH_IF_SILENT) {
             each->repeat = PH_NEVER;
         }

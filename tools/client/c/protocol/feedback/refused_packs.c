@@ -100,7 +100,7 @@ static void send_unsent_singly(ph_core* core, struct path* peer, struct path* or
     struct link unsent;
     list_clear(&unsent);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         if (is_batch(each) && each->origin == origin && each->sequence == NULL &&
             each->copies.attempt == 0) {
             list_append(&unsent, &each->picked);
@@ -144,7 +144,8 @@ void pack_send_singly(ph_core* core, struct delivery* pack, const struct frame* 
     const struct link* const end = is_numbered(pack) ? &sequence->open : NULL;
     struct link* const behind = is_numbered(pack) ? pack->place.link.next : NULL;
     for (struct link* at = behind; at != end && !may_have_arrived(pack); at = at->next) {
-        OWNER(at, struct delivery, place.link)->copies.open = 0; /* it has waited for the pack */
+        CONTAINER_OF(at, struct delivery, place.link)->copies.open =
+            0; /* it has waited for the pack */
     }
     if (pack->batching.state != UNBATCHED || sequence == NULL) {
         batch_unpack(core, pack, error);
@@ -157,7 +158,7 @@ void pack_send_singly(ph_core* core, struct delivery* pack, const struct frame* 
         add_single(core, pack, &record, sequence, &picked);
     }
     for (struct link* at = behind; at != end; at = at->next) {
-        list_append(&picked, &OWNER(at, struct delivery, place.link)->picked);
+        list_append(&picked, &CONTAINER_OF(at, struct delivery, place.link)->picked);
     }
     list_remove(&pack->place.link);
     list_remove(&pack->place.parked);

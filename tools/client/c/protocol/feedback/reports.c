@@ -50,7 +50,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     list_clear(&in_hand);
     list_clear(&open);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-        struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
+        struct delivery* const delivery = CONTAINER_OF(at, struct delivery, route.in_path);
         const struct sequence* const sequence = delivery->sequence;
         delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
         if (delivery->state == IN_HAND) {
@@ -230,7 +230,7 @@ static void send_more(ph_core* core,
                       unsigned limit,
                       const struct received* has) {
     delivery->fragments.limit =
-        (unsigned)latest(delivery->fragments.limit, earlier(limit, delivery->fragments.count));
+        (unsigned)max_u64(delivery->fragments.limit, min_u64(limit, delivery->fragments.count));
     /* It has had its turn. At the end of the queue, all messages would be half sent at once. */
     const bool resumes = delivery->fragments.mode == SEND_FIRST_ONLY;
     if (resumes ||
@@ -289,7 +289,7 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
         list_append(&picked, &delivery->picked);
     }
     for (struct link* at = picked.next; at != &picked; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, picked);
+        struct delivery* const each = CONTAINER_OF(at, struct delivery, picked);
         /* All copies of such a request went to this provider, which accepts nothing any more. */
         const bool is_refused = is_closing && each->role == A_REQUEST && each->repeat == PH_NEVER;
         each->copies.maybe_elsewhere |= may_have_arrived(each) && !is_final && !is_refused;

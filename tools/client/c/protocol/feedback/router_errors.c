@@ -27,12 +27,12 @@ enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
  * that is retried after silence goes ahead by itself. */
 static bool may_hold_turn(const struct path* provider, const struct sequence* sequence) {
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
-        if (may_have_arrived(OWNER(at, struct delivery, place.link))) {
+        if (may_have_arrived(CONTAINER_OF(at, struct delivery, place.link))) {
             return true;
         }
     }
     for (const struct link* at = sequence->in_hand.next; at != &sequence->in_hand; at = at->next) {
-        const struct delivery* const each = OWNER(at, struct delivery, place.link);
+        const struct delivery* const each = CONTAINER_OF(at, struct delivery, place.link);
         if (each->path == provider && each->repeat == PH_IF_GONE && is_repeatable(each)) {
             return true;
         }
@@ -44,7 +44,7 @@ static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code
     struct link failed;
     list_clear(&failed);
     for (struct link* at = sequence->waiting.next; at != &sequence->waiting; at = at->next) {
-        struct delivery* const delivery = OWNER(at, struct delivery, place.link);
+        struct delivery* const delivery = CONTAINER_OF(at, struct delivery, place.link);
         if (delivery->route.absence == FAIL_IF_ABSENT) {
             list_prepend(&failed, &delivery->picked); /* the latest first, so that none is sent */
         }
@@ -66,7 +66,7 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
     const bool keeps_answers = !core->closing && (core->now < path->denied_at + kAnswerGrace ||
                                                   caller_outlives_errors(core, path));
     for (struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
-        struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
+        struct delivery* const delivery = CONTAINER_OF(at, struct delivery, route.in_path);
         if (keeps_answers && (delivery->role == AN_ANSWER || delivery->role == A_PART)) {
             continue;
         }
@@ -112,7 +112,7 @@ static bool was_silent(const ph_core* core, const struct path* path) {
     for (const struct link* at = path->deliveries.next;
          !silent && at != &path->deliveries && has_stalled(core);
          at = at->next) {
-        const struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        const struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         silent = each->role == QUESTION ||
                  (is_for_any(each) && may_have_arrived(each) && is_repeatable(each));
     }
@@ -169,7 +169,7 @@ static void leave_if_gone(ph_core* core, struct path* peer) {
     struct link moved;
     list_clear(&moved);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         if (is_for_any(each)) {
             list_append(&moved, &each->picked);
         }
@@ -235,14 +235,14 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
         }
         return;
     }
-    path->denied_at = earlier(path->denied_at, core->now);
+    path->denied_at = min_u64(path->denied_at, core->now);
     const bool stopped = code == PH_NO_PROVIDER && is_direct(delivery);
     if (!stopped && path->retried == delivery && is_direct(delivery)) {
         departure_ask(core, path);
     }
     if (stopped && core->now < believed_stopped_at(path)) {
         retry_with_ping(core, path);
-        path->retried->retry.at = earlier(path->retried->retry.at, believed_stopped_at(path));
+        path->retried->retry.at = min_u64(path->retried->retry.at, believed_stopped_at(path));
         delivery_set_timer(core, path->retried);
         return;
     }

@@ -36,7 +36,7 @@ static void close_other_copies(const ph_core* core,
     const bool all_judged =
         time_in(error, TLV_STANDING, &standing) &&
         delivery->copies.first_at >
-            latest(core->now - earlier(core->now, standing), core->registration.joined_at);
+            max_u64(core->now - min_u64(core->now, standing), core->registration.joined_at);
     if (delivery->state != EARLY && (attempt_of(error) == 1 || only_copy || all_judged)) {
         delivery->copies.open = 0;
     }
@@ -74,7 +74,7 @@ static void follow(ph_core* core, struct delivery* delivery) {
     if (delivery->fragments.count > 1 && !delivery_divide(core, delivery)) {
         return; /* the router refuses the next copy too */
     }
-    delivery->fragments.limit = (unsigned)earlier(delivery->fragments.limit, FIRST_FRAGMENTS);
+    delivery->fragments.limit = (unsigned)min_u64(delivery->fragments.limit, FIRST_FRAGMENTS);
     delivery->copies.open = delivery->fragments.sent = 0;
     delivery->copies.extent = PARTLY_SENT;
     delivery->fragments.mode = SEND_ALL;
@@ -88,7 +88,7 @@ static void end_requests_in_hand(ph_core* core, struct path* peer) {
     struct link ended;
     list_clear(&ended);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-        struct delivery* const request = OWNER(at, struct delivery, route.in_path);
+        struct delivery* const request = CONTAINER_OF(at, struct delivery, route.in_path);
         if (request->state == IN_HAND && !is_redirected(request)) {
             list_append(&ended, &request->picked);
         }

@@ -26,7 +26,7 @@ static uint64_t ask_time(const ph_core* core,
                          const struct feed* feed,
                          const struct member* member) {
     if (member->repair_at == NEVER && member->repaired == 0) { /* its gaps wait for the pacer */
-        return latest(member->ask_at, member->heard_at + kAskLaggardMax);
+        return max_u64(member->ask_at, member->heard_at + kAskLaggardMax);
     }
     if (member->must_answer || member->frame < feed->first_frame || member->frame == feed->frames) {
         return member->ask_at;
@@ -34,17 +34,17 @@ static uint64_t ask_time(const ph_core* core,
     const uint64_t timeout = response_time(core, feed, member);
     const struct sent* const frame = sent_frame(feed, member->frame);
     const uint64_t lazy = (LAZY_MS - QUIET_MS) * MS + timeout;
-    uint64_t at = latest(frame->at, frame->shared_at) + lazy;
+    uint64_t at = max_u64(frame->at, frame->shared_at) + lazy;
     if (is_congested(core)) {
-        return latest(latest(at, member->moved_at + lazy),
-                      latest(member->ask_at, member->next >= feed->furthest ? feed->poll_at : 0));
+        return max_u64(max_u64(at, member->moved_at + lazy),
+                       max_u64(member->ask_at, member->next >= feed->furthest ? feed->poll_at : 0));
     }
     if (feed->hurried && feed->queued == 0 && !is_crowd(feed)) {
-        at = earlier(at, feed->sent_at + MS);
+        at = min_u64(at, feed->sent_at + MS);
     } else if (feed->run >= FEED_BURST || feed->queued != 0 || feed->hurried) {
-        at = earlier(at, latest(feed->sent_at, member->moved_at) + timeout);
+        at = min_u64(at, max_u64(feed->sent_at, member->moved_at) + timeout);
     }
-    return latest(at, member->ask_at);
+    return max_u64(at, member->ask_at);
 }
 
 /* False: it is not the time yet. */
@@ -53,14 +53,14 @@ static bool ask_when_due(
     at = review->now < at ? at : budget_allows_at(core, FEED_STATUS);
     if (review->now < at || review->asks == ASKS_AT_ONCE ||
         !feed_take_turn(feed, ASKS_AT_ONCE, review->now)) {
-        review->next = earlier(review->next, latest(at, review->now + MS));
+        review->next = min_u64(review->next, max_u64(at, review->now + MS));
         return false;
     }
     const bool is_long_silent =
         member->wait >= POLL_MAX_MS * MS && review->now > member->heard_at + kAskLaggardMax;
     if (member->wait != 0 && !budget_take_poll(core, is_long_silent)) {
         status_plan(core, feed, member, STATUS_OVER_BUDGET);
-        review->next = earlier(review->next, member->ask_at);
+        review->next = min_u64(review->next, member->ask_at);
         return false;
     }
     budget_take(core, FEED_STATUS);
@@ -71,9 +71,9 @@ static bool ask_when_due(
                                ? feed->unsettled
                                : member->stuck < LEAVE_BEHIND_MS * MS;
     const uint64_t most = is_urgent ? POLL_MAX_MS * MS : kAskLaggardMax;
-    member->wait = latest(earlier(2 * member->wait, most), timeout_for(feed, member));
+    member->wait = max_u64(min_u64(2 * member->wait, most), timeout_for(feed, member));
     status_plan(core, feed, member, STATUS_RETRY);
-    review->next = earlier(review->next, member->ask_at);
+    review->next = min_u64(review->next, member->ask_at);
     return true;
 }
 
@@ -88,7 +88,7 @@ static void count_awaited(const struct feed* feed,
                           struct awaited* awaited) {
     if (is_unconfirmed(feed, member) && feed->covered_at < member->expected_until &&
         !may_be_left_out(feed, member)) {
-        awaited->from = earlier(awaited->from, member->next);
+        awaited->from = min_u64(awaited->from, member->next);
         awaited->overdue |= !member->listed || member->wait > timeout_for(feed, member) ||
                             member->wait >= POLL_MAX_MS * MS;
     }
@@ -103,21 +103,21 @@ static void review_unheard(ph_core* core,
     const bool may_overflow = feed->frames > SOCKET_FRAMES;
     const uint64_t until =
         member->since + (uint64_t)(may_overflow ? LEAVE_BEHIND_MS : UNHEARD_MS) * MS;
-    const uint64_t ask_at = latest(member->ask_at, member->since + 2 * timeout_for(feed, member));
+    const uint64_t ask_at = max_u64(member->ask_at, member->since + 2 * timeout_for(feed, member));
     feed->has_laggards = true;
     if (!member->listed) {
         return;
     }
     ++feed->unheard;
     feed->basic += member->extended ? 0 : 1;
-    feed->unheard_at = latest(feed->unheard_at, member->since);
+    feed->unheard_at = max_u64(feed->unheard_at, member->since);
     if (member->extended && !may_be_left_out(feed, member)) {
         ask_when_due(core, feed, member, ask_at, review);
         return;
     }
     if (review->now < until) {
         review->unsettled = true;
-        review->next = earlier(review->next, until);
+        review->next = min_u64(review->next, until);
     }
     if (feed->long_at != 0 && member->asks < ASKS_MAX &&
         review->now < feed->long_at + LEAVE_BEHIND_MS * MS) {
@@ -130,17 +130,18 @@ static void count_delays(const struct feed* feed,
                          struct member* member,
                          bool behind,
                          const struct review* review) {
-    const bool holds_back = feed->queued != 0 && later(member->frame + window_for(feed, member),
-                                                       member->lead) <= feed->frames;
+    const bool holds_back =
+        feed->queued != 0 &&
+        add_saturating(member->frame + window_for(feed, member), member->lead) <= feed->frames;
     const uint64_t tolerated = (TOLERATED_MS - QUIET_MS) * MS + timeout_for(feed, member);
     member->stuck = behind && member->was_behind ? member->stuck + review->elapsed : 0;
     member->was_behind = behind;
     if (member->standing == KEEPS_UP && holds_back && review->others_wait &&
         review->now > feed->sent_at + tolerated) {
-        member->debt += earlier(review->elapsed, review->now - feed->sent_at - tolerated);
+        member->debt += min_u64(review->elapsed, review->now - feed->sent_at - tolerated);
         member->standing = member->debt < LEAVE_BEHIND_MS * MS ? KEEPS_UP : LEFT_BEHIND;
     } else {
-        member->debt -= earlier(member->debt, review->elapsed / 10);
+        member->debt -= min_u64(member->debt, review->elapsed / 10);
     }
     if (member->stuck >= LEAVE_BEHIND_MS * MS || member->absent_at != NEVER) {
         member->standing = LEFT_BEHIND;
@@ -155,7 +156,7 @@ static void review_member(ph_core* core,
     const bool behind = lacks || (feed->queued != 0 && member->room == 0);
     member->frame = lacks ? member->frame : feed->frames;
     count_delays(feed, member, behind, review);
-    feed->debt = latest(feed->debt, earlier(member->debt, LEAVE_BEHIND_MS * MS));
+    feed->debt = max_u64(feed->debt, min_u64(member->debt, LEAVE_BEHIND_MS * MS));
     feed->has_laggards |= lacks && (member->standing != KEEPS_UP || !may_listen(feed, member));
     const bool is_live =
         member->listed || (member->was_listed && review->now < member->heard_at + kAskLaggardMax);
@@ -174,11 +175,12 @@ static void review_member(ph_core* core,
 void audience_review(ph_core* core, struct feed* feed) {
     struct review review = {
         .now = core->now,
-        .elapsed = earlier(core->now, later(feed->review_at, kLateReview)) - feed->reviewed_at,
+        .elapsed =
+            min_u64(core->now, add_saturating(feed->review_at, kLateReview)) - feed->reviewed_at,
         .others_wait = feed->holding_back < feed->pacing,
         .next = NEVER,
         .awaited.from = NEVER};
-    feed->debt -= earlier(feed->debt, review.elapsed / 10);
+    feed->debt -= min_u64(feed->debt, review.elapsed / 10);
     feed->unheard = feed->basic = 0;
     feed->has_laggards = !feed->has_list;
     feed->is_repairing = false;
@@ -192,10 +194,10 @@ void audience_review(ph_core* core, struct feed* feed) {
         count_awaited(feed, member, &review.awaited);
     }
     for (size_t i = 0; i < feed->member_count; ++i) {
-        review.next = earlier(review.next, repairs_due(core, feed, &feed->members[i]));
+        review.next = min_u64(review.next, repairs_due(core, feed, &feed->members[i]));
     }
     review.unsettled |= outcome_review(core, feed, review.awaited, &review.next);
-    feed->review_at = earlier(review.next, feed_review_pace(core, feed));
+    feed->review_at = min_u64(review.next, feed_review_pace(core, feed));
     feed->reviewed_at = core->now;
     feed->hurried &= review.unsettled || feed->queued != 0;
     feed->hurried &=

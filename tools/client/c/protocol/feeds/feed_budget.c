@@ -37,9 +37,9 @@ uint64_t budget_allows_at(ph_core* core, enum feed_traffic kind) {
     uint64_t at = core->deliveries.paused_until;
     advance(budget, core->now);
     if (is_rate_limited(core) && budget->used >= budget->allowance) {
-        at = latest(at, start_for(kind, budget->period + 1));
+        at = max_u64(at, start_for(kind, budget->period + 1));
     } else if (budget->was_full) {
-        at = latest(at, start_for(kind, budget->period));
+        at = max_u64(at, start_for(kind, budget->period));
     }
     return at;
 }
@@ -68,9 +68,9 @@ void budget_refused(ph_core* core) {
     struct feed_budget* const budget = &core->feeds.budget;
     advance(budget, core->now);
     if (core->now >= budget->refused_at + kPeriod + core->registration.pace.round_trip) {
-        const uint64_t used = latest(budget->used, budget->used_before);
+        const uint64_t used = max_u64(budget->used, budget->used_before);
         budget->allowance =
-            latest(1, earlier(used, is_rate_limited(core) ? budget->allowance : NEVER) * 7 / 10);
+            max_u64(1, min_u64(used, is_rate_limited(core) ? budget->allowance : NEVER) * 7 / 10);
         budget->safe_allowance = budget->allowance;
         budget->refused_at = core->now;
     }
@@ -87,8 +87,8 @@ bool budget_take_poll(ph_core* core, bool is_long_silent) {
 
 void budget_status_answered(ph_core* core, uint64_t delay) {
     struct feed_budget* const budget = &core->feeds.budget;
-    budget->polls_paid_until -= earlier(budget->polls_paid_until, kPollCost);
-    budget->status_delay = earlier(delay, kDelayMax);
+    budget->polls_paid_until -= min_u64(budget->polls_paid_until, kPollCost);
+    budget->status_delay = min_u64(delay, kDelayMax);
     budget->status_delay_at = core->now;
 }
 
@@ -97,8 +97,8 @@ void budget_query_answered(ph_core* core, uint64_t round_trip) {
     if (budget->least_query_time == 0 || round_trip < budget->least_query_time ||
         budget->router != core->registration.joined) {
         budget->least_query_time =
-            latest(1, earlier(round_trip, core->registration.pace.round_trip));
+            max_u64(1, min_u64(round_trip, core->registration.pace.round_trip));
         budget->router = core->registration.joined;
     }
-    budget->query_delay = round_trip - earlier(round_trip, budget->least_query_time);
+    budget->query_delay = round_trip - min_u64(round_trip, budget->least_query_time);
 }

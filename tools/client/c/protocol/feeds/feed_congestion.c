@@ -5,8 +5,8 @@
 #include "protocol/feeds/feeds.h"
 
 static unsigned frames_between(const struct feed* feed, uint64_t from, uint64_t until) {
-    from = latest(from, floor_of(feed));
-    until = earlier(until, feed->unsent.position);
+    from = max_u64(from, floor_of(feed));
+    until = min_u64(until, feed->unsent.position);
     return from < until
                ? (unsigned)(history_frame_at(feed, until - 1) + 1 - history_frame_at(feed, from))
                : 0;
@@ -25,9 +25,9 @@ void congestion_count_round(ph_core* core,
                             size_t count) {
     unsigned lost = 0;
     for (size_t i = 0; i < count; ++i) {
-        lost += frames_between(feed, gaps[i].from, earlier(gaps[i].until, member->repaired));
+        lost += frames_between(feed, gaps[i].from, min_u64(gaps[i].until, member->repaired));
     }
-    lost = (unsigned)earlier(lost, member->repeats);
+    lost = (unsigned)min_u64(lost, member->repeats);
     pacer_arrived(core, &feed->paced, member->repeats - lost, member->repeats - lost);
     if (lost != 0 && !is_flooded(core, feed, member) && loss_counts(core, feed)) {
         pacer_lost(core, &feed->paced, lost, lost, member->repaired_at);
@@ -38,7 +38,7 @@ void congestion_count_round(ph_core* core,
  * does not wait for the member, which then loses frames without congestion. */
 static unsigned count_until(const struct feed* feed, struct member* member, uint64_t until) {
     const uint64_t from = member->counted;
-    member->counted = latest(from, earlier(until, feed->unsent.position));
+    member->counted = max_u64(from, min_u64(until, feed->unsent.position));
     return member->listed && member->standing == KEEPS_UP && member->lead == 0
                ? frames_between(feed, from, member->counted)
                : 0;
@@ -55,8 +55,8 @@ static void count_arrived(ph_core* core, struct feed* feed, struct member* membe
         sent_frame(feed, history_frame_at(feed, feed->lost_from))->shared_at == 0) {
         feed->paces_new_frames = false; /* the first copy has passed the fan-out after all */
     }
-    const unsigned frames = frames_between(feed, latest(from, feed->arrived_until), until);
-    feed->arrived_until = latest(feed->arrived_until, member->counted);
+    const unsigned frames = frames_between(feed, max_u64(from, feed->arrived_until), until);
+    feed->arrived_until = max_u64(feed->arrived_until, member->counted);
     pacer_arrived(core, &feed->paced, frames, copies);
 }
 
@@ -70,8 +70,8 @@ static void count_lost(ph_core* core, struct feed* feed, struct member* member, 
     /* A queue on the publisher's own link makes the members share their repairs. */
     feed->paced.has_many_receivers = feed->listed_count > 2 && !is_congested(core);
     feed->lost_from = from;
-    const unsigned frames = frames_between(feed, latest(from, feed->lost_until), member->counted);
-    feed->lost_until = latest(feed->lost_until, member->counted);
+    const unsigned frames = frames_between(feed, max_u64(from, feed->lost_until), member->counted);
+    feed->lost_until = max_u64(feed->lost_until, member->counted);
     const struct sent* const last = sent_frame(feed, history_frame_at(feed, member->counted - 1));
     pacer_lost(core, &feed->paced, frames, copies, last->at);
 }

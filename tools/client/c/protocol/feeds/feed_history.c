@@ -26,7 +26,7 @@ static void count_kept(ph_core* core, struct feed* feed, size_t added, size_t re
 static struct bundle* add_bundle(ph_core* core, struct feed* feed, size_t bytes, bool is_alone) {
     struct bundle* const last = feed->newest;
     const size_t size =
-        latest(bytes, earlier(last != NULL && !is_alone ? 2 * last->used : 0, BUNDLE_BYTES));
+        max_u64(bytes, min_u64(last != NULL && !is_alone ? 2 * last->used : 0, BUNDLE_BYTES));
     struct bundle* const bundle = malloc(sizeof *bundle + size);
     if (bundle == NULL) {
         return NULL;
@@ -140,7 +140,7 @@ void history_mark(const struct feed* feed, uint64_t position, uint8_t mark) {
 /* --- frames --- */
 
 static size_t payload_room(const struct feed* feed, size_t tlv_bytes) {
-    return earlier(feed->size, DATAGRAM_SMALL) - HEADER - TAG_ROOM -
+    return min_u64(feed->size, DATAGRAM_SMALL) - HEADER - TAG_ROOM -
            padded(tlv_bytes + 2 + PACING_BYTES);
 }
 
@@ -188,7 +188,7 @@ static void cut_fragment(const struct feed* feed,
     frame->tlv_bytes += added;
     frame->flags |= FRAGMENT;
     frame->data += first;
-    frame->bytes = earlier(each, total - first);
+    frame->bytes = min_u64(each, total - first);
     if (first + each < total) {
         cursor->position = position_of(number_at(cursor->position)) + first + each;
     } else {
@@ -274,7 +274,7 @@ void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position) {
 }
 
 static bool grow_history(struct feed* feed) {
-    const size_t size = latest(2 * feed->history_size, 4);
+    const size_t size = max_u64(2 * feed->history_size, 4);
     struct sent* const grown = malloc(size * sizeof *grown);
     if (grown == NULL) {
         return false;
@@ -316,7 +316,7 @@ bool history_send(ph_core* core, struct feed* feed, const struct cut* cut) {
 
 /* The memory of the frames from this one on. */
 static size_t bytes_from(const struct feed* feed, uint64_t frame) {
-    frame = latest(frame, feed->first_frame);
+    frame = max_u64(frame, feed->first_frame);
     if (frame >= feed->frames) {
         return 0;
     }
@@ -364,7 +364,7 @@ uint64_t history_trim(ph_core* core, struct feed* feed) {
         /* Its provider may have to begin the message anew. */
         needed = history_frame_at(feed, position_of(number_at(start_of_frame(feed, needed))));
     }
-    while (feed->first_frame < earlier(feed->frames, needed)) {
+    while (feed->first_frame < min_u64(feed->frames, needed)) {
         const uint64_t sent_at = sent_frame(feed, feed->first_frame)->at;
         if (core->now < sent_at + keep && feed->kept <= feed->queued + most &&
             core->feeds.kept <= core->feeds.queued + ALL_KEPT_MAX) {

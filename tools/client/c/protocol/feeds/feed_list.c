@@ -70,8 +70,8 @@ uint64_t audience_refresh(const struct feed* feed) {
 }
 
 uint64_t audience_relist_wait(const ph_core* core, const struct feed* feed, uint64_t least) {
-    return latest(latest(least, audience_refresh(feed)),
-                  earlier(core->feeds.unsettled * kRelistPerFeed, kRelistMax));
+    return max_u64(max_u64(least, audience_refresh(feed)),
+                   min_u64(core->feeds.unsettled * kRelistPerFeed, kRelistMax));
 }
 
 static bool may_start_listing(const struct feeds* all) {
@@ -82,9 +82,9 @@ static bool may_start_listing(const struct feeds* all) {
 static void resize_window(ph_core* core, const struct query* query) {
     struct feeds* const all = &core->feeds;
     const uint64_t most =
-        earlier(core->registration.pace.round_trip / MS * LISTINGS_PER_MS, MORE_LISTINGS_MAX);
+        min_u64(core->registration.pace.round_trip / MS * LISTINGS_PER_MS, MORE_LISTINGS_MAX);
     if (query->small) {
-        all->more_listings -= (unsigned)earlier(all->more_listings, 4);
+        all->more_listings -= (unsigned)min_u64(all->more_listings, 4);
     } else if (!list_is_empty(&all->to_list) && all->more_listings < most) {
         ++all->more_listings;
     }
@@ -96,7 +96,7 @@ static void start_listing(ph_core* core, struct feed* feed) {
         query->flags = WITH_PATTERNS;
         query->feed_id = feed->id;
         query->first_page_bytes =
-            (latest(feed->list_length, feed->member_count) + SPARE_SUBSCRIBERS + 1) *
+            (max_u64(feed->list_length, feed->member_count) + SPARE_SUBSCRIBERS + 1) *
             (2 + SUBSCRIBER_BYTES);
         ++core->feeds.listings;
     }
@@ -136,7 +136,7 @@ void audience_retry_list(ph_core* core, struct feed* feed, uint64_t timeout) {
 void audience_list_waiting(ph_core* core) {
     struct feeds* const all = &core->feeds;
     while (may_start_listing(all) && !list_is_empty(&all->to_list)) {
-        struct feed* const feed = OWNER(list_take(&all->to_list), struct feed, to_list);
+        struct feed* const feed = CONTAINER_OF(list_take(&all->to_list), struct feed, to_list);
         start_listing(core, feed);
         feed_review_at(core, feed, core->now);
     }
@@ -167,7 +167,7 @@ ph_error audience_take_page(ph_core* core, struct query* query, const struct fra
             struct subscriber* const one = &grown[query->count++];
             memcpy(&one->id, at, sizeof one->id);
             one->flags = type == TLV_SUBSCRIBER ? at[16] : 0;
-            one->changed_at = core->now - earlier(core->now, at[17] * kAgeUnit);
+            one->changed_at = core->now - min_u64(core->now, at[17] * kAgeUnit);
         }
     }
     const struct feed* const feed = feed_of_query(core, query);
@@ -190,8 +190,8 @@ static uint64_t expected_back_by(const struct feed* feed, const struct subscribe
     }
     if ((one->flags & LISTED_SILENT) != 0) {
         /* It may have been reachable until the change, as when its gate connection closes. */
-        return latest(one->changed_at + kReconnect,
-                      earlier(one->changed_at + kSilence, feed->sent_at + kFailover));
+        return max_u64(one->changed_at + kReconnect,
+                       min_u64(one->changed_at + kSilence, feed->sent_at + kFailover));
     }
     return (one->flags & LISTED_ROUTER_ALIVE) != 0 ? NEVER : one->changed_at + kFailover;
 }
@@ -202,7 +202,7 @@ static void take_available(ph_core* core, struct feed* feed, struct member* memb
         if (feed->has_list) {
             status_plan(core, feed, member, STATUS_NEW_MEMBER);
         }
-        member->stuck = earlier(member->stuck, LEAVE_BEHIND_MS * MS);
+        member->stuck = min_u64(member->stuck, LEAVE_BEHIND_MS * MS);
         feed->progress_at = now;
     }
     if (member->standing == HAS_LEFT && member->extended && feed->listed_frames > member->frame) {
@@ -251,14 +251,14 @@ static void forget_absent(ph_core* core, struct feed* feed) {
     for (size_t i = 0; i < feed->member_count; ++i) {
         struct member* const member = &feed->members[i];
         if (!member->listed && member->since < feed->listing_at) {
-            member->absent_at = earlier(member->absent_at, core->now);
+            member->absent_at = min_u64(member->absent_at, core->now);
         }
         if (!member->listed && !member->is_notified && is_unconfirmed(feed, member)) {
             feed->watch_until = feed->sent_at + kWatch;
         }
         const bool follows = member->standing == KEEPS_UP || member->standing == LEFT_BEHIND;
         if (member->expected_until != 0 ||
-            (follows && core->now < later(member->absent_at, kForget))) {
+            (follows && core->now < add_saturating(member->absent_at, kForget))) {
             feed->members[kept++] = *member;
         }
     }

@@ -20,7 +20,7 @@ static uint64_t closing_waits_until(const ph_core* core, const struct feed* feed
     if (!core->feeds.closing || !outcome_may_lack_subscribers(feed, core->now)) {
         return 0;
     }
-    return latest(
+    return max_u64(
         feed->verified_frames < feed->frames ? feed->unverified_at + kConverge : 0,
         feed->covered_at < core->feeds.closing_at ? core->feeds.closing_at + kLastList : 0);
 }
@@ -37,11 +37,11 @@ static uint64_t next_list_at(const ph_core* core, const struct feed* feed, bool 
     if (!feed->unconfirmed && !outcome_may_lack_subscribers(feed, core->now)) {
         return NEVER;
     }
-    const uint64_t idle = feed->listing_at - earlier(feed->listing_at, feed->sent_at);
+    const uint64_t idle = feed->listing_at - min_u64(feed->listing_at, feed->sent_at);
     const uint64_t interval =
-        latest(latest(kIdleList, audience_refresh(feed)), earlier(idle / 8, kIdleListMax));
-    return latest(feed->sent_at + LAZY_MS * MS,
-                  feed->listed_frames != 0 ? feed->listing_at + interval : 0);
+        max_u64(max_u64(kIdleList, audience_refresh(feed)), min_u64(idle / 8, kIdleListMax));
+    return max_u64(feed->sent_at + LAZY_MS * MS,
+                   feed->listed_frames != 0 ? feed->listing_at + interval : 0);
 }
 
 bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, uint64_t* next) {
@@ -49,27 +49,27 @@ bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, ui
     /* Its query may have many pages, or wait for those of other feeds. */
     const bool is_paging = lacks_list && feed->listing;
     const uint64_t progress_at =
-        latest(latest(feed->sent_at, feed->progress_at), is_paging ? core->feeds.page_at : 0);
+        max_u64(max_u64(feed->sent_at, feed->progress_at), is_paging ? core->feeds.page_at : 0);
     feed->unconfirmed = lacks_list || awaited.from != NEVER;
-    feed->confirmed = earlier(feed->covered, awaited.from);
+    feed->confirmed = min_u64(feed->covered, awaited.from);
     const uint64_t closing_until = closing_waits_until(core, feed);
     const uint64_t until =
-        latest(feed->unconfirmed ? progress_at + kConfirmWait : 0, closing_until);
+        max_u64(feed->unconfirmed ? progress_at + kConfirmWait : 0, closing_until);
     const bool waits = core->now < until;
     const uint64_t list_at =
         next_list_at(core, feed, (waits && awaited.overdue) || core->now < closing_until);
     if (core->now >= list_at) {
         audience_list(core, feed, 0);
     }
-    *next = earlier(*next, feed->listing ? NEVER : latest(list_at, core->now + MS));
-    *next = earlier(*next, waits ? until : NEVER);
+    *next = min_u64(*next, feed->listing ? NEVER : max_u64(list_at, core->now + MS));
+    *next = min_u64(*next, waits ? until : NEVER);
     return waits;
 }
 
 bool feeds_are_flushing(const ph_core* core) {
     const struct link* const all = &core->feeds.by_age;
     for (struct link* at = all->next; at != all; at = at->next) {
-        const struct feed* const feed = OWNER(at, struct feed, by_age);
+        const struct feed* const feed = CONTAINER_OF(at, struct feed, by_age);
         if (feed->hurried) {
             return true;
         }
@@ -88,7 +88,7 @@ bool feeds_take_failure(ph_core* core) {
     const struct link* const all = &core->feeds.by_age;
     bool fails = false;
     for (struct link* at = all->next; at != all; at = at->next) {
-        struct feed* const feed = OWNER(at, struct feed, by_age);
+        struct feed* const feed = CONTAINER_OF(at, struct feed, by_age);
         fails |= !feed->unsettled && take_failure(feed);
     }
     return fails;

@@ -24,12 +24,12 @@ static bool counts(const struct feed* feed, const struct member* member) {
 
 static struct waits count_waits(const struct feed* feed, uint64_t now) {
     struct waits waits = {
-        .elapsed = earlier(now, later(feed->review_at, kOnTime)) - feed->reviewed_at,
+        .elapsed = min_u64(now, add_saturating(feed->review_at, kOnTime)) - feed->reviewed_at,
         .tolerated =
             kPassAfter +
             (is_crowd(feed) ? 2 * CROWD_ROUND_MS * MS + spread_of(audience_size(feed)) : 0)};
     if (feed->queued != 0 && feed->frames >= feed->limit) {
-        waits.blocked = earlier(waits.elapsed, now - feed->sent_at);
+        waits.blocked = min_u64(waits.elapsed, now - feed->sent_at);
     }
     for (size_t i = 0; i < feed->member_count; ++i) {
         const struct member* const member = &feed->members[i];
@@ -53,9 +53,9 @@ static uint64_t patience_with(const struct feed* feed,
     const bool is_blamed =
         member->limit <= feed->frames && 2 * waits->idle >= waits->pacing && !member->has_filled;
     const uint64_t blamed = is_blamed ? waits->blocked : 0;
-    member->blame = earlier(member->blame + blamed, waits->tolerated);
-    member->blame -= earlier(member->blame, RECOVERY * (waits->elapsed - blamed));
-    return waits->tolerated - earlier(latest(member->blame, feed->waited), waits->tolerated);
+    member->blame = min_u64(member->blame + blamed, waits->tolerated);
+    member->blame -= min_u64(member->blame, RECOVERY * (waits->elapsed - blamed));
+    return waits->tolerated - min_u64(max_u64(member->blame, feed->waited), waits->tolerated);
 }
 
 static void review_lead(const ph_core* core,
@@ -69,29 +69,29 @@ static void review_lead(const ph_core* core,
         member->lead = 0;
         member->has_filled &= feed->queued != 0;
     } else if (member->lead != 0 && !history_has_room(core, feed, member->frame)) {
-        member->lead = earlier(member->lead, lacks - earlier(lacks, window));
+        member->lead = min_u64(member->lead, lacks - min_u64(lacks, window));
         member->has_filled = true;
     } else if (member->lead == 0 && lacks >= window && feed->queued != 0 &&
                core->now >= member->narrow_until && waits->holding < waits->pacing &&
                waits->holding + waits->passed <= PASSED_MAX &&
                history_has_room(core, feed, member->frame)) {
         member->lead = patience == 0 ? PASSED : 0;
-        *next = earlier(*next, core->now + latest(patience, MS));
+        *next = min_u64(*next, core->now + max_u64(patience, MS));
     }
 }
 
 static void follow_member(struct feed* feed, struct member* member) {
     const unsigned allowed = window_for(feed, member);
-    feed->needed = earlier(feed->needed, member->frame);
-    member->limit = later(member->frame + allowed, member->lead);
+    feed->needed = min_u64(feed->needed, member->frame);
+    member->limit = add_saturating(member->frame + allowed, member->lead);
     member->idle_until = member->frame + allowed / 5;
     if (member->lead != PASSED) {
         feed->window =
-            feed->pacing++ == 0 ? member->window : (unsigned)earlier(feed->window, member->window);
+            feed->pacing++ == 0 ? member->window : (unsigned)min_u64(feed->window, member->window);
         feed->holding_back += member->limit <= feed->frames;
-        feed->allowed = (unsigned)earlier(feed->allowed, latest(allowed, 1));
-        feed->limit = earlier(feed->limit, member->limit);
-        feed->slowest = earlier(feed->slowest, member->frame + member->lead);
+        feed->allowed = (unsigned)min_u64(feed->allowed, max_u64(allowed, 1));
+        feed->limit = min_u64(feed->limit, member->limit);
+        feed->slowest = min_u64(feed->slowest, member->frame + member->lead);
     }
 }
 
@@ -99,7 +99,7 @@ static void size_crowd_window(struct feed* feed, unsigned confirmed, uint64_t no
     const bool is_quick = now < sent_frame(feed, feed->slowest - 1)->at + CROWD_ROUND_MS * MS +
                                     spread_of(audience_size(feed));
     const uint64_t next = is_quick ? feed->crowd_window + confirmed / 2 : feed->crowd_window / 2;
-    feed->crowd_window = (unsigned)latest(CROWD_WINDOW_MIN, earlier(next, feed->window));
+    feed->crowd_window = (unsigned)max_u64(CROWD_WINDOW_MIN, min_u64(next, feed->window));
 }
 
 uint64_t feed_review_pace(ph_core* core, struct feed* feed) {
@@ -116,11 +116,11 @@ uint64_t feed_review_pace(ph_core* core, struct feed* feed) {
             follow_member(feed, &feed->members[i]);
         }
     }
-    feed->allowed = (unsigned)earlier(feed->allowed, feed->window);
+    feed->allowed = (unsigned)min_u64(feed->allowed, feed->window);
     if (is_crowd(feed) && feed->queued != 0 && feed->slowest <= feed->frames &&
-        feed->slowest > latest(slowest, feed->first_frame)) {
+        feed->slowest > max_u64(slowest, feed->first_frame)) {
         size_crowd_window(
-            feed, (unsigned)earlier(feed->slowest - slowest, FEED_WINDOW_MAX), core->now);
+            feed, (unsigned)min_u64(feed->slowest - slowest, FEED_WINDOW_MAX), core->now);
     }
     history_reserve(core, feed);
     return next;
@@ -129,21 +129,21 @@ uint64_t feed_review_pace(ph_core* core, struct feed* feed) {
 void member_confirms(struct member* member, uint64_t frames) {
     const unsigned each =
         member->recovery == 0 ? 1 : 8; /* frames that make the window one larger */
-    member->growth += (unsigned)earlier(frames, FEED_WINDOW_MAX);
+    member->growth += (unsigned)min_u64(frames, FEED_WINDOW_MAX);
     member->window =
-        (unsigned)earlier(earlier(member->window + member->growth / each, FEED_WINDOW_MAX),
-                          latest(member->window, 2 * (uint64_t)member->room));
+        (unsigned)min_u64(min_u64(member->window + member->growth / each, FEED_WINDOW_MAX),
+                          max_u64(member->window, 2 * (uint64_t)member->room));
     member->growth %= each;
     if (member->lead != 0 && member->lead != PASSED) {
         /* The feed goes half as fast as the member, or that would get each frame twice for ever. */
-        member->lead -= earlier(member->lead, (frames + 1) / 2);
+        member->lead -= min_u64(member->lead, (frames + 1) / 2);
         /* It confirms repetitions a window at a time, so the others' waits are longer. */
-        member->debt -= earlier(member->debt, frames * 12 * TOLERATED_MS * MS / member->window);
+        member->debt -= min_u64(member->debt, frames * 12 * TOLERATED_MS * MS / member->window);
     }
 }
 
 void member_loses(const struct feed* feed, struct member* member) {
     member->window =
-        (unsigned)latest(FEED_WINDOW_MIN, earlier(member->window, member->room) * 7 / 10);
+        (unsigned)max_u64(FEED_WINDOW_MIN, min_u64(member->window, member->room) * 7 / 10);
     member->recovery = feed->unsent.position;
 }

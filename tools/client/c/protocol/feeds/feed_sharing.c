@@ -52,13 +52,13 @@ bool sharing_covers(const ph_core* core,
         return false;
     }
     const uint64_t backoff = (QUIET_MS * MS << frame->shared_rounds) / 2 - QUIET_MS * MS / 2;
-    return core->now <
-           latest(frame->shared_at, member->moved_at) + response_time(core, feed, member) + backoff;
+    return core->now < max_u64(frame->shared_at, member->moved_at) +
+                           response_time(core, feed, member) + backoff;
 }
 
 bool sharing_holds_back(const ph_core* core, const struct feed* feed) {
     if (feed->basic == 0 || !is_congested(core) ||
-        core->now >= earlier(feed->progress_at + LEAVE_BEHIND_MS * MS, feed->sent_at + kHoldMax)) {
+        core->now >= min_u64(feed->progress_at + LEAVE_BEHIND_MS * MS, feed->sent_at + kHoldMax)) {
         return false;
     }
     size_t waiting = 0;
@@ -85,10 +85,10 @@ static uint64_t await_list(ph_core* core, struct feed* feed, const struct member
     if (pacer_covers(core, &feed->paced)) {
         audience_retry_list(core, feed, response_time(core, feed, member));
     }
-    if (core->now >= latest(feed->listing_at, core->feeds.page_at) + kListWait) {
+    if (core->now >= max_u64(feed->listing_at, core->feeds.page_at) + kListWait) {
         return 0;
     }
-    return core->now + MS + earlier((core->now - feed->listing_at) / 8, QUIET_MS * MS);
+    return core->now + MS + min_u64((core->now - feed->listing_at) / 8, QUIET_MS * MS);
 }
 
 uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member) {

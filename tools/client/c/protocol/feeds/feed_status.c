@@ -79,7 +79,7 @@ void status_ask(ph_core* core,
                 unsigned size) {
     /* The status may overtake the last frames in a router. */
     const uint64_t top =
-        start_of_frame(feed, history_frame_since(feed, core->now + 1 - earlier(core->now, MS)));
+        start_of_frame(feed, history_frame_since(feed, core->now + 1 - min_u64(core->now, MS)));
     /* A new process with its id inherits its position, but must not inherit its losses. */
     const bool has_start = member->standing != UNHEARD && !member->is_placing &&
                            (member->wants_start || member->next >= floor_of(feed));

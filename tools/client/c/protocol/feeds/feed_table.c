@@ -6,7 +6,7 @@ struct feed* feed_to(const ph_core* core, const ph_id* capability) {
     const uint64_t hash = hash_id(capability, core->seed);
     for (struct entry* at = NULL;
          (at = table_find(&core->feeds.by_capability, hash, at)) != NULL;) {
-        struct feed* const feed = OWNER(at, struct feed, by_capability);
+        struct feed* const feed = CONTAINER_OF(at, struct feed, by_capability);
         if (same_id(&feed->to.id, capability)) {
             return feed;
         }
@@ -17,7 +17,7 @@ struct feed* feed_to(const ph_core* core, const ph_id* capability) {
 struct feed* feed_of(const ph_core* core, uint64_t message_id) {
     const uint64_t id = message_id >> NUMBER_BITS, hash = hash_add(core->seed, id);
     for (struct entry* at = NULL; (at = table_find(&core->feeds.by_id, hash, at)) != NULL;) {
-        struct feed* const feed = OWNER(at, struct feed, by_id);
+        struct feed* const feed = CONTAINER_OF(at, struct feed, by_id);
         if (feed->id == id) {
             return feed;
         }
@@ -31,6 +31,6 @@ void feed_set_unsettled(ph_core* core, struct feed* feed, bool unsettled) {
 }
 
 void feed_review_at(ph_core* core, struct feed* feed, uint64_t at) {
-    feed->review_at = earlier(feed->review_at, at);
+    feed->review_at = min_u64(feed->review_at, at);
     timer_set(&core->feeds.timers, &feed->timer, at);
 }

@@ -76,7 +76,7 @@ static struct feed* new_feed(ph_core* core, const ph_address* to) {
          at != &all->by_age && all->by_id.count >= FEEDS_MAX;
          at = next) {
         next = at->next;
-        struct feed* const idlest = OWNER(at, struct feed, by_age);
+        struct feed* const idlest = CONTAINER_OF(at, struct feed, by_age);
         if (idlest->unsettled && all->by_id.count < UNSETTLED_FEEDS_MAX) {
             break;
         }
@@ -146,7 +146,7 @@ ph_error feeds_send(ph_core* core, const struct outgoing* message) {
 bool feeds_are_full(const ph_core* core) {
     const struct feeds* const all = &core->feeds;
     return all->by_id.count >= UNSETTLED_FEEDS_MAX - FEEDS_MAX / 4 &&
-           OWNER(all->by_age.next, struct feed, by_age)->unsettled;
+           CONTAINER_OF(all->by_age.next, struct feed, by_age)->unsettled;
 }
 
 bool feeds_have_room(const ph_core* core, const ph_address* to) {
@@ -159,7 +159,7 @@ bool feeds_have_room(const ph_core* core, const ph_address* to) {
 void feeds_hurry(ph_core* core, uint64_t now) {
     const struct link* const all = &core->feeds.by_age;
     for (struct link* at = all->next; at != all; at = at->next) {
-        struct feed* const feed = OWNER(at, struct feed, by_age);
+        struct feed* const feed = CONTAINER_OF(at, struct feed, by_age);
         feed->flush_until = position_of(feed->messages);
         if (core->closing && outcome_may_lack_subscribers(feed, now)) {
             feed_set_unsettled(core, feed, true);
@@ -197,7 +197,7 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
     struct cut cut = {.until = NEVER,
                       .packs = known && core->now >= feed->packs_at,
                       .whole = known ? feed->size : core->deliveries.datagram_bytes,
-                      .pause_ms = (uint32_t)earlier(pause / MS, UINT32_MAX)};
+                      .pause_ms = (uint32_t)min_u64(pause / MS, UINT32_MAX)};
     /* A crowd reports at the end of a window, when the router has time to read. */
     ++feed->unmarked;
     const bool ends_window = feed->frames + 1 == feed->limit || feed->unmarked >= feed->window;
@@ -210,7 +210,7 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
         cut.flags |= core->pacer.turn_left == 0 && !is_crowd(feed) ? WANTS_REPORT : 0;
     }
     cut.flags |= may_exceed_old_limit(feed) || is_rate_limited(core) ? WANT_ERROR : 0;
-    feed->run = pause < kPause ? (unsigned)earlier(feed->run + 1, FEED_BURST) : 1;
+    feed->run = pause < kPause ? (unsigned)min_u64(feed->run + 1, FEED_BURST) : 1;
     feed->dense += pause < MS && feed->dense < DENSE_FRAMES ? 1 : 0;
     return history_send(core, feed, &cut);
 }
@@ -301,14 +301,15 @@ static void serve_feed(ph_core* core, struct feed* feed) {
     }
     core->deliveries.has_room |= (was_full && feed->queued <= ON_THE_WAY_MAX / 2) ||
                                  (were_full && all->queued <= ALL_ON_THE_WAY_MAX / 2);
-    const uint64_t next = earlier(earlier(send_at, feed->review_at), history_trim(core, feed));
+    const uint64_t next = min_u64(min_u64(send_at, feed->review_at), history_trim(core, feed));
     const bool is_idle = next == NEVER && !feed->unsettled && !feed->unconfirmed &&
                          !feed->listing && feed->queued == 0;
     if (is_idle && now >= feed->sent_at + kRelease) {
         release_feed(core, feed);
     } else {
-        timer_set(
-            &all->timers, &feed->timer, is_idle ? feed->sent_at + kRelease : latest(next, now + 1));
+        timer_set(&all->timers,
+                  &feed->timer,
+                  is_idle ? feed->sent_at + kRelease : max_u64(next, now + 1));
     }
 }
 
@@ -332,7 +333,7 @@ uint64_t feeds_due(ph_core* core) {
 
     audience_list_waiting(core);
     for (struct timer* timer; (timer = timers_take(&all->timers, core->now)) != NULL;) {
-        serve_feed(core, OWNER(timer, struct feed, timer));
+        serve_feed(core, CONTAINER_OF(timer, struct feed, timer));
     }
     core->deliveries.has_room |= all->were_full && !feeds_are_full(core);
     all->were_full = feeds_are_full(core);
@@ -342,7 +343,7 @@ uint64_t feeds_due(ph_core* core) {
 void feeds_end(ph_core* core) {
     struct feeds* const all = &core->feeds;
     while (!list_is_empty(&all->by_age)) {
-        struct feed* const feed = OWNER(all->by_age.next, struct feed, by_age);
+        struct feed* const feed = CONTAINER_OF(all->by_age.next, struct feed, by_age);
         feed->hurried = true;
         send_queued(core, feed);
         delete_feed(core, feed);

@@ -27,7 +27,7 @@ static inline bool is_rate_limited(const ph_core* core) {
 static inline uint64_t queueing_delay(const ph_core* core) {
     const struct feed_budget* const budget = &core->feeds.budget;
     return core->now < budget->status_delay_at + 5000 * MS
-               ? earlier(budget->query_delay, budget->status_delay)
+               ? min_u64(budget->query_delay, budget->status_delay)
                : 0;
 }
 

@@ -35,8 +35,8 @@ static bool read_division(struct piece* piece, size_t offset) {
         return false;
     }
     const size_t index = read16(value);
-    const size_t each = piece->each = index != 0 ? latest(1, offset / index) : frame->bytes;
-    return offset == index * each && frame->bytes == earlier(each, piece->total - offset) &&
+    const size_t each = piece->each = index != 0 ? max_u64(1, offset / index) : frame->bytes;
+    return offset == index * each && frame->bytes == min_u64(each, piece->total - offset) &&
            read16(value + 2) == (piece->total + each - 1) / each;
 }
 
@@ -45,7 +45,7 @@ static bool pieces_differ(const struct piece* a, const struct piece* b) {
     return a->total != 0 && b->total != 0 && number_at(a->start) == number_at(b->start) &&
            (a->total != b->total || a->each != b->each ||
             a->frame.conversation != b->frame.conversation ||
-            latest(a->at, b->at) - earlier(a->at, b->at) >= GIVE_UP_MS * MS);
+            max_u64(a->at, b->at) - min_u64(a->at, b->at) >= GIVE_UP_MS * MS);
 }
 
 bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now) {
@@ -115,10 +115,10 @@ static void begin_anew(ph_core* core, struct subscription* subscription) {
 
 /* Of the slowest long messages, the one whose sender holds most. */
 static struct subscription* heaviest_of(const struct link* by_step) {
-    struct subscription* heaviest = OWNER(by_step->next, struct subscription, by_step);
+    struct subscription* heaviest = CONTAINER_OF(by_step->next, struct subscription, by_step);
     struct link* at = by_step->next;
     for (unsigned i = 0; at != by_step && i < LOOKS_MAX; ++i, at = at->next) {
-        struct subscription* const each = OWNER(at, struct subscription, by_step);
+        struct subscription* const each = CONTAINER_OF(at, struct subscription, by_step);
         heaviest =
             share_exceeds(each->sender, heaviest->sender, FEED_LONG_BYTES, 1) ? each : heaviest;
     }
@@ -133,7 +133,7 @@ static bool find_long_room(ph_core* core, const struct subscription* subscriptio
         struct subscription* loser = heaviest_of(&all->by_step);
         core->shares.contended = true;
         if (!share_exceeds(loser->sender, subscription->sender, FEED_LONG_BYTES, bytes + 1)) {
-            loser = OWNER(all->by_step.next, struct subscription, by_step);
+            loser = CONTAINER_OF(all->by_step.next, struct subscription, by_step);
             if (subscription->was_slow || core->now < loser->step_at + kTrickle) {
                 return false;
             }
@@ -258,7 +258,7 @@ static size_t size_of_piece(const struct piece* piece) {
 }
 
 static struct piece* last_held(const struct subscription* subscription) {
-    return OWNER(subscription->held.previous, struct piece, link);
+    return CONTAINER_OF(subscription->held.previous, struct piece, link);
 }
 
 static void drop_piece(ph_core* core, struct subscription* subscription, struct piece* piece) {
@@ -292,10 +292,11 @@ static void hold(ph_core* core, struct subscription* subscription, const struct 
     }
     struct link* before = subscription->held.previous;
     while (before != &subscription->held &&
-           OWNER(before, struct piece, link)->start > piece->start) {
+           CONTAINER_OF(before, struct piece, link)->start > piece->start) {
         before = before->previous;
     }
-    if (before != &subscription->held && OWNER(before, struct piece, link)->end >= piece->end) {
+    if (before != &subscription->held &&
+        CONTAINER_OF(before, struct piece, link)->end >= piece->end) {
         return;
     }
     struct piece* const held = malloc(size_of_piece(piece));
@@ -317,7 +318,8 @@ static void hold(ph_core* core, struct subscription* subscription, const struct 
 }
 
 static void drop_first(ph_core* core, struct subscription* subscription) {
-    drop_piece(core, subscription, OWNER(list_take(&subscription->held), struct piece, link));
+    drop_piece(
+        core, subscription, CONTAINER_OF(list_take(&subscription->held), struct piece, link));
 }
 
 static void drop_other_divisions(ph_core* core,
@@ -325,8 +327,8 @@ static void drop_other_divisions(ph_core* core,
                                  const struct piece* piece) {
     for (struct link *at = subscription->held.next, *next; at != &subscription->held; at = next) {
         next = at->next;
-        if (pieces_differ(OWNER(at, struct piece, link), piece)) {
-            drop_piece(core, subscription, OWNER(at, struct piece, link));
+        if (pieces_differ(CONTAINER_OF(at, struct piece, link), piece)) {
+            drop_piece(core, subscription, CONTAINER_OF(at, struct piece, link));
         }
     }
 }
@@ -361,7 +363,7 @@ void subscription_release(ph_core* core, struct subscription* subscription) {
         } else if (subscription->next < subscription->floor) {
             miss_until(core,
                        subscription,
-                       earlier(subscription->floor, piece != NULL ? piece->start : NEVER));
+                       min_u64(subscription->floor, piece != NULL ? piece->start : NEVER));
         } else {
             break;
         }
@@ -396,14 +398,14 @@ uint8_t* subscription_gaps(const struct subscription* subscription,
     const uint8_t* const end = at + (size_t)FEED_GAPS_MAX * GAP_BYTES;
     uint64_t covered = subscription->next;
     for (const struct link* each = held->next; each != held && at < end; each = each->next) {
-        const struct piece* const piece = OWNER(each, struct piece, link);
+        const struct piece* const piece = CONTAINER_OF(each, struct piece, link);
         if (piece->start > covered && piece->at > known_by) {
             return at; /* the publisher repairs gaps in order */
         }
         if (piece->start > covered) {
             at = write64(write64(at, covered), piece->start);
         }
-        covered = latest(covered, piece->end);
+        covered = max_u64(covered, piece->end);
     }
     return at < end && covered < subscription->top
                ? write64(write64(at, covered), subscription->top)
@@ -416,11 +418,11 @@ uint64_t subscription_next_gap_at(const struct subscription* subscription,
     const struct link* const held = &subscription->held;
     uint64_t covered = subscription->next;
     for (const struct link* each = held->next; each != held && window != 0; each = each->next) {
-        const struct piece* const piece = OWNER(each, struct piece, link);
+        const struct piece* const piece = CONTAINER_OF(each, struct piece, link);
         if (piece->start > covered && piece->at + window > now) {
             return piece->at + window;
         }
-        covered = latest(covered, piece->end);
+        covered = max_u64(covered, piece->end);
     }
     return NEVER;
 }

@@ -8,8 +8,8 @@ static struct publisher* publisher_find(const ph_core* core, const ph_id* id) {
     const uint64_t hash = hash_id(id, core->seed);
     for (struct entry* at = NULL;
          (at = table_find(&core->subscriptions.publishers, hash, at)) != NULL;) {
-        if (same_id(&OWNER(at, struct publisher, entry)->id, id)) {
-            return OWNER(at, struct publisher, entry);
+        if (same_id(&CONTAINER_OF(at, struct publisher, entry)->id, id)) {
+            return CONTAINER_OF(at, struct publisher, entry);
         }
     }
     return NULL;
@@ -75,10 +75,11 @@ struct subscription* stock_loser(const ph_core* core, enum feed_stock kind, size
     for (unsigned rank = STOCK_RANKS; rank-- > 0;) {
         if (!list_is_empty(&ranks[rank])) {
             const struct stock_share* const share =
-                OWNER(ranks[rank].next, struct stock_share, link);
+                CONTAINER_OF(ranks[rank].next, struct stock_share, link);
             struct stock_part* const part =
-                OWNER(share->subscriptions.next, struct stock_part, link);
-            return share->amount > beyond ? OWNER(part - kind, struct subscription, uses) : NULL;
+                CONTAINER_OF(share->subscriptions.next, struct stock_part, link);
+            return share->amount > beyond ? CONTAINER_OF(part - kind, struct subscription, uses)
+                                          : NULL;
         }
     }
     return NULL;

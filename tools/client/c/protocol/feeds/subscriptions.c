@@ -38,7 +38,7 @@ static bool is_offered(const ph_core* core, const char* name) {
 
 /* What it has received in a released feed must not count as missed if that feed continues. */
 static uint64_t subscription_age(const ph_core* core, const struct subscription* subscription) {
-    return earlier(offers_age(&core->offers, subscription->to.capability, core->now),
+    return min_u64(offers_age(&core->offers, subscription->to.capability, core->now),
                    core->now - core->subscriptions.released_at);
 }
 
@@ -57,13 +57,13 @@ static void note_reordering(const ph_core* core,
     const struct link* const held = &subscription->held;
     uint64_t overtaken_at = NEVER;
     for (const struct link* at = held->previous;
-         at != held && OWNER(at, struct piece, link)->start > piece->start;
+         at != held && CONTAINER_OF(at, struct piece, link)->start > piece->start;
          at = at->previous) {
-        overtaken_at = earlier(overtaken_at, OWNER(at, struct piece, link)->at);
+        overtaken_at = min_u64(overtaken_at, CONTAINER_OF(at, struct piece, link)->at);
     }
     if (overtaken_at != NEVER && piece->end > subscription->next) {
-        const uint64_t late = earlier((core->now - overtaken_at) * 5 / 4 + MS, kReorderingMax);
-        publisher->reordering = latest(reordering_window(core, publisher), late);
+        const uint64_t late = min_u64((core->now - overtaken_at) * 5 / 4 + MS, kReorderingMax);
+        publisher->reordering = max_u64(reordering_window(core, publisher), late);
         publisher->reordered_at = core->now;
     }
 }
@@ -71,7 +71,7 @@ static void note_reordering(const ph_core* core,
 /* --- reports --- */
 
 static void report_within(struct subscription* subscription, uint64_t at) {
-    subscription->report_at = earlier(subscription->report_at, at);
+    subscription->report_at = min_u64(subscription->report_at, at);
 }
 
 /* A large audience backs off, or its reminders would displace the repairs at a busy router.
@@ -82,14 +82,14 @@ static uint64_t reminder_interval(const ph_core* core, const struct subscription
         core->now < lost_at + kLossyFor) {
         return kReminderMax;
     }
-    const uint64_t most = earlier(subscription->audience * kReminderPerSubscriber, kReminderMax);
-    return latest(kLazy, earlier(kLazy * subscription->unanswered, most));
+    const uint64_t most = min_u64(subscription->audience * kReminderPerSubscriber, kReminderMax);
+    return max_u64(kLazy, min_u64(kLazy * subscription->unanswered, most));
 }
 
 static void report_lazily(ph_core* core, struct subscription* subscription) {
     const uint64_t interval = reminder_interval(core, subscription);
     if (subscription->report_at >
-        core->now + latest(2 * interval, spread_of(subscription->audience))) {
+        core->now + max_u64(2 * interval, spread_of(subscription->audience))) {
         report_within(subscription, core->now + interval + share_of(core, interval));
     }
 }
@@ -111,7 +111,7 @@ static unsigned count_bursts(struct bursts* bursts, uint64_t now) {
         bursts->count[0] = 0;
         bursts->period = period;
     }
-    return (unsigned)latest(1, latest(bursts->count[0], bursts->count[1]));
+    return (unsigned)max_u64(1, max_u64(bursts->count[0], bursts->count[1]));
 }
 
 /* The senders of bursts share the socket, and the feeds of a sender share its part. */
@@ -128,10 +128,10 @@ static void note_burst(ph_core* core, struct subscription* subscription) {
 /* A program with sockets of its own has not said how much they hold. */
 static unsigned room_for_one(ph_core* core, struct publisher* publisher) {
     const unsigned socket = core->deliveries.burst_frames;
-    const uint64_t all = socket != 0 ? earlier(socket / 3 * 2, ROOM_MAX) : ROOM_FRAMES;
-    return (unsigned)latest(ROOM_MIN,
-                            all / count_bursts(&core->subscriptions.senders, core->now) /
-                                count_bursts(&publisher->feeds, core->now));
+    const uint64_t all = socket != 0 ? min_u64(socket / 3 * 2, ROOM_MAX) : ROOM_FRAMES;
+    return (unsigned)max_u64(ROOM_MIN,
+                             all / count_bursts(&core->subscriptions.senders, core->now) /
+                                 count_bursts(&publisher->feeds, core->now));
 }
 
 static void send_report(ph_core* core, struct subscription* subscription) {
@@ -144,7 +144,7 @@ static void send_report(ph_core* core, struct subscription* subscription) {
     const uint64_t earliest = first != NULL ? first->start : NEVER;
     uint8_t* at = write64(tlvs + 3, subscription->placed ? subscription->next : earliest);
     at = write16(at, subscription->full ? 0 : (uint16_t)room);
-    at = write32(at, (uint32_t)earlier(age / MS + 1, UINT32_MAX));
+    at = write32(at, (uint32_t)min_u64(age / MS + 1, UINT32_MAX));
     at = write16(write32(at, subscription->stamp), (uint16_t)subscription->longest);
     const uint64_t window = reordering_window(core, subscription->publisher);
     at = placed ? subscription_gaps(subscription, core->now - window, at) : at;
@@ -166,7 +166,7 @@ static void send_report(ph_core* core, struct subscription* subscription) {
 
 static void place(struct subscription* subscription, uint64_t position) {
     subscription->placed = true;
-    subscription->next = latest(subscription->next, next_message_at(position));
+    subscription->next = max_u64(subscription->next, next_message_at(position));
 }
 
 /* Waits no longer for what is missing before a position. */
@@ -177,7 +177,7 @@ static void give_up_before(ph_core* core, struct subscription* subscription, uin
         place(subscription, first != NULL ? first->start : subscription->top);
         subscription->guessed_start = is_new ? subscription->next : 0;
     }
-    subscription->floor = latest(subscription->floor, position);
+    subscription->floor = max_u64(subscription->floor, position);
     subscription_release(core, subscription);
 }
 
@@ -206,7 +206,7 @@ static struct subscription* new_subscription(ph_core* core,
         return NULL;
     }
     if (all->table.count >= SUBSCRIPTIONS_MAX) {
-        struct subscription* loser = OWNER(all->by_age.next, struct subscription, by_age);
+        struct subscription* loser = CONTAINER_OF(all->by_age.next, struct subscription, by_age);
         if (core->now < loser->heard_at + kIdleFeed) {
             loser = stock_loser(core, FEED_PLACES, 0);
         }
@@ -239,7 +239,7 @@ static struct subscription* subscription_for(ph_core* core,
     const uint64_t id = frame->number >> NUMBER_BITS;
     const uint64_t hash = hash_add(hash_id(&frame->from, core->seed), id);
     for (struct entry* at = NULL; (at = table_find(&all->table, hash, at)) != NULL;) {
-        struct subscription* const known = OWNER(at, struct subscription, entry);
+        struct subscription* const known = CONTAINER_OF(at, struct subscription, entry);
         if (known->id == id && same_id(&known->publisher->id, &frame->from)) {
             /* Policies have judged the frame by its name. */
             const bool same = length == strlen(known->to.capability) &&
@@ -269,11 +269,11 @@ static void take_status(ph_core* core, struct subscription* subscription, const 
     }
     subscription->guessed_start = begin <= last ? 0 : subscription->guessed_start;
     if (!subscription->left) {
-        subscription->floor = latest(subscription->floor, earlier(read64(status + 8), last));
-        subscription->top = latest(subscription->top, earlier(read64(status + 16), last));
+        subscription->floor = max_u64(subscription->floor, min_u64(read64(status + 8), last));
+        subscription->top = max_u64(subscription->top, min_u64(read64(status + 16), last));
     }
     subscription->stamp = read32(status + 24);
-    subscription->longest = (unsigned)latest(subscription->longest, read16(status + 28));
+    subscription->longest = (unsigned)max_u64(subscription->longest, read16(status + 28));
     subscription->unanswered = 0;
     if (subscription->stamp != 0) { /* else the sender has ended */
         const bool has_gap = subscription->placed && subscription->next < subscription->top;
@@ -295,11 +295,11 @@ static void take_frame(ph_core* core,
             place(subscription, piece->start);
         }
         report_soon(core, subscription, now);
-    } else if (piece->start > latest(subscription->top, subscription->next)) {
+    } else if (piece->start > max_u64(subscription->top, subscription->next)) {
         note_frame_loss(core);
         report_soon(core,
                     subscription,
-                    now + latest(kReordering, reordering_window(core, subscription->publisher)));
+                    now + max_u64(kReordering, reordering_window(core, subscription->publisher)));
     } else if (pacing != NULL && piece->start < subscription->top) { /* only a first copy has it */
         note_reordering(core, subscription, piece);
     }
@@ -308,10 +308,10 @@ static void take_frame(ph_core* core,
         report_soon(core, subscription, now);
     }
     const uint64_t next = subscription->next;
-    subscription->top = latest(subscription->top, piece->end);
+    subscription->top = max_u64(subscription->top, piece->end);
     if (subscription->left) {
         place(subscription, subscription->placed ? 0 : piece->start);
-        subscription->floor = latest(subscription->floor, piece->start);
+        subscription->floor = max_u64(subscription->floor, piece->start);
     }
     subscription_take(core, subscription, piece);
     subscription->unanswered = subscription->next != next ? 0 : subscription->unanswered;
@@ -338,7 +338,7 @@ static void set_timer(ph_core* core, struct subscription* subscription) {
                                                          : NEVER;
     timer_set(&core->subscriptions.timers,
               &subscription->timer,
-              earlier(subscription->report_at, look_at));
+              min_u64(subscription->report_at, look_at));
 }
 
 bool subscriptions_frame(ph_core* core, const struct frame* frame) {
@@ -397,7 +397,7 @@ static bool is_publisher_silent(const struct subscription* subscription, uint64_
     const struct link* const last =
         subscription->publisher->has[FEED_PLACES].subscriptions.previous;
     const struct subscription* const newest =
-        OWNER(last, struct subscription, uses[FEED_PLACES].link);
+        CONTAINER_OF(last, struct subscription, uses[FEED_PLACES].link);
     return newest == subscription || newest->heard_at < since;
 }
 
@@ -407,7 +407,7 @@ static void count_reminder(ph_core* core, struct subscription* subscription) {
     subscription->silent_reminders = is_silent ? subscription->silent_reminders + 1 : 0;
     subscription->reminded_at = core->now;
     if (++subscription->unanswered > REMINDERS_WHILE_ALIVE_MAX ||
-        earlier(subscription->unanswered, subscription->silent_reminders) > REMINDERS_MAX) {
+        min_u64(subscription->unanswered, subscription->silent_reminders) > REMINDERS_MAX) {
         subscription->unanswered = 0;
         give_up_before(core, subscription, next_message_at(subscription->top));
     }
@@ -444,7 +444,7 @@ static uint64_t release_idle(ph_core* core) {
         core->subscriptions.isolated_at = core->now;
     }
     while (!list_is_empty(all)) {
-        struct subscription* const idlest = OWNER(all->next, struct subscription, by_age);
+        struct subscription* const idlest = CONTAINER_OF(all->next, struct subscription, by_age);
         const ph_id publisher = idlest->publisher->id;
         const uint64_t release_at = idlest->heard_at + kRelease;
         if (core->now < release_at) {
@@ -466,17 +466,17 @@ static uint64_t release_idle(ph_core* core) {
 uint64_t subscriptions_due(ph_core* core) {
     struct timers* const timers = &core->subscriptions.timers;
     for (struct timer* timer; (timer = timers_take(timers, core->now)) != NULL;) {
-        serve_subscription(core, OWNER(timer, struct subscription, timer));
+        serve_subscription(core, CONTAINER_OF(timer, struct subscription, timer));
     }
     const uint64_t release_at = release_idle(core);
-    return earlier(release_at, timers_first_at(timers));
+    return min_u64(release_at, timers_first_at(timers));
 }
 
 void subscriptions_end(ph_core* core) {
     struct subscriptions* const all = &core->subscriptions;
     while (!list_is_empty(&all->by_age)) {
         struct subscription* const subscription =
-            OWNER(all->by_age.next, struct subscription, by_age);
+            CONTAINER_OF(all->by_age.next, struct subscription, by_age);
         give_up_before(core, subscription, next_message_at(subscription->top));
         if (core->now < subscription->heard_at + LEAVE_BEHIND_MS * MS) {
             subscription->left = true;

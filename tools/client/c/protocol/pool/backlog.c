@@ -26,7 +26,7 @@ static bool is_unstarted(const ph_core* core, const struct job* job) {
         return false;
     }
     for (const struct link* at = job->order->jobs.next; at != &job->in_order; at = at->next) {
-        if (is_wanted(OWNER(at, struct job, in_order), core->now)) {
+        if (is_wanted(CONTAINER_OF(at, struct job, in_order), core->now)) {
             return true;
         }
     }
@@ -73,9 +73,9 @@ static uint8_t recall(ph_core* core, struct job* job, const struct frame* probe)
         } else if (job->order->is_handed_over || handover_has_successor(core, name, &probe->from)) {
             job->order->is_handed_over = true;
             for (struct link* at = &job->in_order;
-                 at != &job->order->jobs && !was_recalled(OWNER(at, struct job, in_order));
+                 at != &job->order->jobs && !was_recalled(CONTAINER_OF(at, struct job, in_order));
                  at = at->next) {
-                give_back(core, OWNER(at, struct job, in_order));
+                give_back(core, CONTAINER_OF(at, struct job, in_order));
             }
         } else {
             return 0;
@@ -93,7 +93,7 @@ static void confirm_recall(ph_core* core, struct job* job) {
         return;
     }
     while (job->order != NULL && job->in_order.next != &job->order->jobs) {
-        job_set_stage(core, OWNER(job->in_order.next, struct job, in_order), JOB_MOVED);
+        job_set_stage(core, CONTAINER_OF(job->in_order.next, struct job, in_order), JOB_MOVED);
     }
     job_set_stage(core, job, JOB_MOVED);
 }
@@ -121,7 +121,7 @@ void backlog_probed(ph_core* core,
 /* Whether an earlier turn has neither started nor been recalled. */
 static bool follows_unstarted_turn(const ph_core* core, const struct job* turn) {
     for (const struct link* at = turn->order->jobs.next; at != &turn->in_order; at = at->next) {
-        const struct job* const job = OWNER(at, struct job, in_order);
+        const struct job* const job = CONTAINER_OF(at, struct job, in_order);
         if (is_wanted(job, core->now) && (job->stage == JOB_QUEUED || is_unstarted(core, job))) {
             return true;
         }
@@ -133,7 +133,7 @@ void backlog_close(ph_core* core) {
     const struct link* const jobs = &core->arrivals.jobs_by_age;
     for (struct link *at = jobs->next, *next; core->backlog.unconfirmed != 0 && at != jobs;
          at = next) {
-        struct job* const job = OWNER(at, struct job, by_age);
+        struct job* const job = CONTAINER_OF(at, struct job, by_age);
         next = at->next;
         if (job->stage == JOB_RECALLED && job->order != NULL && follows_unstarted_turn(core, job)) {
             job_forget(core, job); /* its caller retries both, in order, once this agent is gone */
@@ -160,9 +160,9 @@ uint64_t backlog_moves_until(const ph_core* core) {
         core->now < all->selected_at + kSelected) {
         return all->selected_at + kSelected;
     }
-    const uint64_t until = latest(
-        latest(all->unconfirmed != 0 ? all->recalled_at + kLinger : 0,
-               core->closing ? 0 : core->handover.retries_until),
+    const uint64_t until = max_u64(
+        max_u64(all->unconfirmed != 0 ? all->recalled_at + kLinger : 0,
+                core->closing ? 0 : core->handover.retries_until),
         core->handover.is_active && all->jobs != 0 ? core->handover.begun_at + kHandoverStart : 0);
     return core->now < until ? until : 0;
 }
@@ -175,23 +175,23 @@ static void drop_expired(ph_core* core, struct sender* caller) {
     for (unsigned account = 0; account < ACCOUNTS; ++account) {
         const struct link* const jobs = &queue->jobs[account];
         for (struct link *at = jobs->next, *next; at != jobs; at = next, pause += kSweepPerJob) {
-            struct job* const job = OWNER(at, struct job, in_stage);
+            struct job* const job = CONTAINER_OF(at, struct job, in_stage);
             next = at->next;
             if (is_wanted(job, core->now)) {
-                first = earlier(first, job->deadline);
+                first = min_u64(first, job->deadline);
             } else {
                 job_cancel(core, job);
             }
         }
     }
-    queue->sweep_at = latest(first, core->now + pause);
+    queue->sweep_at = max_u64(first, core->now + pause);
 }
 
 static bool has_news_for(const ph_core* core, const struct sender* caller) {
     const struct caller_queue* const queue = &caller->queue;
     return !list_is_empty(&caller->unanswered) &&
-           (latest(queue_status(core, caller), NONE_QUEUED) !=
-                latest(queue->told_status, NONE_QUEUED) ||
+           (max_u64(queue_status(core, caller), NONE_QUEUED) !=
+                max_u64(queue->told_status, NONE_QUEUED) ||
             (queue_flags(core) != queue->told_flags &&
              (core->handover.is_active || queue->told_status > NONE_QUEUED)));
 }
@@ -201,9 +201,10 @@ static void tell_callers(ph_core* core) {
     all->needs_look = all->has_news = false;
     unsigned notices = 0;
     for (struct link* at = core->callers.all.next; at != &core->callers.all; at = at->next) {
-        struct sender* const caller = OWNER(at, struct sender, calling);
+        struct sender* const caller = CONTAINER_OF(at, struct sender, calling);
         if (has_news_for(core, caller) && ++notices <= NOTICES_PER_LOOK) {
-            const struct job* const oldest = OWNER(caller->unanswered.next, struct job, unanswered);
+            const struct job* const oldest =
+                CONTAINER_OF(caller->unanswered.next, struct job, unanswered);
             const struct frame notice = ack_frame_for(core, path_of(caller), oldest->priority);
             output_frame(core, &notice);
         }
@@ -217,7 +218,7 @@ static void look(ph_core* core) {
     const bool has_free_slot = slots_count_free(core) != 0;
     all->moves_fast = all->started * MS >= core->now - all->looked_at;
     for (struct link* at = core->callers.all.next; at != &core->callers.all; at = at->next) {
-        struct sender* const caller = OWNER(at, struct sender, calling);
+        struct sender* const caller = CONTAINER_OF(at, struct sender, calling);
         if (core->now >= caller->queue.sweep_at) {
             drop_expired(core, caller);
         }
@@ -246,6 +247,6 @@ uint64_t backlog_due(ph_core* core) {
     } else if (all->has_news && core->now >= all->told_at + kNoticeGap) {
         tell_callers(core);
     }
-    return earlier(earlier(next, all->looked_at + kLook),
+    return min_u64(min_u64(next, all->looked_at + kLook),
                    all->has_news ? all->told_at + kNoticeGap : NEVER);
 }

@@ -13,7 +13,8 @@ static const uint64_t kLasts = 1000 * MS, kLastsWithoutRetries = 5 * MS;
 
 static struct path* newest_free_provider(struct pool* pool) {
     while (!list_is_empty(&pool->free_providers)) {
-        struct path* const peer = OWNER(pool->free_providers.next, struct path, free_slots.link);
+        struct path* const peer =
+            CONTAINER_OF(pool->free_providers.next, struct path, free_slots.link);
         if (peer->free_slots.count != 0 && !peer->gone && peer->code == PH_OK) {
             return peer;
         }

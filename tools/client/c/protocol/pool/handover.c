@@ -17,8 +17,8 @@ static const uint64_t kUnused = 2000 * MS; /* longer than a caller's backoff */
 static struct successors* find(const struct handover* handover, const ph_id* capability) {
     const struct link* const all = &handover->capabilities;
     for (struct link* at = all->next; at != all; at = at->next) {
-        if (same_id(&OWNER(at, struct successors, link)->capability.id, capability)) {
-            return OWNER(at, struct successors, link);
+        if (same_id(&CONTAINER_OF(at, struct successors, link)->capability.id, capability)) {
+            return CONTAINER_OF(at, struct successors, link);
         }
     }
     return NULL;
@@ -82,7 +82,7 @@ bool handover_must_wait(const ph_core* core,
                         const struct order* order,
                         const struct job* until) {
     for (const struct link* at = order->jobs.next; at != &order->jobs; at = at->next) {
-        const struct job* const job = OWNER(at, struct job, in_order);
+        const struct job* const job = CONTAINER_OF(at, struct job, in_order);
         if (job == until) {
             break;
         }
@@ -146,7 +146,7 @@ uint64_t handover_due(ph_core* core) {
     const struct link* const all = &core->handover.capabilities;
     uint64_t first = NEVER;
     for (struct link *at = all->next, *next; at != all && !core->ended; at = next) {
-        struct successors* const each = OWNER(at, struct successors, link);
+        struct successors* const each = CONTAINER_OF(at, struct successors, link);
         next = at->next;
         if (core->now >= each->list_at && core->now >= each->used_at + kUnused) {
             list_remove(at);
@@ -158,13 +158,13 @@ uint64_t handover_due(ph_core* core) {
             each->list_at = core->now + kListTimeout + kListAgain;
             query_new(core, FOR_HANDOVER, &each->capability, core->now + kListTimeout);
         }
-        first = earlier(first, each->list_at);
+        first = min_u64(first, each->list_at);
     }
     return first;
 }
 
 void handover_close(ph_core* core) {
     for (struct link* at; (at = list_take(&core->handover.capabilities)) != NULL;) {
-        free(OWNER(at, struct successors, link));
+        free(CONTAINER_OF(at, struct successors, link));
     }
 }

@@ -24,7 +24,7 @@ void queue_timeout_hold(ph_core* core, struct job* job, bool is_held) {
     list_remove(&job->in_stage);
     if (is_held) {
         list_append(&state->held, &job->in_stage);
-        state->sweep_at = earlier(state->sweep_at, later(job->came_at, state->limit));
+        state->sweep_at = min_u64(state->sweep_at, add_saturating(job->came_at, state->limit));
     }
 }
 
@@ -32,7 +32,7 @@ void queue_timeout_hold(ph_core* core, struct job* job, bool is_held) {
 static uint64_t reject_if_due(ph_core* core, struct job* job) {
     static const ph_header kHeaders[] = {
         {PH_CODE_HEADER, "overloaded"}, {PH_UNBEGUN_HEADER, ""}, {0}};
-    const uint64_t due_at = later(job->came_at, core->queue_timeout.limit);
+    const uint64_t due_at = add_saturating(job->came_at, core->queue_timeout.limit);
     if (core->now < due_at) {
         return due_at;
     }
@@ -46,30 +46,31 @@ static uint64_t reject_if_due(ph_core* core, struct job* job) {
 
 static void sweep(ph_core* core) {
     struct queue_timeout* const state = &core->queue_timeout;
-    uint64_t first = later(core->now, state->limit), gap = kSweepGap;
+    uint64_t first = add_saturating(core->now, state->limit), gap = kSweepGap;
     for (struct link* at = core->callers.all.next; at != &core->callers.all; at = at->next) {
         for (unsigned account = 0; account < ACCOUNTS; ++account) {
-            const struct link* const jobs = &OWNER(at, struct sender, calling)->queue.jobs[account];
+            const struct link* const jobs =
+                &CONTAINER_OF(at, struct sender, calling)->queue.jobs[account];
             uint64_t due_at = NEVER;
             for (struct link *each = jobs->next, *next; each != jobs && due_at == NEVER;
                  each = next) {
                 next = each->next;
-                due_at = reject_if_due(core, OWNER(each, struct job, in_stage));
+                due_at = reject_if_due(core, CONTAINER_OF(each, struct job, in_stage));
             }
-            first = earlier(first, due_at);
+            first = min_u64(first, due_at);
         }
         gap += kSweepPerItem;
     }
     for (struct link *at = state->held.next, *next; at != &state->held; at = next) {
         next = at->next;
-        const uint64_t due_at = reject_if_due(core, OWNER(at, struct job, in_stage));
+        const uint64_t due_at = reject_if_due(core, CONTAINER_OF(at, struct job, in_stage));
         if (due_at == NEVER) {
             list_remove(at);
         }
-        first = earlier(first, due_at);
+        first = min_u64(first, due_at);
         gap += kSweepPerItem;
     }
-    state->sweep_at = latest(first, core->now + gap);
+    state->sweep_at = max_u64(first, core->now + gap);
 }
 
 static void advise(ph_core* core) {

@@ -30,7 +30,7 @@ static void send_signal(ph_core* core, const struct delivery* request, enum sign
 static void send_recall(ph_core* core, struct recall* recall) {
     send_signal(core, recall->request, RECALL);
     recall->wait =
-        latest(path_timeout(core, recall->request->path), earlier(2 * recall->wait, kWaitMax));
+        max_u64(path_timeout(core, recall->request->path), min_u64(2 * recall->wait, kWaitMax));
     recall->send_at = core->now + jitter(core, recall->wait);
 }
 
@@ -97,7 +97,7 @@ uint64_t recalls_due(ph_core* core) {
     if (list_is_empty(&all->recalls)) {
         return NEVER;
     }
-    const uint64_t due_at = latest(all->recalls_at, core->deliveries.paused_until);
+    const uint64_t due_at = max_u64(all->recalls_at, core->deliveries.paused_until);
     if (core->now < due_at) {
         return due_at;
     }
@@ -108,7 +108,7 @@ uint64_t recalls_due(ph_core* core) {
          ++looks) {
         at = all->recalls.next;
         list_append(&all->recalls, at);
-        struct recall* const recall = OWNER(at, struct recall, link);
+        struct recall* const recall = CONTAINER_OF(at, struct recall, link);
         /* While the provider is silent, the pings find out when it is back. */
         if (core->now >= recall->send_at && is_being_recalled(recall->request) &&
             is_responsive(core, recall->request->path) && !core->out.blocked) {

@@ -39,7 +39,7 @@ static void enter_pool(ph_core* core, struct delivery* request, bool is_oldest) 
 }
 
 static void note_upload(ph_core* core, const struct delivery* upload, uint64_t until) {
-    core->moves.uploading_until = latest(core->moves.uploading_until, until);
+    core->moves.uploading_until = max_u64(core->moves.uploading_until, until);
     core->moves.upload_bytes = upload->bytes;
 }
 
@@ -54,7 +54,7 @@ void pool_upload_progressed(ph_core* core, const struct delivery* upload) {
  * them by as much as it gains. A draining provider may not run the request at all. */
 static bool would_delay_uploads(const ph_core* core, const struct delivery* request) {
     return core->now < core->moves.uploading_until && request->fragments.count > 1 &&
-           request->bytes >= earlier(core->moves.upload_bytes / 8, LARGE_BYTES) &&
+           request->bytes >= min_u64(core->moves.upload_bytes / 8, LARGE_BYTES) &&
            (request->path->queue.flags & IS_DRAINING) == 0;
 }
 
@@ -68,7 +68,7 @@ static struct delivery* reachable_in_time(const ph_core* core, struct delivery* 
     for (struct link* at = oldest->path->deliveries.previous;
          core->now < oldest->path->queue.recalls_late_until && at != &oldest->route.in_path;
          at = at->previous) {
-        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
+        struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         if (is_listed(&each->mobility.in_pool) && pool_of(each) == pool_of(oldest) &&
             can_recall(core, each) && is_behind_head(each)) {
             return each;
@@ -81,10 +81,10 @@ static struct delivery* reachable_in_time(const ph_core* core, struct delivery* 
  * later as the head of its queue. */
 struct delivery* pool_next_request(const ph_core* core, struct pool* pool) {
     if (!list_is_empty(&pool->last_retries)) {
-        return OWNER(pool->last_retries.next, struct delivery, mobility.in_pool);
+        return CONTAINER_OF(pool->last_retries.next, struct delivery, mobility.in_pool);
     }
     for (struct link *at = pool->requests.next, *next; at != &pool->requests; at = next) {
-        struct delivery* const request = OWNER(at, struct delivery, mobility.in_pool);
+        struct delivery* const request = CONTAINER_OF(at, struct delivery, mobility.in_pool);
         next = at->next;
         if (request->state != IN_HAND) {
             continue;
@@ -111,7 +111,7 @@ static void recall_turn(ph_core* core, struct delivery* request) {
 
 void pool_accepted(ph_core* core, struct delivery* request) {
     struct remote_queue* const queue = &request->path->queue;
-    request->mobility.accepted_at = queue->accepted_at = latest(core->now, queue->accepted_at + 1);
+    request->mobility.accepted_at = queue->accepted_at = max_u64(core->now, queue->accepted_at + 1);
     free_slot_note_use(request, request->path);
     enter_pool(core, request, false);
     if ((queue->flags & HANDS_OVER) != 0) {
@@ -123,7 +123,7 @@ void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame)
     struct remote_queue* const queue = &peer->queue;
     if ((frame->flags & ~queue->flags & HANDS_OVER) != 0) {
         for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-            recall_turn(core, OWNER(at, struct delivery, route.in_path));
+            recall_turn(core, CONTAINER_OF(at, struct delivery, route.in_path));
         }
     }
     queue->flags = frame->flags & (IS_DRAINING | HANDS_OVER);
@@ -136,7 +136,7 @@ struct pool* pool_take_status(ph_core* core, struct path* peer, const struct fra
         return NULL;
     }
     peer->free_slots.count = 0;
-    core->moves.backlog_until = latest(core->moves.backlog_until, responsive_until(core, peer));
+    core->moves.backlog_until = max_u64(core->moves.backlog_until, responsive_until(core, peer));
     struct delivery* const head = request_in_hand(core, frame->number, peer);
     if (head == NULL) { /* it has ended, or its ACK is lost */
         queue->state = queue->state == QUEUE_EMPTY ? QUEUE_UNKNOWN : queue->state;
@@ -146,7 +146,7 @@ struct pool* pool_take_status(ph_core* core, struct path* peer, const struct fra
     for (struct link* at = peer->deliveries.previous;
          queue->state != QUEUE_OCCUPIED && at != &head->route.in_path;
          at = at->previous) {
-        enter_pool(core, OWNER(at, struct delivery, route.in_path), true);
+        enter_pool(core, CONTAINER_OF(at, struct delivery, route.in_path), true);
     }
     queue->state = QUEUE_OCCUPIED;
     queue->head_at = head->mobility.accepted_at;
@@ -157,7 +157,7 @@ struct pool* pool_take_status(ph_core* core, struct path* peer, const struct fra
     enter_pool(core, head, true);
     struct pool* const pool = pool_of(head);
     if (pool != NULL) {
-        pool->backlog_until = latest(pool->backlog_until, responsive_until(core, peer));
+        pool->backlog_until = max_u64(pool->backlog_until, responsive_until(core, peer));
     }
     return pool;
 }

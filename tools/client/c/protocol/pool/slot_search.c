@@ -63,8 +63,8 @@ static uint64_t contended_pause(const ph_core* core,
          at = at->next) {
         ++requests;
     }
-    const uint64_t waited = core->now - earlier(core->now, oldest->mobility.accepted_at);
-    return earlier(earlier(kPauseMax * callers / requests, kSparingPause), waited + QUEUED_MS * MS);
+    const uint64_t waited = core->now - min_u64(core->now, oldest->mobility.accepted_at);
+    return min_u64(min_u64(kPauseMax * callers / requests, kSparingPause), waited + QUEUED_MS * MS);
 }
 
 /* `callers`: how many wait at the provider that has responded. */
@@ -73,16 +73,16 @@ static void count_miss(ph_core* core, struct pool* pool, uint64_t callers, uint6
     uint64_t pause = 0;
     pool->probe = 0;
     if (callers > CROWD_CALLERS) {
-        pause = earlier(kPauseMax * callers / CROWD_CALLERS, kCrowdedPauseMax);
+        pause = min_u64(kPauseMax * callers / CROWD_CALLERS, kCrowdedPauseMax);
     } else if (pool->holder_misses >= SOLE_MISSES) {
         pause = kPauseMax;
     } else if (++pool->misses % BURST == 0) {
-        pause = earlier(kPauseFirst << earlier(pool->misses / BURST - 1, 8), kPauseMax);
+        pause = min_u64(kPauseFirst << min_u64(pool->misses / BURST - 1, 8), kPauseMax);
     }
     const bool is_limited = limited_at != 0 && core->now < limited_at + kLimitLasts;
-    pause = latest(pause, is_limited ? kSparingPause : least_pause);
+    pause = max_u64(pause, is_limited ? kSparingPause : least_pause);
     if (pause != 0) {
-        pause = jitter(core, latest(pause, core->moves.searching * kPausePerPool));
+        pause = jitter(core, max_u64(pause, core->moves.searching * kPausePerPool));
     }
     pool_serve_at(&core->moves, pool, core->now + pause);
 }
@@ -104,7 +104,7 @@ static void send_probe(ph_core* core, struct pool* pool, const struct delivery* 
     pool->probe = random_id(core) | 1;
     pool->probed_at = core->now;
     pool->next_at =
-        core->now + latest(2 * path_timeout(core, request->origin), core->deliveries.busy_timeout);
+        core->now + max_u64(2 * path_timeout(core, request->origin), core->deliveries.busy_timeout);
     signal_probe(core,
                  request,
                  pool->has_hint ? &pool->hint : NULL,
@@ -135,7 +135,7 @@ static void serve_pool(ph_core* core, struct pool* pool) {
 
 uint64_t pools_due(ph_core* core) {
     struct moves* const all = &core->moves;
-    if (core->now >= latest(all->backlog_until, all->last_retries_until)) {
+    if (core->now >= max_u64(all->backlog_until, all->last_retries_until)) {
         return NEVER;
     }
     if (core->now < all->pools_at) {
@@ -144,7 +144,7 @@ uint64_t pools_due(ph_core* core) {
     uint64_t first = NEVER;
     size_t searching = 0;
     for (struct link *at = all->pools.next, *next; at != &all->pools; at = next) {
-        struct pool* const pool = OWNER(at, struct pool, link);
+        struct pool* const pool = CONTAINER_OF(at, struct pool, link);
         next = at->next;
         if (list_is_empty(&pool->requests) && list_is_empty(&pool->last_retries)) {
             list_remove(at);
@@ -154,7 +154,7 @@ uint64_t pools_due(ph_core* core) {
             serve_pool(core, pool);
         }
         searching += pool->next_at > core->now + kLook ? 1 : 0;
-        first = earlier(first, pool->next_at);
+        first = min_u64(first, pool->next_at);
     }
     all->searching = searching;
     return all->pools_at = first;
@@ -163,8 +163,8 @@ uint64_t pools_due(ph_core* core) {
 static struct pool* pool_with_probe(const ph_core* core, uint64_t probe) {
     const struct link* const pools = &core->moves.pools;
     for (struct link* at = pools->next; at != pools && probe != 0; at = at->next) {
-        if (OWNER(at, struct pool, link)->probe == probe) {
-            return OWNER(at, struct pool, link);
+        if (CONTAINER_OF(at, struct pool, link)->probe == probe) {
+            return CONTAINER_OF(at, struct pool, link);
         }
     }
     return NULL;
@@ -230,7 +230,7 @@ static void probe_responded(ph_core* core, struct path* peer, const struct signa
     pool->probe = pool->misses = 0;
     peer->free_slots.count = 0;
     fill_offered_slots(
-        core, pool, request, peer, is_free ? (uint32_t)latest(response->value, 1) : 1);
+        core, pool, request, peer, is_free ? (uint32_t)max_u64(response->value, 1) : 1);
 }
 
 static void probe_now(ph_core* core, struct pool* pool) {

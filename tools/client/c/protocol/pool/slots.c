@@ -40,7 +40,7 @@ void slots_occupy(ph_core* core, const struct stored* messages) {
 static void release_dropped(ph_core* core) {
     const struct link* const occupied = &core->slots.occupied;
     for (struct link *at = occupied->next, *next; at != occupied; at = next) {
-        struct job* const job = OWNER(at, struct job, in_stage);
+        struct job* const job = CONTAINER_OF(at, struct job, in_stage);
         next = at->next;
         if (job_is_dropped(core, job)) {
             job_set_stage(core, job, JOB_DONE);
@@ -54,7 +54,7 @@ size_t slots_count_free(ph_core* core) {
     release_dropped(core);
     const size_t slots = limit != SIZE_MAX ? limit : core->slots.count;
     /* A program that has not finished its batch is busy in a handler that does not yield. */
-    return account->loans != 0 ? 0 : slots - earlier(slots, core->shares.sums.held[HANDLERS]);
+    return account->loans != 0 ? 0 : slots - min_u64(slots, core->shares.sums.held[HANDLERS]);
 }
 
 /* Only a success clears the failures, so the provider must take a request again after a pause. The
@@ -87,7 +87,7 @@ static void update_health(struct health* health,
         health->penalty = health->penalty_until = 0;
     } else if (failed && *score >= FAILING_SCORE && now >= health->penalty_until) {
         /* The penalty must end, or the least-loaded strategy would never try this agent again. */
-        health->penalty = earlier(latest(2 * health->penalty, kPenaltyFirst), kPenaltyMax);
+        health->penalty = min_u64(max_u64(2 * health->penalty, kPenaltyFirst), kPenaltyMax);
         health->penalty_until = now + health->penalty;
     }
 }
@@ -158,7 +158,7 @@ void slots_probed(ph_core* core,
     } else {
         signal.kind = SLOT_FREE;
         core->backlog.selected_at = core->now;
-        signal.value = (uint32_t)earlier(unused - slots->promised++, UINT32_MAX);
+        signal.value = (uint32_t)min_u64(unused - slots->promised++, UINT32_MAX);
     }
     signal_respond(core, caller, probe->priority, &signal);
 }

@@ -53,7 +53,7 @@ bool changes_prepare(struct offers* offers) {
     }
     changes->log = log;
     const size_t longest =
-        latest(offers->wanted.count, latest(offers->accepted.count, offers->sent.count));
+        max_u64(offers->wanted.count, max_u64(offers->accepted.count, offers->sent.count));
     const size_t capacity = longest + changes->logged + 1;
     if (!offers_reserve(&offers->wanted, capacity) || !offers_reserve(&offers->sent, capacity) ||
         !offers_reserve(&offers->accepted, capacity)) {
@@ -121,7 +121,7 @@ void changes_select(struct offers* offers) {
     if (changes->are_withheld) {
         changes->sent = changes->answered;
     } else if (changes->refused > changes->answered && has_complete_log(changes)) {
-        changes->sent = earlier(changes->answered + changes->group, changes->refused);
+        changes->sent = min_u64(changes->answered + changes->group, changes->refused);
     } else {
         changes->sent = changes->made;
     }

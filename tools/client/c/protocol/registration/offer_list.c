@@ -142,7 +142,7 @@ uint64_t offers_age(const struct offers* offers, const char* name, uint64_t now)
 
 static void mark_accepted(struct offer* offer, uint64_t now) {
     if (offer != NULL) {
-        offer->accepted_at = offer->accepted_at != 0 ? offer->accepted_at : latest(now, 1);
+        offer->accepted_at = offer->accepted_at != 0 ? offer->accepted_at : max_u64(now, 1);
     }
 }
 
@@ -156,11 +156,11 @@ void offers_accepted(struct offers* offers, size_t count, uint64_t now) {
 /* --- TLVs --- */
 
 size_t announcement_bytes(const struct offer_list* list, size_t first) {
-    return first < list->count ? 2 + 4 * (size_t)earlier(list->count - first, ANNOUNCED_MAX) : 0;
+    return first < list->count ? 2 + 4 * (size_t)min_u64(list->count - first, ANNOUNCED_MAX) : 0;
 }
 
 uint8_t* write_announcement(const struct offer_list* list, size_t first, uint8_t* at, size_t room) {
-    const size_t bytes = earlier(announcement_bytes(list, first), room);
+    const size_t bytes = min_u64(announcement_bytes(list, first), room);
     if (bytes < 2 + 4) {
         return at;
     }
@@ -227,7 +227,7 @@ uint8_t* write_load(const ph_core* core, uint8_t* at) {
     }
     /* Handlers that fail at once are always idle, and would attract the requests of all others. */
     const unsigned penalty = core->now < core->health.penalty_until ? LOAD_MAX / 2 : 0;
-    return write32(write16(at, (uint16_t)earlier(requests + penalty, LOAD_MAX)), requests);
+    return write32(write16(at, (uint16_t)min_u64(requests + penalty, LOAD_MAX)), requests);
 }
 
 /* --- names --- */

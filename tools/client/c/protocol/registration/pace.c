@@ -45,7 +45,7 @@ bool pace_is_idle(const struct pace* pace, uint64_t now) {
 }
 
 static uint64_t idle_interval(const struct pace* pace) {
-    return earlier(pace->told, pace->lease / 3);
+    return min_u64(pace->told, pace->lease / 3);
 }
 
 static bool waits_longer(const struct pace* pace, uint64_t now) {
@@ -55,7 +55,7 @@ static bool waits_longer(const struct pace* pace, uint64_t now) {
 /* --- heartbeats --- */
 
 void pace_renewed(struct pace* pace, uint64_t now) {
-    pace->renewed_at = now - earlier(now, pace->last_round_trip);
+    pace->renewed_at = now - min_u64(now, pace->last_round_trip);
 }
 
 bool pace_may_have_lapsed(const struct pace* pace, uint64_t now) {
@@ -71,7 +71,7 @@ void pace_take_lease(struct pace* pace, const struct frame* ack) {
 
 void pace_take_interval(struct pace* pace, const struct frame* ack) {
     uint64_t told;
-    pace->told = time_in(ack, TLV_HEARTBEAT, &told) ? earlier(told, kIdleMax) : 0;
+    pace->told = time_in(ack, TLV_HEARTBEAT, &told) ? min_u64(told, kIdleMax) : 0;
 }
 
 /* The id gives the phase, so that agents which have registered together do not stay together. */
@@ -81,7 +81,7 @@ static uint64_t phase_of(const ph_core* core) {
 
 uint64_t pace_plan_beat(ph_core* core, bool may_idle, uint64_t now) {
     struct pace* const pace = &core->registration.pace;
-    const uint64_t interval = earlier(kHeartbeat, pace->lease / 3);
+    const uint64_t interval = min_u64(kHeartbeat, pace->lease / 3);
     pace->beat_at = now + interval - (now + phase_of(core)) % (interval / 2);
     return may_idle ? pace_next_beat(core, now) : pace->beat_at;
 }
@@ -143,14 +143,14 @@ uint64_t pace_plan_try(ph_core* core, unsigned tries, bool held, uint64_t now) {
         pace->repeated_at = now;
     }
     const uint64_t least = pace->is_estimate && tries == 1 ? 0 : pace->round_trip * 3 / 2;
-    const uint64_t doubled = kTry << earlier(pace->silent / routers, 8);
+    const uint64_t doubled = kTry << min_u64(pace->silent / routers, 8);
     const uint64_t wait = held ? kTry * (is_crowded(&core->registration) ? tries : 1)
-                               : pause_of(pace, earlier(doubled, kTryMax), now);
-    const uint64_t at = now + latest(jitter(core, wait), least);
-    const uint64_t longest = earlier(doubled, idle_interval(pace) / routers);
+                               : pause_of(pace, min_u64(doubled, kTryMax), now);
+    const uint64_t at = now + max_u64(jitter(core, wait), least);
+    const uint64_t longest = min_u64(doubled, idle_interval(pace) / routers);
     const bool idles = !held && longest > kTryMax && pace_is_idle(pace, now);
     pace->busy_at = idles ? at : NEVER;
-    return idles ? now + latest(jitter(core, longest), least) : at;
+    return idles ? now + max_u64(jitter(core, longest), least) : at;
 }
 
 uint64_t pace_plan_refused(ph_core* core, uint64_t now) {
@@ -161,7 +161,7 @@ uint64_t pace_plan_refused(ph_core* core, uint64_t now) {
  * and is taken for the RTT, it delays the retransmissions and the failover that follow. */
 /* The base drifts upwards, so that a longer route does not count as a queue for ever. */
 static void detect_queue(struct pace* pace, uint64_t now) {
-    const uint64_t base = pace->base_round_trip, rtt = latest(pace->round_trip, 1);
+    const uint64_t base = pace->base_round_trip, rtt = max_u64(pace->round_trip, 1);
     pace->base_round_trip = base == 0 || rtt < base ? rtt : base + (rtt - base) / 128;
     if (rtt > pace->base_round_trip + QUEUE_DELAY_MS * MS) {
         pace->queued_until = now + kQueueMemory;
@@ -181,10 +181,10 @@ bool pace_answered(struct pace* pace, bool held, uint64_t now) {
     const bool was_lost = was_repeated && !is_first &&
                           now - pace->repeated_at <= pace->round_trip * 3 / 2 + kAnswerSlack;
     if (held && !is_first) {
-        pace->round_trip = earlier(sample, pace->round_trip);
+        pace->round_trip = min_u64(sample, pace->round_trip);
         return false;
     }
-    pace->round_trip = earlier(sample, was_lost ? pace->round_trip : pace->last_round_trip);
+    pace->round_trip = min_u64(sample, was_lost ? pace->round_trip : pace->last_round_trip);
     pace->last_round_trip = sample;
     pace->is_estimate = is_first && was_repeated;
     detect_queue(pace, now);

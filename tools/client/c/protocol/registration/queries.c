@@ -19,7 +19,7 @@ static uint8_t* write_formers_tlv(const struct query* query, uint8_t* tlv) {
     for (const struct link* at = query->searches.next;
          query->candidates != 0 && at != &query->searches;
          at = at->next) {
-        const struct search* const search = OWNER(at, struct search, link);
+        const struct search* const search = CONTAINER_OF(at, struct search, link);
         const uint8_t* const id = search->candidate.bytes;
         end = write32(write64(end, search->delivery->conversation),
                       read32(id) ^ read32(id + 4) ^ read32(id + 8) ^ read32(id + 12));
@@ -32,7 +32,7 @@ static uint8_t* write_formers_tlv(const struct query* query, uint8_t* tlv) {
 static size_t page_bytes(const struct query* query) {
     const size_t most = query->small ? SMALL_PAGE_BYTES : PAGE_BYTES;
     return query->first_page_bytes != 0 && query_message_id(query) == 0
-               ? earlier(query->first_page_bytes, most)
+               ? min_u64(query->first_page_bytes, most)
                : most;
 }
 
@@ -57,7 +57,7 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
             begin_tlv(at, TLV_SUBSCRIBERS_AFTER, sizeof(ph_id)), &query->after, sizeof(ph_id));
     }
     if (query->flags != 0 && (is_for_search || query->purpose == FOR_UNREACHABLE)) {
-        const uint64_t since_ms = earlier((now - query->since) / MS, UINT32_MAX);
+        const uint64_t since_ms = min_u64((now - query->since) / MS, UINT32_MAX);
         write32(begin_tlv(at, TLV_SINCE, 4), (uint32_t)since_ms);
     }
     const struct frame frame = {.to = router_id(),
@@ -104,7 +104,7 @@ struct link* query_for_searches(
     if (query == NULL || query->wait != 0) {
         return NULL;
     }
-    query->since = earlier(query->since, since);
+    query->since = min_u64(query->since, since);
     query->candidates += (flags & (ONLY_UNAVAILABLE | POSSIBLE_CHOICES)) != 0 ? 1 : 0;
     return &query->searches;
 }

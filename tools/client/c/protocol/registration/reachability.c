@@ -22,7 +22,7 @@ static void note_outage(ph_core* core, uint64_t now) {
 static uint64_t gap_limit(const struct registration* r, const struct frame* ack, uint8_t asked) {
     if (asked == TYPE_REGISTER && r->returning) {
         /* A router that refuses an agent has deregistered it. */
-        return r->refusal != PH_OK ? 0 : earlier(kRegisterGap, r->pace.lease);
+        return r->refusal != PH_OK ? 0 : min_u64(kRegisterGap, r->pace.lease);
     }
     /* A busy router expects long gaps. It sends a notice if it has listed the agent as silent. */
     const bool is_busy =
@@ -59,7 +59,7 @@ void reachability_take_ack(ph_core* core, const struct frame* ack, uint8_t asked
     struct registration* const r = &core->registration;
     struct reachability* const state = &r->reachability;
     const uint64_t gap =
-        now - earlier(now, r->pace.renewed_at + r->pace.round_trip) + take_suspended_time(state);
+        now - min_u64(now, r->pace.renewed_at + r->pace.round_trip) + take_suspended_time(state);
     const bool was_removed = take_removal(state, ack, gap);
     /* The router reports an undrain, but cannot know that a failover has ended a drain. */
     const bool drain_has_ended =

@@ -29,7 +29,8 @@ static bool must_reach_router(const struct registration* r) {
 
 /* Its router may have restarted and settled while no agent could reach it. */
 static bool is_long_lost(const struct registration* r, uint64_t now) {
-    return r->state == PH_LOST && r->refusal == PH_OK && now >= later(r->pace.renewed_at, kSettle);
+    return r->state == PH_LOST && r->refusal == PH_OK &&
+           now >= add_saturating(r->pace.renewed_at, kSettle);
 }
 
 static bool may_be_held(const ph_core* core) {
@@ -130,8 +131,8 @@ static void try_again(ph_core* core, uint64_t now) {
 }
 
 static uint8_t* write_age(struct registration* r, uint64_t now) {
-    const uint64_t age_ms = (now - earlier(now, r->opened_at)) / MS;
-    return write32(begin_tlv(r->tlvs, TLV_AGE, 4), (uint32_t)earlier(age_ms, UINT32_MAX));
+    const uint64_t age_ms = (now - min_u64(now, r->opened_at)) / MS;
+    return write32(begin_tlv(r->tlvs, TLV_AGE, 4), (uint32_t)min_u64(age_ms, UINT32_MAX));
 }
 
 /* Whether the id's holder has only taken it back, as it does after its router was silent. The
@@ -165,7 +166,7 @@ static void encode_request(ph_core* core, uint64_t now) {
     memset(r->request + bytes, 0, REASON_ROOM);
     r->request_bytes = bytes + REASON_ROOM;
     if (r->narrow) {
-        r->request_bytes = latest(bytes, earlier(r->request_bytes, NARROW_BYTES));
+        r->request_bytes = max_u64(bytes, min_u64(r->request_bytes, NARROW_BYTES));
     }
 }
 
@@ -190,7 +191,7 @@ static void write_offers(ph_core* core, uint8_t* at, bool announces) {
         at = write_offer(&list->each[r->offered++], at);
     }
     if (announces) {
-        at = write_announcement(list, r->offered, at, room - earlier(room, (size_t)(at - r->tlvs)));
+        at = write_announcement(list, r->offered, at, room - min_u64(room, (size_t)(at - r->tlvs)));
     }
     r->tlv_bytes = (size_t)(at - r->tlvs);
 }
@@ -289,7 +290,7 @@ void registration_check(ph_core* core, uint64_t now) {
 /* The router lacks routes. The ack of a heartbeat tells whether it is cut off. */
 void registration_check_routes(ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
-    if (r->routers > 1 && r->asked == 0 && now >= later(r->pace.renewed_at, TRY_MS * MS)) {
+    if (r->routers > 1 && r->asked == 0 && now >= add_saturating(r->pace.renewed_at, TRY_MS * MS)) {
         registration_check(core, now);
     }
 }
@@ -444,7 +445,7 @@ static void leave_router(ph_core* core, uint64_t now) {
 }
 
 static uint64_t next_due(const struct registration* r) {
-    return earlier(r->next_at, r->leave_by != 0 && r->state < PH_REFUSED ? r->leave_by : NEVER);
+    return min_u64(r->next_at, r->leave_by != 0 && r->state < PH_REFUSED ? r->leave_by : NEVER);
 }
 
 static void handle_timer(ph_core* core, uint64_t now) {
@@ -477,7 +478,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         changed(core, PH_ENDED, PH_OK);
     }
     if (r->pace.had_work) {
-        r->next_at = earlier(r->next_at, pace_note_work(&r->pace, now));
+        r->next_at = min_u64(r->next_at, pace_note_work(&r->pace, now));
     }
     if (r->retry_after.waits && needs_router(r, now) &&
         retry_after_asks_others(&r->retry_after, now)) {
@@ -494,7 +495,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         now < r->next_at) {
         register_changes(core, now);
     }
-    return earlier(next_due(r), slow_link_copy_at(r, now));
+    return min_u64(next_due(r), slow_link_copy_at(r, now));
 }
 
 /* Another endpoint claims the id. A new heartbeat shows that this agent lives. */
@@ -710,14 +711,14 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
     }
     const uint64_t beat_at =
         is_update ? beat_after_update(r, now) : pace_plan_beat(core, asked == TYPE_HEARTBEAT, now);
-    r->next_at = earlier(beat_at, r->retry_after.waits ? r->retry_after.at : NEVER);
+    r->next_at = min_u64(beat_at, r->retry_after.waits ? r->retry_after.at : NEVER);
     changed(core, PH_REGISTERED, PH_OK);
     if (r->leave_by != 0) {
         r->next_at = r->pace.busy_at = now + kLastSession;
     } else if (r->drain == DRAIN_DEFERRED && !may_have_old_session(r, now)) {
         registration_start(core, now);
     } else if (may_try) {
-        r->next_at = earlier(r->next_at, trials_next_sample(&r->trials, now));
+        r->next_at = min_u64(r->next_at, trials_next_sample(&r->trials, now));
         begin_trial(core, condition, leaves, now);
     }
 }

@@ -51,6 +51,6 @@ uint64_t retry_at_of(ph_core* core, const struct frame* frame, uint64_t now) {
         !time_in(frame, TLV_RETRY, &wait)) {
         return 0;
     }
-    wait = earlier(latest(wait, kRetryMin), kRetryMax);
-    return now + wait + share_of(core, earlier(wait / 8, kRetryJitterMax));
+    wait = min_u64(max_u64(wait, kRetryMin), kRetryMax);
+    return now + wait + share_of(core, min_u64(wait / 8, kRetryJitterMax));
 }

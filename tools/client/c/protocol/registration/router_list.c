@@ -154,7 +154,7 @@ void router_list_update(struct router_list* list,
     free(list->entries);
     list->entries = merge.entries;
     list->entry_count = merge.count;
-    r->routers = (unsigned)latest(merge.routers, 1);
+    r->routers = (unsigned)max_u64(merge.routers, 1);
     if (list->state == ROUTERS_READY) {
         r->router = (to_asked + r->routers - 1) % r->routers;
         r->joined = (to_joined + r->routers - 1) % r->routers;

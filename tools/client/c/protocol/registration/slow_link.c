@@ -36,9 +36,9 @@ static bool is_recent(uint64_t at, uint64_t now) {
 bool slow_link_explains_loss(struct registration* registration, uint64_t now) {
     struct slow_link* const link = &registration->slow_link;
     const struct pace* const pace = &registration->pace;
-    const uint64_t last_copy_at = latest(pace->asked_at, pace->repeated_at);
+    const uint64_t last_copy_at = max_u64(pace->asked_at, pace->repeated_at);
     if (is_recent(link->loss_at, now) &&
-        now > later(last_copy_at, pace->base_round_trip * 9 / 8 + kQueue)) {
+        now > add_saturating(last_copy_at, pace->base_round_trip * 9 / 8 + kQueue)) {
         link->queued_at = now;
     }
     return is_recent(link->queued_at, now);
@@ -48,7 +48,7 @@ uint64_t slow_link_copy_at(const struct registration* registration, uint64_t now
     const struct registration* const r = registration;
     return (is_recent(r->slow_link.loss_at, now) || r->trials.loss_score != 0) &&
                    r->asked == TYPE_HEARTBEAT && r->tries > 1 && r->pace.silent == 0
-               ? r->pace.repeated_at + latest(kCopyInterval, r->pace.round_trip / 4)
+               ? r->pace.repeated_at + max_u64(kCopyInterval, r->pace.round_trip / 4)
                : NEVER;
 }
 
@@ -58,13 +58,13 @@ bool slow_link_suspect(ph_core* core, uint64_t now) {
     if (link->since == 0) {
         const bool is_reversible = r->asked == TYPE_HEARTBEAT && has_key(&core->identity) &&
                                    !r->moving && !r->returning && r->retry_after.refusal == PH_OK;
-        link->since = earlier(r->pace.asked_at, now);
+        link->since = min_u64(r->pace.asked_at, now);
         link->heartbeat = is_reversible ? r->number : 0;
         link->epoch = r->epoch;
         link->is_congested = is_congested(core);
     }
     return link->message_at != 0 && now < link->message_at + kGapMax &&
-           now < later(r->pace.renewed_at, r->pace.lease) &&
+           now < add_saturating(r->pace.renewed_at, r->pace.lease) &&
            (link->is_congested || !slow_link_is_silent(r));
 }
 

@@ -41,7 +41,7 @@ void trials_note_heartbeat(struct registration* registration, unsigned lost, uin
         t->loss_score = 0;
         return;
     }
-    t->loss_score += LOSS_WEIGHT * (unsigned)earlier(lost, LOST_COPIES_MAX);
+    t->loss_score += LOSS_WEIGHT * (unsigned)min_u64(lost, LOST_COPIES_MAX);
     t->loss_score -= t->loss_score != 0;
 }
 
@@ -106,7 +106,7 @@ static unsigned hellos_needed(const struct registration* r, uint64_t now) {
 
 bool trials_see_queue_drain(struct registration* registration, uint64_t now) {
     struct trials* const t = &registration->trials;
-    const uint64_t round_trip = now - earlier(now, registration->pace.asked_at);
+    const uint64_t round_trip = now - min_u64(now, registration->pace.asked_at);
     t->first_trip = t->hellos == 0 ? round_trip : t->first_trip;
     return t->escapes_loss && t->condition != CUT_OFF && round_trip + kQueueDrain < t->first_trip;
 }

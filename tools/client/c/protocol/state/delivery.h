@@ -346,7 +346,7 @@ static inline bool is_being_recalled(const struct delivery* request) {
 
 /* Of the first missing one. A report about them is no longer than a fragment. */
 static inline unsigned fragments_ahead(const struct delivery* delivery) {
-    return (unsigned)earlier(FRAGMENTS_AHEAD, 8 * (uint64_t)(delivery->fragments.bytes - 32));
+    return (unsigned)min_u64(FRAGMENTS_AHEAD, 8 * (uint64_t)(delivery->fragments.bytes - 32));
 }
 
 static inline struct records records_of(const struct delivery* delivery) {
@@ -399,20 +399,21 @@ struct sequence {
 
 /* NULL: none is open. */
 static inline struct delivery* first_open(const struct sequence* sequence) {
-    return list_is_empty(&sequence->open) ? NULL
-                                          : OWNER(sequence->open.next, struct delivery, place.link);
+    return list_is_empty(&sequence->open)
+               ? NULL
+               : CONTAINER_OF(sequence->open.next, struct delivery, place.link);
 }
 
 static inline void pick_open(struct link* picked, const struct sequence* sequence) {
     for (struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
-        list_append(picked, &OWNER(at, struct delivery, place.link)->picked);
+        list_append(picked, &CONTAINER_OF(at, struct delivery, place.link)->picked);
     }
 }
 
 /* NULL: the list is empty. */
 static inline struct delivery* take_picked(struct link* picked) {
     struct link* const at = list_take(picked);
-    return at != NULL ? OWNER(at, struct delivery, picked) : NULL;
+    return at != NULL ? CONTAINER_OF(at, struct delivery, picked) : NULL;
 }
 
 /* Finds out whether another provider has a message. */
@@ -492,5 +493,5 @@ enum {
 /* `timeout` as in struct outgoing. */
 static inline void set_timeout(struct delivery* message, uint64_t timeout, uint64_t now) {
     message->patience = timeout == 0 ? PATIENCE_MS * MS : 0;
-    message->deadline = later(now, timeout == 0 ? message->patience : timeout);
+    message->deadline = add_saturating(now, timeout == 0 ? message->patience : timeout);
 }

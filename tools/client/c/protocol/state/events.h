@@ -110,5 +110,5 @@ struct outgoing {
 
 /* Whether two messages may share a frame, and so a deadline. */
 static inline bool is_same_timeout(uint64_t a, uint64_t b) {
-    return (a == 0) == (b == 0) && latest(a, b) - earlier(a, b) <= 10 * MS;
+    return (a == 0) == (b == 0) && max_u64(a, b) - min_u64(a, b) <= 10 * MS;
 }

@@ -370,13 +370,13 @@ static inline bool spend(uint64_t* paid_until, uint64_t cost, uint64_t credit, u
     if (*paid_until >= now + credit) {
         return false;
     }
-    *paid_until = latest(*paid_until, now) + cost;
+    *paid_until = max_u64(*paid_until, now) + cost;
     return true;
 }
 
 /* The frames that may be on their way to a member. */
 static inline unsigned window_for(const struct feed* feed, const struct member* member) {
-    return (unsigned)earlier(earlier(member->window, member->room),
+    return (unsigned)min_u64(min_u64(member->window, member->room),
                              is_crowd(feed) ? feed->crowd_window : NEVER);
 }
 
@@ -386,7 +386,7 @@ static inline bool feed_take_turn(struct feed* feed, unsigned burst, uint64_t no
     if (is_crowd(feed) && feed->direct_until >= now + burst * each) {
         return false;
     }
-    feed->direct_until = is_crowd(feed) ? latest(feed->direct_until, now) + each : 0;
+    feed->direct_until = is_crowd(feed) ? max_u64(feed->direct_until, now) + each : 0;
     return true;
 }
 
@@ -492,8 +492,9 @@ struct subscription {
 
 /* NULL: none is held. */
 static inline struct piece* first_held(const struct subscription* subscription) {
-    return list_is_empty(&subscription->held) ? NULL
-                                              : OWNER(subscription->held.next, struct piece, link);
+    return list_is_empty(&subscription->held)
+               ? NULL
+               : CONTAINER_OF(subscription->held.next, struct piece, link);
 }
 
 struct subscriptions {

@@ -124,7 +124,7 @@ struct block {
 };
 
 static inline struct block* block_of(const ph_message* message) {
-    return OWNER(message, struct stored, message)->block;
+    return CONTAINER_OF(message, struct stored, message)->block;
 }
 
 /* Of the data and the headers. */

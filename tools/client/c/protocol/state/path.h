@@ -173,7 +173,7 @@ struct path {
 };
 
 static inline struct path* path_of(const struct sender* sender) {
-    return OWNER(sender, struct path, sender);
+    return CONTAINER_OF(sender, struct path, sender);
 }
 
 static inline void path_set_gone(struct path* path, bool gone, uint64_t now) {

@@ -84,7 +84,7 @@ static inline void pool_serve_at(struct moves* all, struct pool* pool, uint64_t 
         list_append(&all->pools, &pool->link);
     }
     pool->next_at = at;
-    all->pools_at = earlier(all->pools_at, at);
+    all->pools_at = min_u64(all->pools_at, at);
 }
 
 /* --- provider --- */

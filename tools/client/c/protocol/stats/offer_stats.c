@@ -41,7 +41,7 @@ static const struct offer* offer_for(const struct offers* offers, const char* na
 static struct offer_stats* find_or_add(ph_core* core, const struct offer* offer) {
     struct stats* const all = &core->stats;
     for (struct link* at = all->offers.next; at != &all->offers; at = at->next) {
-        struct offer_stats* const each = OWNER(at, struct offer_stats, link);
+        struct offer_stats* const each = CONTAINER_OF(at, struct offer_stats, link);
         if (strcmp(each->name, offer->name) == 0) {
             return each;
         }
@@ -106,7 +106,7 @@ void stats_remove_offer(struct stats* stats, struct offer_stats* offer) {
 void stats_end_abandoned(ph_core* core) {
     const struct link* const jobs = &core->arrivals.jobs_by_age;
     for (struct link* at = jobs->next; at != jobs; at = at->next) {
-        struct job* const job = OWNER(at, struct job, by_age);
+        struct job* const job = CONTAINER_OF(at, struct job, by_age);
         if (job->count.offer == NULL) {
             continue;
         }
@@ -121,7 +121,7 @@ void stats_end_abandoned(ph_core* core) {
 void stats_fail_running(ph_core* core) {
     const struct link* const jobs = &core->arrivals.jobs_by_age;
     for (struct link* at = jobs->next; at != jobs; at = at->next) {
-        struct job* const job = OWNER(at, struct job, by_age);
+        struct job* const job = CONTAINER_OF(at, struct job, by_age);
         if (job->count.is_running) {
             count_end(job, true, core->now);
         }

@@ -29,7 +29,7 @@ struct stats_report {
 };
 
 static struct stats_report* report_at(struct link* link) {
-    return OWNER(link, struct stats_report, link);
+    return CONTAINER_OF(link, struct stats_report, link);
 }
 
 static void discard_reports(struct stats* stats) {
@@ -47,7 +47,7 @@ void stats_close(struct stats* stats) {
     discard_reports(stats);
     stats_clear_cache(stats);
     for (struct link* at; (at = list_take(&stats->offers)) != NULL;) {
-        free(OWNER(at, struct offer_stats, link));
+        free(CONTAINER_OF(at, struct offer_stats, link));
     }
 }
 
@@ -111,7 +111,7 @@ static void collect(struct stats* stats, unsigned window) {
     struct stats_report* report = NULL;
     struct link* at = stats->offers.next;
     for (size_t left = stats->offer_count; left != 0; --left) {
-        struct offer_stats* const offer = OWNER(at, struct offer_stats, link);
+        struct offer_stats* const offer = CONTAINER_OF(at, struct offer_stats, link);
         at = at->next;
         if (stats->token != 0 && has_changed(offer)) {
             const bool fits = report != NULL && report->bytes + report_bytes(offer) <= PAYLOAD_MAX;
@@ -168,7 +168,7 @@ void stats_take_token(ph_core* core, const struct frame* ack) {
     stats->token = token;
     discard_reports(stats); /* the previous session may have counted them */
     for (struct link* at = stats->offers.next; at != &stats->offers; at = at->next) {
-        OWNER(at, struct offer_stats, link)->reported = (struct request_gauges){0};
+        CONTAINER_OF(at, struct offer_stats, link)->reported = (struct request_gauges){0};
     }
 }
 
@@ -202,7 +202,7 @@ uint64_t stats_due(ph_core* core) {
         stats->report_at = 0;
         return NEVER;
     }
-    const uint64_t now = core->now, heartbeat = latest(kHeartbeat, core->registration.pace.told);
+    const uint64_t now = core->now, heartbeat = max_u64(kHeartbeat, core->registration.pace.told);
     const uint64_t interval = HEARTBEATS_PER_REPORT * heartbeat;
     if (list_is_empty(&stats->unacknowledged)) {
         if (stats->report_at != 0 && now >= stats->report_at) {
@@ -214,13 +214,13 @@ uint64_t stats_due(ph_core* core) {
         if (now >= stats->report_at) { /* a random phase spreads the reports of many agents */
             stats->report_at = now + interval - (now + core->incarnation) % interval;
         }
-    } else if (now >= stats->sent_at + latest(stats->backoff, heartbeat)) {
+    } else if (now >= stats->sent_at + max_u64(stats->backoff, heartbeat)) {
         transmit(core);
-        stats->backoff = earlier(2 * stats->backoff, 4 * interval);
+        stats->backoff = min_u64(2 * stats->backoff, 4 * interval);
     }
     return list_is_empty(&stats->unacknowledged)
                ? stats->report_at
-               : stats->sent_at + latest(stats->backoff, heartbeat);
+               : stats->sent_at + max_u64(stats->backoff, heartbeat);
 }
 
 /* --- closing --- */
@@ -241,14 +241,14 @@ uint64_t stats_finish(ph_core* core) {
     const bool is_rekeying = r->asked == TYPE_REGISTER || r->registered_at > stats->closing_since;
     const uint64_t pause = kFinalTry + 2 * r->pace.round_trip;
     const uint64_t until =
-        stats->closing_since + earlier(kFinalWaitMax, is_rekeying ? NEVER : FINAL_TRIES * pause);
+        stats->closing_since + min_u64(kFinalWaitMax, is_rekeying ? NEVER : FINAL_TRIES * pause);
     if (list_is_empty(&stats->unacknowledged) || core->now >= until) {
         return 0;
     }
     if (stats->sent_at == 0 || core->now >= stats->sent_at + pause) {
         transmit(core);
     }
-    return earlier(until, stats->sent_at + pause);
+    return min_u64(until, stats->sent_at + pause);
 }
 
 void stats_flush(ph_core* core) {

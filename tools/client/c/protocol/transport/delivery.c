@@ -63,7 +63,7 @@ struct delivery* probe_new(ph_core* core,
         probe->priority = about->priority;
         probe->flags |= PROBE;
         probe->route.absence = role == FINDER ? about->route.absence : FAIL_IF_ABSENT;
-        probe->deadline = later(about->deadline, 1000 * MS);
+        probe->deadline = add_saturating(about->deadline, 1000 * MS);
     }
     return probe;
 }
@@ -89,7 +89,7 @@ struct delivery* delivery_find(ph_core* core,
     const uint64_t hash = hash_ids(core, conversation, number);
     const struct entry* at = previous != NULL ? &previous->by_ids : NULL;
     while ((at = table_find(&core->deliveries.by_ids, hash, at)) != NULL) {
-        struct delivery* const delivery = OWNER(at, struct delivery, by_ids);
+        struct delivery* const delivery = CONTAINER_OF(at, struct delivery, by_ids);
         if (delivery->conversation == conversation && delivery->number == number) {
             return delivery;
         }
@@ -101,7 +101,7 @@ void delivery_prefetch(const ph_core* core, uint64_t conversation, uint64_t numb
     const struct entry* const first =
         table_first(&core->deliveries.by_ids, hash_ids(core, conversation, number));
     if (first != NULL) {
-        prefetch(OWNER(first, struct delivery, by_ids), sizeof(struct delivery));
+        prefetch(CONTAINER_OF(first, struct delivery, by_ids), sizeof(struct delivery));
     }
 }
 
@@ -132,7 +132,7 @@ void delivery_set_timer(ph_core* core, struct delivery* delivery) {
         delivery->repeat == PH_IF_SILENT ? core->now + IF_SILENT_MS * MS / 4 : NEVER;
     timer_set(&core->deliveries.timers,
               &delivery->timer,
-              earlier(earlier(delivery->deadline, delivery->retry.at), look_at));
+              min_u64(min_u64(delivery->deadline, delivery->retry.at), look_at));
 }
 
 void delivery_index(ph_core* core, struct delivery* delivery) {
@@ -161,17 +161,18 @@ struct delivery* request_find(ph_core* core, uint64_t ticket) {
     struct deliveries* const all = &core->deliveries;
     struct entry* found = table_find_number(&all->by_ticket, ticket);
     while (found == NULL && !list_is_empty(&all->unindexed)) {
-        struct delivery* const request = OWNER(all->unindexed.next, struct delivery, unindexed);
+        struct delivery* const request =
+            CONTAINER_OF(all->unindexed.next, struct delivery, unindexed);
         delivery_index(core, request);
         found = request->number == ticket ? &request->by_ticket : NULL;
     }
-    return found != NULL ? OWNER(found, struct delivery, by_ticket) : NULL;
+    return found != NULL ? CONTAINER_OF(found, struct delivery, by_ticket) : NULL;
 }
 
 struct delivery* request_in_hand(const ph_core* core, uint64_t ticket, const struct path* peer) {
     struct entry* const found = table_find_number(&core->deliveries.by_ticket, ticket);
     struct delivery* const request =
-        found != NULL ? OWNER(found, struct delivery, by_ticket) : NULL;
+        found != NULL ? CONTAINER_OF(found, struct delivery, by_ticket) : NULL;
     return request != NULL && request->state == IN_HAND && request->path == peer ? request : NULL;
 }
 

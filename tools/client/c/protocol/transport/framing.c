@@ -51,8 +51,8 @@ unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery)
     const size_t header = HEADER + TAG_ROOM + padded(longest);
     const size_t half = header + (delivery->fragments.payload_bytes + 1) / 2;
     const uint64_t jumbo =
-        earlier(jumbo_size(core, delivery), has_delayed_ack(delivery) ? half : NEVER);
-    return (unsigned)(latest(size_of(core, delivery->path), jumbo) - header);
+        min_u64(jumbo_size(core, delivery), has_delayed_ack(delivery) ? half : NEVER);
+    return (unsigned)(max_u64(size_of(core, delivery->path), jumbo) - header);
 }
 
 static bool is_one_frame(const ph_core* core, const struct delivery* delivery, size_t tlv_bytes) {
@@ -76,7 +76,7 @@ static unsigned rounded_up(size_t bytes, size_t each) {
 bool delivery_divide(ph_core* core, struct delivery* delivery) {
     const size_t size = delivery->fragments.payload_bytes, before = delivery->fragments.bytes;
     unsigned bytes =
-        (unsigned)earlier(fragment_bytes_of(core, delivery), before != 0 ? before : NEVER);
+        (unsigned)min_u64(fragment_bytes_of(core, delivery), before != 0 ? before : NEVER);
     if (bytes < before && bytes < size && rounded_up(size, before) == rounded_up(size, bytes)) {
         bytes = rounded_up(size, rounded_up(size, bytes) + 1);
     }
@@ -96,7 +96,7 @@ bool delivery_divide(ph_core* core, struct delivery* delivery) {
         delivery->fragments.arrived = (uint8_t*)(fragments + count);
         delivery->fragments.count = count;
         delivery->fragments.limit =
-            (unsigned)earlier(count, known ? fragments_ahead(delivery) : FIRST_FRAGMENTS);
+            (unsigned)min_u64(count, known ? fragments_ahead(delivery) : FIRST_FRAGMENTS);
     }
     return true;
 }
@@ -173,7 +173,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
     const size_t first = (size_t)index * delivery->fragments.bytes;
     if (delivery->fragments.count > 1) {
         frame.flags |= FRAGMENT;
-        frame.bytes = earlier(delivery->fragments.bytes, delivery->fragments.payload_bytes - first);
+        frame.bytes = min_u64(delivery->fragments.bytes, delivery->fragments.payload_bytes - first);
         uint8_t* at = tlvs + tlv_bytes;
         at = delivery->role == AN_ANSWER && has_origin(delivery) ? write_part(core, delivery, at)
                                                                  : at;
@@ -185,7 +185,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
     }
     if (delivery->role == A_REQUEST && delivery->deadline != NEVER) {
         const uint64_t left = delivery->deadline > now ? delivery->deadline - now : 0;
-        frame.lifetime_ms = (uint32_t)latest(1, earlier((left + MS - 1) / MS, UINT32_MAX));
+        frame.lifetime_ms = (uint32_t)max_u64(1, min_u64((left + MS - 1) / MS, UINT32_MAX));
     }
     frame.tlv_bytes = tlv_bytes;
     frame.data = delivery->data + first;

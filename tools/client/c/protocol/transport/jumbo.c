@@ -19,7 +19,7 @@ static const uint64_t kStable = 60000 * MS; /* so long in use resets the backoff
 static unsigned limit_of(const ph_core* core, const struct delivery* delivery) {
     const struct deliveries* const all = &core->deliveries;
     const struct path* const path = delivery->path;
-    const unsigned limit = (unsigned)earlier(all->host_jumbo_bytes, all->router_jumbo_bytes);
+    const unsigned limit = (unsigned)min_u64(all->host_jumbo_bytes, all->router_jumbo_bytes);
     const bool is_allowed = limit > all->datagram_max && !all->has_explicit_mtu &&
                             delivery->repeat != PH_NEVER && (delivery->flags & PACKED) == 0 &&
                             !path->basic && core->now >= path->outage.basic_until &&
@@ -32,7 +32,7 @@ unsigned jumbo_size(const ph_core* core, const struct delivery* delivery) {
     if (bytes == 0 && delivery->fragments.count > 1) { /* it was fragmented for its capability */
         bytes = delivery->origin->jumbo.bytes;
     }
-    return bytes != 0 ? (unsigned)earlier(bytes, limit_of(core, delivery)) : 0;
+    return bytes != 0 ? (unsigned)min_u64(bytes, limit_of(core, delivery)) : 0;
 }
 
 static uint64_t backoff_of(const struct jumbo* jumbo) {
@@ -56,7 +56,7 @@ unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery) {
         return 0;
     }
     jumbo->fragments =
-        (uint8_t)earlier(jumbo->fragments + delivery->fragments.count, FRAGMENTS_PER_PROBE);
+        (uint8_t)min_u64(jumbo->fragments + delivery->fragments.count, FRAGMENTS_PER_PROBE);
     const bool is_extended = is_direct(delivery) ? path->unpacks : path->outage.has_extended;
     if (jumbo->fragments < FRAGMENTS_PER_PROBE || !is_extended || path->trip.least <= 0 ||
         path->trip.least > kRttMax || has_small_buffer(core) ||
@@ -67,7 +67,7 @@ unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery) {
         if (core->now < jumbo->changed_at + backoff_of(jumbo)) {
             return 0;
         }
-        jumbo->backoff_step = (uint8_t)earlier(jumbo->backoff_step + 1U, BACKOFF_STEPS);
+        jumbo->backoff_step = (uint8_t)min_u64(jumbo->backoff_step + 1U, BACKOFF_STEPS);
     }
     jumbo->fragments = 0;
     jumbo->changed_at = core->now;

@@ -19,8 +19,8 @@ static bool has_room(const struct path* caller, bool is_long) {
 static bool is_undisturbed(const ph_core* core, const struct path* caller) {
     const struct deliveries* const all = &core->deliveries;
     return !core->closing && !core->leaving && caller->retried == NULL && caller->timeouts == 0 &&
-           core->now >= latest(all->paused_until,
-                               latest(all->repeats_answers_until, caller->repeats_answers_until));
+           core->now >= max_u64(all->paused_until,
+                                max_u64(all->repeats_answers_until, caller->repeats_answers_until));
 }
 
 bool answer_send_and_keep(ph_core* core, struct delivery* answer) {
@@ -60,7 +60,7 @@ void answer_asked_again(ph_core* core, const struct frame* request) {
 void kept_answers_repeat(ph_core* core, struct path* caller) {
     caller->repeats_answers_until = core->now + kAfterLoss;
     for (struct link* at; (at = list_take(&caller->kept)) != NULL;) {
-        delivery_resend(core, OWNER(at, struct delivery, route.ready), false);
+        delivery_resend(core, CONTAINER_OF(at, struct delivery, route.ready), false);
     }
 }
 
@@ -70,6 +70,6 @@ void kept_answers_hurry(ph_core* core, uint64_t now) {
     core->now = now;
     core->deliveries.repeats_answers_until = now + kAfterLoss;
     for (struct link* at = callers->next; may_have_some && at != callers; at = at->next) {
-        kept_answers_repeat(core, path_of(OWNER(at, struct sender, calling)));
+        kept_answers_repeat(core, path_of(CONTAINER_OF(at, struct sender, calling)));
     }
 }

@@ -17,8 +17,8 @@ uint64_t outage_check(const ph_core* core, struct delivery* delivery) {
     if (!is_load_balanced(delivery) || delivery->route.overdue || delivery->copies.open == 0) {
         return NEVER;
     }
-    const uint64_t due_at =
-        delivery->copies.first_at + latest(path_timeout(core, path), core->deliveries.busy_timeout);
+    const uint64_t due_at = delivery->copies.first_at +
+                            max_u64(path_timeout(core, path), core->deliveries.busy_timeout);
     if (core->now < due_at) {
         return due_at;
     }
@@ -52,9 +52,9 @@ void outage_note_loss(const ph_core* core, struct delivery* delivery) {
     struct path* const path = delivery->path;
     clear_overdue(delivery);
     if (core->now < path->outage.suspected_until &&
-        core->now >= delivery->copies.first_at + latest(kLost, 4 * path_timeout(core, path))) {
+        core->now >= delivery->copies.first_at + max_u64(kLost, 4 * path_timeout(core, path))) {
         path->outage.confirmed_until =
-            latest(path->outage.confirmed_until, core->now + OUTAGE_MS * MS);
+            max_u64(path->outage.confirmed_until, core->now + OUTAGE_MS * MS);
     }
 }
 

@@ -28,7 +28,7 @@ struct path* path_find(ph_core* core, const ph_id* id) {
     const uint64_t hash = hash_id(id, core->seed);
     struct entry* at = NULL;
     while ((at = table_find(&core->deliveries.paths, hash, at)) != NULL) {
-        struct path* const path = OWNER(at, struct path, entry);
+        struct path* const path = CONTAINER_OF(at, struct path, entry);
         if (same_id(&path->id, id)) {
             return path;
         }
@@ -40,7 +40,7 @@ struct path* path_get(ph_core* core, const ph_id* id) {
     struct deliveries* const all = &core->deliveries;
     struct path* path = list_is_empty(&all->paths_by_age)
                             ? NULL
-                            : OWNER(all->paths_by_age.previous, struct path, by_age);
+                            : CONTAINER_OF(all->paths_by_age.previous, struct path, by_age);
     if (path != NULL && same_id(&path->id, id)) {
         return path; /* the one that was used last */
     }
@@ -125,7 +125,7 @@ struct sequence* sequence_find(ph_core* core, const ph_id* to, uint64_t conversa
     const uint64_t hash = hash_add(hash_id(to, core->seed), conversation);
     struct entry* at = NULL;
     while ((at = table_find(&core->deliveries.sequences, hash, at)) != NULL) {
-        struct sequence* const sequence = OWNER(at, struct sequence, entry);
+        struct sequence* const sequence = CONTAINER_OF(at, struct sequence, entry);
         if (sequence->conversation == conversation && same_id(&sequence->to, to)) {
             return sequence;
         }
@@ -169,7 +169,7 @@ void path_release(ph_core* core, const ph_id* publisher) {
 void paths_tidy(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
     while (all->paths.count > PATHS_MAX) {
-        struct path* const path = OWNER(list_take(&all->paths_by_age), struct path, by_age);
+        struct path* const path = CONTAINER_OF(list_take(&all->paths_by_age), struct path, by_age);
         if (is_in_use(path)) {
             list_append(&all->paths_by_age, &path->by_age);
             break;
@@ -178,7 +178,7 @@ void paths_tidy(ph_core* core) {
     }
     while (all->sequences.count > SEQUENCES_MAX) {
         struct sequence* const sequence =
-            OWNER(list_take(&all->sequences_by_age), struct sequence, by_age);
+            CONTAINER_OF(list_take(&all->sequences_by_age), struct sequence, by_age);
         if (sequence->users != 0) {
             list_append(&all->sequences_by_age, &sequence->by_age);
             break;
@@ -191,11 +191,11 @@ void paths_tidy(ph_core* core) {
 void paths_close(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
     for (struct link* at; (at = list_take(&all->paths_by_age)) != NULL;) {
-        path_delete(all, OWNER(at, struct path, by_age));
+        path_delete(all, CONTAINER_OF(at, struct path, by_age));
     }
     for (struct link* at; (at = list_take(&all->sequences_by_age)) != NULL;) {
-        assert(OWNER(at, struct sequence, by_age)->users == 0);
-        free(OWNER(at, struct sequence, by_age));
+        assert(CONTAINER_OF(at, struct sequence, by_age)->users == 0);
+        free(CONTAINER_OF(at, struct sequence, by_age));
     }
     free(all->paths.buckets);
     free(all->sequences.buckets);

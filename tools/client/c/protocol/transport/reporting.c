@@ -45,7 +45,7 @@ static void send_written(ph_core* core, struct path* peer) {
     struct reports* const all = peer->reports;
     for (unsigned i = 0; all->extended && i < all->count; ++i) {
         write16(all->bytes + all->offset[i] + 18,
-                (uint16_t)earlier((core->now - earlier(core->now, all->at[i])) / DELAY_UNIT,
+                (uint16_t)min_u64((core->now - min_u64(core->now, all->at[i])) / DELAY_UNIT,
                                   UINT16_MAX));
     }
     if (all->count != 0) {
@@ -90,7 +90,7 @@ static void remove_at(struct reports* all, unsigned index) {
 
 static struct job* first_unreported(const struct path* peer) {
     const struct link* const jobs = &peer->sender.unreported;
-    return list_is_empty(jobs) ? NULL : OWNER(jobs->next, struct job, unreported);
+    return list_is_empty(jobs) ? NULL : CONTAINER_OF(jobs->next, struct job, unreported);
 }
 
 static bool is_urgent(const struct path* peer) {
@@ -100,7 +100,7 @@ static bool is_urgent(const struct path* peer) {
 /* NEVER: no report must leave soon. */
 static uint64_t due_at(const struct path* peer) {
     const struct job* const job = first_unreported(peer);
-    return earlier(
+    return min_u64(
         job != NULL ? job->came_at + REPORT_SOON : NEVER,
         peer->reports != NULL && peer->reports->count != 0 ? peer->reports->due_at : NEVER);
 }
@@ -115,10 +115,10 @@ static void plan(ph_core* core, struct path* peer, uint64_t wait) {
         list_append(&all->urgent, &peer->reporting);
     } else if (wait == REPORT_LATE) {
         list_append(&all->reporting_late, &peer->reporting_late);
-        all->report_late_at = earlier(all->report_late_at, core->now + wait);
+        all->report_late_at = min_u64(all->report_late_at, core->now + wait);
     } else {
         list_append(&all->reporting, &peer->reporting);
-        all->report_at = earlier(all->report_at, core->now + wait);
+        all->report_at = min_u64(all->report_at, core->now + wait);
     }
 }
 
@@ -219,7 +219,7 @@ static uint8_t* add(
     uint8_t* const at = append(core, peer, frame, bytes, core->now);
     if (at != NULL) {
         peer->reports->due_at =
-            earlier(peer->reports->due_at, wait != REPORT_LATE ? core->now + wait : NEVER);
+            min_u64(peer->reports->due_at, wait != REPORT_LATE ? core->now + wait : NEVER);
         plan(core, peer, wait);
     }
     return at;
@@ -274,7 +274,7 @@ static void send_due(ph_core* core, uint64_t until) {
     struct arrivals* const all = &core->arrivals;
     all->report_at = NEVER;
     for (struct link *at = all->reporting.next, *next; at != &all->reporting; at = next) {
-        struct path* const peer = OWNER(at, struct path, reporting);
+        struct path* const peer = CONTAINER_OF(at, struct path, reporting);
         const uint64_t due = due_at(peer);
         next = at->next;
         if (due == NEVER) {
@@ -282,7 +282,7 @@ static void send_due(ph_core* core, uint64_t until) {
         } else if (due <= until) {
             reports_send_to(core, peer);
         } else {
-            all->report_at = earlier(all->report_at, due);
+            all->report_at = min_u64(all->report_at, due);
         }
     }
 }
@@ -290,16 +290,16 @@ static void send_due(ph_core* core, uint64_t until) {
 uint64_t reports_due(ph_core* core) {
     struct arrivals* const all = &core->arrivals;
     while (!list_is_empty(&all->urgent)) {
-        reports_send_to(core, OWNER(all->urgent.next, struct path, reporting));
+        reports_send_to(core, CONTAINER_OF(all->urgent.next, struct path, reporting));
     }
     if (core->now >= all->report_at) {
         send_due(core, core->now + kNearlyDue);
     }
     while (core->now >= all->report_late_at && !list_is_empty(&all->reporting_late)) {
-        reports_send_to(core, OWNER(all->reporting_late.next, struct path, reporting_late));
+        reports_send_to(core, CONTAINER_OF(all->reporting_late.next, struct path, reporting_late));
     }
     all->report_late_at = list_is_empty(&all->reporting_late) ? NEVER : all->report_late_at;
-    return earlier(all->report_at, all->report_late_at);
+    return min_u64(all->report_at, all->report_late_at);
 }
 
 void reports_hurry(ph_core* core, uint64_t now) {

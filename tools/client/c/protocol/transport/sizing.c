@@ -29,18 +29,18 @@ static bool is_extended(const struct path* path) {
 }
 
 unsigned size_of(const ph_core* core, const struct path* path) {
-    return (unsigned)earlier(path->sizing.datagram_bytes, core->deliveries.datagram_bytes);
+    return (unsigned)min_u64(path->sizing.datagram_bytes, core->deliveries.datagram_bytes);
 }
 
 unsigned size_safe(const ph_core* core, const struct path* path) {
     const unsigned size = size_of(core, path);
     return path->sizing.confirmed || !is_extended(path) ? size
-                                                        : (unsigned)earlier(size, DATAGRAM_SMALL);
+                                                        : (unsigned)min_u64(size, DATAGRAM_SMALL);
 }
 
 void size_lower(ph_core* core, struct path* path, unsigned size) {
-    if (latest(size, DATAGRAM_MIN) < size_of(core, path)) {
-        path->sizing.datagram_bytes = (unsigned)latest(size, DATAGRAM_MIN);
+    if (max_u64(size, DATAGRAM_MIN) < size_of(core, path)) {
+        path->sizing.datagram_bytes = (unsigned)max_u64(size, DATAGRAM_MIN);
         path->sizing.raise_at = core->now + kRaise;
         path->sizing.rounds_lost = 0;
     }
@@ -58,7 +58,7 @@ static void remember(ph_core* core,
 
 static struct path* recall(ph_core* core, uint64_t conversation, uint64_t number) {
     const struct deliveries* const all = &core->deliveries;
-    for (size_t i = 0; i < earlier(all->recent_count, RECENT); ++i) {
+    for (size_t i = 0; i < min_u64(all->recent_count, RECENT); ++i) {
         if (all->recent[i].conversation == conversation && all->recent[i].number == number) {
             return path_find(core, &all->recent[i].path);
         }
@@ -109,7 +109,7 @@ static bool merges_rounds(const ph_core* core, const struct path* path) {
     for (const struct link* at = path->deliveries.next;
          at != &path->deliveries && bytes <= REFRAGMENT_BYTES;
          at = at->next) {
-        bytes += OWNER(at, struct delivery, route.in_path)->bytes;
+        bytes += CONTAINER_OF(at, struct delivery, route.in_path)->bytes;
     }
     return bytes <= REFRAGMENT_BYTES;
 }
@@ -161,8 +161,8 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
         remember(core, path, sizing->conversation, number_of_round(sizing, false));
     }
     sizing->probe_at =
-        core->now + earlier(kCheck, path_timeout(core, path) << sizing->rounds_silent);
-    sizing->rounds_silent = (unsigned)earlier(sizing->rounds_silent + 1, 8);
+        core->now + min_u64(kCheck, path_timeout(core, path) << sizing->rounds_silent);
+    sizing->rounds_silent = (unsigned)min_u64(sizing->rounds_silent + 1, 8);
     const unsigned size = size_of(core, path);
     if (core->now >= sizing->raise_at && size < all->datagram_bytes) {
         sizing->raise_at = core->now + kRaise;
@@ -190,7 +190,7 @@ void size_repeated(ph_core* core, const struct delivery* delivery, size_t size) 
     if (delivery->path->code != PH_OK && core->now < delivery->path->code_at + kRefused) {
         return;
     }
-    if (size > latest(size_of(core, delivery->path), jumbo_size(core, delivery))) {
+    if (size > max_u64(size_of(core, delivery->path), jumbo_size(core, delivery))) {
         path_refit(core, delivery->path);
     }
     /* The ACKs on a capability's path are those of other messages. */
@@ -261,7 +261,7 @@ struct path* size_reported(ph_core* core, const uint8_t* report, struct path* pe
     if (size > core->deliveries.datagram_max) {
         jumbo_acknowledged(path, peer, size);
     } else if (size != 0) {
-        sizing->longest_probe = (unsigned)latest(sizing->longest_probe, size);
+        sizing->longest_probe = (unsigned)max_u64(sizing->longest_probe, size);
         if (size > size_of(core, path)) {
             sizing->datagram_bytes = size;
             sizing->raise_at = size >= core->deliveries.datagram_bytes ? NEVER : sizing->raise_at;

@@ -15,7 +15,7 @@ void throttle_pause(ph_core* core, const struct frame* error) {
         wait = kThrottlePause;
     }
     core->deliveries.paused_until =
-        latest(core->deliveries.paused_until, core->now + earlier(wait, kThrottlePauseMax));
+        max_u64(core->deliveries.paused_until, core->now + min_u64(wait, kThrottlePauseMax));
 }
 
 void throttle_retry(ph_core* core, struct delivery* delivery) {

@@ -24,7 +24,7 @@ static unsigned size_kind_of(const uint8_t* frame, size_t bytes) {
 
 struct train train_of(const uint8_t* frame, size_t bytes) {
     return (struct train){
-        frame, bytes, bytes, bytes, latest(bytes, DATAGRAM_MIN), 1, 1, size_kind_of(frame, bytes)};
+        frame, bytes, bytes, bytes, max_u64(bytes, DATAGRAM_MIN), 1, 1, size_kind_of(frame, bytes)};
 }
 
 /* A link drops a train as a whole if its datagrams are too long. So the probes for sizes leave
@@ -58,9 +58,9 @@ enum train_place train_add(
     const size_t last = joins ? train->last + bytes : bytes;
     const struct train grown = {.first = train->first,
                                 .bytes = train->bytes + bytes,
-                                .each = latest(train->each, last),
+                                .each = max_u64(train->each, last),
                                 .last = last,
-                                .room = latest(train->room, bytes),
+                                .room = max_u64(train->room, bytes),
                                 .frames = train->frames + 1,
                                 .datagrams = train->datagrams + (joins ? 0 : 1),
                                 .size_kinds = train->size_kinds | size_kind_of(frame, bytes)};

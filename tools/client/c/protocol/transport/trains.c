@@ -10,7 +10,7 @@ static const uint64_t kPauseFirst = 250 * MS, kPauseMax = 60000 * MS;
 
 void trains_failed(struct trains* trains, uint64_t now) {
     trains->pass = trains->used = trains->probing = false;
-    trains->pause = earlier(latest(kPauseFirst, 2 * trains->pause), kPauseMax);
+    trains->pause = min_u64(max_u64(kPauseFirst, 2 * trains->pause), kPauseMax);
     trains->probe_at = now + trains->pause;
 }
 

@@ -115,9 +115,9 @@ static uint64_t backed_off(const ph_core* core, const struct path* path) {
     const uint64_t first = path_timeout(core, path);
     /* Many frames may have overflowed a buffer, so they wait no longer on a busy host. */
     if (path->timeouts == 0 && path->in_flight <= FEW_FRAMES) {
-        return latest(first, core->deliveries.busy_timeout);
+        return max_u64(first, core->deliveries.busy_timeout);
     }
-    return earlier(first << earlier(path->timeouts, 8), latest(kTimeoutMax, 2 * first));
+    return min_u64(first << min_u64(path->timeouts, 8), max_u64(kTimeoutMax, 2 * first));
 }
 
 /* On a short path, the frames on their way lie in the socket buffer of the router or the receiver.
@@ -125,7 +125,7 @@ static uint64_t backed_off(const ph_core* core, const struct path* path) {
  * for theirs. */
 static unsigned burst_of(const ph_core* core, const struct path* path) {
     const unsigned own = core->deliveries.burst_frames;
-    return core->now < path->overflow.until ? (unsigned)earlier(own, path->overflow.frames) : own;
+    return core->now < path->overflow.until ? (unsigned)min_u64(own, path->overflow.frames) : own;
 }
 
 static bool fills_buffers(const ph_core* core, const struct delivery* delivery) {
@@ -141,8 +141,8 @@ static bool fills_buffers(const ph_core* core, const struct delivery* delivery) 
  * after a few of its short round trips. */
 static void note_overflow(const ph_core* core, struct path* path, uint64_t number) {
     if (number >= path->overflow.from) {
-        const uint64_t frames = earlier(burst_of(core, path), (uint64_t)path->window.size);
-        path->overflow = (struct overflow){.frames = (unsigned)latest(BURST_MIN, frames / 2),
+        const uint64_t frames = min_u64(burst_of(core, path), (uint64_t)path->window.size);
+        path->overflow = (struct overflow){.frames = (unsigned)max_u64(BURST_MIN, frames / 2),
                                            .from = path->next_number,
                                            .until = core->now + kOverflow};
     }
@@ -165,7 +165,7 @@ void transmit_first(ph_core* core, struct delivery* delivery) {
     /* Routers may keep selecting a provider that refuses the message. */
     if (delivery->retry.bounces > 1 && !is_direct(delivery)) {
         delivery_set_state(delivery, SENDING);
-        delivery->retry.wait = (kBackOffFirst / 2) << earlier(delivery->retry.bounces - 2, 8);
+        delivery->retry.wait = (kBackOffFirst / 2) << min_u64(delivery->retry.bounces - 2, 8);
         delivery_back_off(core, delivery, BACKING_OFF);
         return;
     }
@@ -209,7 +209,7 @@ static int next_index(struct delivery* delivery) {
     }
     struct link* const lost = list_take(&delivery->fragments.lost);
     if (lost != NULL) {
-        return (int)(OWNER(lost, struct fragment, link) - delivery->fragments.each);
+        return (int)(CONTAINER_OF(lost, struct fragment, link) - delivery->fragments.each);
     }
     return delivery->fragments.sent != 0 && delivery->fragments.sent < delivery->fragments.limit
                ? (int)delivery->fragments.sent
@@ -245,7 +245,8 @@ struct delivery* path_send_ready(ph_core* core, struct path* path) {
             path->window.limited = true;
             break;
         }
-        struct delivery* const delivery = OWNER(path->ready.next, struct delivery, route.ready);
+        struct delivery* const delivery =
+            CONTAINER_OF(path->ready.next, struct delivery, route.ready);
         if (fills_buffers(core, delivery) || waits_for_pacer(core, delivery, path)) {
             break;
         }
@@ -359,10 +360,10 @@ static bool take_received(ph_core* core,
     /* The receiver may have fragments from before the sender started again. They count once they
      * were sent again, or they would stay in flight for ever. */
     const size_t end =
-        earlier((delivery->fragments.sent + 7) / 8, has->received / 8 + latest(has->bytes, 1));
+        min_u64((delivery->fragments.sent + 7) / 8, has->received / 8 + max_u64(has->bytes, 1));
     bool any = false;
     for (unsigned at = delivery->fragments.settled; at < end; ++at) {
-        const unsigned sent = (1U << earlier(8, delivery->fragments.sent - 8 * at)) - 1;
+        const unsigned sent = (1U << min_u64(8, delivery->fragments.sent - 8 * at)) - 1;
         unsigned fresh = received_byte(has, at) & sent & ~(unsigned)delivery->fragments.arrived[at];
         delivery->fragments.arrived[at] |= (uint8_t)fresh;
         delivery->fragments.settled +=
@@ -380,7 +381,7 @@ static void take_sample(ph_core* core, const struct news* news, bool is_answer) 
     struct round_trip* const trip = &news->path->trip;
     const uint64_t time = news->now - news->at, timeout = path_timeout(core, news->path);
     const uint64_t delay = news->delay != NEVER ? news->delay : 0;
-    if (is_answer && time > latest(trip->smoothed > 0 ? 0 : kTimeoutMax, timeout)) {
+    if (is_answer && time > max_u64(trip->smoothed > 0 ? 0 : kTimeoutMax, timeout)) {
         return; /* if the report was lost, it tells the time of the handler or of repetitions */
     }
     if (trip->smoothed > 0 && time > delay + timeout + kHeld) {
@@ -474,7 +475,7 @@ void fill_gap(ph_core* core, struct delivery* delivery, unsigned index) {
 
 static struct fragment* oldest(const struct path* path) {
     assert((path->in_flight == 0) == list_is_empty(&path->flight));
-    return path->in_flight != 0 ? OWNER(path->flight.next, struct fragment, link) : NULL;
+    return path->in_flight != 0 ? CONTAINER_OF(path->flight.next, struct fragment, link) : NULL;
 }
 
 static void find_losses(ph_core* core, struct path* path) {
@@ -506,14 +507,14 @@ static void time_out(ph_core* core, struct path* path) {
         fragment_lost(core, at);
     }
     const uint64_t wait = backed_off(core, path);
-    path->sent_at = core->now - earlier(core->now, wait - jitter(core, wait));
+    path->sent_at = core->now - min_u64(core->now, wait - jitter(core, wait));
 }
 
 static void divide_oversized(ph_core* core, struct path* path) {
     path->sizing.has_oversized = false;
     for (struct link* at = path->deliveries.next; at != &path->deliveries && path->retried == NULL;
          at = at->next) {
-        struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
+        struct delivery* const delivery = CONTAINER_OF(at, struct delivery, route.in_path);
         if ((delivery->state == SENDING || delivery->state == REPEATING) &&
             delivery->search.running == NULL && may_repeat(delivery) &&
             !frames_fit(core, delivery)) {
@@ -553,7 +554,7 @@ void path_check_timeout(ph_core* core, struct path* path) {
             time_out(core, path);
             path_schedule(core, path);
         } else {
-            timer_set(&core->deliveries.timers, &path->timer, earlier(at, check_at));
+            timer_set(&core->deliveries.timers, &path->timer, min_u64(at, check_at));
         }
     }
 }
@@ -561,7 +562,7 @@ void path_check_timeout(ph_core* core, struct path* path) {
 void paths_shorten_backoff(ph_core* core) {
     const struct link* const paths = &core->deliveries.paths_by_age;
     for (struct link* at = paths->next; at != paths; at = at->next) {
-        struct path* const path = OWNER(at, struct path, by_age);
+        struct path* const path = CONTAINER_OF(at, struct path, by_age);
         if (path->timeouts > PERSISTENT && path->in_flight != 0) {
             path->timeouts = PERSISTENT;
             path_schedule(core, path);
@@ -573,7 +574,7 @@ void paths_shorten_backoff(ph_core* core) {
 
 static void wait_again(ph_core* core, struct delivery* delivery, uint64_t first, uint64_t longest) {
     delivery->retry.wait =
-        earlier(latest(first, 2 * delivery->retry.wait), latest(longest, 2 * first));
+        min_u64(max_u64(first, 2 * delivery->retry.wait), max_u64(longest, 2 * first));
     delivery->retry.at = core->now + jitter(core, delivery->retry.wait);
     timer_set(&core->deliveries.timers, &delivery->timer, delivery->retry.at);
 }
@@ -616,15 +617,15 @@ void delivery_repeat(ph_core* core,
         send_frame(core, delivery, 0);
     }
     const uint64_t longest =
-        path->retried == delivery ? kBackOffMax : latest(kTimeoutMax, least_repeat_wait(path));
+        path->retried == delivery ? kBackOffMax : max_u64(kTimeoutMax, least_repeat_wait(path));
     wait_again(core, delivery, path_timeout(core, path), longest);
 }
 
 void delivery_repeat_within(ph_core* core, struct delivery* delivery, uint64_t wait) {
     if (delivery->state == REPEATING) {
         const struct path* const path = delivery->path;
-        wait = latest(wait, latest(path_timeout(core, path), least_repeat_wait(path)));
-        delivery->retry.at = earlier(delivery->retry.at, core->now + wait);
+        wait = max_u64(wait, max_u64(path_timeout(core, path), least_repeat_wait(path)));
+        delivery->retry.at = min_u64(delivery->retry.at, core->now + wait);
         delivery_set_timer(core, delivery);
     }
 }
