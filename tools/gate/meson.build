@@ -7,7 +7,7 @@ gate_needs = [
 ]
 router_choice_source = files('router_choice.c')
 batching_sources = files(
-  '../client/c/host/send_batch.c',
+  '../client/c/host/send_burst.c',
   '../client/c/protocol/transport/train_layout.c',
 )
 gate_parts = declare_dependency(

@@ -10,7 +10,7 @@
 #include "tools/gate/frames.h"
 
 extern "C" {
-#include "tools/client/c/host/send_batch.h"
+#include "tools/client/c/host/send_burst.h"
 }
 
 namespace posthaste::gate {
@@ -33,7 +33,7 @@ std::uint16_t port_of(const link::SocketAddress& address) {
 
 }  // namespace
 
-struct RouterSocket::Batch : ::batch {};
+struct RouterSocket::TxBurst : ::tx_burst {};
 
 RouterSocket::Addresses::Addresses() : next_(std::random_device()()) {}
 
@@ -94,16 +94,16 @@ void RouterSocket::send_individually(FrameBytes frames) {
 }
 
 // The first error may be about an earlier datagram.
-void RouterSocket::flush(Batch& batch) {
-    std::array<mmsghdr, BATCH> messages;
-    std::array<Control, BATCH> controls;
-    std::array<iovec, 2 * BATCH_DATAGRAMS> parts;
-    for (std::size_t i = 0, first = 0; i < batch.count; first += batch.train[i++].datagrams) {
+void RouterSocket::flush(TxBurst& burst) {
+    std::array<mmsghdr, TX_BURST> messages;
+    std::array<Control, TX_BURST> controls;
+    std::array<iovec, 2 * TX_BURST_DATAGRAMS> parts;
+    for (std::size_t i = 0, first = 0; i < burst.count; first += burst.train[i++].datagrams) {
         msghdr& message = messages[i].msg_hdr = {.msg_iov = &parts[2 * first]};
-        message.msg_iovlen =
-            batch_lay_out(&batch.train[i], &batch.datagram[first], batch.shares, message.msg_iov);
-        if (batch.train[i].datagrams > 1) {
-            const auto each = static_cast<std::uint16_t>(batch.train[i].each);
+        message.msg_iovlen = tx_burst_lay_out(
+            &burst.train[i], &burst.datagram[first], burst.shares, message.msg_iov);
+        if (burst.train[i].datagrams > 1) {
+            const auto each = static_cast<std::uint16_t>(burst.train[i].each);
             message.msg_control = &(controls[i] = {});
             message.msg_controllen = CMSG_SPACE(sizeof each);
             *CMSG_FIRSTHDR(&message) = {CMSG_LEN(sizeof each), SOL_UDP, UDP_SEGMENT};
@@ -111,13 +111,13 @@ void RouterSocket::flush(Batch& batch) {
         }
     }
     bool has_failed = false;
-    for (unsigned at = 0; at < batch.count;) {
-        const int sent = ::sendmmsg(socket_.get(), &messages[at], batch.count - at, 0);
+    for (unsigned at = 0; at < burst.count;) {
+        const int sent = ::sendmmsg(socket_.get(), &messages[at], burst.count - at, 0);
         for (int i = 0; i < sent; ++i) {
-            counters_.to_router.sent += batch.train[at++].frames;
+            counters_.to_router.sent += burst.train[at++].frames;
         }
         if (sent < 0 && (std::exchange(has_failed, true) || errno != ECONNREFUSED)) {
-            const train& refused = batch.train[at++];
+            const train& refused = burst.train[at++];
             const bool lacks_gso = refused.datagrams > 1 && (errno == EIO || errno == EINVAL);
             has_no_trains_ |= lacks_gso;
             if (lacks_gso || errno == EMSGSIZE) {  // the shorter frames may fit the path
@@ -127,12 +127,12 @@ void RouterSocket::flush(Batch& batch) {
             }
         }
     }
-    batch_clear(&batch, shares_datagrams_);
+    tx_burst_clear(&burst, shares_datagrams_);
 }
 
 void RouterSocket::send(Frame frames, const std::function<bool(Frame)>& allows) {
-    Batch batch;
-    batch_clear(&batch, shares_datagrams_);
+    TxBurst burst;
+    tx_burst_clear(&burst, shares_datagrams_);
     counters_.to_router.bytes += frames.size();
     while (!frames.empty()) {
         const Frame frame = frames.first(length_of(frames));
@@ -141,15 +141,15 @@ void RouterSocket::send(Frame frames, const std::function<bool(Frame)>& allows) 
         const bool has_gso = sends_trains_ && !has_no_trains_;
         if (!allows(frame)) {
             ++counters_.dropped_source;
-        } else if (batch_join_train(&batch, frame.data(), frame.size(), is_loopback_, has_gso) ==
+        } else if (tx_burst_join_gso(&burst, frame.data(), frame.size(), is_loopback_, has_gso) ==
                    NOT_IN_TRAIN) {
-            batch_begin_train(&batch, frame.data(), frame.size());
+            tx_burst_begin_gso(&burst, frame.data(), frame.size());
         }
-        if (batch_is_full(&batch)) {
-            flush(batch);
+        if (tx_burst_is_full(&burst)) {
+            flush(burst);
         }
     }
-    flush(batch);
+    flush(burst);
 }
 
 // The router tests with an empty datagram whether the port is open.

@@ -53,10 +53,10 @@ class RouterSocket {
     void receive(const std::function<void(Frame)>& take);
 
   private:
-    struct Batch;
+    struct TxBurst;
 
     [[nodiscard]] int connect_to(const link::SocketAddress& router, bool has_own_address);
-    void flush(Batch& batch);
+    void flush(TxBurst& burst);
     void send_individually(std::span<const std::uint8_t> frames);
     void cut(Frame datagram, const std::function<void(Frame)>& take);
 

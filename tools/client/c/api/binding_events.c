@@ -15,7 +15,7 @@ enum {
     RECORD_BYTES_MAX = SHORT_BYTES_MAX + 65536 + 512, /* with name and headers */
 };
 
-struct batch {
+struct event_batch {
     struct binding* binding;
     uint64_t now;
     uint32_t used, count;
@@ -24,7 +24,7 @@ struct batch {
     uint8_t bytes[BATCH_BYTES + RECORD_BYTES_MAX + RECORDS_MAX * sizeof(struct binding_record)];
 };
 
-static uint32_t append(struct batch* batch, const void* data, size_t bytes) {
+static uint32_t append(struct event_batch* batch, const void* data, size_t bytes) {
     const uint32_t at = batch->used;
     if (bytes != 0) {
         memcpy(batch->bytes + at, data, bytes);
@@ -33,17 +33,17 @@ static uint32_t append(struct batch* batch, const void* data, size_t bytes) {
     return at;
 }
 
-static bool has_room(const struct batch* batch) {
+static bool has_room(const struct event_batch* batch) {
     return batch->count < RECORDS_MAX && batch->used < BATCH_BYTES;
 }
 
-static struct binding_record* add_record(struct batch* batch, enum binding_kind kind) {
+static struct binding_record* add_record(struct event_batch* batch, enum binding_kind kind) {
     struct binding_record* const record = &batch->record[batch->count++];
     *record = (struct binding_record){.kind = (uint8_t)kind};
     return record;
 }
 
-static void add_name(struct batch* batch, struct binding_record* record, const char* name) {
+static void add_name(struct event_batch* batch, struct binding_record* record, const char* name) {
     if (name[0] == 0) {
         return;
     }
@@ -54,7 +54,9 @@ static void add_name(struct batch* batch, struct binding_record* record, const c
 }
 
 /* Takes over the message. */
-static void add_data(struct batch* batch, struct binding_record* record, ph_message* message) {
+static void add_data(struct event_batch* batch,
+                     struct binding_record* record,
+                     ph_message* message) {
     struct binding* const binding = batch->binding;
     if (message->bytes <= SHORT_BYTES_MAX) {
         record->start = append(batch, message->data, message->bytes);
@@ -70,7 +72,9 @@ static void add_data(struct batch* batch, struct binding_record* record, ph_mess
 }
 
 /* Takes over the message. */
-static void add_message(struct batch* batch, struct binding_record* record, ph_message* message) {
+static void add_message(struct event_batch* batch,
+                        struct binding_record* record,
+                        ph_message* message) {
     const struct block* const block = block_of(message);
     write_key(&(struct key){message->from, message->conversation, message->number}, record->key);
     record->flags |= (uint8_t)(priority_bits(block->priority) << BINDING_PRIORITY_SHIFT);
@@ -84,7 +88,7 @@ static void add_message(struct batch* batch, struct binding_record* record, ph_m
     add_data(batch, record, message);
 }
 
-static void add_location(struct batch* batch,
+static void add_location(struct event_batch* batch,
                          struct binding_record* record,
                          const struct event_detail* detail) {
     write_key(&detail->key, record->key);
@@ -92,7 +96,7 @@ static void add_location(struct batch* batch,
 }
 
 /* The result of a call. Takes over the event's message. */
-static void add_result(struct batch* batch, const struct queued* result) {
+static void add_result(struct event_batch* batch, const struct queued* result) {
     const ph_event* const event = &result->event;
     const bool is_message = event->error == PH_OK || event->error == PH_FAILED;
     struct binding_record* const record = add_record(
@@ -113,7 +117,7 @@ static void add_result(struct batch* batch, const struct queued* result) {
     }
 }
 
-static void add_state(struct batch* batch, const struct queued* queued) {
+static void add_state(struct event_batch* batch, const struct queued* queued) {
     const ph_event* const event = &queued->event;
     const struct binding_extra extra = {
         .code = (uint8_t)batch->binding->connection.core->registration.last_code};
@@ -152,7 +156,7 @@ static enum binding_kind kind_of(const ph_event* event) {
 }
 
 /* Takes over the event's message. */
-static void add_event(struct batch* batch, const struct queued* queued) {
+static void add_event(struct event_batch* batch, const struct queued* queued) {
     const ph_event* const event = &queued->event;
     if (event->kind == PH_ANSWER) {
         add_result(batch, queued);
@@ -171,7 +175,7 @@ static void add_event(struct batch* batch, const struct queued* queued) {
 }
 
 /* Takes over the message. */
-static void add_arrival(struct batch* batch, ph_message* message) {
+static void add_arrival(struct event_batch* batch, ph_message* message) {
     ph_core* const core = batch->binding->connection.core;
     const struct block* const block = block_of(message);
     struct job* job = block->job;
@@ -199,14 +203,14 @@ static void add_arrival(struct batch* batch, ph_message* message) {
 }
 
 /* A batch is too large for the stack of a thread. The process keeps one. */
-static struct batch* _Atomic spare;
+static struct event_batch* _Atomic spare;
 
 /* Takes the lock. NULL: no memory, or this is the child of a fork. */
-static struct batch* begin_batch(struct binding* binding) {
+static struct event_batch* begin_batch(struct binding* binding) {
     if (binding->connection.transport.forked) {
         return NULL;
     }
-    struct batch* batch = atomic_exchange(&spare, NULL);
+    struct event_batch* batch = atomic_exchange(&spare, NULL);
     if (batch == NULL && (batch = malloc(sizeof *batch)) == NULL) {
         return NULL;
     }
@@ -217,7 +221,7 @@ static struct batch* begin_batch(struct binding* binding) {
     return batch;
 }
 
-static void* end_batch(struct batch* batch, bool has_more) {
+static void* end_batch(struct event_batch* batch, bool has_more) {
     struct binding* const binding = batch->binding;
     pthread_mutex_unlock(&binding->connection.lock);
     const struct binding_batch head = {
@@ -238,7 +242,7 @@ static size_t messages_max(const ph_core* core) {
     return min_u64(running < threads ? threads - running : 1, RECORDS_MAX - 1);
 }
 
-static void take_messages(struct batch* batch, unsigned account) {
+static void take_messages(struct event_batch* batch, unsigned account) {
     struct binding* const binding = batch->binding;
     struct connection* const connection = &binding->connection;
     binding->taken =
@@ -250,7 +254,7 @@ static void take_messages(struct batch* batch, unsigned account) {
 
 void* ph_binding_events(struct binding* binding, int what) {
     struct connection* const connection = &binding->connection;
-    struct batch* const batch = begin_batch(binding);
+    struct event_batch* const batch = begin_batch(binding);
     if (batch == NULL) {
         return binding->make_bytes("", 0);
     }
@@ -283,7 +287,7 @@ void* ph_binding_events(struct binding* binding, int what) {
 
 void* ph_binding_next_result(struct binding* binding, uint64_t ticket) {
     struct connection* const connection = &binding->connection;
-    struct batch* const batch = begin_batch(binding);
+    struct event_batch* const batch = begin_batch(binding);
     if (batch == NULL) {
         return binding->make_bytes("", 0);
     }

@@ -98,10 +98,10 @@ void connection_note_messages(struct connection* connection) {
 static bool read_datagrams(struct connection* connection, uint64_t* now) {
     struct transport* const transport = &connection->transport;
     const uint64_t before = transport->datagrams;
-    const bool expects_ack = connection->core->registration.asked != 0;
+    const bool expects_router_ack = connection->core->registration.asked != 0;
     apply_counters(connection);
     *now = transport_read(transport);
-    if (transport->datagrams - before > (expects_ack ? 1 : 0)) {
+    if (transport->datagrams - before > (expects_router_ack ? 1 : 0)) {
         connection->traffic_at = *now;
     }
     return transport->datagrams != before;

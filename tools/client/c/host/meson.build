@@ -27,7 +27,7 @@ client_sources += websocket_sources + files(
   'link_speed.c',
   'lookup.c',
   'process.c',
-  'send_batch.c',
+  'send_burst.c',
   'system_linux.c',
   'system_posix.c',
   'transport.c',

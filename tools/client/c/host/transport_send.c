@@ -3,11 +3,11 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "host/send_batch.h"
+#include "host/send_burst.h"
 #include "host/transport.h"
 
 enum {
-    BATCH_BYTES = 8 * TRAIN_BYTES, /* what the socket does not take is tagged again */
+    TX_BURST_BYTES = 8 * TRAIN_BYTES, /* what the socket does not take is tagged again */
     /* What the kernel counts for a datagram of an Ethernet frame, besides its bytes. */
     OVERHEAD_ALONE = 852,
     OVERHEAD_IN_TRAIN = 148,
@@ -26,24 +26,27 @@ static bool refuses_trains(int error) {
 }
 
 /* Returns how many are done with. If not all are, errno means a full socket or a refused train. */
-static unsigned send_batch(struct transport* transport, unsigned index, const struct batch* batch) {
-    const struct train* const train = batch->train;
-    const unsigned count = batch->count;
+static unsigned send_burst(struct transport* transport,
+                           unsigned index,
+                           const struct tx_burst* burst) {
+    const struct train* const train = burst->train;
+    const unsigned count = burst->count;
     const struct channel* const channel = &transport->channel[index];
     struct socket_address to = {.bytes = 0};
-    struct system_message message[BATCH];
-    struct iovec part[2 * BATCH_DATAGRAMS];
-    struct train_control control[BATCH];
+    struct system_message message[TX_BURST];
+    struct iovec part[2 * TX_BURST_DATAGRAMS];
+    struct train_control control[TX_BURST];
     if (!transport->connected) {
         to = socket_address_of(&channel->router, channel->family);
     }
     for (unsigned i = 0, first = 0; i < count; first += train[i++].datagrams) {
         struct iovec* const parts = &part[2 * first];
-        message[i].header = (struct msghdr){
-            .msg_name = to.bytes != 0 ? &to.any : NULL,
-            .msg_namelen = to.bytes,
-            .msg_iov = parts,
-            .msg_iovlen = batch_lay_out(&train[i], &batch->datagram[first], batch->shares, parts)};
+        message[i].header =
+            (struct msghdr){.msg_name = to.bytes != 0 ? &to.any : NULL,
+                            .msg_namelen = to.bytes,
+                            .msg_iov = parts,
+                            .msg_iovlen = tx_burst_lay_out(
+                                &train[i], &burst->datagram[first], burst->shares, parts)};
         if (train[i].datagrams > 1) {
             system_mark_train(&message[i].header, &control[i], train[i].each);
         }
@@ -61,21 +64,21 @@ static unsigned send_batch(struct transport* transport, unsigned index, const st
     return sent;
 }
 
-/* Sends copies of a frame that lie one behind the other, as one train. Else like send_batch(). */
+/* Sends copies of a frame that lie one behind the other, as one train. Else like send_burst(). */
 static bool send_copies(struct transport* transport,
                         unsigned index,
                         const uint8_t* first,
                         size_t bytes,
                         unsigned count) {
-    struct batch batch;
-    batch_clear(&batch, false);
-    batch_begin_train(&batch, first, bytes);
-    for (; batch.datagrams < count; ++batch.datagrams) {
-        batch.datagram[batch.datagrams] = first + batch.datagrams * bytes;
+    struct tx_burst burst;
+    tx_burst_clear(&burst, false);
+    tx_burst_begin_gso(&burst, first, bytes);
+    for (; burst.datagrams < count; ++burst.datagrams) {
+        burst.datagram[burst.datagrams] = first + burst.datagrams * bytes;
     }
-    batch.train->bytes *= count;
-    batch.train->frames = batch.train->datagrams = count;
-    return send_batch(transport, index, &batch) == 1;
+    burst.train->bytes *= count;
+    burst.train->frames = burst.train->datagrams = count;
+    return send_burst(transport, index, &burst) == 1;
 }
 
 /* To the router that does not have the agent yet. */
@@ -113,64 +116,64 @@ static bool send_probe(struct transport* transport,
 
 /* False: the frame does not fit the last train. */
 static bool join_train(struct transport* transport,
-                       struct batch* batch,
+                       struct tx_burst* burst,
                        const uint8_t* frame,
                        size_t bytes,
                        uint64_t now) {
     const enum train_place place =
-        batch_join_train(batch,
-                         frame,
-                         bytes,
-                         link_speed_allows_padding(&transport->speed, now),
-                         transport->trains.pass);
+        tx_burst_join_gso(burst,
+                          frame,
+                          bytes,
+                          link_speed_allows_padding(&transport->speed, now),
+                          transport->trains.pass);
     transport->trains.used |= place == NEXT_DATAGRAM;
     return place != NOT_IN_TRAIN;
 }
 
 /* Takes frames from the core until the batch is full. Some leave at once, ahead of it. */
-static void fill(struct transport* transport, struct batch* batch, uint64_t now) {
+static void fill(struct transport* transport, struct tx_burst* burst, uint64_t now) {
     const struct output* const out = &transport->core->out;
-    const size_t end = min_u64(out->used, out->taken + BATCH_BYTES);
-    batch_clear(batch, transport->core->registration.shares);
-    while (!batch_is_full(batch) && out->taken < end) {
+    const size_t end = min_u64(out->used, out->taken + TX_BURST_BYTES);
+    tx_burst_clear(burst, transport->core->registration.shares);
+    while (!tx_burst_is_full(burst) && out->taken < end) {
         const uint8_t* frame;
         const size_t bytes = ph_core_output(transport->core, &frame);
         if (transport->moving && !output_is_for_old_router(transport->core, frame)) {
             send_to_next(transport, frame, bytes, now);
-        } else if (!join_train(transport, batch, frame, bytes, now) &&
+        } else if (!join_train(transport, burst, frame, bytes, now) &&
                    (frame[3] != TYPE_HEARTBEAT ||
                     !trains_take_heartbeat(&transport->trains, transport->core) ||
                     !send_probe(transport, frame, bytes, now))) {
-            batch_begin_train(batch, frame, bytes);
+            tx_burst_begin_gso(burst, frame, bytes);
         }
     }
 }
 
-static void count_bytes(struct transport* transport, const struct batch* batch, uint64_t now) {
+static void count_bytes(struct transport* transport, const struct tx_burst* burst, uint64_t now) {
     size_t bytes = 0;
-    for (unsigned i = 0; i < batch->count; ++i) {
-        bytes += train_bytes(&batch->train[i]);
-        transport->speed.padding += train_bytes(&batch->train[i]) - batch->train[i].bytes;
+    for (unsigned i = 0; i < burst->count; ++i) {
+        bytes += train_bytes(&burst->train[i]);
+        transport->speed.padding += train_bytes(&burst->train[i]) - burst->train[i].bytes;
     }
     link_speed_count(&transport->speed, transport->channel[transport->joined].fd, bytes, now);
 }
 
 static void send_output(struct transport* transport, uint64_t now) {
     struct output* const out = &transport->core->out;
-    struct batch batch;
+    struct tx_burst burst;
     out->blocked = transport->awaits_room = false;
     while (out->taken < out->used) {
-        fill(transport, &batch, now);
-        count_bytes(transport, &batch, now);
-        const unsigned sent = send_batch(transport, transport->joined, &batch);
-        if (sent < batch.count && !is_full(errno)) {
-            transport->core->registration.shares &= batch.train[sent].datagrams > 1;
+        fill(transport, &burst, now);
+        count_bytes(transport, &burst, now);
+        const unsigned sent = send_burst(transport, transport->joined, &burst);
+        if (sent < burst.count && !is_full(errno)) {
+            transport->core->registration.shares &= burst.train[sent].datagrams > 1;
             trains_failed(&transport->trains, now);
-            output_put_back(transport->core, batch.train[sent].first);
-        } else if (sent < batch.count && !transport->moving) {
+            output_put_back(transport->core, burst.train[sent].first);
+        } else if (sent < burst.count && !transport->moving) {
             /* During a move the rest is dropped, so that registers do not wait behind it. */
             transport->awaits_room = errno == EAGAIN && transport->gates == NULL;
-            output_put_back(transport->core, batch.train[sent].first);
+            output_put_back(transport->core, burst.train[sent].first);
             out->blocked = true;
             transport->backlog_bytes = out->used - out->taken;
             return;

@@ -35,7 +35,7 @@ client_sources += files(
   'redial.c',
   'deliveries/answers.c',
   'deliveries/batch_cutting.c',
-  'deliveries/batches.c',
+  'deliveries/batch_groups.c',
   'deliveries/binding.c',
   'deliveries/callers.c',
   'deliveries/closing_pings.c',

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Messages without an answer. Small ones share frames; batches.c has those to a capability. */
+/* Messages without an answer. Small ones share frames; batch_groups.c has those to a capability. */
 #include <stdlib.h>
 
 #include "protocol/calls/calls.h"
@@ -148,7 +148,7 @@ void packs_send_to(ph_core* core, const ph_id* agent) {
     if (peer != NULL) {
         send_packs(core, peer, NEVER);
     }
-    batches_send_to(core, agent);
+    batch_groups_send_to(core, agent);
 }
 
 /* A message that is sent once follows the acknowledged ones of its conversation. NULL: it goes to
@@ -276,10 +276,10 @@ static ph_error send_message(ph_core* core, struct outgoing* message) {
     const bool is_plain = message->headers == NULL && !message->waits &&
                           (!message->trace.present || may_batch_traced(core, message));
     if (to->addressing != TO_AGENT) {
-        if (is_plain && batch_add(core, message)) {
+        if (is_plain && batch_group_add(core, message)) {
             return PH_OK;
         }
-        batches_send_to(core, &to->id);
+        batch_groups_send_to(core, &to->id);
         return send_alone(core, message, NULL);
     }
     message->conversation = message->has_conversation ? message->conversation : core->own;
@@ -387,7 +387,7 @@ bool has_room_for(ph_core* core, const ph_address* to) {
 uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {
     core->now = now;
     const struct link* const all = &core->deliveries.packing;
-    uint64_t first = batches_due(core, until);
+    uint64_t first = batch_groups_due(core, until);
     for (struct link *at = all->next, *next; at != all; at = next) {
         next = at->next;
         const uint64_t due = send_packs(core, CONTAINER_OF(at, struct path, packing), until);

@@ -75,7 +75,7 @@ static struct delivery* piece_new(
 /* Ends the batch, and lists its pieces by their link `picked`. None of them is sent yet. */
 static void cut_up(
     ph_core* core, struct delivery* batch, size_t first_room, size_t room, struct link* pieces) {
-    assert(is_batch(batch) && batch->batching.partner == NULL);
+    assert(is_capability_batch(batch) && batch->batching.partner == NULL);
     list_clear(pieces);
     for (size_t first = 0, end; first < batch->bytes; first = end) {
         unsigned records = 0;
@@ -116,7 +116,7 @@ static void send_unacknowledged(ph_core* core, struct delivery* message) {
     delivery_close(core, message, true);
 }
 
-void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver) {
+void batch_group_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver) {
     struct link pieces;
     const bool uncertain = may_have_arrived(batch);
     cut_up(core, batch, kSingle, kSingle, &pieces);
@@ -141,8 +141,8 @@ static void send_lead(ph_core* core, struct delivery* batch) {
     if (lead == NULL) {
         return;
     }
-    if (is_batch(lead)) { /* there was no memory for the first message */
-        batch_send_singly(core, lead, NULL);
+    if (is_capability_batch(lead)) { /* there was no memory for the first message */
+        batch_group_send_singly(core, lead, NULL);
         return;
     }
     if (followers != NULL && followers->records == records - 1) {
@@ -178,7 +178,7 @@ static bool cut_in_sequence(ph_core* core, struct delivery* batch, struct path* 
     return true;
 }
 
-bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver) {
+bool batch_group_cut(ph_core* core, struct delivery* batch, const ph_id* receiver) {
     struct path* const peer = receiver != NULL ? path_find(core, receiver) : NULL;
     if (batch->sequence != NULL) {
         return cut_in_sequence(core, batch, peer);
@@ -186,17 +186,19 @@ bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver) {
     if (receiver == NULL && batch->records > 2 && may_pack(batch->origin, core->now)) {
         send_lead(core, batch);
     } else if (!takes_packs(peer) || core->now < batch->origin->flow.alone_until) {
-        batch_send_singly(core, batch, batch->copies.maybe_elsewhere ? receiver : NULL);
+        batch_group_send_singly(core, batch, batch->copies.maybe_elsewhere ? receiver : NULL);
     } else if (!keeps_batch_trace(peer, &batch->trace)) {
         batch->origin->flow.traced_alone_until = core->now + ALONE_MS * MS;
-        batch_send_singly(core, batch, batch->copies.maybe_elsewhere ? receiver : NULL);
+        batch_group_send_singly(core, batch, batch->copies.maybe_elsewhere ? receiver : NULL);
     } else if (batch->bytes > batch_room(core, peer, &batch->to, &batch->trace)) {
         struct link pieces;
         const size_t room = batch_room(core, peer, &batch->to, &batch->trace);
         cut_up(core, batch, room, room, &pieces);
         for (struct delivery* piece; (piece = take_picked(&pieces)) != NULL;) {
             delivery_send(
-                core, piece, is_batch(piece) || piece->copies.maybe_elsewhere ? &peer->id : NULL);
+                core,
+                piece,
+                is_capability_batch(piece) || piece->copies.maybe_elsewhere ? &peer->id : NULL);
         }
     } else {
         return false;
@@ -204,7 +206,7 @@ bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver) {
     return true;
 }
 
-struct delivery* batch_separate(struct delivery* delivery) {
+struct delivery* batch_group_separate(struct delivery* delivery) {
     struct delivery* const partner = delivery->batching.partner;
     if (partner != NULL) {
         assert(partner->batching.partner == delivery);
@@ -229,7 +231,7 @@ static void look_at_lead(ph_core* core, struct delivery* lead) {
              : may_pack(origin, core->now)) {
         return;
     }
-    batch_separate(lead);
+    batch_group_separate(lead);
     if (sent && is_best_effort(lead)) {
         delivery_close(core, lead, false);
         pause_packs(origin, ALONE_MS * MS, core->now);
@@ -239,7 +241,7 @@ static void look_at_lead(ph_core* core, struct delivery* lead) {
         lead->batching.state = OVERDUE_LEAD;
         ++origin->flow.overdue;
     }
-    batch_send_singly(core, followers, NULL);
+    batch_group_send_singly(core, followers, NULL);
 }
 
 void leads_due(ph_core* core) {

@@ -70,11 +70,11 @@ size_t batch_room(const ph_core* core,
                   const struct trace* trace);
 /* Called before a batch is sent to a provider; NULL: to the capability. True: it has ended, and
  * its pieces have taken its place. */
-bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver);
+bool batch_group_cut(ph_core* core, struct delivery* batch, const ph_id* receiver);
 /* Ends the batch, and sends each message alone: to a provider, or else to the capability. */
-void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver);
+void batch_group_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver);
 /* Returns the followers of a lead, or the lead of followers. NULL: it has none. */
-struct delivery* batch_separate(struct delivery* delivery);
+struct delivery* batch_group_separate(struct delivery* delivery);
 /* Releases the messages that wait for a silent lead. */
 void leads_due(ph_core* core);
 
@@ -82,7 +82,7 @@ void leads_due(ph_core* core);
 /* Like delivery_send(), but it cuts a batch first. */
 void delivery_dispatch(ph_core* core, struct delivery* delivery, const ph_id* receiver);
 /* A policy redirects the message, so its followers need another lead. */
-void batch_dismiss_lead(ph_core* core, struct delivery* lead);
+void batch_group_dismiss_lead(ph_core* core, struct delivery* lead);
 /* Takes over the delivery. False: no memory. */
 bool delivery_start(ph_core* core, struct delivery* delivery);
 /* Whether its provider is gone, and holds no request that the next message would overtake. */
@@ -100,12 +100,12 @@ void sequence_end_departure(ph_core* core, struct delivery* request);
 /* Its provider has reported it, and will answer. */
 void take_in_hand(ph_core* core, struct delivery* request);
 
-/* --- batches.c --- */
+/* --- batch_groups.c --- */
 /* False: the message goes alone. */
-bool batch_add(ph_core* core, struct outgoing* message);
-void batches_send_to(ph_core* core, const ph_id* capability);
+bool batch_group_add(ph_core* core, struct outgoing* message);
+void batch_groups_send_to(ph_core* core, const ph_id* capability);
 /* Starts the batches that are due by `until`. Returns when to call it next. */
-uint64_t batches_due(ph_core* core, uint64_t until);
+uint64_t batch_groups_due(ph_core* core, uint64_t until);
 
 /* --- answers.c --- */
 /* Takes over the answer. If that is NULL, there was no memory for it. Without a `job`, the answer

@@ -49,13 +49,13 @@ static void finder_ended(ph_core* core, struct delivery* probe, struct path* pee
 }
 
 /* A batch or a piece of one has ended. `peer` has reported it, if any has. */
-static void batch_ended(ph_core* core,
-                        struct delivery* delivery,
-                        struct path* peer,
-                        ph_error error) {
-    struct delivery* const followers = batch_separate(delivery);
+static void capability_batch_ended(ph_core* core,
+                                   struct delivery* delivery,
+                                   struct path* peer,
+                                   ph_error error) {
+    struct delivery* const followers = batch_group_separate(delivery);
     delivery->origin->flow.overdue -= delivery->batching.state == OVERDUE_LEAD ? 1 : 0;
-    if (is_batch(delivery) && error == PH_OK && peer != NULL) {
+    if (is_capability_batch(delivery) && error == PH_OK && peer != NULL) {
         peer->flow.has_packs = true;
     }
     if (!is_lead(delivery) || core->ended) {
@@ -73,7 +73,7 @@ static void batch_ended(ph_core* core,
     } else if (error <= PH_NO_PROVIDER) {
         delivery_fail(core, followers, error);
     } else {
-        batch_send_singly(core, followers, NULL);
+        batch_group_send_singly(core, followers, NULL);
     }
 }
 
@@ -280,7 +280,7 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
             receipts_tell(core, records_of(delivery), error, &detail);
         }
         if (delivery->batching.state != UNBATCHED) {
-            batch_ended(core, delivery, path, error);
+            capability_batch_ended(core, delivery, path, error);
         }
         if (answers) {
             answer_ended(core, delivery, error);

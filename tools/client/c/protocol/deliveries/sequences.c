@@ -4,13 +4,14 @@
 #include "protocol/transport/transport.h"
 
 void delivery_dispatch(ph_core* core, struct delivery* delivery, const ph_id* receiver) {
-    if (!is_batch(delivery) || delivery->sequence != NULL || !batch_cut(core, delivery, receiver)) {
+    if (!is_capability_batch(delivery) || delivery->sequence != NULL ||
+        !batch_group_cut(core, delivery, receiver)) {
         delivery_send(core, delivery, receiver);
     }
 }
 
-void batch_dismiss_lead(ph_core* core, struct delivery* lead) {
-    struct delivery* const followers = batch_separate(lead);
+void batch_group_dismiss_lead(ph_core* core, struct delivery* lead) {
+    struct delivery* const followers = batch_group_separate(lead);
     lead->origin->flow.overdue -= lead->batching.state == OVERDUE_LEAD ? 1 : 0;
     lead->batching.state = is_lead(lead) ? BATCHED : lead->batching.state;
     if (followers != NULL) {
@@ -86,8 +87,8 @@ void sequence_advance(ph_core* core, struct sequence* sequence) {
             sequence->direct =
                 !is_for_any(delivery) || !(peer->basic || sequence_may_leave(sequence, peer));
         }
-        if (is_batch(delivery) &&
-            batch_cut(core, delivery, sequence->direct ? &sequence->receiver : NULL)) {
+        if (is_capability_batch(delivery) &&
+            batch_group_cut(core, delivery, sequence->direct ? &sequence->receiver : NULL)) {
             continue;
         }
         if (!sequence->basic) {

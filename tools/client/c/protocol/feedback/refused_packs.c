@@ -81,7 +81,7 @@ void pack_remove_struck(ph_core* core, struct delivery* pack, const uint8_t* str
     } else if (end != pack->bytes) {
         delivery_resend(core, pack, true);
         delivery_rewrite(core, pack, end, kept);
-        for (unsigned place = 0, index = 0; place < count && !is_batch(pack); ++place) {
+        for (unsigned place = 0, index = 0; place < count && !is_capability_batch(pack); ++place) {
             if (fate_of(place, struck, bytes) == STAYS) { /* its id follows from its place */
                 receipt_move(core, first + place, pack->number + index++);
             }
@@ -101,13 +101,13 @@ static void send_unsent_singly(ph_core* core, struct path* peer, struct path* or
     list_clear(&unsent);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
-        if (is_batch(each) && each->origin == origin && each->sequence == NULL &&
+        if (is_capability_batch(each) && each->origin == origin && each->sequence == NULL &&
             each->copies.attempt == 0) {
             list_append(&unsent, &each->picked);
         }
     }
     for (struct delivery* each; (each = take_picked(&unsent)) != NULL;) {
-        batch_send_singly(core, each, NULL);
+        batch_group_send_singly(core, each, NULL);
     }
 }
 
@@ -122,7 +122,7 @@ static void batch_unpack(ph_core* core, struct delivery* delivery, const struct 
         pick_open(&picked, delivery->sequence);
         deliveries_move(core, &picked, peer, error->performative, true);
     } else {
-        batch_send_singly(core, delivery, may_have_arrived(delivery) ? &peer->id : NULL);
+        batch_group_send_singly(core, delivery, may_have_arrived(delivery) ? &peer->id : NULL);
     }
     if (is_first) {
         send_unsent_singly(core, peer, origin);

@@ -312,7 +312,7 @@ void errors_frame(ph_core* core, const struct frame* frame) {
         return;
     }
     if (delivery->batching.state != UNBATCHED && code == MALFORMED) {
-        if (is_batch(delivery)) { /* else it is about the pack in which it was */
+        if (is_capability_batch(delivery)) { /* else it is about the pack in which it was */
             close_attempt(delivery, attempt);
             pack_send_singly(core, delivery, frame);
         }

@@ -68,7 +68,7 @@ static void follow(ph_core* core, struct delivery* delivery) {
         search_end(core, delivery->search.running);
     }
     sequence_detach(core, delivery);
-    batch_dismiss_lead(core, delivery);
+    batch_group_dismiss_lead(core, delivery);
     delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
     delivery_resend(core, delivery, true);
     if (delivery->fragments.count > 1 && !delivery_divide(core, delivery)) {

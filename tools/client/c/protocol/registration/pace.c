@@ -62,16 +62,16 @@ bool pace_may_have_lapsed(const struct pace* pace, uint64_t now) {
     return pace->lease != NEVER && now > pace->renewed_at + pace->lease / 10 * 7;
 }
 
-void pace_take_lease(struct pace* pace, const struct frame* ack) {
+void pace_take_lease(struct pace* pace, const struct frame* router_ack) {
     uint64_t lease;
-    if (time_in(ack, TLV_LEASE, &lease)) {
+    if (time_in(router_ack, TLV_LEASE, &lease)) {
         pace->lease = lease != 0 ? lease : NEVER;
     }
 }
 
-void pace_take_interval(struct pace* pace, const struct frame* ack) {
+void pace_take_interval(struct pace* pace, const struct frame* router_ack) {
     uint64_t told;
-    pace->told = time_in(ack, TLV_HEARTBEAT, &told) ? min_u64(told, kIdleMax) : 0;
+    pace->told = time_in(router_ack, TLV_HEARTBEAT, &told) ? min_u64(told, kIdleMax) : 0;
 }
 
 /* The id gives the phase, so that agents which have registered together do not stay together. */

@@ -19,28 +19,32 @@ static void note_outage(ph_core* core, uint64_t now) {
 }
 
 /* The time without an ACK after which a publisher may have presumed the agent dead. */
-static uint64_t gap_limit(const struct registration* r, const struct frame* ack, uint8_t asked) {
+static uint64_t gap_limit(const struct registration* r,
+                          const struct frame* router_ack,
+                          uint8_t asked) {
     if (asked == TYPE_REGISTER && r->returning) {
         /* A router that refuses an agent has deregistered it. */
         return r->refusal != PH_OK ? 0 : min_u64(kRegisterGap, r->pace.lease);
     }
     /* A busy router expects long gaps. It sends a notice if it has listed the agent as silent. */
-    const bool is_busy =
-        asked == TYPE_HEARTBEAT ? payload_tlv(ack, TLV_HEARTBEAT, 4) != NULL : r->pace.told != 0;
+    const bool is_busy = asked == TYPE_HEARTBEAT ? payload_tlv(router_ack, TLV_HEARTBEAT, 4) != NULL
+                                                 : r->pace.told != 0;
     return is_busy ? NEVER : kHeartbeatGap;
 }
 
 /* The time since the previous ACK that the core's clock has not counted. */
 static uint64_t take_suspended_time(struct reachability* state) {
-    const int64_t before = state->suspended_at_ack;
-    state->suspended_at_ack = state->suspended_us != NULL ? state->suspended_us() : 0;
-    return state->suspended_at_ack > before ? (uint64_t)(state->suspended_at_ack - before) : 0;
+    const int64_t before = state->suspended_at_router_ack;
+    state->suspended_at_router_ack = state->suspended_us != NULL ? state->suspended_us() : 0;
+    return state->suspended_at_router_ack > before
+               ? (uint64_t)(state->suspended_at_router_ack - before)
+               : 0;
 }
 
 /* Whether a router has lost the agent without a restart, after which publishers would have waited.
  * Each ACK of a session repeats the value, because the first one may be lost. */
-static bool take_removal(struct reachability* state, const struct frame* ack, uint64_t gap) {
-    const uint8_t* const uptime = payload_tlv(ack, TLV_OUTAGES, 4);
+static bool take_removal(struct reachability* state, const struct frame* router_ack, uint64_t gap) {
+    const uint8_t* const uptime = payload_tlv(router_ack, TLV_OUTAGES, 4);
     if (uptime == NULL || read32(uptime) == state->unknown_until_ms) {
         return false;
     }
@@ -49,29 +53,32 @@ static bool take_removal(struct reachability* state, const struct frame* ack, ui
 }
 
 /* Returns whether an operator's drain has ended, during which publishers skipped the agent. */
-static bool take_drain(ph_core* core, const struct frame* ack) {
+static bool take_drain(ph_core* core, const struct frame* router_ack) {
     const bool was_drained = core->slots.is_drained;
-    core->slots.is_drained = has_tlv(ack, TLV_DRAINED);
+    core->slots.is_drained = has_tlv(router_ack, TLV_DRAINED);
     return was_drained && !core->slots.is_drained && !core->offers.draining;
 }
 
-void reachability_take_ack(ph_core* core, const struct frame* ack, uint8_t asked, uint64_t now) {
+void reachability_take_router_ack(ph_core* core,
+                                  const struct frame* router_ack,
+                                  uint8_t asked,
+                                  uint64_t now) {
     struct registration* const r = &core->registration;
     struct reachability* const state = &r->reachability;
     const uint64_t gap =
         now - min_u64(now, r->pace.renewed_at + r->pace.round_trip) + take_suspended_time(state);
-    const bool was_removed = take_removal(state, ack, gap);
+    const bool was_removed = take_removal(state, router_ack, gap);
     /* The router reports an undrain, but cannot know that a failover has ended a drain. */
     const bool drain_has_ended =
-        take_drain(core, ack) && asked == TYPE_REGISTER && now >= state->repeats_until;
+        take_drain(core, router_ack) && asked == TYPE_REGISTER && now >= state->repeats_until;
     if (r->state == PH_NEW) {
         return;
     }
-    if (was_removed || drain_has_ended || gap >= gap_limit(r, ack, asked)) {
+    if (was_removed || drain_has_ended || gap >= gap_limit(r, router_ack, asked)) {
         note_outage(core, now);
     }
     if (asked == TYPE_HEARTBEAT) {
-        const bool is_cut_off = condition_in(ack, WELL) == CUT_OFF;
+        const bool is_cut_off = condition_in(router_ack, WELL) == CUT_OFF;
         if (!state->is_cut_off) {
             state->connected_at = r->pace.renewed_at;
         } else if (!is_cut_off && now >= state->connected_at + kHeartbeatGap) {

@@ -658,7 +658,7 @@ static uint64_t beat_after_update(const struct registration* r, uint64_t now) {
 
 static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
-    reachability_take_ack(core, frame, asked, now);
+    reachability_take_router_ack(core, frame, asked, now);
     r->others_back_at = is_long_lost(r, now) ? now + kOthersBack : r->others_back_at;
     pace_renewed(&r->pace, now);
     const uint8_t* const state = payload_tlv(frame, TLV_STATE, 1);
@@ -725,7 +725,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
 
 void registration_answer(ph_core* core, const struct frame* frame, uint64_t now) {
     struct registration* const r = &core->registration;
-    if (slow_link_take_ack(r, frame)) {
+    if (slow_link_take_router_ack(r, frame)) {
         r->slow_link.since = 0;
     } else if (frame->number != r->number || r->asked == 0) {
         return; /* to a request that was repeated */

@@ -92,8 +92,8 @@ bool pace_is_idle(const struct pace* pace, uint64_t now);
 void pace_renewed(struct pace* pace, uint64_t now);
 bool pace_may_have_lapsed(const struct pace* pace, uint64_t now);
 /* From the ack of a register, and from that of a heartbeat. */
-void pace_take_lease(struct pace* pace, const struct frame* ack);
-void pace_take_interval(struct pace* pace, const struct frame* ack);
+void pace_take_lease(struct pace* pace, const struct frame* router_ack);
+void pace_take_interval(struct pace* pace, const struct frame* router_ack);
 /* After an ack. These three return the time of the next heartbeat. */
 uint64_t pace_plan_beat(ph_core* core, bool may_idle, uint64_t now);
 uint64_t pace_next_beat(ph_core* core, uint64_t now);
@@ -132,7 +132,10 @@ uint64_t retry_at_of(ph_core* core, const struct frame* frame, uint64_t now);
 
 /* --- reachability.c --- */
 /* Call it before the ACK changes the registration. `asked`: the type that it acknowledges. */
-void reachability_take_ack(ph_core* core, const struct frame* ack, uint8_t asked, uint64_t now);
+void reachability_take_router_ack(ph_core* core,
+                                  const struct frame* router_ack,
+                                  uint8_t asked,
+                                  uint64_t now);
 /* False: the error is not an outage notice. */
 bool reachability_take_notice(ph_core* core, const struct frame* error, uint64_t now);
 uint64_t reachability_due(ph_core* core, uint64_t now);
@@ -151,7 +154,7 @@ bool slow_link_is_silent(const struct registration* registration);
 bool slow_link_needs_port(const struct registration* registration, uint64_t now);
 /* If the frame acknowledges the overdue heartbeat, cancels the failover and reopens that request.
  */
-bool slow_link_take_ack(struct registration* registration, const struct frame* frame);
+bool slow_link_take_router_ack(struct registration* registration, const struct frame* frame);
 
 /* --- trials.c --- */
 

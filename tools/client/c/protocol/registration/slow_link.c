@@ -74,7 +74,7 @@ bool slow_link_needs_port(const struct registration* registration, uint64_t now)
            now < link->since + kGapMax;
 }
 
-bool slow_link_take_ack(struct registration* registration, const struct frame* frame) {
+bool slow_link_take_router_ack(struct registration* registration, const struct frame* frame) {
     struct registration* const r = registration;
     const struct slow_link* const link = &r->slow_link;
     if (link->heartbeat == 0 || frame->number != link->heartbeat || frame->type != TYPE_ACK ||

@@ -103,7 +103,8 @@ static inline size_t unfinished_work(const ph_core* core) {
 }
 
 static inline bool packs_are_waiting(const ph_core* core) {
-    return !list_is_empty(&core->deliveries.packing) || !list_is_empty(&core->deliveries.batches);
+    return !list_is_empty(&core->deliveries.packing) ||
+           !list_is_empty(&core->deliveries.batch_groups);
 }
 
 static inline uint64_t hash_key(const ph_core* core,

@@ -357,7 +357,7 @@ static inline struct records records_of(const struct delivery* delivery) {
 }
 
 /* Whether it has several messages to a capability. */
-static inline bool is_batch(const struct delivery* delivery) {
+static inline bool is_capability_batch(const struct delivery* delivery) {
     return (delivery->flags & PACKED) != 0 && (delivery->to.addressing & 15) == TO_ANY;
 }
 
@@ -447,10 +447,10 @@ struct deliveries {
     struct table by_ids, by_ticket, paths, sequences;
     struct link open, ended, paths_by_age, sequences_by_age;
     struct link unindexed;
-    struct link scheduled; /* paths that deliveries_due() will serve */
-    struct link packing;   /* paths with packs */
-    struct link batches;   /* that still take messages */
-    struct link leads;     /* with followers */
+    struct link scheduled;    /* paths that deliveries_due() will serve */
+    struct link packing;      /* paths with packs */
+    struct link batch_groups; /* that still take messages */
+    struct link leads;        /* with followers */
     uint64_t leads_look_at;
     struct timers timers;
     uint64_t due_at;                /* the first of them, after the last deliveries_due() */

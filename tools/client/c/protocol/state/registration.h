@@ -54,7 +54,7 @@ struct reachability {
     uint32_t unknown_until_ms; /* the last TLV_OUTAGES of an ACK */
     /* Reads a clock that advances only while the machine is suspended. May be NULL. */
     int64_t (*suspended_us)(void);
-    int64_t suspended_at_ack;
+    int64_t suspended_at_router_ack;
 };
 
 /* The time that a full router has named for a register. */

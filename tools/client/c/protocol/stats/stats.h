@@ -22,7 +22,7 @@ void stats_fail_running(ph_core* core);
 void stats_open(struct stats* stats);
 void stats_close(struct stats* stats);
 /* For the ACK of the first frame of a registration. */
-void stats_take_token(ph_core* core, const struct frame* ack);
+void stats_take_token(ph_core* core, const struct frame* router_ack);
 /* False: the router's frame is not about a report. */
 bool stats_take_response(ph_core* core, const struct frame* frame);
 uint64_t stats_due(ph_core* core);

@@ -156,9 +156,9 @@ static void transmit(ph_core* core) {
     core->stats.sent_at = core->now;
 }
 
-void stats_take_token(ph_core* core, const struct frame* ack) {
+void stats_take_token(ph_core* core, const struct frame* router_ack) {
     struct stats* const stats = &core->stats;
-    const uint8_t* const value = payload_tlv(ack, TLV_STATS_TOKEN, sizeof stats->token);
+    const uint8_t* const value = payload_tlv(router_ack, TLV_STATS_TOKEN, sizeof stats->token);
     const uint32_t token = value != NULL ? read32(value) : 0;
     stats_clear_cache(stats); /* the offers may have changed */
     stats->sent_at = 0;       /* and so may the session key */

@@ -126,7 +126,7 @@ static uint8_t addressing_of(const struct delivery* delivery) {
     if (!is_direct(delivery)) {
         return is_redirected(delivery) ? TO_ANY : delivery->to.addressing;
     }
-    return is_batch(delivery) ? TO_PROVIDER : TO_AGENT;
+    return is_capability_batch(delivery) ? TO_PROVIDER : TO_AGENT;
 }
 
 static uint8_t marks_of(const ph_core* core, const struct delivery* delivery) {

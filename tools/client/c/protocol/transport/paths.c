@@ -19,7 +19,7 @@ void paths_open(struct deliveries* all) {
     list_clear(&all->sequences_by_age);
     list_clear(&all->scheduled);
     list_clear(&all->packing);
-    list_clear(&all->batches);
+    list_clear(&all->batch_groups);
     list_clear(&all->leads);
     list_clear(&all->failed);
 }

@@ -1,39 +1,39 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "host/send_batch.h"
+#include "host/send_burst.h"
 
 #include "frames/frame.h"
 
-void batch_clear(struct batch* batch, bool shares) {
-    batch->count = batch->datagrams = 0;
-    batch->shares = shares;
+void tx_burst_clear(struct tx_burst* burst, bool shares) {
+    burst->count = burst->datagrams = 0;
+    burst->shares = shares;
 }
 
-void batch_begin_train(struct batch* batch, const uint8_t* frame, size_t bytes) {
-    batch->train[batch->count++] = train_of(frame, bytes);
-    batch->datagram[batch->datagrams++] = frame;
+void tx_burst_begin_gso(struct tx_burst* burst, const uint8_t* frame, size_t bytes) {
+    burst->train[burst->count++] = train_of(frame, bytes);
+    burst->datagram[burst->datagrams++] = frame;
 }
 
-enum train_place batch_join_train(
-    struct batch* batch, const uint8_t* frame, size_t bytes, bool pads_freely, bool has_gso) {
-    if (batch->count == 0) {
+enum train_place tx_burst_join_gso(
+    struct tx_burst* burst, const uint8_t* frame, size_t bytes, bool pads_freely, bool has_gso) {
+    if (burst->count == 0) {
         return NOT_IN_TRAIN;
     }
     const enum sharing padding = pads_freely ? ANY_PADDING : LITTLE_PADDING;
-    const enum train_place place = train_add(&batch->train[batch->count - 1],
+    const enum train_place place = train_add(&burst->train[burst->count - 1],
                                              frame,
                                              bytes,
-                                             batch->shares ? padding : NO_SHARING,
+                                             burst->shares ? padding : NO_SHARING,
                                              has_gso);
     if (place == NEXT_DATAGRAM) {
-        batch->datagram[batch->datagrams++] = frame;
+        burst->datagram[burst->datagrams++] = frame;
     }
     return place;
 }
 
-size_t batch_lay_out(const struct train* train,
-                     const uint8_t* const* datagram,
-                     bool shares,
-                     struct iovec* part) {
+size_t tx_burst_lay_out(const struct train* train,
+                        const uint8_t* const* datagram,
+                        bool shares,
+                        struct iovec* part) {
     static uint8_t zeros[TRAIN_BYTES]; /* a client of the gate chooses the frame lengths */
     size_t parts = 0;
     const uint8_t* from = train->first;

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The GSO batches (trains) of one system call. posthaste-gate uses this too. */
+#pragma once
+
+#include <sys/uio.h>
+
+#include "protocol/transport/train_layout.h"
+
+enum {
+    TX_BURST = 64, /* datagrams or trains */
+    TX_BURST_DATAGRAMS = 4 * TRAIN_DATAGRAMS,
+};
+
+struct tx_burst {
+    unsigned count, datagrams;
+    struct train train[TX_BURST];
+    const uint8_t* datagram[TX_BURST_DATAGRAMS]; /* where each begins */
+    bool shares;
+};
+
+static inline bool tx_burst_is_full(const struct tx_burst* burst) {
+    return burst->count == TX_BURST || burst->datagrams == TX_BURST_DATAGRAMS;
+}
+
+/* `shares`: the router accepts shared datagrams. */
+void tx_burst_clear(struct tx_burst* burst, bool shares);
+void tx_burst_begin_gso(struct tx_burst* burst, const uint8_t* frame, size_t bytes);
+/* Adds the frame to the last train, if it fits. */
+enum train_place tx_burst_join_gso(
+    struct tx_burst* burst, const uint8_t* frame, size_t bytes, bool pads_freely, bool has_gso);
+/* Marks the shared datagrams of a train, and pads them. Returns the number of parts, which is at
+ * most two per datagram. */
+size_t tx_burst_lay_out(const struct train* train,
+                        const uint8_t* const* datagram,
+                        bool shares,
+                        struct iovec* part);

@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Collects the small messages of a stream to a capability in batches. The first message of a batch,
+ * its lead, goes to the capability alone. The others follow it in packs to the provider that the
+ * router has chosen. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/transport/transport.h"
+
+enum {
+    GROUP_RECORDS_MIN = 3, /* a lead and a pack of two */
+    GROUP_RECORDS_MAX = 128,
+    GROUP_BYTES_MAX = 16 << 10,
+    /* A batch has at most this part of the stream so far. So a short stream is spread over the
+     * providers message by message, and a long one by many choices of the router. */
+    GROUP_SHARE = 128,
+    NAMED_ALONE = 16, /* messages at the start of a stream, if they have a conversation */
+    OPEN_GROUPS_MAX = 16,
+    LONG_STREAM = 100, /* leads that were reported */
+};
+
+static const uint64_t kStreamGap = 5 * MS;  /* ends a stream, unless messages are on their way */
+static const uint64_t kLeadIsLate = 5 * MS; /* and two round trips */
+static const uint64_t kLeadOfLongStreamIsLate = 100 * MS;
+
+/* One that still takes messages. */
+struct batch_group {
+    struct link link;
+    struct path* origin;
+    ph_address to;
+    uint64_t conversation; /* 0: each message has its own */
+    uint64_t salt;         /* of those */
+    uint64_t number;       /* of the first message */
+    bool acknowledge;
+    uint8_t priority;
+    struct trace trace;
+    uint64_t timeout;
+    uint64_t due_at;
+    size_t records, records_max, used, room;
+    uint8_t bytes[];
+};
+
+static void start_group(ph_core* core, struct batch_group* group) {
+    struct delivery* delivery = delivery_new(group->acknowledge ? A_MESSAGE : A_BEST_EFFORT_MESSAGE,
+                                             &group->to,
+                                             group->bytes,
+                                             group->used,
+                                             NULL);
+    list_remove(&group->link);
+    assert(group->origin->users != 0 && core->deliveries.packed_bytes >= group->used);
+    --group->origin->users;
+    core->deliveries.packed_bytes -= group->used;
+    if (delivery != NULL && group->conversation != 0 &&
+        (delivery->sequence = sequence_get(core, &group->to, group->conversation)) == NULL) {
+        delivery_delete(delivery);
+        delivery = NULL;
+    }
+    if (delivery != NULL) {
+        delivery->conversation = read64(group->bytes + 3);
+        delivery->number = read64(group->bytes + 11);
+        delivery->flags |= PACKED;
+        delivery->priority = group->priority;
+        delivery->trace = group->trace;
+        delivery->records = (unsigned)group->records;
+        delivery->batching.state = BATCHED;
+        delivery->repeat = group->acknowledge ? PH_IF_GONE : PH_NEVER;
+        set_timeout(delivery, group->acknowledge ? group->timeout : ONCE_MS * MS, core->now);
+    }
+    if ((delivery == NULL || !delivery_start(core, delivery)) && group->acknowledge) {
+        records_lost(core,
+                     (struct records){{.data = group->bytes}, (unsigned)group->records, true});
+    }
+    free(group);
+}
+
+/* A provider that reads single frames reports nothing. Few messages should wait for it. But in a
+ * long stream a provider has more likely paused, and single frames would overflow its socket. */
+static bool has_late_lead(const struct path* origin, uint64_t now) {
+    if (list_is_empty(&origin->deliveries)) {
+        return false;
+    }
+    const uint64_t sent_at =
+        CONTAINER_OF(origin->deliveries.next, struct delivery, route.in_path)->copies.first_at;
+    const uint64_t wait = origin->flow.leads < LONG_STREAM ? kLeadIsLate : kLeadOfLongStreamIsLate;
+    return sent_at != 0 && now > sent_at + wait + 2 * (uint64_t)origin->trip.smoothed;
+}
+
+/* How many messages a batch may have that begins now; 0: none begins. */
+static size_t records_allowed(const struct path* origin,
+                              uint64_t conversation,
+                              bool acknowledge,
+                              uint64_t now) {
+    if (origin->code != PH_OK || (acknowledge ? origin->bytes == 0 : has_late_lead(origin, now))) {
+        return 0;
+    }
+    if (conversation != 0) {
+        return acknowledge && origin->flow.count > NAMED_ALONE ? GROUP_RECORDS_MAX : 0;
+    }
+    const size_t share = min_u64(origin->flow.count / GROUP_SHARE, GROUP_RECORDS_MAX);
+    return share >= GROUP_RECORDS_MIN ? share : 0;
+}
+
+/* NULL: there is none. Then `count` tells how many others there are. A conversation has one
+ * open batch whatever its strategies, or its messages would overtake each other. */
+static struct batch_group* find_group(ph_core* core,
+                                      const struct batch_group* like,
+                                      size_t* count) {
+    const struct link* const all = &core->deliveries.batch_groups;
+    for (struct link* at = all->next; at != all; at = at->next, ++*count) {
+        struct batch_group* const group = CONTAINER_OF(at, struct batch_group, link);
+        if (group->origin == like->origin && group->conversation == like->conversation &&
+            (group->to.addressing == like->to.addressing || like->conversation != 0) &&
+            group->acknowledge == like->acknowledge) {
+            return group;
+        }
+    }
+    return NULL;
+}
+
+static struct batch_group* begin_group(ph_core* core, const struct batch_group* like) {
+    const size_t records =
+        records_allowed(like->origin, like->conversation, like->acknowledge, core->now);
+    const size_t room = like->conversation != 0 ? like->room : GROUP_BYTES_MAX;
+    struct batch_group* const group = records != 0 ? malloc(sizeof *group + room) : NULL;
+    if (group != NULL) {
+        *group = *like;
+        group->salt = random_id(core);
+        group->number = next_ticket(core);
+        group->due_at = core->now + PACK_WAIT;
+        group->records_max = records;
+        group->room = room;
+        ++group->origin->users;
+        list_append(&core->deliveries.batch_groups, &group->link);
+    }
+    return group;
+}
+
+/* Returns whether the message follows the last one soon. */
+static bool count_in_stream(struct path* origin, uint64_t now) {
+    struct flow* const flow = &origin->flow;
+    const uint64_t gap = now - min_u64(now, flow->last_at);
+    const bool begins = (gap > kStreamGap && origin->bytes == 0) || !may_pack(origin, now);
+    flow->count = begins ? 1 : flow->count + 1;
+    flow->leads = begins ? 0 : flow->leads;
+    flow->last_at = now;
+    return gap < PACK_GAP;
+}
+
+bool batch_group_add(ph_core* core, struct outgoing* message) {
+    const ph_address* const to = message->to;
+    const uint64_t conversation = message->conversation;
+    const size_t bytes = message->bytes;
+    struct path* const origin = path_get(core, &to->id);
+    if (origin == NULL || to->capability[0] == 0 ||
+        (message->has_conversation && conversation == 0)) {
+        return false;
+    }
+    const bool soon = count_in_stream(origin, core->now);
+    const size_t size = RECORD_HEAD + bytes;
+    const struct batch_group like = {.origin = origin,
+                                     .to = *to,
+                                     .conversation = conversation,
+                                     .acknowledge = message->acknowledge,
+                                     .priority = message->priority,
+                                     .trace = message->trace,
+                                     .timeout = message->acknowledge ? message->timeout : 0,
+                                     .room = batch_room(core, origin, to, &message->trace)};
+    if (2 * size > like.room) {
+        return false;
+    }
+    size_t others = 0;
+    struct batch_group* group = find_group(core, &like, &others);
+    if (group != NULL && (group->used + size > group->room || group->priority != like.priority ||
+                          !same_trace(&group->trace, &like.trace) ||
+                          !is_same_timeout(group->timeout, like.timeout))) {
+        start_group(core, group);
+        group = NULL;
+    }
+    if (group == NULL &&
+        (!soon || others >= OPEN_GROUPS_MAX || (group = begin_group(core, &like)) == NULL)) {
+        return false;
+    }
+    const uint64_t number = group->number + group->records;
+    if (message->acknowledge && message->receipt != NULL) {
+        receipt_enter(core, message, number);
+    }
+    uint8_t* at = write16(group->bytes + group->used, (uint16_t)(OWN_IDS | bytes));
+    *at++ = 0; /* the performative */
+    at = write64(at, conversation != 0 ? conversation : hash_add(group->salt, number));
+    at = write64(at, number);
+    write_bytes(at, message->data, bytes);
+    group->used += size;
+    core->deliveries.packed_bytes += size;
+    if (++group->records == group->records_max) {
+        start_group(core, group);
+    }
+    return true;
+}
+
+void batch_groups_send_to(ph_core* core, const ph_id* capability) {
+    const struct link* const all = &core->deliveries.batch_groups;
+    for (struct link *at = all->next, *next; at != all; at = next) {
+        struct batch_group* const group = CONTAINER_OF(at, struct batch_group, link);
+        next = at->next;
+        if (same_id(&group->to.id, capability)) {
+            start_group(core, group);
+        }
+    }
+}
+
+uint64_t batch_groups_due(ph_core* core, uint64_t until) {
+    const struct link* const all = &core->deliveries.batch_groups;
+    uint64_t first = NEVER;
+    for (struct link *at = all->next, *next; at != all; at = next) {
+        struct batch_group* const group = CONTAINER_OF(at, struct batch_group, link);
+        next = at->next;
+        if (group->due_at <= until) {
+            start_group(core, group);
+        } else {
+            first = min_u64(first, group->due_at);
+        }
+    }
+    return first;
+}
