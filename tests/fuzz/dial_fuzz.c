@@ -73,7 +73,7 @@ static struct outcome run_dial(const struct gate_url* url, const struct field* i
     websocket_open(&dial.socket, ends[0]);
     for (struct field rest = {NULL, 0};;) {
         const enum dial_step before = dial.step;
-        tcp_begin_turn(stream);
+        tcp_begin_round(stream);
         dial_advance(&dial, url);
         if (dial.step == DIAL_OPEN) {
             assert(url->has_tls || dial.socket.needs_masks);

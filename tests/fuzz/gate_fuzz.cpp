@@ -54,7 +54,7 @@ Outcome read_in_pieces(std::span<const std::uint8_t> bytes, std::size_t each) {
     Outcome outcome;
     for (std::size_t at = 0; at < bytes.size() && web.tcp.end == STREAM_OPEN; at += each) {
         CHECK(::write(ends[1], &bytes[at], std::min(each, bytes.size() - at)) > 0);
-        tcp_begin_turn(&web.tcp);
+        tcp_begin_round(&web.tcp);
         if (const char* const head = web.wslay == nullptr ? websocket_read_head(&web) : nullptr) {
             const auto upgrade = gate::judge_upgrade(head, {}, true);
             const std::array proxies = {*routing::Prefix::from_text("10.0.0.0/8")};

@@ -90,7 +90,7 @@ void Connection::go_on_opening() {
         return;
     }
     socket_.watch_input(true);
-    tcp_begin_turn(socket_.tcp());
+    tcp_begin_round(socket_.tcp());
     if (phase_ == Phase::tls && tcp_handshake(socket_.tcp())) {
         phase_ = Phase::request;
     }
@@ -227,7 +227,7 @@ void Connection::read_client() {
                             return self->allows(frame, now);
                         });
     };
-    tcp_begin_turn(socket_.tcp());
+    tcp_begin_round(socket_.tcp());
     websocket_receive(socket_.web(), buffer.data(), buffer.size(), take, this);
     settle();
 }

@@ -8,7 +8,7 @@ gate_needs = [
 router_choice_source = files('router_choice.c')
 batching_sources = files(
   '../client/c/host/send_burst.c',
-  '../client/c/protocol/transport/train_layout.c',
+  '../client/c/protocol/transport/gso_layout.c',
 )
 gate_parts = declare_dependency(
   link_with: [

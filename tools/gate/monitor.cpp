@@ -42,7 +42,7 @@ void Monitor::remove(const Request& request) {
 
 // A web page could reach loopback by a name that its own name server aims there.
 void Monitor::serve(Request& request) {
-    tcp_begin_turn(request.socket.tcp());
+    tcp_begin_round(request.socket.tcp());
     const char* const head = websocket_read_head(request.socket.web());
     if (head == nullptr) {
         if (request.socket.tcp()->end != STREAM_OPEN) {

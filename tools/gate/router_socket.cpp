@@ -63,7 +63,7 @@ int RouterSocket::connect_to(const link::SocketAddress& router, bool has_own_add
 
 int RouterSocket::open(const link::SocketAddress& router) {
     router_ = ip_of(router).to_text();
-    sends_trains_ = is_loopback_ = router.is_loopback();
+    uses_gso_ = is_loopback_ = router.is_loopback();
     shares_datagrams_ = false;
     shares_address_ = !router.is_loopback() || router.any.sa_family != AF_INET;
     for (int tries = 0; tries < kPortTries; ++tries) {
@@ -98,12 +98,12 @@ void RouterSocket::flush(TxBurst& burst) {
     std::array<mmsghdr, TX_BURST> messages;
     std::array<Control, TX_BURST> controls;
     std::array<iovec, 2 * TX_BURST_DATAGRAMS> parts;
-    for (std::size_t i = 0, first = 0; i < burst.count; first += burst.train[i++].datagrams) {
+    for (std::size_t i = 0, first = 0; i < burst.count; first += burst.gso_batch[i++].datagrams) {
         msghdr& message = messages[i].msg_hdr = {.msg_iov = &parts[2 * first]};
         message.msg_iovlen = tx_burst_lay_out(
-            &burst.train[i], &burst.datagram[first], burst.shares, message.msg_iov);
-        if (burst.train[i].datagrams > 1) {
-            const auto each = static_cast<std::uint16_t>(burst.train[i].each);
+            &burst.gso_batch[i], &burst.datagram[first], burst.shares, message.msg_iov);
+        if (burst.gso_batch[i].datagrams > 1) {
+            const auto each = static_cast<std::uint16_t>(burst.gso_batch[i].each);
             message.msg_control = &(controls[i] = {});
             message.msg_controllen = CMSG_SPACE(sizeof each);
             *CMSG_FIRSTHDR(&message) = {CMSG_LEN(sizeof each), SOL_UDP, UDP_SEGMENT};
@@ -114,12 +114,12 @@ void RouterSocket::flush(TxBurst& burst) {
     for (unsigned at = 0; at < burst.count;) {
         const int sent = ::sendmmsg(socket_.get(), &messages[at], burst.count - at, 0);
         for (int i = 0; i < sent; ++i) {
-            counters_.to_router.sent += burst.train[at++].frames;
+            counters_.to_router.sent += burst.gso_batch[at++].frames;
         }
         if (sent < 0 && (std::exchange(has_failed, true) || errno != ECONNREFUSED)) {
-            const train& refused = burst.train[at++];
+            const gso_batch& refused = burst.gso_batch[at++];
             const bool lacks_gso = refused.datagrams > 1 && (errno == EIO || errno == EINVAL);
-            has_no_trains_ |= lacks_gso;
+            gso_failed_ |= lacks_gso;
             if (lacks_gso || errno == EMSGSIZE) {  // the shorter frames may fit the path
                 send_individually({refused.first, refused.bytes});
             } else {
@@ -138,11 +138,11 @@ void RouterSocket::send(Frame frames, const std::function<bool(Frame)>& allows) 
         const Frame frame = frames.first(length_of(frames));
         frames = frames.subspan(frame.size());
         ++counters_.to_router.received;
-        const bool has_gso = sends_trains_ && !has_no_trains_;
+        const bool has_gso = uses_gso_ && !gso_failed_;
         if (!allows(frame)) {
             ++counters_.dropped_source;
         } else if (tx_burst_join_gso(&burst, frame.data(), frame.size(), is_loopback_, has_gso) ==
-                   NOT_IN_TRAIN) {
+                   NOT_IN_GSO_BATCH) {
             tx_burst_begin_gso(&burst, frame.data(), frame.size());
         }
         if (tx_burst_is_full(&burst)) {
@@ -155,7 +155,7 @@ void RouterSocket::send(Frame frames, const std::function<bool(Frame)>& allows) 
 // The router tests with an empty datagram whether the port is open.
 void RouterSocket::cut(Frame datagram, const std::function<void(Frame)>& take) {
     const bool is_shared = routing::take_shared_mark(datagram);
-    sends_trains_ |= is_shared;
+    uses_gso_ |= is_shared;
     while (!datagram.empty()) {
         const routing::FramePlace place =
             is_shared ? routing::first_frame_in(datagram)
@@ -192,17 +192,17 @@ void RouterSocket::receive(const std::function<void(Frame)>& take) {
     }
     const int count = ::recvmmsg(socket_.get(), messages.data(), wanted, 0, nullptr);
     for (std::size_t i = 0; std::cmp_less(i, count); ++i) {
-        const Frame train(slots[i].data(), messages[i].msg_len);
+        const Frame gso_batch(slots[i].data(), messages[i].msg_len);
         const cmsghdr* const control = CMSG_FIRSTHDR(&messages[i].msg_hdr);
         int each = 0;
         if (control != nullptr && control->cmsg_type == UDP_GRO) {
             std::memcpy(&each, CMSG_DATA(control), sizeof each);
         }
-        const std::size_t step = each > 0 ? static_cast<std::size_t>(each) : train.size();
-        for (std::size_t at = 0; at < train.size(); at += step) {
-            cut(train.subspan(at, std::min(step, train.size() - at)), take);
+        const std::size_t step = each > 0 ? static_cast<std::size_t>(each) : gso_batch.size();
+        for (std::size_t at = 0; at < gso_batch.size(); at += step) {
+            cut(gso_batch.subspan(at, std::min(step, gso_batch.size() - at)), take);
         }
-        wanted = train.size() > TRAIN_BYTES / 4 ? 4 : kAtOnce;
+        wanted = gso_batch.size() > GSO_BATCH_BYTES / 4 ? 4 : kAtOnce;
     }
 }
 

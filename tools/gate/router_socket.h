@@ -67,8 +67,8 @@ class RouterSocket {
     std::string router_;
     bool shares_address_ = false;
     // Some ways lose trains without an error. Loopback and a socket port that shares do not.
-    bool sends_trains_ = false;
-    bool has_no_trains_ = false;
+    bool uses_gso_ = false;
+    bool gso_failed_ = false;
     bool shares_datagrams_ = false;  // as the router's last ack says
     bool is_loopback_ = false;
 };

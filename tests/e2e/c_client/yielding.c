@@ -48,7 +48,7 @@ static unsigned yields_in_wait(ph_agent* agent, enum topic topic, enum load load
 
 static void* wait_until_released(void* agent) {
     blocks = true;
-    yields_in_wait(agent, FOR_ANSWER, IDLE);
+    yields_in_wait(agent, FOR_REPLY, IDLE);
     return agent;
 }
 
@@ -58,14 +58,14 @@ static void many_callers(void) {
     sem_init(&blocked, 0, 0);
     sem_init(&released, 0, 0);
     for (unsigned i = 0; i < OTHERS; ++i) {
-        CHECK(yields_in_wait(agent, FOR_ANSWER, LATE_READS) == 0);
+        CHECK(yields_in_wait(agent, FOR_REPLY, LATE_READS) == 0);
         CHECK(pthread_create(&others[i], NULL, wait_until_released, open_agent()) == 0);
         sem_wait(&blocked);
     }
     CHECK(yields_in_wait(agent, FOR_MESSAGE, LATE_READS) == 0);
-    CHECK(yields_in_wait(agent, FOR_ANSWER, IDLE) == 0);
-    CHECK(yields_in_wait(agent, FOR_ANSWER, LATE_READS) == 1);
-    CHECK(yields_in_wait(agent, FOR_ANSWER, SLOW_CALL) == 1);
+    CHECK(yields_in_wait(agent, FOR_REPLY, IDLE) == 0);
+    CHECK(yields_in_wait(agent, FOR_REPLY, LATE_READS) == 1);
+    CHECK(yields_in_wait(agent, FOR_REPLY, SLOW_CALL) == 1);
     for (unsigned i = 0; i < OTHERS; ++i) {
         sem_post(&released);
     }
@@ -74,7 +74,7 @@ static void many_callers(void) {
         pthread_join(others[i], &other);
         ph_close(other);
     }
-    CHECK(yields_in_wait(agent, FOR_ANSWER, LATE_READS) == 0);
+    CHECK(yields_in_wait(agent, FOR_REPLY, LATE_READS) == 0);
     ph_close(agent);
 }
 

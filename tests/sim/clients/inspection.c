@@ -3,7 +3,7 @@
 
 #include "tools/client/c/protocol/core.h"
 #include "tools/client/c/protocol/redial.h"
-#include "tools/client/c/protocol/transport/trains.h"
+#include "tools/client/c/protocol/transport/gso.h"
 
 uint64_t siphash_of(const uint64_t key[2], uint64_t word) {
     return siphash_word(key, word);
@@ -17,16 +17,16 @@ bool has_ended(const ph_core* core) {
 size_t leftovers_of(const ph_core* core) {
     const struct deliveries* const all = &core->deliveries;
     size_t sum = ph_core_unreported(core) + all->by_ids.count +
-                 core->shares.sums.held[ANSWER_BYTES] + core->arrivals.transfers.count +
-                 core->arrivals.open_bytes + core->shares.sums.held[EARLY_BYTES] +
+                 core->quotas.sums.held[REPLY_BYTES] + core->arrivals.transfers.count +
+                 core->arrivals.open_bytes + core->quotas.sums.held[OUT_OF_ORDER_BYTES] +
                  (core->queries != NULL ? 1 : 0) + core->receipts.table.count +
                  core->receipts.unawaited + core->gatherings.all.count +
                  core->gatherings.calls.count + core->backlog.jobs +
-                 (core->ended ? 0 : core->shares.sums.held[HANDLERS]) +
+                 (core->ended ? 0 : core->quotas.sums.held[HANDLERS]) +
                  (list_is_empty(&core->moves.recalls) ? 0 : 1);
     for (const struct link* at = all->paths_by_age.next; at != &all->paths_by_age; at = at->next) {
         const struct path* const path = CONTAINER_OF(at, struct path, by_age);
-        sum += path->in_flight + path->in_hand + path->delivery_count;
+        sum += path->in_flight + path->accepted + path->delivery_count;
     }
     return sum;
 }
@@ -81,7 +81,7 @@ uint64_t send_with_receipt(ph_core* core,
 /* What ph_flush() does before it waits. */
 void begin_flush(ph_core* core, uint64_t now) {
     feeds_hurry(core, now);
-    kept_answers_hurry(core, now);
+    retained_replies_hurry(core, now);
 }
 
 bool next_event_is_undelivered(const ph_core* core) {
@@ -91,28 +91,28 @@ bool next_event_is_undelivered(const ph_core* core) {
 /* How many of these datagrams leave in the first train. */
 unsigned first_train_of(const uint8_t* datagrams, size_t bytes) {
     const size_t each = datagram_length(datagrams);
-    struct train train = train_of(datagrams, each);
-    while (train.bytes < bytes && train_add(&train,
-                                            datagrams + train.bytes,
-                                            datagram_length(datagrams + train.bytes),
-                                            NO_SHARING,
-                                            true) != NOT_IN_TRAIN) {
+    struct gso_batch gso_batch = gso_batch_of(datagrams, each);
+    while (gso_batch.bytes < bytes && gso_batch_add(&gso_batch,
+                                                    datagrams + gso_batch.bytes,
+                                                    datagram_length(datagrams + gso_batch.bytes),
+                                                    NO_SHARING,
+                                                    true) != NOT_IN_GSO_BATCH) {
     }
-    return train.datagrams;
+    return gso_batch.datagrams;
 }
 
 /* Puts frames into the first train. Returns its bytes with the padding. */
 size_t first_shared_train_of(const uint8_t* frames, size_t bytes, bool pads, unsigned counts[2]) {
-    struct train train = train_of(frames, datagram_length(frames));
-    while (train.bytes < bytes && train_add(&train,
-                                            frames + train.bytes,
-                                            datagram_length(frames + train.bytes),
-                                            pads ? ANY_PADDING : LITTLE_PADDING,
-                                            true) != NOT_IN_TRAIN) {
+    struct gso_batch gso_batch = gso_batch_of(frames, datagram_length(frames));
+    while (gso_batch.bytes < bytes && gso_batch_add(&gso_batch,
+                                                    frames + gso_batch.bytes,
+                                                    datagram_length(frames + gso_batch.bytes),
+                                                    pads ? ANY_PADDING : LITTLE_PADDING,
+                                                    true) != NOT_IN_GSO_BATCH) {
     }
-    counts[0] = train.frames;
-    counts[1] = train.datagrams;
-    return train_bytes(&train);
+    counts[0] = gso_batch.frames;
+    counts[1] = gso_batch.datagrams;
+    return gso_batch_bytes(&gso_batch);
 }
 
 size_t indexed_deliveries_of(const ph_core* core) {
@@ -122,10 +122,11 @@ size_t indexed_deliveries_of(const ph_core* core) {
 /* The size of a new window after one loss on a path with a queue. */
 double window_after_loss(double least_trip, double recent_trip) {
     struct window window = {.size = WINDOW_FIRST};
-    window_lost(&window,
-                1,
-                2,
-                &(struct round_trip){.least = least_trip, .recent = recent_trip, .queued = true});
+    window_lost(
+        &window,
+        1,
+        2,
+        &(struct rtt_estimator){.least = least_trip, .recent = recent_trip, .queued = true});
     return window.size;
 }
 

@@ -53,7 +53,7 @@ DEFECTS = (
     Defect("client: an unsettled router is believed", CORE + "registration/registration.c",
            "(UNREACHABLE | UNSETTLED)", "UNREACHABLE"),
     Defect("pub/sub: a message is given up instead of retransmitted", CORE + "feeds/feed_history.c",
-           "cut->member != NULL && (*record_at(cursor) & STRUCK) != 0", "cut->member != NULL"),
+           "cut->member != NULL && (*record_at(cursor) & REJECTED) != 0", "cut->member != NULL"),
     Defect("pool: the recall of a started request is confirmed", CORE + "pool/backlog.c",
            "!is_unstarted(core, job)", "false"),
     Defect("pool: a later turn overtakes a handover", CORE + "pool/handover.c",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Pace: when an agent sends heartbeats, and when it repeats a request. It follows
-// registration/pace.c of the C client, for a client that has one router and no work.
+// registration/heartbeat_schedule.c of the C client, for a client that has one router and no work.
 #pragma once
 
 #include <cstdint>

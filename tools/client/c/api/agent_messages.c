@@ -62,7 +62,7 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
     const uint64_t deadline = deadline_in(timeout_ms);
     send_held_back(agent);
     pthread_mutex_lock(&agent->lock);
-    hurry_reports(agent);
+    hurry_acks(agent);
     ph_error waited = PH_OK;
     while (waited == PH_OK && !all_sent(agent->core)) {
         waited = await(agent, FOR_CHANGE, deadline);
@@ -98,7 +98,7 @@ static ph_message* take_any(ph_agent* agent) {
     }
     pthread_mutex_unlock(&agent->taking);
     if (message != NULL && block_of(message)->job != NULL) {
-        block_of(message)->job->taker = (uintptr_t)pthread_self();
+        block_of(message)->job->handler_thread = (uintptr_t)pthread_self();
     }
     return message;
 }
@@ -168,8 +168,8 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
 
 /* Answers that follow each other closely leave together, while more messages wait. */
 static void send_or_linger(ph_agent* agent, uint64_t now) {
-    const bool follows = now - agent->answered_at < LINGER_US / 2;
-    agent->answered_at = now;
+    const bool follows = now - agent->replied_at < LINGER_US / 2;
+    agent->replied_at = now;
     if (follows && agent->is_ready && now + LINGER_US / 2 < agent->polling.due_at) {
         atomic_store_explicit(&agent->holds_back, true, memory_order_relaxed);
         wake_at(agent, now + LINGER_US);
@@ -178,12 +178,12 @@ static void send_or_linger(ph_agent* agent, uint64_t now) {
     }
 }
 
-static ph_error answer(ph_agent* agent,
-                       const ph_message* request,
-                       const void* data,
-                       size_t bytes,
-                       const ph_header* headers,
-                       uint8_t performative) {
+static ph_error send_reply(ph_agent* agent,
+                           const ph_message* request,
+                           const void* data,
+                           size_t bytes,
+                           const ph_header* headers,
+                           uint8_t performative) {
     if (agent->transport.forked) {
         return PH_FORKED;
     }
@@ -198,7 +198,7 @@ static ph_error answer(ph_agent* agent,
 }
 
 ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes) {
-    return answer(agent, request, data, bytes, NULL, INFORM);
+    return send_reply(agent, request, data, bytes, NULL, INFORM);
 }
 
 ph_error ph_reply_with(ph_agent* agent,
@@ -206,7 +206,7 @@ ph_error ph_reply_with(ph_agent* agent,
                        const void* data,
                        size_t bytes,
                        const ph_header* headers) {
-    return answer(agent, request, data, bytes, headers, INFORM);
+    return send_reply(agent, request, data, bytes, headers, INFORM);
 }
 
 ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason) {
@@ -218,7 +218,7 @@ ph_error ph_fail_with(ph_agent* agent,
                       const char* reason,
                       const char* code) {
     const ph_header headers[] = {{code != NULL && code[0] != 0 ? PH_CODE_HEADER : NULL, code}, {0}};
-    return answer(agent, request, reason, strlen(reason), headers, FAILURE);
+    return send_reply(agent, request, reason, strlen(reason), headers, FAILURE);
 }
 
 ph_error ph_reply_part(ph_agent* agent,
@@ -233,7 +233,7 @@ ph_error ph_reply_part(ph_agent* agent,
     ph_error error = PH_OK;
     while (error == PH_OK && is_open(agent) && !ph_core_has_room(agent->core, request)) {
         struct job* const job = block_of(request)->job;
-        job_block(agent->core, job, job->taker == (uintptr_t)pthread_self());
+        job_block(agent->core, job, job->handler_thread == (uintptr_t)pthread_self());
         if (agent->is_ready) { /* the core decides whether those messages wait for this one */
             wake_at(agent, now_us() + MS);
         }

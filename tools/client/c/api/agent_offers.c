@@ -61,7 +61,7 @@ static ph_error drain_with(ph_agent* agent, change_function* function, int timeo
     }
     queue_flush(agent);
     pthread_mutex_lock(&agent->lock);
-    hurry_reports(agent);
+    hurry_acks(agent);
     while (error == PH_OK && !all_sent(agent->core)) {
         error = await(agent, FOR_CHANGE, deadline);
     }

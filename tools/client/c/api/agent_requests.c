@@ -20,7 +20,7 @@ static ph_error note_result(ph_error error,
                             const ph_address* to,
                             const struct event_detail* detail) {
     if (error != PH_OK) {
-        const enum timeout_cause cause = detail != NULL ? detail->cause : NOT_REPORTED;
+        const enum timeout_cause cause = detail != NULL ? detail->cause : NOT_ACKED;
         last_failure = (struct failure){.progress = cause == STILL_QUEUED    ? PH_PROGRESS_QUEUED
                                                     : cause == STILL_RUNNING ? PH_PROGRESS_RUNNING
                                                                              : PH_PROGRESS_UNKNOWN};
@@ -61,20 +61,20 @@ static ph_error prepare_request(ph_agent* agent,
 
 /* With the lock. The core ends each request in time. The ticket 0 means that memory is short.
  * `detail` may be NULL. */
-static ph_error await_answer(ph_agent* agent,
-                             uint64_t ticket,
-                             uint64_t now,
-                             ph_message** answer,
-                             struct event_detail* detail) {
+static ph_error await_reply(ph_agent* agent,
+                            uint64_t ticket,
+                            uint64_t now,
+                            ph_message** reply,
+                            struct event_detail* detail) {
     if (ticket == 0) {
         return PH_NO_MEMORY;
     }
     struct waiter waiter = {
-        .topic = FOR_ANSWER, .ticket = ticket, .deadline = NEVER, .has_work = true};
+        .topic = FOR_REPLY, .ticket = ticket, .deadline = NEVER, .has_work = true};
     waiter_add(agent, &waiter);
     /* The reports that wait would have to wake this thread before the answer does. */
-    if (now + 2 * agent->polling.last_wait > agent->core->arrivals.report_at) {
-        reports_hurry(agent->core, now);
+    if (now + 2 * agent->polling.last_wait > agent->core->arrivals.ack_at) {
+        acks_hurry(agent->core, now);
     }
     if (!waiter_sleep(&waiter) && waiter.listed) {
         now = now_us();
@@ -83,7 +83,7 @@ static ph_error await_answer(ph_agent* agent,
         errno = EINTR;
         return PH_INTERRUPTED;
     }
-    *answer = waiter.answer;
+    *reply = waiter.reply;
     if (detail != NULL) {
         *detail = waiter.detail;
     }
@@ -95,8 +95,8 @@ ph_error ph_request(ph_agent* agent,
                     const void* data,
                     size_t bytes,
                     int timeout_ms,
-                    ph_message** answer) {
-    return ph_request_in(agent, to, data, bytes, NULL, timeout_ms, answer);
+                    ph_message** reply) {
+    return ph_request_in(agent, to, data, bytes, NULL, timeout_ms, reply);
 }
 
 ph_error ph_request_traced(ph_agent* agent,
@@ -105,9 +105,9 @@ ph_error ph_request_traced(ph_agent* agent,
                            size_t bytes,
                            const char* traceparent,
                            int timeout_ms,
-                           ph_message** answer) {
+                           ph_message** reply) {
     const ph_error error = ph_request_in(
-        agent, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout_ms, answer);
+        agent, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout_ms, reply);
     return error != PH_NOT_DELIVERED ? error : PH_NO_ANSWER;
 }
 
@@ -117,8 +117,8 @@ ph_error ph_request_in(ph_agent* agent,
                        size_t bytes,
                        const ph_context* context,
                        int timeout_ms,
-                       ph_message** answer) {
-    *answer = NULL;
+                       ph_message** reply) {
+    *reply = NULL;
     ph_error error = prepare_request(agent, &to, bytes, context);
     if (error != PH_OK) {
         return note_result(error, &to, NULL);
@@ -128,8 +128,8 @@ ph_error ph_request_in(ph_agent* agent,
     const uint64_t now = now_us();
     const uint64_t ticket =
         ph_core_request_in(agent->core, &to, data, bytes, context, timeout, now);
-    struct event_detail detail = {.cause = NOT_REPORTED};
-    error = await_answer(agent, ticket, now, answer, &detail);
+    struct event_detail detail = {.cause = NOT_ACKED};
+    error = await_reply(agent, ticket, now, reply, &detail);
     pthread_mutex_unlock(&agent->lock);
     return note_result(error, &to, &detail);
 }
@@ -212,8 +212,7 @@ ph_error ph_next_part_within(ph_stream* stream, int timeout_ms, ph_message** par
     ph_error error;
     while ((error = take_part(stream, part)) == PH_PENDING &&
            (deadline == NEVER || now_us() < deadline)) {
-        struct waiter waiter = {
-            .topic = FOR_ANSWER, .ticket = stream->ticket, .deadline = deadline};
+        struct waiter waiter = {.topic = FOR_REPLY, .ticket = stream->ticket, .deadline = deadline};
         waiter_add(agent, &waiter);
         if (!waiter_sleep(&waiter)) {
             pthread_mutex_unlock(&agent->lock);
@@ -288,8 +287,8 @@ ph_error ph_gather_with_priority(ph_agent* agent,
     const uint64_t now = now_us();
     const uint64_t ticket = ph_core_gather_with_priority(
         agent->core, capability, data, bytes, context, priority, timeout_of(timeout_ms), now);
-    ph_message* no_answer = NULL;
-    if ((error = await_answer(agent, ticket, now, &no_answer, NULL)) == PH_OK) {
+    ph_message* no_reply = NULL;
+    if ((error = await_reply(agent, ticket, now, &no_reply, NULL)) == PH_OK) {
         error = take_results(agent->core, ticket, results, count);
     }
     ph_core_forget(agent->core, ticket, now);
@@ -309,25 +308,25 @@ ph_error ph_providers(ph_agent* agent,
     if (agent->transport.forked) {
         return PH_FORKED;
     }
-    if (ph_to_all(capability).addressing != TO_ALL) {
+    if (ph_to_all(capability).addressing != TO_PUBSUB) {
         return PH_INVALID;
     }
-    ph_message* answer = NULL;
+    ph_message* reply = NULL;
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     const uint64_t ticket = ph_core_providers(agent->core, capability, timeout_of(timeout_ms), now);
-    ph_error error = await_answer(agent, ticket, now, &answer, NULL);
+    ph_error error = await_reply(agent, ticket, now, &reply, NULL);
     pthread_mutex_unlock(&agent->lock);
-    if (answer != NULL && answer->bytes != 0) {
-        *providers = malloc(answer->bytes);
+    if (reply != NULL && reply->bytes != 0) {
+        *providers = malloc(reply->bytes);
         if (*providers == NULL) {
             error = PH_NO_MEMORY;
         } else {
-            memcpy(*providers, answer->data, answer->bytes);
-            *count = answer->bytes / sizeof **providers;
+            memcpy(*providers, reply->data, reply->bytes);
+            *count = reply->bytes / sizeof **providers;
         }
     }
-    ph_free(answer);
+    ph_free(reply);
     return error;
 }
 
@@ -336,16 +335,16 @@ ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TE
     if (agent->transport.forked) {
         return PH_FORKED;
     }
-    ph_message* answer = NULL;
+    ph_message* reply = NULL;
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     const uint64_t ticket = ph_core_tenant_of(agent->core, of, timeout_of(timeout_ms), now);
-    const ph_error error = await_answer(agent, ticket, now, &answer, NULL);
+    const ph_error error = await_reply(agent, ticket, now, &reply, NULL);
     pthread_mutex_unlock(&agent->lock);
-    if (answer != NULL) { /* a TLV has at most 255 bytes */
-        memcpy(name, answer->data, answer->bytes);
-        name[answer->bytes] = '\0';
+    if (reply != NULL) { /* a TLV has at most 255 bytes */
+        memcpy(name, reply->data, reply->bytes);
+        name[reply->bytes] = '\0';
     }
-    ph_free(answer);
+    ph_free(reply);
     return error;
 }

@@ -64,7 +64,7 @@ static struct job* wanted_job(ph_core* core, const uint8_t* key_bytes, uint64_t 
     return job != NULL && is_wanted(job, now) && !core->ended ? job : NULL;
 }
 
-static ph_error answer(ph_core* core, const struct arguments* given) {
+static ph_error send_reply(ph_core* core, const struct arguments* given) {
     const struct key key = read_key(given->target);
     const ph_message request = {
         .from = key.from, .conversation = key.conversation, .number = key.number};
@@ -89,8 +89,8 @@ static ph_error answer(ph_core* core, const struct arguments* given) {
 static bool is_behind(ph_core* core, const struct arguments* given) {
     const struct job* const job = wanted_job(core, given->target, given->now);
     const bool behind =
-        job != NULL && job->caller->tenant->sums.held[ANSWER_BYTES] > 2 * (size_t)PART_BYTES_MAX;
-    core->shares.contended |= behind && job->caller->tenant->sums.holders[ANSWER_BYTES] > 1;
+        job != NULL && job->caller->tenant->sums.held[REPLY_BYTES] > 2 * (size_t)PART_BYTES_MAX;
+    core->quotas.contended |= behind && job->caller->tenant->sums.holders[REPLY_BYTES] > 1;
     return behind;
 }
 
@@ -138,7 +138,7 @@ static int64_t control(struct connection* connection, const struct arguments* gi
     ph_core* const core = connection->core;
     if (given->verb == VERB_ALL_SENT) {
         feeds_hurry(core, given->now);
-        kept_answers_hurry(core, given->now);
+        retained_replies_hurry(core, given->now);
     } else if (given->verb == VERB_FLUSH_FEEDS) {
         feeds_hurry(core, given->now);
     } else if (given->verb == VERB_SERVE_ID || given->verb == VERB_LEAVE_ID) {
@@ -179,7 +179,7 @@ static int64_t obey(struct connection* connection, struct arguments* given) {
         result = given->verb <= VERB_GATHER ? ask(core, &to, given)
                                             : send_message(connection, &to, given);
     } else if (given->verb <= VERB_REPLY_PART) {
-        result = result_of(answer(core, given));
+        result = result_of(send_reply(core, given));
         result = result == 0 && given->verb == VERB_REPLY_PART ? is_behind(core, given) : result;
     } else if (given->verb <= VERB_WATCH) {
         return result_of(watch_job(connection, given));
@@ -196,7 +196,7 @@ static int64_t obey(struct connection* connection, struct arguments* given) {
         return 0;
     } else if (given->verb == VERB_PROGRESS) {
         const struct delivery* const request = request_find(core, given->call.context.conversation);
-        return request != NULL ? request_progress(core, request) : NOT_REPORTED;
+        return request != NULL ? request_progress(core, request) : NOT_ACKED;
     } else if (given->verb == VERB_FORGET) {
         ph_core_forget(core, given->call.context.conversation, given->now);
     } else {
@@ -292,7 +292,7 @@ void ph_binding_hold(struct binding* binding, const uint8_t* key_bytes, int acco
     const size_t amount = (size_t)abs(bytes);
     if (path != NULL && (bytes > 0 || path->sender.held[INBOX_BYTES + account] >= amount)) {
         void (*const count)(ph_core*, struct sender*, unsigned, size_t) =
-            bytes > 0 ? share_take : share_return;
+            bytes > 0 ? quota_take : quota_return;
         count(core, &path->sender, INBOX_MESSAGES + account, 1);
         count(core, &path->sender, INBOX_BYTES + account, amount);
         count(core, &path->sender, HANDLERS, handlers);

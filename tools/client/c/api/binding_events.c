@@ -235,7 +235,7 @@ static void* end_batch(struct event_batch* batch, bool has_more) {
 /* A request in a batch can no longer move, so a thread pool gets only as many as it can start.
  * Only a queue that moves fast needs the throughput of larger batches. */
 static size_t messages_max(const ph_core* core) {
-    const size_t threads = core->slots.count, running = core->shares.sums.held[HANDLERS];
+    const size_t threads = core->slots.count, running = core->quotas.sums.held[HANDLERS];
     if (threads <= 1 || core->backlog.jobs == 0 || core->backlog.moves_fast || core->closing) {
         return RECORDS_MAX - 1;
     }
@@ -293,7 +293,7 @@ void* ph_binding_next_result(struct binding* binding, uint64_t ticket) {
     }
     ph_core* const core = connection->core;
     const size_t output = core->out.used;
-    const uint64_t report_at = core->arrivals.report_at, now = now_us();
+    const uint64_t ack_at = core->arrivals.ack_at, now = now_us();
     struct queued result;
     if (gather_take(core, ticket, &result)) {
         add_result(batch, &result);
@@ -303,7 +303,7 @@ void* ph_binding_next_result(struct binding* binding, uint64_t ticket) {
     } else {
         add_location(batch, add_record(batch, RECORD_PARTS), &result.detail);
     }
-    if (core->out.used != output || core->arrivals.report_at != report_at ||
+    if (core->out.used != output || core->arrivals.ack_at != ack_at ||
         !list_is_empty(&core->arrivals.urgent)) {
         connection_flush(connection, now); /* the provider may go on */
     }

@@ -63,7 +63,7 @@ ph_address ph_to_provider(ph_id provider, const char* capability) {
 }
 
 ph_address ph_to_all(const char* capability) {
-    return to_capability(capability, TO_ALL);
+    return to_capability(capability, TO_PUBSUB);
 }
 
 ph_address ph_wait_for(ph_address to) {

@@ -28,7 +28,7 @@ enum { TYPE_QUERY_REPLY = 20, TYPE_ACK, TYPE_ERROR, TYPE_HELLO, TYPE_COOKIE };
 
 enum { TYPE_STATS_REPORT = 29 };
 
-enum { TO_AGENT, TO_ANY, TO_ALL, TO_NOWHERE };
+enum { TO_AGENT, TO_ANY, TO_PUBSUB, TO_NOWHERE };
 
 enum { WAITS = 0x40 }; /* in an address of ph_wait_for(), and never in a frame */
 
@@ -48,11 +48,11 @@ enum { ACCEPTS_TRACED_BATCHES = 16384 }; /* a flag of an ACK frame */
 
 /* Bits beside the priority. */
 enum {
-    FOLLOWS = 1,       /* a redirect */
-    ANSWERS_OFFER = 2, /* in an ack: the router knows these bits */
-    FREE_SLOT = 2,     /* in a reply: its sender has one. In a request: its caller expects one */
-    SHARED = 4,        /* the frame begins a shared datagram */
-    ASKS_AGAIN = 8,    /* in a request: its caller does, for a lost answer. In an answer: it must */
+    FOLLOWS = 1,           /* a redirect */
+    RESPONDS_TO_OFFER = 2, /* in an ack: the router knows these bits */
+    FREE_SLOT = 2,  /* in a reply: its sender has one. In a request: its caller expects one */
+    SHARED = 4,     /* the frame begins a shared datagram */
+    ASKS_AGAIN = 8, /* in a request: its caller does, for a lost answer. In an answer: it must */
 };
 
 /* Flags of a router's errors and query replies. */
@@ -81,7 +81,7 @@ enum { QUEUE_NOT_TOLD, NONE_QUEUED };
 
 enum { IS_DRAINING = 512, HANDS_OVER = 4096 }; /* flags of an ACK frame */
 
-enum { REPORT_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 /* microseconds */ };
+enum { ACK_ENTRY_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 /* microseconds */ };
 
 enum { ASK = 1, CANCEL, PROBE_BYTES = 9 }; /* what a probe wants, and its payload */
 
@@ -97,7 +97,7 @@ enum { TLV_LIMIT = 9 }; /* in the error too-large, and in the ack of a register 
 
 enum { TLV_DRAINED = 58 }; /* in the ack of a register or heartbeat */
 
-enum { TLV_STRUCK = 12, TLV_BEGIN_AGAIN, TLV_STANDING }; /* in the errors of policies */
+enum { TLV_REJECTED = 12, TLV_BEGIN_AGAIN, TLV_STANDING }; /* in the errors of policies */
 
 enum { TLV_RETRY = 51 }; /* in the errors rate-limited and overloaded */
 
@@ -112,7 +112,7 @@ static inline bool is_transient(unsigned code) {
     return code == 5 || (code >= 7 && code <= 10);
 }
 
-static inline bool is_answer(uint8_t performative) {
+static inline bool is_reply(uint8_t performative) {
     return performative == INFORM || performative == FAILURE;
 }
 

@@ -20,7 +20,7 @@ struct record {
 struct records {
     struct record next; /* of a pack, its data are the head of the record */
     unsigned count;
-    bool packed;
+    bool batched;
 };
 
 /* With its head. */
@@ -44,7 +44,7 @@ static inline bool next_record(struct records* records, struct record* record) {
     }
     --records->count;
     *record = records->next;
-    if (records->packed) {
+    if (records->batched) {
         const uint8_t* const head = record->data;
         const bool has_ids = (read16(head) & OWN_IDS) != 0;
         record->performative = has_ids ? head[2] : record->performative;

@@ -114,7 +114,7 @@ static void work(struct connection* connection, bool has_read, uint64_t now) {
     connection->due_at = transport_work(&connection->transport, now);
     connection->worked_at = now;
     connection_note_messages(connection);
-    connection->holds_back = packs_are_waiting(core);
+    connection->holds_back = batches_are_waiting(core);
     if (connection->wants_room && may_free_room && !core->out.blocked) {
         connection->wants_room = !core_event(core, &(ph_event){.kind = EVENT_ROOM});
     }
@@ -151,7 +151,7 @@ void connection_called(struct connection* connection, bool is_awaited, uint64_t 
 }
 
 static void send_held_back(struct connection* connection, bool has_read, uint64_t now) {
-    packs_due(connection->core, NEVER, now);
+    batches_due(connection->core, NEVER, now);
     work(connection, has_read, now);
 }
 

@@ -41,12 +41,12 @@ static struct file_mark mark_of(const char* file) {
 
 static void keep_context(void* context, struct file_mark mark) {
     lock_lists();
-    void* const former = last_context;
+    void* const previous = last_context;
     last_context = context;
     last_mark = mark;
     unlock_lists();
-    if (former != NULL) {
-        openssl.SSL_CTX_free(former);
+    if (previous != NULL) {
+        openssl.SSL_CTX_free(previous);
     }
 }
 

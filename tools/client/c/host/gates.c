@@ -177,7 +177,7 @@ static void give_to_core(void* context, uint8_t* frames, size_t bytes) {
 
 static void serve(struct gates* gates, struct gate* gate, uint8_t* buffer, size_t size) {
     struct websocket* const socket = &gate->dial.socket;
-    tcp_begin_turn(&socket->tcp);
+    tcp_begin_round(&socket->tcp);
     if (gate->dial.step != DIAL_OPEN) {
         dial_advance(&gate->dial, gate->url);
         if (gate->dial.step == DIAL_OPEN) {

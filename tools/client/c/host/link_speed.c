@@ -10,7 +10,7 @@ enum {
     QUEUE_BYTES = 32 << 10, /* in the socket; with more, the link is the limit */
     SAMPLE_BYTES = 128 << 10,
     STANDING_SAMPLES = 4,         /* fewer are a burst */
-    LONG_ROUND_TRIPS = 3,         /* fewer may come from a late thread */
+    LONG_RTTS = 3,                /* fewer may come from a late thread */
     LOSSES_PER_PERIOD = 8,        /* likewise */
     HEARTBEAT_PADDING = 32 << 10, /* less padding is not worth an extra heartbeat */
 };
@@ -23,11 +23,11 @@ static const uint64_t kLanRoundTrip = 1 * MS, kBetweenHeartbeats = 200 * MS;
 static const uint64_t kCongestedFor = 3000 * MS;
 static const uint64_t kLossPeriod = 1000 * MS;
 
-void link_speed_take_round_trip(struct link_speed* speed, uint64_t round_trip, uint64_t now) {
-    if (round_trip < kLanRoundTrip) {
+void link_speed_take_rtt(struct link_speed* speed, uint64_t rtt, uint64_t now) {
+    if (rtt < kLanRoundTrip) {
         speed->is_nearby = true;
-        speed->long_round_trips = 0;
-    } else if (++speed->long_round_trips >= LONG_ROUND_TRIPS) {
+        speed->long_rtts = 0;
+    } else if (++speed->long_rtts >= LONG_RTTS) {
         speed->is_nearby = false;
         speed->congested_until = now + kCongestedFor;
     }
@@ -46,8 +46,8 @@ void link_speed_take_losses(struct link_speed* speed, unsigned losses, uint64_t 
 
 bool link_speed_wants_heartbeat(struct link_speed* speed, uint64_t now) {
     const bool has_capacity = link_speed_has_capacity(speed, now);
-    const bool is_due = has_capacity ? now >= speed->heartbeat_at || speed->long_round_trips != 0
-                                     : speed->had_capacity;
+    const bool is_due =
+        has_capacity ? now >= speed->heartbeat_at || speed->long_rtts != 0 : speed->had_capacity;
     if (!is_due || speed->padding < HEARTBEAT_PADDING) {
         return false;
     }

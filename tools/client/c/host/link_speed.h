@@ -14,8 +14,8 @@ struct link_speed {
     uint64_t period_ends;
     uint64_t pads_until, trial_at;
 
-    bool is_nearby;            /* the router is on loopback, or the round trip is short */
-    unsigned long_round_trips; /* consecutive */
+    bool is_nearby;     /* the router is on loopback, or the round trip is short */
+    unsigned long_rtts; /* consecutive */
     uint64_t congested_until;
     size_t unsampled;        /* bytes sent since the socket's queue was sampled */
     unsigned queued_samples; /* consecutive */
@@ -38,7 +38,7 @@ static inline bool link_speed_allows_padding(const struct link_speed* speed, uin
 /* Before the bytes are given to this socket. */
 void link_speed_count(struct link_speed* speed, int fd, size_t bytes, uint64_t now);
 /* The round trip to the router shows a queue at any hop, in either direction. */
-void link_speed_take_round_trip(struct link_speed* speed, uint64_t round_trip, uint64_t now);
+void link_speed_take_rtt(struct link_speed* speed, uint64_t rtt, uint64_t now);
 /* A shallow queue or a policer drops frames without delaying heartbeats. */
 void link_speed_take_losses(struct link_speed* speed, unsigned losses, uint64_t now);
 /* Whether to send an extra heartbeat now: to measure the round trip while padding is in use, or to

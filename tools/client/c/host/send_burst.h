@@ -4,16 +4,16 @@
 
 #include <sys/uio.h>
 
-#include "protocol/transport/train_layout.h"
+#include "protocol/transport/gso_layout.h"
 
 enum {
     TX_BURST = 64, /* datagrams or trains */
-    TX_BURST_DATAGRAMS = 4 * TRAIN_DATAGRAMS,
+    TX_BURST_DATAGRAMS = 4 * GSO_BATCH_DATAGRAMS,
 };
 
 struct tx_burst {
     unsigned count, datagrams;
-    struct train train[TX_BURST];
+    struct gso_batch gso_batch[TX_BURST];
     const uint8_t* datagram[TX_BURST_DATAGRAMS]; /* where each begins */
     bool shares;
 };
@@ -26,11 +26,11 @@ static inline bool tx_burst_is_full(const struct tx_burst* burst) {
 void tx_burst_clear(struct tx_burst* burst, bool shares);
 void tx_burst_begin_gso(struct tx_burst* burst, const uint8_t* frame, size_t bytes);
 /* Adds the frame to the last train, if it fits. */
-enum train_place tx_burst_join_gso(
+enum gso_batch_place tx_burst_join_gso(
     struct tx_burst* burst, const uint8_t* frame, size_t bytes, bool pads_freely, bool has_gso);
 /* Marks the shared datagrams of a train, and pads them. Returns the number of parts, which is at
  * most two per datagram. */
-size_t tx_burst_lay_out(const struct train* train,
+size_t tx_burst_lay_out(const struct gso_batch* gso_batch,
                         const uint8_t* const* datagram,
                         bool shares,
                         struct iovec* part);

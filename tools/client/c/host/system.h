@@ -21,7 +21,7 @@
 #endif
 
 enum {
-    SYSTEM_HAS_TRAINS = SYSTEM_LINUX,
+    SYSTEM_HAS_GSO = SYSTEM_LINUX,
     SYSTEM_HAS_POLLER_FD = SYSTEM_LINUX, /* a program can wait for a poller like for a socket */
 };
 
@@ -37,7 +37,7 @@ struct system_message {
 };
 
 /* Control data with the length of a train's datagrams. */
-struct train_control {
+struct gso_batch_control {
     _Alignas(struct cmsghdr) uint8_t room[32];
 };
 
@@ -55,12 +55,12 @@ int system_receive(int fd, struct system_message* messages, unsigned count);
 int system_send(int fd, struct system_message* messages, unsigned count);
 #if SYSTEM_LINUX
 /* Makes a message a train of datagrams of this length. */
-void system_mark_train(struct msghdr* header, struct train_control* control, size_t each);
+void system_mark_gso_batch(struct msghdr* header, struct gso_batch_control* control, size_t each);
 /* The length of the datagrams of a received train. 0: the control data are about something else. */
-size_t system_train_length(const struct cmsghdr* control);
+size_t system_gso_batch_length(const struct cmsghdr* control);
 #else
-#define system_mark_train(header, control, each) ((void)(control), assert(!"a train"))
-#define system_train_length(control) 0U
+#define system_mark_gso_batch(header, control, each) ((void)(control), assert(!"a train"))
+#define system_gso_batch_length(control) 0U
 #endif
 
 /* --- gates: only on Linux --- */

@@ -23,7 +23,7 @@ const char* system_getenv(const char* name) {
 
 /* --- UDP sockets --- */
 
-_Static_assert(sizeof(struct train_control) >= CMSG_SPACE(sizeof(uint16_t)), "a length fits");
+_Static_assert(sizeof(struct gso_batch_control) >= CMSG_SPACE(sizeof(uint16_t)), "a length fits");
 _Static_assert(sizeof(struct system_message) == sizeof(struct mmsghdr) &&
                    offsetof(struct system_message, bytes) == offsetof(struct mmsghdr, msg_len),
                "the kernel takes a system_message as an mmsghdr");
@@ -69,7 +69,7 @@ int system_send(int fd, struct system_message* messages, unsigned count) {
     return sendmmsg(fd, (struct mmsghdr*)messages, count, 0);
 }
 
-void system_mark_train(struct msghdr* header, struct train_control* control, size_t each) {
+void system_mark_gso_batch(struct msghdr* header, struct gso_batch_control* control, size_t each) {
     const uint16_t length = (uint16_t)each;
     struct cmsghdr* const first = memset(control, 0, sizeof *control);
     first->cmsg_len = CMSG_LEN(sizeof length);
@@ -80,7 +80,7 @@ void system_mark_train(struct msghdr* header, struct train_control* control, siz
     header->msg_controllen = CMSG_SPACE(sizeof length);
 }
 
-size_t system_train_length(const struct cmsghdr* control) {
+size_t system_gso_batch_length(const struct cmsghdr* control) {
     int each = 0;
     if (control->cmsg_level == SOL_UDP && control->cmsg_type == UDP_GRO) {
         memcpy(&each, CMSG_DATA(control), sizeof each);

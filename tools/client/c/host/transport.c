@@ -199,7 +199,7 @@ static void send_early(void* context) {
 }
 
 static void close_descriptors(struct transport* transport) {
-    close_fd(&transport->former_port);
+    close_fd(&transport->previous_port);
     close_fd(&transport->channel[0].fd);
     if (transport->connected) {
         close_fd(&transport->channel[1].fd);
@@ -241,7 +241,7 @@ bool transport_open(struct transport* transport,
                                     .has_poller = with_poller,
                                     .channel = {{.fd = -1}, {.fd = -1}},
                                     .moves = ~0U,
-                                    .former_port = -1,
+                                    .previous_port = -1,
                                     .ipv6_bytes = core->deliveries.datagram_bytes,
                                     .empty_at = now};
     process_buffers_hold();

@@ -10,7 +10,7 @@
 #include "host/lookup.h"
 #include "host/system.h"
 #include "protocol/core.h"
-#include "protocol/transport/trains.h"
+#include "protocol/transport/gso.h"
 
 /* The way to one router. */
 struct channel {
@@ -40,21 +40,21 @@ struct transport {
     bool moving;            /* the other one carries the registers */
     unsigned moves, joins;  /* as last seen in the registration */
     unsigned moves_on_port; /* without a poller: since the last registration, trials aside */
-    int former_port;        /* a socket that holds the port of an earlier registration; -1: none */
-    uint64_t former_until;
+    int previous_port;      /* a socket that holds the port of an earlier registration; -1: none */
+    uint64_t previous_until;
     bool mtu_is_stale;
-    struct trains trains; /* to the router that has the registration */
+    struct gso_state gso; /* to the router that has the registration */
     struct link_speed speed;
-    unsigned ipv6_bytes;  /* of the longest datagram over IPv6 */
-    size_t buffer_bytes;  /* that the kernel has granted for receiving */
-    size_t backlog_bytes; /* of the core's output that the socket has not taken */
-    bool awaits_room;     /* the output is blocked until the socket is writable */
-    bool long_trains;     /* came with the last read */
-    bool drained;         /* the last read has emptied the socket */
-    uint64_t empty_at;    /* when a read last did */
-    uint64_t datagrams;   /* that the core has got */
-    uint64_t foreign;     /* datagrams that came from no router */
-    uint64_t malformed;   /* datagrams that were no frames for an agent */
+    unsigned ipv6_bytes;   /* of the longest datagram over IPv6 */
+    size_t buffer_bytes;   /* that the kernel has granted for receiving */
+    size_t backlog_bytes;  /* of the core's output that the socket has not taken */
+    bool awaits_room;      /* the output is blocked until the socket is writable */
+    bool long_gso_batches; /* came with the last read */
+    bool drained;          /* the last read has emptied the socket */
+    uint64_t empty_at;     /* when a read last did */
+    uint64_t datagrams;    /* that the core has got */
+    uint64_t foreign;      /* datagrams that came from no router */
+    uint64_t malformed;    /* datagrams that were no frames for an agent */
 };
 
 /* `routers` and `port` are those of ph_open(). Without a poller there is one socket, which is not

@@ -21,13 +21,13 @@ int transport_socket(int family) {
 /* A router that has not learnt of the move would take "port unreachable" for the agent's end. So a
  * socket that nobody reads takes the port. */
 static void hold_port(struct transport* transport, const struct socket_address* own, uint64_t now) {
-    close_fd(&transport->former_port);
-    const int fd = transport->former_port = system_socket(own->any.sa_family, 1);
-    transport->former_until = now + kHoldPort;
+    close_fd(&transport->previous_port);
+    const int fd = transport->previous_port = system_socket(own->any.sa_family, 1);
+    transport->previous_until = now + kHoldPort;
     /* Without pollers, this would double the descriptors of a process with many agents. */
     const bool is_scarce = !transport->connected && fd >= sysconf(_SC_OPEN_MAX) / 2;
     if (fd >= 0 && (is_scarce || bind(fd, &own->any, own->bytes) != 0)) {
-        close_fd(&transport->former_port);
+        close_fd(&transport->previous_port);
     }
 }
 
@@ -68,7 +68,7 @@ static void connect_channel(struct transport* transport, unsigned index) {
 static void take_join(struct transport* transport) {
     if (transport->moving) {
         transport->joined ^= 1;
-        transport->trains = (struct trains){0};
+        transport->gso = (struct gso_state){0};
         transport->speed = (struct link_speed){0};
         transport->mtu_is_stale = true;
         if (transport->connected) {
@@ -89,7 +89,7 @@ static void take_move(struct transport* transport, uint64_t now) {
     if (transport->connected) {
         change_port(transport, &transport->channel[index], now);
         connect_channel(transport, index);
-    } else if (transport->channel[0].fd >= 0 && r->moves != 0 && !r->on_trial &&
+    } else if (transport->channel[0].fd >= 0 && r->moves != 0 && !r->is_checking &&
                !slow_link_needs_port(r, now) && ++transport->moves_on_port >= r->routers) {
         change_port(transport, &transport->channel[transport->joined], now);
         transport->moves_on_port = 0;
@@ -134,7 +134,7 @@ void transport_follow(struct transport* transport, uint64_t now) {
     if (transport->mtu_is_stale) {
         fit_datagrams(transport);
     }
-    if (transport->former_port >= 0 && now >= transport->former_until) {
-        close_fd(&transport->former_port);
+    if (transport->previous_port >= 0 && now >= transport->previous_until) {
+        close_fd(&transport->previous_port);
     }
 }

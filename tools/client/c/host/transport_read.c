@@ -8,8 +8,8 @@
 #include "host/transport.h"
 
 enum {
-    SLOTS = 32,      /* datagrams or trains of one system call */
-    TRAIN_SLOTS = 4, /* while long trains come: more would not stay in the processor's cache */
+    SLOTS = 32,          /* datagrams or trains of one system call */
+    GSO_BATCH_SLOTS = 4, /* while long trains come: more would not stay in the processor's cache */
     SLOT_BYTES = (64 << 10) + 192, /* the excess spreads the slots over the sets of the cache */
     SPARE_BUFFERS = 8,
 };
@@ -77,8 +77,8 @@ static struct notes notes_of(struct system_message* message) {
             struct timeval time;
             memcpy(&time, CMSG_DATA(at), sizeof time);
             notes.came_at = (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_usec;
-        } else if (system_train_length(at) != 0) {
-            notes.each = system_train_length(at);
+        } else if (system_gso_batch_length(at) != 0) {
+            notes.each = system_gso_batch_length(at);
         }
     }
     return notes;
@@ -151,18 +151,17 @@ static size_t give_to_core(struct transport* transport,
 }
 
 /* Excludes the time for which the program has left the response in the socket. */
-static void take_round_trip(struct transport* transport, uint64_t asked_at, uint64_t real_arrival) {
+static void take_rtt(struct transport* transport, uint64_t asked_at, uint64_t real_arrival) {
     if (!is_loopback(&transport->channel[transport->joined].router)) {
         const uint64_t real_now = clock_us(CLOCK_REALTIME), now = now_us();
         const uint64_t total = now - asked_at, unread = real_now - min_u64(real_now, real_arrival);
-        link_speed_take_round_trip(
-            &transport->speed, unread <= total ? total - unread : total, now);
+        link_speed_take_rtt(&transport->speed, unread <= total ? total - unread : total, now);
     }
 }
 
 static uint64_t read_socket(struct transport* transport, int fd, struct buffer* buffer) {
     ask_for_source(buffer, !transport->connected);
-    const int slots = transport->long_trains ? TRAIN_SLOTS : SLOTS;
+    const int slots = transport->long_gso_batches ? GSO_BATCH_SLOTS : SLOTS;
     const int count = system_receive(fd, buffer->message, (unsigned)slots);
     const uint64_t now = now_us();
     const uint64_t real_now = now > transport->empty_at + kBusyWait ? clock_us(CLOCK_REALTIME) : 0;
@@ -176,15 +175,16 @@ static uint64_t read_socket(struct transport* transport, int fd, struct buffer* 
             min_u64(real_now - min_u64(real_now, notes.came_at), now - transport->empty_at);
         if (transport->connected || is_router(transport, &buffer->slot[i].source)) {
             longest_wait = max_u64(longest_wait, late);
-            const uint64_t asked_at = r->asked == TYPE_HEARTBEAT ? r->pace.asked_at : NEVER;
+            const uint64_t asked_at = r->asked == TYPE_HEARTBEAT ? r->schedule.asked_at : NEVER;
             const size_t frame_bytes =
                 give_to_core(transport,
                              datagrams_of(buffer->bytes[i], message->bytes, notes.each),
                              now - late,
                              now);
             transport->speed.padding += message->bytes - frame_bytes;
-            if (asked_at <= now && r->pace.asked_at != asked_at) { /* the router has responded */
-                take_round_trip(transport, asked_at, notes.came_at);
+            if (asked_at <= now &&
+                r->schedule.asked_at != asked_at) { /* the router has responded */
+                take_rtt(transport, asked_at, notes.came_at);
             }
         } else {
             transport->foreign += notes.each != 0 ? (message->bytes - 1) / notes.each + 1 : 1;
@@ -194,7 +194,7 @@ static uint64_t read_socket(struct transport* transport, int fd, struct buffer* 
         sum += message->bytes;
     }
     if (count > 0) {
-        transport->long_trains = sum / (size_t)count > SLOT_BYTES / 4;
+        transport->long_gso_batches = sum / (size_t)count > SLOT_BYTES / 4;
     }
     transport->drained = count < slots;
     transport->empty_at = transport->drained ? now : transport->empty_at;

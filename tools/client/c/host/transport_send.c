@@ -7,10 +7,10 @@
 #include "host/transport.h"
 
 enum {
-    TX_BURST_BYTES = 8 * TRAIN_BYTES, /* what the socket does not take is tagged again */
+    TX_BURST_BYTES = 8 * GSO_BATCH_BYTES, /* what the socket does not take is tagged again */
     /* What the kernel counts for a datagram of an Ethernet frame, besides its bytes. */
     OVERHEAD_ALONE = 852,
-    OVERHEAD_IN_TRAIN = 148,
+    OVERHEAD_IN_GSO_BATCH = 148,
     GATE_BURST_BYTES = 2 << 20, /* a gate queues so much for a connection */
 };
 
@@ -20,7 +20,7 @@ static bool is_full(int error) {
 }
 
 /* The kernel has no GSO, the device no checksum offload, or the path takes only shorter ones. */
-static bool refuses_trains(int error) {
+static bool refuses_gso(int error) {
     return error == EIO || error == EINVAL || error == EMSGSIZE || error == ENOPROTOOPT ||
            error == EOPNOTSUPP;
 }
@@ -29,33 +29,33 @@ static bool refuses_trains(int error) {
 static unsigned send_burst(struct transport* transport,
                            unsigned index,
                            const struct tx_burst* burst) {
-    const struct train* const train = burst->train;
+    const struct gso_batch* const gso_batch = burst->gso_batch;
     const unsigned count = burst->count;
     const struct channel* const channel = &transport->channel[index];
     struct socket_address to = {.bytes = 0};
     struct system_message message[TX_BURST];
     struct iovec part[2 * TX_BURST_DATAGRAMS];
-    struct train_control control[TX_BURST];
+    struct gso_batch_control control[TX_BURST];
     if (!transport->connected) {
         to = socket_address_of(&channel->router, channel->family);
     }
-    for (unsigned i = 0, first = 0; i < count; first += train[i++].datagrams) {
+    for (unsigned i = 0, first = 0; i < count; first += gso_batch[i++].datagrams) {
         struct iovec* const parts = &part[2 * first];
         message[i].header =
             (struct msghdr){.msg_name = to.bytes != 0 ? &to.any : NULL,
                             .msg_namelen = to.bytes,
                             .msg_iov = parts,
                             .msg_iovlen = tx_burst_lay_out(
-                                &train[i], &burst->datagram[first], burst->shares, parts)};
-        if (train[i].datagrams > 1) {
-            system_mark_train(&message[i].header, &control[i], train[i].each);
+                                &gso_batch[i], &burst->datagram[first], burst->shares, parts)};
+        if (gso_batch[i].datagrams > 1) {
+            system_mark_gso_batch(&message[i].header, &control[i], gso_batch[i].each);
         }
     }
     unsigned sent = 0;
     while (sent < count) {
         const int done = system_send(channel->fd, message + sent, count - sent);
         transport->mtu_is_stale |= done < 0 && errno == EMSGSIZE;
-        if (done < 0 && (is_full(errno) || (train[sent].frames > 1 && refuses_trains(errno)))) {
+        if (done < 0 && (is_full(errno) || (gso_batch[sent].frames > 1 && refuses_gso(errno)))) {
             break;
         }
         /* No route now, or an ICMP error: what matters is sent again. */
@@ -76,8 +76,8 @@ static bool send_copies(struct transport* transport,
     for (; burst.datagrams < count; ++burst.datagrams) {
         burst.datagram[burst.datagrams] = first + burst.datagrams * bytes;
     }
-    burst.train->bytes *= count;
-    burst.train->frames = burst.train->datagrams = count;
+    burst.gso_batch->bytes *= count;
+    burst.gso_batch->frames = burst.gso_batch->datagrams = count;
     return send_burst(transport, index, &burst) == 1;
 }
 
@@ -106,28 +106,28 @@ static bool send_probe(struct transport* transport,
         return true;
     }
     if (is_full(errno)) {
-        transport->trains.probing = false;
-        transport->trains.used = true;
+        transport->gso.probing = false;
+        transport->gso.used = true;
     } else {
-        trains_failed(&transport->trains, now);
+        gso_failed(&transport->gso, now);
     }
     return false;
 }
 
 /* False: the frame does not fit the last train. */
-static bool join_train(struct transport* transport,
-                       struct tx_burst* burst,
-                       const uint8_t* frame,
-                       size_t bytes,
-                       uint64_t now) {
-    const enum train_place place =
+static bool join_gso_batch(struct transport* transport,
+                           struct tx_burst* burst,
+                           const uint8_t* frame,
+                           size_t bytes,
+                           uint64_t now) {
+    const enum gso_batch_place place =
         tx_burst_join_gso(burst,
                           frame,
                           bytes,
                           link_speed_allows_padding(&transport->speed, now),
-                          transport->trains.pass);
-    transport->trains.used |= place == NEXT_DATAGRAM;
-    return place != NOT_IN_TRAIN;
+                          transport->gso.pass);
+    transport->gso.used |= place == NEXT_DATAGRAM;
+    return place != NOT_IN_GSO_BATCH;
 }
 
 /* Takes frames from the core until the batch is full. Some leave at once, ahead of it. */
@@ -140,9 +140,9 @@ static void fill(struct transport* transport, struct tx_burst* burst, uint64_t n
         const size_t bytes = ph_core_output(transport->core, &frame);
         if (transport->moving && !output_is_for_old_router(transport->core, frame)) {
             send_to_next(transport, frame, bytes, now);
-        } else if (!join_train(transport, burst, frame, bytes, now) &&
+        } else if (!join_gso_batch(transport, burst, frame, bytes, now) &&
                    (frame[3] != TYPE_HEARTBEAT ||
-                    !trains_take_heartbeat(&transport->trains, transport->core) ||
+                    !gso_take_heartbeat(&transport->gso, transport->core) ||
                     !send_probe(transport, frame, bytes, now))) {
             tx_burst_begin_gso(burst, frame, bytes);
         }
@@ -152,8 +152,9 @@ static void fill(struct transport* transport, struct tx_burst* burst, uint64_t n
 static void count_bytes(struct transport* transport, const struct tx_burst* burst, uint64_t now) {
     size_t bytes = 0;
     for (unsigned i = 0; i < burst->count; ++i) {
-        bytes += train_bytes(&burst->train[i]);
-        transport->speed.padding += train_bytes(&burst->train[i]) - burst->train[i].bytes;
+        bytes += gso_batch_bytes(&burst->gso_batch[i]);
+        transport->speed.padding +=
+            gso_batch_bytes(&burst->gso_batch[i]) - burst->gso_batch[i].bytes;
     }
     link_speed_count(&transport->speed, transport->channel[transport->joined].fd, bytes, now);
 }
@@ -167,13 +168,13 @@ static void send_output(struct transport* transport, uint64_t now) {
         count_bytes(transport, &burst, now);
         const unsigned sent = send_burst(transport, transport->joined, &burst);
         if (sent < burst.count && !is_full(errno)) {
-            transport->core->registration.shares &= burst.train[sent].datagrams > 1;
-            trains_failed(&transport->trains, now);
-            output_put_back(transport->core, burst.train[sent].first);
+            transport->core->registration.shares &= burst.gso_batch[sent].datagrams > 1;
+            gso_failed(&transport->gso, now);
+            output_put_back(transport->core, burst.gso_batch[sent].first);
         } else if (sent < burst.count && !transport->moving) {
             /* During a move the rest is dropped, so that registers do not wait behind it. */
             transport->awaits_room = errno == EAGAIN && transport->gates == NULL;
-            output_put_back(transport->core, burst.train[sent].first);
+            output_put_back(transport->core, burst.gso_batch[sent].first);
             out->blocked = true;
             transport->backlog_bytes = out->used - out->taken;
             return;
@@ -213,12 +214,12 @@ static void send_to_gate(struct transport* transport, uint64_t now) {
 }
 
 /* The heartbeat leaves ahead of the output, which might fill a queue on the way. */
-static void probe_for_trains(struct transport* transport, uint64_t now) {
+static void probe_for_gso(struct transport* transport, uint64_t now) {
     struct output* const out = &transport->core->out;
     const struct output waiting = *out;
     *out = (struct output){.offers_sharing = true, .accepts_padding = waiting.accepts_padding};
     registration_check(transport->core, now);
-    transport->trains.used = out->used != 0;
+    transport->gso.used = out->used != 0;
     send_output(transport, now);
     free(out->bytes);
     *out = waiting;
@@ -267,10 +268,9 @@ void transport_send(struct transport* transport, uint64_t now) {
     const int before = hold_cancel();
     transport_follow(transport, now);
     const bool has_gate = is_gate(&transport->channel[transport->joined].router);
-    trains_follow(&transport->trains, transport->core, now);
-    if (SYSTEM_HAS_TRAINS && !has_gate &&
-        trains_want_probe(&transport->trains, transport->core, now)) {
-        probe_for_trains(transport, now);
+    gso_follow(&transport->gso, transport->core, now);
+    if (SYSTEM_HAS_GSO && !has_gate && gso_wants_probe(&transport->gso, transport->core, now)) {
+        probe_for_gso(transport, now);
     }
     update_padding(transport, now);
     if (transport->core->out.blocked) {
@@ -279,10 +279,10 @@ void transport_send(struct transport* transport, uint64_t now) {
     (has_gate ? send_to_gate : send_output)(transport, now);
     allow_cancel(before);
     /* Unlike padding, fillers travel beyond the router, so a nearby router does not allow them. */
-    transport->core->out.pads = transport->trains.pass && now < transport->speed.pads_until;
+    transport->core->out.pads = transport->gso.pass && now < transport->speed.pads_until;
     /* The kernel gives back what was read in steps of a quarter of the buffer. */
     const size_t each =
-        all->datagram_bytes + (transport->trains.pass ? OVERHEAD_IN_TRAIN : OVERHEAD_ALONE);
+        all->datagram_bytes + (transport->gso.pass ? OVERHEAD_IN_GSO_BATCH : OVERHEAD_ALONE);
     const size_t room = has_gate ? GATE_BURST_BYTES : transport->buffer_bytes / 4 * 3;
     all->burst_frames = (unsigned)max_u64(WINDOW_MIN, room / each);
 }

@@ -48,7 +48,7 @@ ph_core* ph_core_new_with(const ph_options* options,
     core->seed = random_id(core);
     core->incarnation = (uint32_t)(random_id(core) % UINT32_MAX) + 1;
     core->now = core->served_at = now;
-    pace_open(&core->registration.pace);
+    schedule_open(&core->registration.schedule);
     list_clear(&core->pacer.waiting);
     list_clear(&core->searches);
     list_clear(&core->paced_probes.searches);
@@ -60,10 +60,10 @@ ph_core* ph_core_new_with(const ph_options* options,
     list_clear(&core->queue_timeout.held);
     list_clear(&core->handover.capabilities);
     stats_open(&core->stats);
-    shares_open(&core->shares);
+    quotas_open(&core->quotas);
     inbox_open(&core->inbox);
     callers_open(&core->callers);
-    core->room = (struct room){.destination_bytes = ON_THE_WAY_MAX, .receipts = SIZE_MAX};
+    core->room = (struct room){.destination_bytes = UNACKED_BYTES_MAX, .receipts = SIZE_MAX};
     paths_open(&core->deliveries);
     arrivals_open(&core->arrivals);
     feeds_open(core);
@@ -187,10 +187,10 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
     if (frame->addressing == TO_AGENT && !same_id(&frame->to, &core->id)) {
         return; /* for an agent that had this address and port, and is still registered */
     }
-    core->registration.pace.had_work = true;
+    core->registration.schedule.had_work = true;
     core->registration.slow_link.message_at = came_at;
     if (is_of_feed(frame) && (frame->flags & REPORT) != 0) {
-        repairs_report(core, frame, came_at);
+        repairs_take_ack(core, frame, came_at);
         return;
     }
     if (is_of_feed(frame) && subscriptions_frame(core, frame)) {
@@ -204,8 +204,8 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
     peer->incarnation = peer->basic ? 0 : peer->incarnation;
     peer->gone = false;
     peer->sender.frame_at = core->now;
-    peer->unpacks |= !peer->basic || ((frame->flags & (PACKED | ACKNOWLEDGE | REPORT)) != 0 &&
-                                      same_id(&frame->to, &core->id));
+    peer->reads_batches |= !peer->basic || ((frame->flags & (PACKED | ACKNOWLEDGE | REPORT)) != 0 &&
+                                            same_id(&frame->to, &core->id));
     size_t bytes = 0;
     if (frame->tlv_bytes != 0 && !peer->flow.has_led) {
         peer->flow.has_led = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_LEAD, &bytes) != NULL;
@@ -214,7 +214,7 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
         peer->flow.has_traced = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_TRACE, &bytes) != NULL;
     }
     if ((frame->flags & REPORT) != 0) {
-        reports_frame(core, frame, peer);
+        acks_take_frame(core, frame, peer);
     } else if (!datagrams_frame(core, frame)) {
         arrivals_frame(core, frame, &peer->sender, came_at);
     }
@@ -224,7 +224,7 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
 static bool take_from_router(ph_core* core, const struct frame* frame) {
     const uint64_t now = core->now;
     if ((frame->type == TYPE_QUERY_REPLY || frame->type == TYPE_ERROR) &&
-        query_answer(core, frame)) {
+        query_take_response(core, frame)) {
         return true;
     }
     if (frame->type != TYPE_ACK && frame->type != TYPE_ERROR && frame->type != TYPE_COOKIE) {
@@ -239,10 +239,10 @@ static bool take_from_router(ph_core* core, const struct frame* frame) {
     } else if (frame->conversation == core->registration.conversation) {
         const ph_state before = core->registration.state;
         const uint64_t joins = core->registration.joins, joined_at = core->registration.joined_at;
-        registration_answer(core, frame, now);
+        registration_take_response(core, frame, now);
         if (core->registration.joins != joins) {
-            report_chosen_again(core);
-            kept_answers_hurry(core, now);
+            ack_chosen_again(core);
+            retained_replies_hurry(core, now);
         }
         if (core->registration.joined_at != joined_at) {
             paths_shorten_backoff(core);
@@ -290,9 +290,9 @@ bool ph_core_input_late(
 }
 
 static void serve_paced_flows(ph_core* core) {
-    for (struct paced_flow* flow; (flow = pacer_next_turn(core)) != NULL;) {
+    for (struct paced_flow* flow; (flow = pacer_next_round(core)) != NULL;) {
         if (flow->is_feed) {
-            feed_use_turn(core, CONTAINER_OF(flow, struct feed, paced));
+            feed_use_pacer_round(core, CONTAINER_OF(flow, struct feed, paced));
         } else {
             path_schedule(core, CONTAINER_OF(flow, struct path, paced));
             deliveries_due(core);
@@ -302,8 +302,8 @@ static void serve_paced_flows(ph_core* core) {
 
 uint64_t ph_core_due(ph_core* core, uint64_t now) {
     core->now = core->served_at = now;
-    uint64_t next = packs_due(core, now, now);
-    core->registration.pace.had_work |=
+    uint64_t next = batches_due(core, now, now);
+    core->registration.schedule.had_work |=
         !list_is_empty(&core->deliveries.open) || core->queries != NULL;
     const ph_state before = core->registration.state;
     next = min_u64(next, registration_due(core, now));
@@ -314,7 +314,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     next = min_u64(next, queue_timeout_due(core));
     next = min_u64(next, backlog_due(core));
     next = min_u64(next, stats_due(core));
-    if (core->shares.contended) {
+    if (core->quotas.contended) {
         tenants_due(core);
     }
     if (core->queries != NULL) { /* those that end may start probes and requests */
@@ -331,11 +331,11 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     if (core->queries != NULL) { /* deliveries may have started some */
         next = min_u64(next, queries_due(core, now));
     }
-    if (core->gatherings.answers.first != NULL) {
+    if (core->gatherings.replies.first != NULL) {
         gatherings_due(core);
         next = min_u64(next, deliveries_due(core));
     }
-    if (core->gatherings.answers.first != NULL) {
+    if (core->gatherings.replies.first != NULL) {
         return now;
     }
     next = min_u64(next, min_u64(pacer_due(core), paced_probes_due(core)));

@@ -18,7 +18,7 @@ static uint64_t backoff(const struct redial* redial,
     const struct registration* const r = &core->registration;
     const uint64_t failing = redial->failing_since != 0 ? core->now - redial->failing_since : 0;
     const uint64_t pause = min_u64((failing - min_u64(failing, kBackoffAfter)) / 2, kBackoffMax);
-    const uint64_t expires_at = add_saturating(r->pace.renewed_at, r->pace.lease);
+    const uint64_t expires_at = add_saturating(r->schedule.renewed_at, r->schedule.lease);
     if (r->joins == 0 || core->now >= expires_at) {
         return pause;
     }
@@ -30,8 +30,8 @@ static uint64_t backoff(const struct redial* redial,
  */
 static void reset_backoff(struct redial* redial, const ph_core* core, unsigned router) {
     const struct registration* const r = &core->registration;
-    if (redial->failing_since != 0 && r->pace.renewed_at > redial->failing_since &&
-        router == r->router && !r->on_trial) {
+    if (redial->failing_since != 0 && r->schedule.renewed_at > redial->failing_since &&
+        router == r->router && !r->is_checking) {
         if (redial->state == NOT_CONNECTED && core->now > redial->failing_since + kBackoffAfter) {
             redial->at = core->now;
         }

@@ -10,7 +10,7 @@
 #include "agent.h"
 #include "frames/cutting.h"
 #include "protocol/redial.h"
-#include "protocol/transport/trains.h"
+#include "protocol/transport/gso.h"
 
 enum {
     GATE_MESSAGE_MAX = 128 << 10,
@@ -89,7 +89,7 @@ static void follow_registration(const struct registration* r) {
     }
 }
 
-static void send_frames(unsigned channel, const struct train* frames) {
+static void send_frames(unsigned channel, const struct gso_batch* frames) {
     const struct redial* const gate = gate_of(channel);
     if (frames->bytes == 0 || (gate != NULL && gate->state != CONNECTED)) {
         return;
@@ -101,10 +101,10 @@ static void send_frames(unsigned channel, const struct train* frames) {
 }
 
 /* Adds a frame to a WebSocket message or to a shared datagram. False: it does not fit. */
-static bool join(unsigned channel, struct train* frames, const uint8_t* frame, size_t bytes) {
+static bool join(unsigned channel, struct gso_batch* frames, const uint8_t* frame, size_t bytes) {
     if (gate_of(channel) == NULL) {
         return kConnection->core->registration.shares &&
-               train_add(frames, frame, bytes, LITTLE_PADDING, false) == SAME_DATAGRAM;
+               gso_batch_add(frames, frame, bytes, LITTLE_PADDING, false) == SAME_DATAGRAM;
     }
     const bool fits = frames->bytes + bytes <= GATE_MESSAGE_MAX;
     frames->bytes += fits ? bytes : 0;
@@ -118,7 +118,7 @@ static void send_output(void* context) {
     }
     follow_registration(&core->registration);
     const bool may_be_full = core->out.blocked || core->out.used != 0;
-    struct train frames = {0};
+    struct gso_batch frames = {0};
     unsigned channel = 0;
     const uint8_t* frame;
     for (size_t bytes; (bytes = ph_core_output(core, &frame)) != 0;) {
@@ -129,7 +129,7 @@ static void send_output(void* context) {
         }
         if (frames.bytes == 0 || next != channel || !join(channel, &frames, frame, bytes)) {
             send_frames(channel, &frames);
-            frames = train_of(frame, bytes);
+            frames = gso_batch_of(frame, bytes);
             channel = next;
         }
     }
@@ -173,7 +173,7 @@ static uint64_t work(ph_core* core, uint64_t now) {
     } else if (kRouters->state == ROUTERS_NONE) {
         return NEVER;
     }
-    packs_due(core, NEVER, now);
+    batches_due(core, NEVER, now);
     const uint64_t due = ph_core_due(core, now);
     /* After a timeout, frames share no datagram until the next ack. */
     core->registration.shares &= network.timeouts == core->deliveries.timeouts;

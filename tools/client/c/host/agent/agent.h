@@ -19,7 +19,7 @@ enum {
 };
 
 enum topic {
-    FOR_ANSWER, /* with the waiter's ticket */
+    FOR_REPLY,  /* with the waiter's ticket */
     FOR_ROUTER, /* its answer to a change of the offers */
     FOR_STATE,
     FOR_MESSAGE,
@@ -42,7 +42,7 @@ struct waiter {
     bool counted; /* among the sleepers */
     struct semaphore woken;
     ph_error error; /* with the ticket */
-    ph_message* answer;
+    ph_message* reply;
     struct event_detail detail;
 };
 
@@ -121,7 +121,7 @@ struct ph_agent {
     struct notifier notifier;
     uint64_t alarm_at; /* no waiter has an earlier deadline */
     struct polling polling;
-    uint64_t answered_at;
+    uint64_t replied_at;
     ph_state state;
     ph_error cause; /* of the state */
     bool closing;   /* the thread ends */
@@ -179,7 +179,7 @@ void waiter_add(ph_agent* agent, struct waiter* waiter);
 void waiter_remove(struct waiter* waiter);
 void waiters_wake(ph_agent* agent, enum topic topic);
 /* Wakes those that wait for an answer or a change. Takes over the event's message. */
-void waiters_answer(ph_agent* agent, const ph_event* event, const struct event_detail* detail);
+void waiters_pass_reply(ph_agent* agent, const ph_event* event, const struct event_detail* detail);
 /* Wakes those whose deadline has passed. Returns when to do it again. */
 uint64_t waiters_due(ph_agent* agent, uint64_t now);
 
@@ -195,7 +195,7 @@ void agent_work_without_alarm(ph_agent* agent, uint64_t now);
 /* The same, and sets the alarm. It follows each use of the core by a thread of the program. */
 void agent_work(ph_agent* agent, uint64_t now);
 /* The program waits until all is reported, so receivers are to report at once. */
-void hurry_reports(ph_agent* agent);
+void hurry_acks(ph_agent* agent);
 /* Reads the socket in a call that does not wait, unless another thread needs its datagrams. Returns
  * the time. agent_work() must follow. */
 uint64_t agent_read(ph_agent* agent);

@@ -48,8 +48,8 @@ static void begin_call(struct reader* reader) {
 static void end_reading(struct reader* reader) {
     struct polling* const polling = &reader->agent->polling;
     const bool only_asks =
-        polling->reader->topic == FOR_ANSWER && reader->agent->core->offers.wanted.count == 0;
-    if (polling->reader->topic == FOR_ANSWER) {
+        polling->reader->topic == FOR_REPLY && reader->agent->core->offers.wanted.count == 0;
+    if (polling->reader->topic == FOR_REPLY) {
         --waiting_callers;
         polling->call_was_fast = polling->last_wait < kSlowCall;
     }
@@ -162,7 +162,7 @@ bool read_until_woken(struct waiter* waiter) {
     reader.cancel_state = hold_cancel();
     assert(polling->reader == NULL);
     polling->reader = waiter;
-    if (waiter->topic == FOR_ANSWER) {
+    if (waiter->topic == FOR_REPLY) {
         begin_call(&reader);
     }
     if (waiter->has_work) {

@@ -28,7 +28,7 @@ ph_error queue_flush_locked(ph_agent* agent) {
         assert(at <= queue->used);
     }
     if (queue->used <= QUEUE_BYTES / 2) { /* they have waited once */
-        packs_due(agent->core, NEVER, now);
+        batches_due(agent->core, NEVER, now);
     }
     queue->used = 0;
     agent->polling.flush_at = NEVER;
@@ -60,7 +60,7 @@ static bool enqueue(struct send_queue* queue,
                     ph_flags flags) {
     const uint32_t length = (uint32_t)bytes;
     /* What may be refused goes to the core at once. */
-    if ((addressing_in(to) == TO_ALL && flags != PH_ONCE) || message_error(to, bytes) != PH_OK ||
+    if ((addressing_in(to) == TO_PUBSUB && flags != PH_ONCE) || message_error(to, bytes) != PH_OK ||
         to->addressing != queue->to.addressing || is_for_offer(to) || is_for_offer(&queue->to) ||
         bytes > QUEUE_BYTES / 4 || queue->used + sizeof length + bytes > QUEUE_BYTES ||
         flags != queue->flags || !same_id(&to->id, &queue->to.id)) {
@@ -99,7 +99,7 @@ ph_error queue_send(
         pthread_mutex_lock(&agent->lock);
         error = ph_core_send(agent->core, to, data, bytes, flags, now);
         if (!follows) {
-            packs_due(agent->core, NEVER, now);
+            batches_due(agent->core, NEVER, now);
         }
         agent_work(agent, now);
         pthread_mutex_unlock(&agent->lock);
@@ -116,7 +116,7 @@ void send_held_back(ph_agent* agent) {
         queue_flush_locked(agent);
         pthread_mutex_lock(&agent->lock);
         const uint64_t now = now_us();
-        packs_due(agent->core, NEVER, now);
+        batches_due(agent->core, NEVER, now);
         agent_work(agent, now);
         pthread_mutex_unlock(&agent->lock);
     }

@@ -58,20 +58,20 @@ void waiters_wake(ph_agent* agent, enum topic topic) {
     }
 }
 
-void waiters_answer(ph_agent* agent, const ph_event* event, const struct event_detail* detail) {
-    const enum topic topic = event->kind == PH_CHANGED ? FOR_ROUTER : FOR_ANSWER;
+void waiters_pass_reply(ph_agent* agent, const ph_event* event, const struct event_detail* detail) {
+    const enum topic topic = event->kind == PH_CHANGED ? FOR_ROUTER : FOR_REPLY;
     for (struct waiter** at = &agent->waiters; *at != NULL;) {
-        const bool is_answered =
+        const bool has_reply =
             topic == FOR_ROUTER ? (*at)->ticket <= event->ticket : (*at)->ticket == event->ticket;
-        if ((*at)->topic != topic || !is_answered) {
+        if ((*at)->topic != topic || !has_reply) {
             at = &(*at)->next;
             continue;
         }
         (*at)->error = event->error;
-        (*at)->answer = event->message;
+        (*at)->reply = event->message;
         (*at)->detail = *detail;
         wake(at);
-        if (topic == FOR_ANSWER) {
+        if (topic == FOR_REPLY) {
             return;
         }
     }

@@ -31,7 +31,7 @@ static void cancelled(void* argument) {
     pthread_mutex_lock(&waiter->agent->lock);
     end_wait(waiter);
     pthread_mutex_unlock(&waiter->agent->lock);
-    ph_free(waiter->answer);
+    ph_free(waiter->reply);
 }
 
 static bool sleep_until_woken(struct waiter* waiter) {

@@ -64,7 +64,7 @@ static void take_events(ph_agent* agent) {
         if (event.kind == PH_STATE) {
             take_state(agent, &event);
         } else {
-            waiters_answer(agent, &event, &queued.detail);
+            waiters_pass_reply(agent, &event, &queued.detail);
         }
     }
 }
@@ -74,20 +74,20 @@ void agent_work_without_alarm(ph_agent* agent, uint64_t now) {
     const bool was_blocked = out->blocked;
     const uint64_t due = transport_work(&agent->transport, now);
     take_events(agent);
-    const size_t on_the_way = ph_core_unreported(agent->core);
+    const size_t unacked_bytes = ph_core_unreported(agent->core);
     if (all_sent(agent->core) || agent->core->end.step == GIVEN_UP) {
         waiters_wake(agent, FOR_CHANGE);
     }
     atomic_store_explicit(
         &agent->full,
-        on_the_way > ON_THE_WAY_MAX || out->blocked || feeds_are_full(agent->core),
+        unacked_bytes > UNACKED_BYTES_MAX || out->blocked || feeds_are_full(agent->core),
         memory_order_relaxed);
     if (agent->core->deliveries.has_room || (was_blocked && !out->blocked)) {
         agent->core->deliveries.has_room = false;
         waiters_wake(agent, FOR_ROOM);
     }
     atomic_store_explicit(&agent->holds_back,
-                          agent->polling.flush_at != NEVER || packs_are_waiting(agent->core),
+                          agent->polling.flush_at != NEVER || batches_are_waiting(agent->core),
                           memory_order_relaxed);
     agent->polling.due_at = min_u64(due, waiters_due(agent, now));
 }
@@ -97,11 +97,11 @@ void agent_work(ph_agent* agent, uint64_t now) {
     alarm_update(agent, now);
 }
 
-void hurry_reports(ph_agent* agent) {
+void hurry_acks(ph_agent* agent) {
     if (!all_sent(agent->core)) {
         const uint64_t now = now_us();
         feeds_hurry(agent->core, now);
-        kept_answers_hurry(agent->core, now);
+        retained_replies_hurry(agent->core, now);
         agent_work(agent, now);
     }
 }

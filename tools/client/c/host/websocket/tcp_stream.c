@@ -16,7 +16,7 @@
 
 #include "host/websocket/libraries.h"
 
-enum { READ_BYTES = 64 << 10, TURN_BYTES = 256 << 10, UNSENT_MAX = 256 << 10 };
+enum { READ_BYTES = 64 << 10, ROUND_BYTES = 256 << 10, UNSENT_MAX = 256 << 10 };
 
 /* Numbers of OpenSSL's headers. */
 enum { BIO_CTRL_FLUSH = 11, BIO_RETRY_READ = 0x09, BIO_RETRY_FLAGS = 0x0f, BIO_SINK = 0x400 };
@@ -54,20 +54,20 @@ void tcp_end(struct tcp_stream* stream, enum stream_end end, const char* format,
 
 /* --- the socket --- */
 
-void tcp_begin_turn(struct tcp_stream* stream) {
-    stream->turn_left = TURN_BYTES;
+void tcp_begin_round(struct tcp_stream* stream) {
+    stream->round_left = ROUND_BYTES;
     if (stream->tls != NULL) { /* SSL_get_error() would take the program's errors for its own */
         openssl.ERR_clear_error();
     }
 }
 
 static size_t receive(struct tcp_stream* stream, void* to, size_t bytes) {
-    if (stream->turn_left == 0) {
+    if (stream->round_left == 0) {
         return 0;
     }
     const ssize_t got = recv(stream->fd, to, bytes, 0);
-    const bool may_have_more = got == (ssize_t)bytes && bytes < stream->turn_left;
-    stream->turn_left = may_have_more ? stream->turn_left - bytes : 0;
+    const bool may_have_more = got == (ssize_t)bytes && bytes < stream->round_left;
+    stream->round_left = may_have_more ? stream->round_left - bytes : 0;
     if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR)) {
         tcp_end(
             stream, STREAM_LOST, "%s", got == 0 ? "the connection was closed" : strerror(errno));

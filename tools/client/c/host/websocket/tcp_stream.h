@@ -20,10 +20,10 @@ struct tcp_stream {
     int fd;
     void* tls; /* an SSL; NULL: plain */
     enum stream_end end;
-    char cause[160];  /* of the end */
-    size_t turn_left; /* bytes that this turn may still take from the socket */
-    bool has_heard;   /* bytes have come; its user clears it */
-    uint8_t* queue;   /* what the socket has not taken; with TLS it is encrypted already */
+    char cause[160];   /* of the end */
+    size_t round_left; /* bytes that this turn may still take from the socket */
+    bool has_heard;    /* bytes have come; its user clears it */
+    uint8_t* queue;    /* what the socket has not taken; with TLS it is encrypted already */
     size_t queue_size, first, last;
 };
 
@@ -40,7 +40,7 @@ void tcp_begin_tls(struct tcp_stream* stream, void* tls);
 /* Goes on with the handshake of TLS. True: it is complete, or the stream is plain. */
 bool tcp_handshake(struct tcp_stream* stream);
 /* The socket is readable. A turn takes about 256 KiB from it, so that others get theirs. */
-void tcp_begin_turn(struct tcp_stream* stream);
+void tcp_begin_round(struct tcp_stream* stream);
 /* 0: this turn has no more. Read until then, since the socket does not show what TLS holds. */
 size_t tcp_read(struct tcp_stream* stream, void* to, size_t bytes);
 /* Adds to the queue, which has no limit of its own. */

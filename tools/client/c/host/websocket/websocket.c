@@ -269,7 +269,7 @@ static bool take_data(struct websocket* socket,
            refuse(socket, CLOSE_NO_FRAMES, "a message ends with a truncated frame");
 }
 
-static void pass_on(struct intake* in, websocket_taker* take, void* context) {
+static void pass_on(struct intake* in, websocket_callback* take, void* context) {
     if (in->whole != 0) {
         take(context, in->buffer, in->whole);
         memmove(in->buffer, in->buffer + in->whole, in->used -= in->whole);
@@ -277,8 +277,11 @@ static void pass_on(struct intake* in, websocket_taker* take, void* context) {
     }
 }
 
-void websocket_receive(
-    struct websocket* socket, uint8_t* buffer, size_t size, websocket_taker* take, void* context) {
+void websocket_receive(struct websocket* socket,
+                       uint8_t* buffer,
+                       size_t size,
+                       websocket_callback* take,
+                       void* context) {
     struct intake in = {.buffer = buffer, .used = socket->begun_bytes};
     write_bytes(buffer, socket->begun, socket->begun_bytes);
     socket->is_dry = false;

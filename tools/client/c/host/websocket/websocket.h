@@ -72,10 +72,13 @@ void websocket_begin(struct websocket* socket, bool is_client, bool needs_masks)
 
 /* --- messages --- */
 /* Gets whole frames, which it may change. It may send. */
-typedef void websocket_taker(void* context, uint8_t* frames, size_t bytes);
+typedef void websocket_callback(void* context, uint8_t* frames, size_t bytes);
 /* Reads all that this turn has, and answers pings and a close. */
-void websocket_receive(
-    struct websocket* socket, uint8_t* buffer, size_t size, websocket_taker* take, void* context);
+void websocket_receive(struct websocket* socket,
+                       uint8_t* buffer,
+                       size_t size,
+                       websocket_callback* take,
+                       void* context);
 /* These three add to the queue of the stream. */
 void websocket_send(struct websocket* socket, const uint8_t* frames, size_t bytes);
 void websocket_ping(struct websocket* socket);

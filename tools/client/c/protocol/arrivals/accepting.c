@@ -29,16 +29,16 @@ static struct taken taken_of(const struct arrival* arrival) {
     return taken;
 }
 
-void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait) {
+void acknowledge_taken(ph_core* core, const struct arrival* arrival, uint64_t wait) {
     const struct frame* const frame = &arrival->frame;
     if (arrival->order != NULL) {
         const struct taken taken = taken_of(arrival);
-        report(core, frame, TAKEN, taken.run, taken.bytes, wait);
+        ack_enqueue(core, frame, TAKEN, taken.run, taken.bytes, wait);
     } else if ((frame->flags & (FRAGMENT | EXTENDED)) == FRAGMENT) {
-        const struct basic_report all = {.received = arrival->count, .granted = arrival->count};
-        report_basic(core, frame, &all, wait);
+        const struct basic_ack all = {.received = arrival->count, .granted = arrival->count};
+        ack_enqueue_basic(core, frame, &all, wait);
     } else {
-        report(core, frame, TAKEN, NULL, 0, wait);
+        ack_enqueue(core, frame, TAKEN, NULL, 0, wait);
     }
 }
 
@@ -52,7 +52,7 @@ static void note_chosen(ph_core* core, const struct frame* frame) {
     }
 }
 
-void report_chosen_again(ph_core* core) {
+void ack_chosen_again(ph_core* core) {
     for (unsigned i = 0; i < CHOSEN_MAX && !core->closing; ++i) {
         const struct chosen* const each = &core->arrivals.chosen[i];
         const struct frame frame = {.from = each->key.from,
@@ -62,7 +62,7 @@ void report_chosen_again(ph_core* core) {
                                     .priority = each->priority};
         if (core->now < each->until &&
             !was_recalled(job_find(core, &frame.from, frame.conversation, frame.number))) {
-            report(core, &frame, TAKEN, NULL, 0, 0);
+            ack_enqueue(core, &frame, TAKEN, NULL, 0, 0);
         }
     }
 }
@@ -71,13 +71,13 @@ void report_chosen_again(ph_core* core) {
 void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code) {
     const uint8_t detail = (uint8_t)code;
     if ((frame->flags & EXTENDED) != 0) {
-        report(core, frame, REFUSED, &detail, 1, 0);
+        ack_enqueue(core, frame, REFUSED, &detail, 1, 0);
     } else if (code != OVERLOADED && code != DRAINING) {
-        report_basic(core, frame, &(struct basic_report){.code = code}, 0);
+        ack_enqueue_basic(core, frame, &(struct basic_ack){.code = code}, 0);
     }
 }
 
-static bool has_queued_turn(const ph_core* core, const struct order* order) {
+static bool has_queued_ordered_job(const ph_core* core, const struct order* order) {
     for (const struct link* at = order->jobs.next; at != &order->jobs; at = at->next) {
         const struct job* const job = CONTAINER_OF(at, struct job, in_order);
         if (job->stage == JOB_QUEUED && is_wanted(job, core->now)) {
@@ -95,17 +95,17 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
         uint8_t offered[4];
         write32(offered, (uint32_t)min_u64(offered_time(core, core->now) / MS, UINT32_MAX));
         seen_add(core, fence_of(arrival->hash));
-        report(core, frame, NOT_SEEN, offered, sizeof offered, 0);
+        ack_enqueue(core, frame, NOT_SEEN, offered, sizeof offered, 0);
         return false;
     }
     ph_error code = inbox_refusal(core, arrival);
-    if (code == PH_OK && is_early(arrival) && !orders_have_room(core, arrival)) {
+    if (code == PH_OK && is_out_of_order(arrival) && !orders_have_room(core, arrival)) {
         code = OVERLOADED;
     }
     /* After a withdrawal, and while this agent closes, the conversation stays as long as an earlier
      * turn could still follow it. */
     if ((code == PH_UNKNOWN_CAPABILITY || code == DRAINING) && arrival->order != NULL &&
-        has_queued_turn(core, arrival->order)) {
+        has_queued_ordered_job(core, arrival->order)) {
         code = OVERLOADED;
     }
     if (code != PH_OK) {
@@ -115,7 +115,7 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
 }
 
 /* False: no memory. */
-static bool take_turn(ph_core* core, struct arrival* arrival) {
+static bool accept_in_order(ph_core* core, struct arrival* arrival) {
     if (arrival->order != NULL && arrival_is_known(core, &arrival->frame, arrival->hash)) {
         ph_free(arrival->message); /* it has come in an earlier run */
     } else if (inbox_accept(core, arrival)) {
@@ -137,31 +137,31 @@ void order_release(ph_core* core, struct order* order) {
         if ((code != PH_OK && code != OVERLOADED) || order->is_handed_over) {
             ph_free(arrival.message);
             order_drop(core, order);
-        } else if (take_turn(core, &arrival)) {
+        } else if (accept_in_order(core, &arrival)) {
             last = arrival;
         }
     }
     if (last.order != NULL) {
         last.frame.flags &= (uint16_t)~ATTEMPT_BITS;
-        report_taken(core, &last, 0);
+        acknowledge_taken(core, &last, 0);
     }
 }
 
 void arrival_complete(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
-    if (is_early(arrival)) {
+    if (is_out_of_order(arrival)) {
         if (arrival_keep(arrival) && order_hold(core, arrival)) {
             core->arrivals.check_at = min_u64(core->arrivals.check_at, core->now + GIVE_UP_MS * MS);
-            report(core, frame, HELD, NULL, 0, 0);
+            ack_enqueue(core, frame, HELD, NULL, 0, 0);
         }
         return;
     }
-    bool soon = (frame->performative == REQUEST || is_answer(frame->performative)) &&
+    bool soon = (frame->performative == REQUEST || is_reply(frame->performative)) &&
                 (frame->flags & (FRAGMENT | PART)) == 0;
-    if (!take_turn(core, arrival)) {
+    if (!accept_in_order(core, arrival)) {
         return;
     }
-    if (arrival->order != NULL && !list_is_empty(&arrival->order->early)) {
+    if (arrival->order != NULL && !list_is_empty(&arrival->order->out_of_order)) {
         soon = false;
         order_release(core, arrival->order);
     }
@@ -170,10 +170,10 @@ void arrival_complete(ph_core* core, struct arrival* arrival) {
     if (soon && arrival->job != NULL) {
         arrival->job->taken = taken_of(arrival);
         arrival->job->asks_again = asks_again;
-        report_defer(core, arrival->job);
-    } else if (soon && asks_again && is_answer(frame->performative)) {
-        report_taken(core, arrival, REPORT_LATE);
+        ack_defer(core, arrival->job);
+    } else if (soon && asks_again && is_reply(frame->performative)) {
+        acknowledge_taken(core, arrival, ACK_LATE);
     } else {
-        report_taken(core, arrival, soon ? REPORT_SOON : 0);
+        acknowledge_taken(core, arrival, soon ? ACK_SOON : 0);
     }
 }

@@ -27,7 +27,7 @@ static inline size_t arrival_bytes(const struct arrival* arrival) {
 /* The sender waits for no message below `floor`, so the receiver does not either. NULL: no
  * memory. */
 struct order* order_get(ph_core* core, const struct frame* frame, uint32_t run, uint32_t floor);
-bool order_holds(ph_core* core, const struct order* order, uint32_t turn);
+bool order_holds(ph_core* core, const struct order* order, uint32_t seq);
 bool orders_have_room(ph_core* core, const struct arrival* arrival);
 /* Takes over the arrival's message. False: no memory. */
 bool order_hold(ph_core* core, const struct arrival* arrival);
@@ -51,9 +51,9 @@ bool inbox_accept(ph_core* core, struct arrival* arrival);
 /* --- accepting.c --- */
 /* Whether the message has come before. */
 bool arrival_is_known(ph_core* core, const struct frame* frame, uint64_t hash);
-void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait);
+void acknowledge_taken(ph_core* core, const struct arrival* arrival, uint64_t wait);
 /* After a move. The first reports may be lost, and repetitions now go to other providers. */
-void report_chosen_again(ph_core* core);
+void ack_chosen_again(ph_core* core);
 /* Whether a new message is taken. If not, the sender is told why. */
 bool arrival_admit(ph_core* core, struct arrival* arrival);
 void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code);

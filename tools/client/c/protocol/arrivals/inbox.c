@@ -20,7 +20,7 @@ static struct delivery* request_for(ph_core* core,
     struct delivery* at = NULL;
     if (core->deliveries.by_ticket.count != 0) {
         while ((at = delivery_find(core, conversation, number, at)) != NULL &&
-               at->role != A_REQUEST) {
+               at->role != ROLE_REQUEST) {
         }
     }
     if (at == NULL || (!is_for_any(at) && !same_id(&at->to.id, from) && !is_redirected(at)) ||
@@ -59,13 +59,13 @@ bool is_for_withdrawn_offer(ph_core* core, const struct frame* frame) {
  * act on a refusal, and a binding has no handler for the frame. */
 static bool accepts_unoffered(const ph_core* core, const struct frame* frame) {
     const struct registration* const own = &core->registration;
-    const bool is_static = own->state != PH_NEW && own->pace.lease == NEVER;
+    const bool is_static = own->state != PH_NEW && own->schedule.lease == NEVER;
     return !core->for_binding && (is_static || (frame->flags & EXTENDED) == 0);
 }
 
 ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
     struct frame* const frame = &arrival->frame;
-    if (is_answer(frame->performative) && (frame->flags & PACKED) == 0) {
+    if (is_reply(frame->performative) && (frame->flags & PACKED) == 0) {
         if ((frame->flags & PART) == 0) {
             return PH_OK; /* a request waits for it */
         }
@@ -92,7 +92,7 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
         return PH_UNKNOWN_CAPABILITY;
     }
     const bool owes_much = frame->performative == REQUEST &&
-                           !may_answer(core, arrival->sender, (frame->flags & PART) != 0);
+                           !may_reply(core, arrival->sender, (frame->flags & PART) != 0);
     return owes_much || !inbox_admits(core, arrival->sender, arrival->name, arrival_bytes(arrival))
                ? OVERLOADED
                : PH_OK;
@@ -118,10 +118,10 @@ static unsigned sort_message(ph_core* core, ph_message* message, struct stored_l
         request_for(core, &message->from, message->conversation, message->number);
     struct path* const peer = request != NULL ? path_get(core, &message->from) : NULL;
     if (peer != NULL) {
-        reports_answered(core, request, peer, message);
+        acks_take_reply(core, request, peer, message);
         return 0;
     }
-    if (is_answer(message->performative)) {
+    if (is_reply(message->performative)) {
         ph_free(message); /* the request waits no longer */
         return 0;
     }
@@ -145,7 +145,7 @@ static void accept_part(ph_core* core, const struct arrival* part) {
         ph_free(part->message);
         return;
     }
-    reports_answered(core, request, peer, NULL);
+    acks_take_reply(core, request, peer, NULL);
     stream_add(core, request->stream, part->message);
 }
 
@@ -159,9 +159,9 @@ static bool is_new_record(ph_core* core, const ph_message* message) {
     return true;
 }
 
-static bool accept_packed(ph_core* core, const struct arrival* pack) {
-    const struct frame* const frame = &pack->frame;
-    const char* const name = pack->name;
+static bool accept_batch(ph_core* core, const struct arrival* batch) {
+    const struct frame* const frame = &batch->frame;
+    const char* const name = batch->name;
     const unsigned count = count_records(frame);
     struct block* const block = count != 0 ? block_new(count, frame->bytes) : NULL;
     if (block == NULL) {
@@ -186,8 +186,8 @@ static bool accept_packed(ph_core* core, const struct arrival* pack) {
         }
         message_in(block, index++, &one, record.data, record.bytes);
     }
-    if (pack->message != NULL) { /* a held or reassembled frame no longer has its TLVs */
-        block->trace = block_of(pack->message)->trace;
+    if (batch->message != NULL) { /* a held or reassembled frame no longer has its TLVs */
+        block->trace = block_of(batch->message)->trace;
     }
     struct stored_list kept = {NULL, NULL};
     size_t kept_count = 0;
@@ -199,7 +199,7 @@ static bool accept_packed(ph_core* core, const struct arrival* pack) {
             ph_free(message);
         }
     }
-    inbox_add(core, pack->sender, &kept, kept_count);
+    inbox_add(core, batch->sender, &kept, kept_count);
     return true;
 }
 
@@ -212,12 +212,12 @@ static bool add_job(ph_core* core, struct arrival* request) {
     if (job != NULL) {
         request->job = job;
         job->extended = true;
-        list_append(&request->sender->unanswered, &job->unanswered);
+        list_append(&request->sender->awaiting_reply, &job->awaiting_reply);
         job->takes_parts = (request->frame.flags & PART) != 0;
         block_of(request->message)->job = job_hold(job);
         if (request->order != NULL) {
-            job->is_turn = true;
-            job->turn = request->turn;
+            job->is_ordered = true;
+            job->seq = request->seq;
             job->order = request->order;
             list_append(&job->order->jobs, &job->in_order);
         }
@@ -243,10 +243,10 @@ bool inbox_accept(ph_core* core, struct arrival* arrival) {
     if (arrival->order != NULL &&
         (frame->performative != REQUEST || (frame->flags & PACKED) != 0)) {
         arrival->order->has_one_way = true;
-        arrival->order->last_one_way = arrival->turn;
+        arrival->order->last_one_way = arrival->seq;
     }
     if ((frame->flags & PACKED) != 0) {
-        const bool accepted = accept_packed(core, arrival);
+        const bool accepted = accept_batch(core, arrival);
         ph_free(arrival->message);
         return accepted;
     }
@@ -270,7 +270,7 @@ bool inbox_accept(ph_core* core, struct arrival* arrival) {
     if (has_job && arrival->name[0] != 0) {
         arrival->job->capability = capability_digest(&arrival->message->to);
     }
-    if ((frame->flags & PART) != 0 && is_answer(frame->performative)) {
+    if ((frame->flags & PART) != 0 && is_reply(frame->performative)) {
         accept_part(core, arrival);
     } else {
         struct stored_list kept = {NULL, NULL};

@@ -7,46 +7,49 @@
 
 enum {
     ORDERS_MAX = 65536, /* then the one that has been idle for the longest time is forgotten */
-    EARLY_BYTES_MAX = 32 << 20,
+    OUT_OF_ORDER_BYTES_MAX = 32 << 20,
 };
 
-struct early {
+struct out_of_order_message {
     struct entry entry;
     struct link link;
     struct arrival arrival;
     size_t weight; /* with the messages that a pack will become */
 };
 
-static uint64_t hash_turn(const struct order* order, uint32_t turn) {
-    return hash_add(order->entry.hash, turn);
+static uint64_t hash_seq(const struct order* order, uint32_t seq) {
+    return hash_add(order->entry.hash, seq);
 }
 
-static struct early* find_early(ph_core* core, const struct order* order, uint32_t turn) {
+static struct out_of_order_message* find_out_of_order(ph_core* core,
+                                                      const struct order* order,
+                                                      uint32_t seq) {
     struct entry* at = NULL;
-    while ((at = table_find(&core->arrivals.early, hash_turn(order, turn), at)) != NULL) {
-        struct early* const early = CONTAINER_OF(at, struct early, entry);
-        if (early->arrival.order == order && early->arrival.turn == turn) {
-            return early;
+    while ((at = table_find(&core->arrivals.out_of_order, hash_seq(order, seq), at)) != NULL) {
+        struct out_of_order_message* const out_of_order =
+            CONTAINER_OF(at, struct out_of_order_message, entry);
+        if (out_of_order->arrival.order == order && out_of_order->arrival.seq == seq) {
+            return out_of_order;
         }
     }
     return NULL;
 }
 
-static struct arrival take(ph_core* core, struct early* early) {
-    const struct arrival arrival = early->arrival;
-    table_remove(&core->arrivals.early, &early->entry);
-    list_remove(&early->link);
-    if (list_is_empty(&arrival.order->early)) {
+static struct arrival take(ph_core* core, struct out_of_order_message* out_of_order) {
+    const struct arrival arrival = out_of_order->arrival;
+    table_remove(&core->arrivals.out_of_order, &out_of_order->entry);
+    list_remove(&out_of_order->link);
+    if (list_is_empty(&arrival.order->out_of_order)) {
         list_remove(&arrival.order->holding);
     }
-    share_return(core, arrival.sender, EARLY_BYTES, early->weight);
-    free(early);
+    quota_return(core, arrival.sender, OUT_OF_ORDER_BYTES, out_of_order->weight);
+    free(out_of_order);
     return arrival;
 }
 
 void order_drop(ph_core* core, struct order* order) {
-    for (struct link* at; (at = list_take(&order->early)) != NULL;) {
-        ph_free(take(core, CONTAINER_OF(at, struct early, link)).message);
+    for (struct link* at; (at = list_take(&order->out_of_order)) != NULL;) {
+        ph_free(take(core, CONTAINER_OF(at, struct out_of_order_message, link)).message);
     }
 }
 
@@ -76,7 +79,7 @@ static struct order* find_or_add(ph_core* core, const struct key* key, uint32_t 
     struct order* const order = malloc(sizeof *order);
     if (order != NULL) {
         *order = (struct order){.key = *key, .next = floor};
-        list_clear(&order->early);
+        list_clear(&order->out_of_order);
         list_clear(&order->jobs);
         table_add(&all->orders, &order->entry, hash);
     }
@@ -94,19 +97,21 @@ struct order* order_get(ph_core* core, const struct frame* frame, uint32_t run, 
     order->heard_at = core->now;
     if (precedes(order->next, floor)) {
         order->next = floor;
-        for (struct link *at = order->early.next, *next; at != &order->early; at = next) {
-            struct early* const early = CONTAINER_OF(at, struct early, link);
+        for (struct link *at = order->out_of_order.next, *next; at != &order->out_of_order;
+             at = next) {
+            struct out_of_order_message* const out_of_order =
+                CONTAINER_OF(at, struct out_of_order_message, link);
             next = at->next;
-            if (precedes(early->arrival.turn, floor)) {
-                ph_free(take(core, early).message);
+            if (precedes(out_of_order->arrival.seq, floor)) {
+                ph_free(take(core, out_of_order).message);
             }
         }
     }
     return order;
 }
 
-bool order_holds(ph_core* core, const struct order* order, uint32_t turn) {
-    return !list_is_empty(&order->early) && find_early(core, order, turn) != NULL;
+bool order_holds(ph_core* core, const struct order* order, uint32_t seq) {
+    return !list_is_empty(&order->out_of_order) && find_out_of_order(core, order, seq) != NULL;
 }
 
 void orders_drop_silent(ph_core* core, uint64_t silence) {
@@ -120,46 +125,47 @@ void orders_drop_silent(ph_core* core, uint64_t silence) {
     }
 }
 
-static bool has_share(ph_core* core, const struct arrival* arrival) {
-    return share_admits(
-        core, arrival->sender, EARLY_BYTES, arrival_bytes(arrival), EARLY_BYTES_MAX);
+static bool has_quota(ph_core* core, const struct arrival* arrival) {
+    return quota_admits(
+        core, arrival->sender, OUT_OF_ORDER_BYTES, arrival_bytes(arrival), OUT_OF_ORDER_BYTES_MAX);
 }
 
 bool orders_have_room(ph_core* core, const struct arrival* arrival) {
     struct arrivals* const all = &core->arrivals;
-    if (!has_share(core, arrival) && core->now >= all->early_tidy_at) {
-        all->early_tidy_at = core->now + STALLED_MS * MS / 8;
+    if (!has_quota(core, arrival) && core->now >= all->out_of_order_tidy_at) {
+        all->out_of_order_tidy_at = core->now + STALLED_MS * MS / 8;
         orders_drop_silent(core, STALLED_MS * MS);
     }
-    return has_share(core, arrival);
+    return has_quota(core, arrival);
 }
 
 bool order_hold(ph_core* core, const struct arrival* arrival) {
     struct arrivals* const all = &core->arrivals;
-    struct early* const early = malloc(sizeof *early);
-    if (early == NULL) {
+    struct out_of_order_message* const out_of_order = malloc(sizeof *out_of_order);
+    if (out_of_order == NULL) {
         ph_free(arrival->message);
         return false;
     }
     const size_t records =
         (arrival->frame.flags & PACKED) != 0 ? count_records(&arrival->frame) : 0;
-    *early = (struct early){.arrival = *arrival,
-                            .weight = sizeof *early + block_of(arrival->message)->weight +
-                                      records * sizeof(struct stored)};
-    table_add(&all->early, &early->entry, hash_turn(arrival->order, arrival->turn));
-    list_append(&arrival->order->early, &early->link);
+    *out_of_order = (struct out_of_order_message){.arrival = *arrival,
+                                                  .weight = sizeof *out_of_order +
+                                                            block_of(arrival->message)->weight +
+                                                            records * sizeof(struct stored)};
+    table_add(&all->out_of_order, &out_of_order->entry, hash_seq(arrival->order, arrival->seq));
+    list_append(&arrival->order->out_of_order, &out_of_order->link);
     list_append(&all->holding, &arrival->order->holding);
-    share_take(core, arrival->sender, EARLY_BYTES, early->weight);
+    quota_take(core, arrival->sender, OUT_OF_ORDER_BYTES, out_of_order->weight);
     return true;
 }
 
 bool order_take(ph_core* core, struct order* order, struct arrival* arrival) {
-    struct early* const early =
-        list_is_empty(&order->early) ? NULL : find_early(core, order, order->next);
-    if (early != NULL) {
-        *arrival = take(core, early);
+    struct out_of_order_message* const out_of_order =
+        list_is_empty(&order->out_of_order) ? NULL : find_out_of_order(core, order, order->next);
+    if (out_of_order != NULL) {
+        *arrival = take(core, out_of_order);
     }
-    return early != NULL;
+    return out_of_order != NULL;
 }
 
 void orders_close(ph_core* core) {
@@ -167,5 +173,5 @@ void orders_close(ph_core* core) {
         delete_oldest(core);
     }
     free(core->arrivals.orders.buckets);
-    free(core->arrivals.early.buckets);
+    free(core->arrivals.out_of_order.buckets);
 }

@@ -16,10 +16,10 @@ void arrivals_open(struct arrivals* all) {
     list_clear(&all->orders_by_age);
     list_clear(&all->holding);
     list_clear(&all->jobs_by_age);
-    list_clear(&all->reporting);
+    list_clear(&all->ack_pending);
     list_clear(&all->urgent);
-    list_clear(&all->reporting_late);
-    all->check_at = all->report_at = all->report_late_at = NEVER;
+    list_clear(&all->ack_pending_late);
+    all->check_at = all->ack_at = all->ack_late_at = NEVER;
 }
 
 static bool was_returned(ph_core* core, const struct frame* request) {
@@ -36,7 +36,7 @@ static bool was_handed_over(ph_core* core, const struct frame* request) {
         core->handover.is_active
             ? job_find(core, &request->from, request->conversation, request->number)
             : NULL;
-    return was_recalled(job) && job->is_turn;
+    return was_recalled(job) && job->is_ordered;
 }
 
 /* --- probes --- */
@@ -73,7 +73,7 @@ static void probe(ph_core* core, struct arrival* arrival) {
         fail_given_up(core, &frame->from);
         arrival->sender->authorized_at = arrival->sender->was_called ? 0 : core->now;
         if (same_id(&frame->to, &core->id) && (frame->flags & PART) == 0) {
-            kept_answers_repeat(core, path_of(arrival->sender));
+            retained_replies_retransmit(core, path_of(arrival->sender));
         }
     } else if (frame->data[0] == ASK || frame->data[0] == CANCEL) {
         const struct frame about = {.from = frame->from,
@@ -88,8 +88,8 @@ static void probe(ph_core* core, struct arrival* arrival) {
         }
         if (frame->data[0] == ASK && arrival_is_known(core, &about, hash) &&
             !was_returned(core, &about) && !was_handed_over(core, &about)) {
-            answer_asked_again(core, &about);
-            report(core, &about, TAKEN, NULL, 0, 0);
+            reply_asked_again(core, &about);
+            ack_enqueue(core, &about, TAKEN, NULL, 0, 0);
             return;
         }
         seen_add(core, frame->data[0] == ASK ? fence_of(hash) : hash);
@@ -100,7 +100,7 @@ static void probe(ph_core* core, struct arrival* arrival) {
         }
         job_abandon(core, job);
     }
-    report(core, frame, TAKEN, NULL, 0, 0);
+    ack_enqueue(core, frame, TAKEN, NULL, 0, 0);
 }
 
 /* --- frames --- */
@@ -117,7 +117,7 @@ static bool read_position(struct arrival* arrival) {
 }
 
 /* Reads the TLVs of an extended sender. False: the frame needs nothing more. */
-static bool find_turn(ph_core* core, struct arrival* arrival) {
+static bool find_seq(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     const uint8_t* value = header_tlv(frame, TLV_PART, PART_BYTES);
     if (value != NULL) {
@@ -134,12 +134,12 @@ static bool find_turn(ph_core* core, struct arrival* arrival) {
         return false;
     }
     arrival->order = order;
-    arrival->turn = read32(value + 4);
-    if (!list_is_empty(&order->early)) {
+    arrival->seq = read32(value + 4);
+    if (!list_is_empty(&order->out_of_order)) {
         order_release(core, order);
     }
-    if (precedes(arrival->turn, order->next)) {
-        report_taken(core, arrival, 0);
+    if (precedes(arrival->seq, order->next)) {
+        acknowledge_taken(core, arrival, 0);
         return false;
     }
     const ph_error code = !core->handover.is_active      ? PH_OK
@@ -153,8 +153,8 @@ static bool find_turn(ph_core* core, struct arrival* arrival) {
         arrival_refuse(core, frame, code);
         return false;
     }
-    if (order_holds(core, order, arrival->turn)) {
-        report(core, frame, HELD, NULL, 0, 0);
+    if (order_holds(core, order, arrival->seq)) {
+        ack_enqueue(core, frame, HELD, NULL, 0, 0);
         return false;
     }
     return true;
@@ -192,9 +192,9 @@ void arrivals_frame(ph_core* core,
         return;
     }
     if ((core->now > came_at + kLate || !same_id(&frame->to, &core->id)) &&
-        (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) &&
+        (frame->flags & EXTENDED) != 0 && !is_reply(frame->performative) &&
         (frame->marks & FOLLOWS) == 0 &&
-        pace_may_have_lapsed(&core->registration.pace, core->now)) {
+        schedule_may_have_lapsed(&core->registration.schedule, core->now)) {
         /* Its sender may take this agent for gone, and give it to another one. One that follows a
          * redirect could not send it to this agent's id. */
         arrival.frame.flags |= REPEATED;
@@ -205,18 +205,18 @@ void arrivals_frame(ph_core* core,
         return;
     }
     if (was_returned(core, frame)) { /* the first report is for a caller that has missed it */
-        report(core, frame, RETURNED, NULL, 0, 0);
+        ack_enqueue(core, frame, RETURNED, NULL, 0, 0);
         arrival_refuse(core, frame, DRAINING);
         return;
     }
     core->deliveries.new_losses += attempt_of(frame) > 1 ? 1 : 0;
     if (frame->performative == REQUEST && attempt_of(frame) > 1) {
-        answer_asked_again(core, frame);
+        reply_asked_again(core, frame);
     }
     if ((frame->flags & FRAGMENT) != 0 && !read_position(&arrival)) {
         return;
     }
-    if (frame->tlv_bytes != 0 && (frame->flags & EXTENDED) != 0 && !find_turn(core, &arrival)) {
+    if (frame->tlv_bytes != 0 && (frame->flags & EXTENDED) != 0 && !find_seq(core, &arrival)) {
         return;
     }
     if (!arrival_is_known(core, frame, arrival.hash)) {
@@ -232,7 +232,7 @@ void arrivals_frame(ph_core* core,
         arrival.frame.bytes = 0;
         arrival_complete(core, &arrival);
     } else {
-        report_taken(core, &arrival, 0);
+        acknowledge_taken(core, &arrival, 0);
     }
 }
 
@@ -243,7 +243,7 @@ uint64_t arrivals_due(ph_core* core) {
         all->check_at = min_u64(transfers_due(core),
                                 list_is_empty(&all->holding) ? NEVER : core->now + GIVE_UP_MS * MS);
     }
-    return min_u64(all->check_at, reports_due(core));
+    return min_u64(all->check_at, acks_due(core));
 }
 
 void arrivals_close(ph_core* core) {
@@ -255,7 +255,7 @@ void arrivals_close(ph_core* core) {
         job_forget(core, CONTAINER_OF(all->jobs_by_age.next, struct job, by_age));
     }
     orders_close(core);
-    assert(all->open_bytes == 0 && core->shares.sums.held[EARLY_BYTES] == 0 &&
+    assert(all->open_bytes == 0 && core->quotas.sums.held[OUT_OF_ORDER_BYTES] == 0 &&
            all->jobs.count == 0);
     free(all->transfers.buckets);
     free(all->jobs.buckets);

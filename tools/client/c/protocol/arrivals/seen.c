@@ -32,15 +32,15 @@ static void seen_put(struct seen* seen, uint64_t hash) {
 void seen_add(ph_core* core, uint64_t hash) {
     struct seen* const seen = core->arrivals.seen;
     if (seen[0].count * 2 >= seen[0].size) {
-        const bool turn = seen[0].size != 0 &&
-                          (seen[0].size >= SEEN_MAX || core->now - seen[0].since >= kRemember);
+        const bool rotate = seen[0].size != 0 &&
+                            (seen[0].size >= SEEN_MAX || core->now - seen[0].since >= kRemember);
         struct seen fresh = {.since = core->now, .size = seen[0].size};
-        fresh.size = fresh.size == 0 ? SEEN_FIRST : turn ? fresh.size : fresh.size * 2;
+        fresh.size = fresh.size == 0 ? SEEN_FIRST : rotate ? fresh.size : fresh.size * 2;
         fresh.hash = memory_for_table(fresh.size * sizeof *fresh.hash);
         if (fresh.hash == NULL) {
             return;
         }
-        if (turn) {
+        if (rotate) {
             free(seen[1].hash);
             seen[1] = seen[0];
         } else {

@@ -13,8 +13,8 @@ enum {
     OPEN_BYTES_MAX = 64 << 20, /* of messages that are not complete */
     SHORT_BYTES = 4 << 20,     /* beyond that, for messages that need no report to be finished */
     TRANSFERS_MAX = 1024,
-    PACK_MAX = 64 << 10,    /* no datagram was longer, before its path became narrow */
-    FRAGMENTS_REPORTED = 8, /* a report follows after so many, or after kFragmentsWait */
+    BATCH_MAX = 64 << 10,  /* no datagram was longer, before its path became narrow */
+    FRAGMENTS_PER_ACK = 8, /* a report follows after so many, or after kFragmentsWait */
     /* For basic senders. */
     GRANTED = 64,  /* fragments on their way at a time, of all messages */
     GAP_AGE = 3,   /* later fragments that make a gap a loss */
@@ -54,7 +54,7 @@ void transfer_end(ph_core* core, struct transfer* transfer) {
         list_remove(&transfer->by_age);
         assert(core->arrivals.open_bytes >= transfer->room);
         core->arrivals.open_bytes -= transfer->room;
-        share_return(core, transfer->first.sender, TRANSFER_BYTES, weight_of(transfer->room));
+        quota_return(core, transfer->first.sender, TRANSFER_BYTES, weight_of(transfer->room));
         ph_free(transfer->first.message);
         free(transfer);
     }
@@ -79,20 +79,20 @@ static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, s
             CONTAINER_OF(all->next, struct transfer, by_age)->progress_at + STALLED_MS * MS) {
         return CONTAINER_OF(all->next, struct transfer, by_age);
     }
-    if (arrival->index != 0 || is_early(arrival) ||
-        sender->held[TRANSFER_BYTES] == core->shares.sums.held[TRANSFER_BYTES]) {
+    if (arrival->index != 0 || is_out_of_order(arrival) ||
+        sender->held[TRANSFER_BYTES] == core->quotas.sums.held[TRANSFER_BYTES]) {
         return NULL;
     }
-    core->shares.contended = true;
+    core->quotas.contended = true;
     const bool may_be_fast = sender->held[TRANSFER_BYTES] == 0 && core->now >= sender->slow_until;
     struct transfer* loser = NULL;
     for (struct link* at = all->next; at != all; at = at->next) {
         struct transfer* const each = CONTAINER_OF(at, struct transfer, by_age);
         const struct sender* const holder = each->first.sender;
         const bool is_lighter_tenant =
-            holder->tenant != sender->tenant && share_exceeds(sender, holder, TRANSFER_BYTES, 0);
+            holder->tenant != sender->tenant && quota_exceeds(sender, holder, TRANSFER_BYTES, 0);
         if ((loser == NULL || each->held < loser->held) &&
-            (share_exceeds(
+            (quota_exceeds(
                  holder, sender, TRANSFER_BYTES, weight_of(each->room) + weight_of(wanted)) ||
              (may_be_fast && !is_lighter_tenant && trickles(each, core->now)))) {
             loser = each;
@@ -104,18 +104,19 @@ static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, s
 /* Messages that are early leave half of it to those that they wait for. */
 static bool find_room(ph_core* core, const struct arrival* arrival, size_t wanted) {
     struct arrivals* const all = &core->arrivals;
-    const bool early = is_early(arrival), is_short = arrival->count <= FIRST_FRAGMENTS;
+    const bool out_of_order = is_out_of_order(arrival),
+               is_short = arrival->count <= FIRST_FRAGMENTS;
     if (arrival->hash == all->next_hash || core->now >= all->next_until) {
         all->next_hash = all->next_bytes = 0;
     }
-    const size_t limit = early      ? OPEN_BYTES_MAX / 2
-                         : is_short ? OPEN_BYTES_MAX + SHORT_BYTES
-                                    : OPEN_BYTES_MAX - all->next_bytes;
+    const size_t limit = out_of_order ? OPEN_BYTES_MAX / 2
+                         : is_short   ? OPEN_BYTES_MAX + SHORT_BYTES
+                                      : OPEN_BYTES_MAX - all->next_bytes;
     while (all->open_bytes + wanted > limit ||
-           all->transfers.count >= TRANSFERS_MAX / (early ? 2 : 1)) {
+           all->transfers.count >= TRANSFERS_MAX / (out_of_order ? 2 : 1)) {
         struct transfer* const loser = loser_to(core, arrival, wanted);
         if (loser == NULL) {
-            if (all->next_hash == 0 && !is_short && !early) {
+            if (all->next_hash == 0 && !is_short && !out_of_order) {
                 all->next_hash = arrival->hash;
                 all->next_bytes = wanted;
                 all->next_until = core->now + STALLED_MS * MS;
@@ -158,7 +159,7 @@ static struct transfer* begin(ph_core* core, struct arrival* arrival) {
     table_add(&core->arrivals.transfers, &transfer->entry, arrival->hash);
     list_append(&core->arrivals.transfers_by_age, &transfer->by_age);
     core->arrivals.open_bytes += bytes;
-    share_take(core, arrival->sender, TRANSFER_BYTES, weight_of(bytes));
+    quota_take(core, arrival->sender, TRANSFER_BYTES, weight_of(bytes));
     core->arrivals.check_at = min_u64(core->arrivals.check_at, core->now + GIVE_UP_MS * MS);
     return transfer;
 }
@@ -195,7 +196,7 @@ static struct transfer* widen(ph_core* core,
     transfer_end(core, narrow);
     first.index = arrival->index;
     first.order = arrival->order;
-    first.turn = arrival->turn;
+    first.seq = arrival->seq;
     first.frame.flags = arrival->frame.flags;
     first.frame.bytes = arrival->frame.bytes;
     struct transfer* const transfer = begin(core, &first);
@@ -217,7 +218,7 @@ static struct frame with_attempt(const struct transfer* transfer, struct frame f
     return frame;
 }
 
-static void report_partial(ph_core* core, struct transfer* transfer, bool urgent) {
+static void ack_partial(ph_core* core, struct transfer* transfer, bool urgent) {
     uint8_t details[4 + FRAGMENTS_AHEAD / 8 + 2];
     const unsigned first = transfer->received / 8;
     const size_t end = min_u64(transfer->highest, transfer->received + FRAGMENTS_AHEAD) / 8 + 1;
@@ -225,8 +226,8 @@ static void report_partial(ph_core* core, struct transfer* transfer, bool urgent
     const struct frame frame = with_attempt(transfer, transfer->first.frame);
     write16(write16(details, (uint16_t)transfer->count), (uint16_t)transfer->received);
     memcpy(details + 4, transfer->bits + first, bytes);
-    transfer->unreported = urgent ? 0 : transfer->unreported;
-    report(core, &frame, PARTIAL, details, 4 + bytes, urgent ? 0 : kFragmentsWait);
+    transfer->unacked = urgent ? 0 : transfer->unacked;
+    ack_enqueue(core, &frame, PARTIAL, details, 4 + bytes, urgent ? 0 : kFragmentsWait);
 }
 
 /* Tells a basic sender how far its message is, and which fragments from `at` to before `end` are
@@ -243,14 +244,14 @@ static void ask(ph_core* core, const struct transfer* transfer, unsigned at, uns
             write16(write16(gaps + 4 * count++, (uint16_t)first), (uint16_t)(at - first));
         }
     }
-    const struct basic_report what = {transfer->received, transfer->granted, PH_OK, gaps, count};
-    report_basic(core, &transfer->first.frame, &what, 0);
+    const struct basic_ack what = {transfer->received, transfer->granted, PH_OK, gaps, count};
+    ack_enqueue_basic(core, &transfer->first.frame, &what, 0);
 }
 
 /* A basic sender waits for grants, and repeats only what it is asked for. */
 static void grant(ph_core* core, struct transfer* transfer) {
-    const size_t share = max_u64(8, GRANTED / core->arrivals.transfers.count);
-    const unsigned granted = (unsigned)min_u64(transfer->received + share, transfer->count);
+    const size_t quota = max_u64(8, GRANTED / core->arrivals.transfers.count);
+    const unsigned granted = (unsigned)min_u64(transfer->received + quota, transfer->count);
     const bool lost = transfer->highest >= transfer->gap + GAP_AGE;
     if (lost || granted >= transfer->granted + 8 ||
         (granted == transfer->count && transfer->granted < granted)) {
@@ -276,13 +277,13 @@ static void join(ph_core* core, struct transfer* transfer, const struct arrival*
     whole.frame.lifetime_ms = last->frame.lifetime_ms;
     whole.came_at = last->came_at;
     whole.order = last->order;
-    whole.turn = last->turn;
+    whole.seq = last->seq;
     transfer->first.message = NULL;
     transfer_end(core, transfer);
     const ph_error code = inbox_refusal(core, &whole);
     const bool has_room =
-        code == PH_OK &&
-        (!is_early(&whole) || (whole.frame.flags & PACKED) == 0 || orders_have_room(core, &whole));
+        code == PH_OK && (!is_out_of_order(&whole) || (whole.frame.flags & PACKED) == 0 ||
+                          orders_have_room(core, &whole));
     if (has_room || (code == OVERLOADED && (whole.frame.flags & PACKED) == 0)) {
         arrival_complete(core, &whole);
     } else {
@@ -319,7 +320,7 @@ static struct transfer* transfer_for(ph_core* core, struct arrival* arrival) {
         transfer_end(core, transfer); /* the sender has divided it anew, or restarted */
         transfer = NULL;
     }
-    if (frame->bytes * (count - 1) > ((frame->flags & PACKED) != 0 ? PACK_MAX : PAYLOAD_MAX)) {
+    if (frame->bytes * (count - 1) > ((frame->flags & PACKED) != 0 ? BATCH_MAX : PAYLOAD_MAX)) {
         arrival_refuse(core, frame, PH_TOO_LARGE);
         return NULL;
     }
@@ -346,9 +347,9 @@ void transfer_fragment(ph_core* core, struct arrival* arrival) {
                                 : frame->bytes != transfer->fragment_bytes)) {
             return;
         }
-        transfer->unreported += standard_frames(core, frame->bytes);
+        transfer->unacked += standard_frames(core, frame->bytes);
         const bool is_in_order = index == (transfer->held != 0 ? transfer->highest + 1 : 0);
-        urgent = transfer->unreported >= FRAGMENTS_REPORTED || !is_in_order;
+        urgent = transfer->unacked >= FRAGMENTS_PER_ACK || !is_in_order;
         if (!is_in_order) {
             note_frame_loss(core);
         }
@@ -357,7 +358,7 @@ void transfer_fragment(ph_core* core, struct arrival* arrival) {
     if (transfer->held == count) {
         join(core, transfer, arrival);
     } else if ((frame->flags & EXTENDED) != 0) {
-        report_partial(core, transfer, urgent);
+        ack_partial(core, transfer, urgent);
     } else {
         grant(core, transfer);
     }

@@ -9,16 +9,16 @@ enum {
 static const uint64_t kFirstTimeout = 100 * MS; /* while no round trip is known */
 /* A longer one comes from an outage, which the estimate of an idle path would never forget. */
 static const uint64_t kEstimateMax = 1500 * MS;
-static const double kReportSlack = 10 * MS; /* a report may wait 5 ms, and its timer may be late */
-static const double kBasicWait = 50 * MS;   /* for the answer of an agent that reports nothing */
-static const double kOutage = 100 * MS;     /* a longer estimate ends with a far shorter sample */
+static const double kAckSlack = 10 * MS;  /* a report may wait 5 ms, and its timer may be late */
+static const double kBasicWait = 50 * MS; /* for the answer of an agent that reports nothing */
+static const double kOutage = 100 * MS;   /* a longer estimate ends with a far shorter sample */
 static const double kQueueMin = 1 * MS;
 static const double kDecrease = 0.7;      /* as in CUBIC (RFC 9438) */
 static const double kIncrease = 0.5;      /* frames in a round trip; as Reno (RFC 9438, 4.3) */
 static const double kFastIncrease = 0.25; /* of the window in a round trip, without a queue */
 static const double kLossWeight = 8;      /* kFastIncrease is used up at a loss of 2.5 % */
 
-void trip_sample(struct round_trip* trip, double time, double delay) {
+void trip_sample(struct rtt_estimator* trip, double time, double delay) {
     time = trip->latest = time > delay ? time - delay : larger(time, 1);
     trip->late = 0;
     if (trip->smoothed > 0 && trip->smoothed < larger(kOutage, 8 * time)) {
@@ -38,7 +38,7 @@ void trip_sample(struct round_trip* trip, double time, double delay) {
     }
 }
 
-void trip_sample_late(struct round_trip* trip, double time, uint64_t now) {
+void trip_sample_late(struct rtt_estimator* trip, double time, uint64_t now) {
     if (trip->late <= 0) {
         trip->late = time;
         trip->late_at = now;
@@ -48,24 +48,24 @@ void trip_sample_late(struct round_trip* trip, double time, uint64_t now) {
     }
 }
 
-uint64_t trip_timeout(const struct round_trip* trip, uint64_t to_router) {
+uint64_t trip_timeout(const struct rtt_estimator* trip, uint64_t to_router) {
     if (trip->smoothed <= 0) {
         return max_u64(kFirstTimeout, 3 * to_router);
     }
     const double estimate = larger(trip->basic ? kBasicWait : TIMEOUT_MIN,
-                                   trip->smoothed + 4 * trip->variation + kReportSlack);
+                                   trip->smoothed + 4 * trip->variation + kAckSlack);
     return min_u64((uint64_t)estimate, max_u64(kEstimateMax, 3 * to_router));
 }
 
-uint64_t trip_loss_delay(const struct round_trip* trip) {
+uint64_t trip_loss_delay(const struct rtt_estimator* trip) {
     return (uint64_t)(1.125 * larger(trip->smoothed, trip->latest) +
-                      (trip->basic ? kBasicWait : kReportSlack));
+                      (trip->basic ? kBasicWait : kAckSlack));
 }
 
 void window_arrived(struct window* window,
                     uint64_t number,
                     uint64_t next_number,
-                    const struct round_trip* trip) {
+                    const struct rtt_estimator* trip) {
     ++window->arrived;
     if ((window->limited || window->was_limited) && number >= window->recovery_end &&
         window->size < WINDOW_MAX) {
@@ -99,7 +99,7 @@ static void decrease(struct window* window, double factor, uint64_t next_number)
 void window_lost(struct window* window,
                  uint64_t number,
                  uint64_t next_number,
-                 const struct round_trip* trip) {
+                 const struct rtt_estimator* trip) {
     if (number < window->recovery_end) {
         return; /* it was sent before the last decrease */
     }

@@ -9,7 +9,7 @@ enum { WINDOW_FIRST = 32, WINDOW_MIN = 4, WINDOW_MAX = 16384 }; /* frames */
 enum { TIMEOUT_MIN = 20000 }; /* microseconds; a busy receiver is often this late */
 
 /* The estimates of RFC 9002, section 5, in microseconds. All zero: not measured yet. */
-struct round_trip {
+struct rtt_estimator {
     double latest, least, smoothed, variation;
     double recent; /* the least of the last samples */
     double block;
@@ -21,14 +21,14 @@ struct round_trip {
 };
 
 /* `delay`: how long the report has waited at the receiver. */
-void trip_sample(struct round_trip* trip, double time, double delay);
+void trip_sample(struct rtt_estimator* trip, double time, double delay);
 /* Takes a sample beyond the timeout. An outage gives such samples too, since routers hold frames.
  * So the estimate follows only if a frame that leaves after the first of them is late as well. */
-void trip_sample_late(struct round_trip* trip, double time, uint64_t now);
+void trip_sample_late(struct rtt_estimator* trip, double time, uint64_t now);
 /* The time without a report until a frame is repeated (RFC 9002, 6.2.1). */
-uint64_t trip_timeout(const struct round_trip* trip, uint64_t to_router);
+uint64_t trip_timeout(const struct rtt_estimator* trip, uint64_t to_router);
 /* The age at which a frame is lost if a later one has arrived (RFC 9002, 6.1.2). */
-uint64_t trip_loss_delay(const struct round_trip* trip);
+uint64_t trip_loss_delay(const struct rtt_estimator* trip);
 
 /* Loss means congestion if there is a queue, or if it is heavy. Then the window behaves like
  * Reno's, and shares a link with TCP. Without a queue it grows fast, so that a little loss on a
@@ -52,11 +52,11 @@ struct overflow {
 void window_arrived(struct window* window,
                     uint64_t number,
                     uint64_t next_number,
-                    const struct round_trip* trip);
+                    const struct rtt_estimator* trip);
 void window_lost(struct window* window,
                  uint64_t number,
                  uint64_t next_number,
-                 const struct round_trip* trip);
+                 const struct rtt_estimator* trip);
 /* What was known of the path may hold no longer. */
 void window_restart(struct window* window, double size);
 

@@ -6,7 +6,7 @@
 
 /* --- query.c --- */
 /* False: the frame answers no query. */
-bool query_answer(ph_core* core, const struct frame* frame);
+bool query_take_response(ph_core* core, const struct frame* frame);
 /* Returns a ticket, or 0 without memory. `flags` are those of the query. */
 uint64_t providers_start(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t timeout, uint64_t now);
@@ -38,9 +38,9 @@ static inline bool may_exceed_mtu(const ph_core* core, size_t bytes) {
 /* Whether the program may send more. */
 bool has_room_for(ph_core* core, const ph_address* to);
 /* Sends the packs that are due; with the time NEVER all. */
-uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now);
+uint64_t batches_due(ph_core* core, uint64_t until, uint64_t now);
 /* So that a message in a frame of its own does not overtake them. */
-void packs_send_to(ph_core* core, const ph_id* agent);
+void batches_send_to(ph_core* core, const ph_id* agent);
 
 /* --- request.c --- */
 /* What is wrong with a request before it is sent. */
@@ -59,7 +59,7 @@ void request_forget(ph_core* core, uint64_t ticket);
 /* Ends all with PH_CLOSED, and tells their providers that nobody will wait for the answers. */
 void requests_end(ph_core* core);
 
-/* --- answering.c --- */
+/* --- replying.c --- */
 /* Only the ids of the request are read. */
 ph_error reply_start(ph_core* core,
                      const ph_message* request,

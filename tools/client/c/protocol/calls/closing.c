@@ -18,7 +18,7 @@ static const uint64_t kPingWait = 4000 * MS;   /* for a failover and the next re
 static const uint64_t kSearching = 15000 * MS; /* a search waits no longer for routers to settle */
 
 size_t ph_core_unreported(const ph_core* core) {
-    return core->deliveries.bytes + core->deliveries.packed_bytes + core->feeds.queued +
+    return core->deliveries.bytes + core->deliveries.batched_bytes + core->feeds.queued +
            core->feeds.unsettled;
 }
 
@@ -28,8 +28,8 @@ bool all_sent(const ph_core* core) {
 
 void core_ended(ph_core* core) {
     core->ended = true;
-    packs_due(core, NEVER, core->now); /* so that packed messages fail like the others */
-    reports_flush(core, core->now);
+    batches_due(core, NEVER, core->now); /* so that packed messages fail like the others */
+    acks_flush(core, core->now);
     deliveries_end(core);
     feeds_end(core);
     queries_due(core, NEVER);
@@ -42,7 +42,7 @@ static bool will_deregister(const ph_core* core) {
     return core->registration.state < PH_REFUSED && core->registration.leave_by == 0;
 }
 
-static bool may_send_turn(const ph_core* core, const struct path* peer) {
+static bool may_send_ordered(const ph_core* core, const struct path* peer) {
     return core->offers.draining && peer->sender.has_conversation && !peer->gone;
 }
 
@@ -63,22 +63,22 @@ static void tell_waiting_callers(ph_core* core) {
         const bool may_search = is_provider && caller->frame_at != 0 && !peer->gone &&
                                 peer->troubled_at != 0 &&
                                 core->now < peer->troubled_at + kSearching;
-        const bool waits = !list_is_empty(&caller->unanswered) || !list_is_empty(&caller->owed);
-        if ((waits || may_search || may_send_turn(core, peer)) && !peer->basic) {
-            report(core, &nothing, RETURNED, NULL, 0, 0);
+        const bool waits = !list_is_empty(&caller->awaiting_reply) || !list_is_empty(&caller->owed);
+        if ((waits || may_search || may_send_ordered(core, peer)) && !peer->basic) {
+            ack_enqueue(core, &nothing, RETURNED, NULL, 0, 0);
         }
     }
 }
 
 /* A turn may cross the notice that this agent closes. Only its refusal then proves that it has not
  * started, so a draining agent stays for a round trip after the notice. 0: that time is over. */
-static uint64_t linger_for_turns(ph_core* core) {
+static uint64_t linger_for_ordered(ph_core* core) {
     if (core->end.lingers_until == 0) {
         uint64_t longest = 0;
         const struct link* const paths = &core->deliveries.paths_by_age;
         for (const struct link* at = paths->next; at != paths; at = at->next) {
             const struct path* const peer = CONTAINER_OF(at, struct path, by_age);
-            if (may_send_turn(core, peer) && !peer->basic) {
+            if (may_send_ordered(core, peer) && !peer->basic) {
                 longest = max_u64(longest, path_timeout(core, peer));
             }
         }
@@ -110,11 +110,11 @@ static uint64_t await_closing_pings(ph_core* core) {
 
 /* The steps after the last message. Returns when to check again, or 0 once they are complete. */
 static uint64_t prepare_exit(ph_core* core) {
-    const uint64_t turns_at = linger_for_turns(core), pings_at = await_closing_pings(core);
+    const uint64_t ordered_at = linger_for_ordered(core), pings_at = await_closing_pings(core);
     if (pings_at != 0) {
         return pings_at;
     }
-    return turns_at != 0 ? turns_at : stats_finish(core);
+    return ordered_at != 0 ? ordered_at : stats_finish(core);
 }
 
 /* Their callers retry them once this agent has deregistered, so they must not start here. */
@@ -135,9 +135,9 @@ void ph_core_end(ph_core* core, uint64_t now) {
     tell_waiting_callers(core);
     drop_queued_requests(core);
     if (will_deregister(core)) {
-        packs_due(core, NEVER, now);
+        batches_due(core, NEVER, now);
         feeds_end(core);
-        reports_flush(core, now);
+        acks_flush(core, now);
     }
     registration_end(core, now);
 }
@@ -149,7 +149,7 @@ void closing_begin(ph_core* core) {
 void closing_deliver(ph_core* core, uint64_t timeout, enum closing_wait wait, uint64_t now) {
     closing_begin(core);
     if (core->end.step != GIVEN_UP) {
-        kept_answers_hurry(core, now);
+        retained_replies_hurry(core, now);
         core->end = (struct ending){.step = DELIVERING,
                                     .wait = wait,
                                     .begun_at = now,
@@ -168,10 +168,10 @@ static void tell_unsent(ph_core* core) {
     struct link* const failed = &core->deliveries.failed;
     while (!list_is_empty(failed)) { /* they have ended from the last to the first */
         struct delivery* const unsent = CONTAINER_OF(failed->previous, struct delivery, in_core);
-        const bool to_all = unsent->to.addressing == TO_ALL;
-        if (to_all || unsent->role >= AN_ANSWER) {
+        const bool is_pubsub = unsent->to.addressing == TO_PUBSUB;
+        if (is_pubsub || unsent->role >= ROLE_REPLY) {
             ph_message* const message =
-                message_of_text(unsent->to.capability, unsent->data, to_all ? unsent->bytes : 0);
+                message_of_text(unsent->to.capability, unsent->data, is_pubsub ? unsent->bytes : 0);
             core_event(core, &(ph_event){.kind = EVENT_UNSENT, .message = message});
         }
         list_remove(&unsent->in_core);
@@ -196,7 +196,7 @@ void closing_give_up(ph_core* core, uint64_t now) {
 }
 
 /* When the agent gives up for lack of progress. */
-static uint64_t patience_ends_at(const ph_core* core) {
+static uint64_t idle_timeout_ends_at(const ph_core* core) {
     const bool is_owed = core->end.deadline != NEVER && core->feeds.queued + core->feeds.unsettled;
     return core->end.wait == UNTIL_DEADLINE || core->receipts.unawaited != 0 || is_owed
                ? NEVER
@@ -214,7 +214,7 @@ uint64_t closing_due(ph_core* core) {
         end->progress = core->deliveries.progress;
         end->progress_at = now;
     }
-    const uint64_t give_up_at = min_u64(end->deadline, patience_ends_at(core));
+    const uint64_t give_up_at = min_u64(end->deadline, idle_timeout_ends_at(core));
     if (now >= give_up_at || all_sent(core)) {
         const uint64_t next = now < give_up_at ? prepare_exit(core) : 0;
         if (next != 0) {

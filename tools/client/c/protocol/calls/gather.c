@@ -159,7 +159,7 @@ static bool ask_each(ph_core* core, struct gathering* gathering, const ph_messag
         const ph_address to =
             ph_with_priority(ph_to_provider(request->provider, gathering->to.capability),
                              priority_in(&gathering->to));
-        packs_send_to(core, &to.id); /* it takes tickets, too */
+        batches_send_to(core, &to.id); /* it takes tickets, too */
         expect(core, request, gathering);
         ++gathering->count;
         ++gathering->open;
@@ -173,7 +173,7 @@ static bool ask_each(ph_core* core, struct gathering* gathering, const ph_messag
 }
 
 /* Takes over the event. */
-static void take_answer(ph_core* core, struct member_call* call, struct queued* event) {
+static void take_reply(ph_core* core, struct member_call* call, struct queued* event) {
     struct gathering* const gathering = call->gathering;
     expect_no_longer(core, call);
     if (call != &gathering->query) {
@@ -200,17 +200,17 @@ static void take_answer(ph_core* core, struct member_call* call, struct queued* 
 }
 
 bool gatherings_due(ph_core* core) {
-    const bool has_answers = core->gatherings.answers.first != NULL;
-    for (struct queued* event; (event = events_take(&core->gatherings.answers)) != NULL;) {
+    const bool has_replies = core->gatherings.replies.first != NULL;
+    for (struct queued* event; (event = events_take(&core->gatherings.replies)) != NULL;) {
         struct entry* const found = table_find_number(&core->gatherings.calls, event->event.ticket);
         if (found != NULL) {
-            take_answer(core, CONTAINER_OF(found, struct member_call, entry), event);
+            take_reply(core, CONTAINER_OF(found, struct member_call, entry), event);
         } else { /* the program has forgotten the gathering */
             ph_free(event->event.message);
             free(event);
         }
     }
-    return has_answers;
+    return has_replies;
 }
 
 size_t gather_count(const ph_core* core, uint64_t ticket) {

@@ -78,7 +78,7 @@ ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued) {
     if (per_mille > LOAD_MAX) {
         return PH_INVALID;
     }
-    core->registration.pace.had_work |=
+    core->registration.schedule.had_work |=
         per_mille != core->offers.load || queued != core->offers.queued;
     core->offers.load_set = true;
     core->offers.load = (uint16_t)per_mille;

@@ -42,7 +42,7 @@ uint64_t providers_start(
 
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now) {
     const ph_address to = ph_to_all(capability);
-    return to.addressing == TO_ALL ? providers_start(core, &to, 0, timeout, now) : 0;
+    return to.addressing == TO_PUBSUB ? providers_start(core, &to, 0, timeout, now) : 0;
 }
 
 uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now) {
@@ -55,7 +55,7 @@ uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t n
 void tenants_due(ph_core* core) {
     enum { OPEN_MAX = 16, PAUSE_MS = 50, WAIT_MS = 3000 };
 
-    struct shares* const all = &core->shares;
+    struct quotas* const all = &core->quotas;
     if (core->now < all->ask_at || core->closing || core->ended) {
         return;
     }
@@ -134,7 +134,7 @@ static void end(ph_core* core, struct query** at, ph_error error) {
                                     error != PH_OK,
                                     query->unsettled,
                                     query->incomplete,
-                                    query->lacks_formers,
+                                    query->lacks_departed,
                                     query->is_narrowed};
     if (query->purpose == FOR_NOTE) {
         search_noted(core, &query->to.id, &listing);
@@ -143,7 +143,7 @@ static void end(ph_core* core, struct query** at, ph_error error) {
     } else if (query->purpose == FOR_HANDOVER) {
         handover_listed(core, &query->to.id, &listing);
     } else if (query->purpose == FOR_FEED) {
-        audience_listed(core, query, error);
+        subscribers_listed(core, query, error);
     }
     searches_listed(core, &query->searches, &listing);
     delete_query(at);
@@ -151,7 +151,7 @@ static void end(ph_core* core, struct query** at, ph_error error) {
 
 /* The cursor counts providers. So one that registers between two pages moves the last ones of a
  * page to the next. */
-static bool is_repeated(const struct query* query, size_t before_page, const uint8_t* id) {
+static bool is_duplicate(const struct query* query, size_t before_page, const uint8_t* id) {
     enum { LOOK_BACK = 256 };
 
     for (size_t i = before_page - min_u64(before_page, LOOK_BACK); i < before_page; ++i) {
@@ -178,7 +178,7 @@ static ph_error take_page(const ph_core* core, struct query* query, const struct
     for (const uint8_t* at = frame->data;
          (at = tlv_find(at, (size_t)(end - at), TLV_PROVIDER, &bytes)) != NULL;
          at += bytes) {
-        if (bytes >= PROVIDER_BYTES && !is_repeated(query, before, at)) {
+        if (bytes >= PROVIDER_BYTES && !is_duplicate(query, before, at)) {
             ph_provider* const provider = &grown[query->count++];
             *provider = (ph_provider){
                 .priority = read16(at + 16), .weight = read16(at + 18), .load = read16(at + 20)};
@@ -214,9 +214,9 @@ static void take_reply(ph_core* core, struct query** at, const struct frame* fra
     struct query* const query = *at;
     const bool for_feed = query->purpose == FOR_FEED;
     const ph_error error =
-        for_feed ? audience_take_page(core, query, frame) : take_page(core, query, frame);
+        for_feed ? subscribers_take_page(core, query, frame) : take_page(core, query, frame);
     const uint8_t* const formers = payload_tlv(frame, TLV_FORMERS, 1);
-    query->lacks_formers |= formers != NULL && (formers[0] & HAS_ALL_FORMERS) == 0;
+    query->lacks_departed |= formers != NULL && (formers[0] & HAS_ALL_FORMERS) == 0;
     query->is_narrowed |= formers != NULL && (formers[0] & IS_NARROWED) != 0;
     const uint8_t* const cursor = payload_tlv(frame, TLV_CURSOR, 4);
     const uint8_t* const after =
@@ -236,7 +236,7 @@ static void take_reply(ph_core* core, struct query** at, const struct frame* fra
     query_send(core, query, QUERY_WAIT_FIRST, core->now);
 }
 
-bool query_answer(ph_core* core, const struct frame* frame) {
+bool query_take_response(ph_core* core, const struct frame* frame) {
     const uint64_t now = core->now;
     struct query** at = &core->queries;
     while (*at != NULL && (*at)->conversation != frame->conversation) {

@@ -9,10 +9,10 @@
 static const uint64_t kCancel = 5000 * MS; /* for how long a cancellation is repeated */
 
 /* Above its lowest byte, a ph_repeat has the bound plus one; 0: the default. */
-enum { REPEAT_KINDS = 256, REPEATS_DEFAULT = 2, REPEATS_MAX = 254 };
+enum { RETRY_KINDS = 256, RETRIES_DEFAULT = 2, RETRIES_MAX = 254 };
 
 ph_repeat ph_repeat_up_to(ph_repeat when, unsigned providers) {
-    return (ph_repeat)(when % REPEAT_KINDS + (min_u64(providers, REPEATS_MAX) + 1) * REPEAT_KINDS);
+    return (ph_repeat)(when % RETRY_KINDS + (min_u64(providers, RETRIES_MAX) + 1) * RETRY_KINDS);
 }
 
 bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t now) {
@@ -25,7 +25,7 @@ bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t 
         stream->bytes -= payload_bytes(part);
         if (stream->refused.flags != 0 && stream->count <= PARTS_MAX / 2 &&
             stream->bytes <= PART_BYTES_MAX / 2) {
-            report(core, &stream->refused, READY, NULL, 0, 0);
+            ack_enqueue(core, &stream->refused, READY, NULL, 0, 0);
             stream->refused.flags = 0;
         }
         return true;
@@ -38,8 +38,8 @@ bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t 
         }
         return stream == NULL;
     }
-    const ph_message* const answer = stream->end.event.message;
-    if (stream->end.event.error != PH_OK || (answer != NULL && payload_bytes(answer) != 0)) {
+    const ph_message* const reply = stream->end.event.message;
+    if (stream->end.event.error != PH_OK || (reply != NULL && payload_bytes(reply) != 0)) {
         *taken = stream->end;
         stream->end.event.message = NULL;
     }
@@ -69,10 +69,10 @@ ph_id ph_core_last_provider(const ph_core* core) {
 ph_error request_error(const ph_address* to, size_t bytes, const ph_context* context) {
     const ph_address plain = without_options(*to);
     struct trace trace;
-    if (plain.addressing == TO_ALL ||
+    if (plain.addressing == TO_PUBSUB ||
         (context != NULL &&
          (!trace_from_text(&trace, context->traceparent) || !headers_are_valid(context->headers) ||
-          (unsigned)context->repeat % REPEAT_KINDS > PH_IF_SILENT))) {
+          (unsigned)context->repeat % RETRY_KINDS > PH_IF_SILENT))) {
         return PH_INVALID;
     }
     return message_error(&plain, bytes);
@@ -90,7 +90,7 @@ static struct delivery* request_new(ph_core* core,
         call->has_conversation ? sequence_get(core, &to, context->conversation) : NULL;
     struct delivery* const request =
         sequence != NULL || !call->has_conversation
-            ? delivery_new(A_REQUEST, &to, data, bytes, context->headers)
+            ? delivery_new(ROLE_REQUEST, &to, data, bytes, context->headers)
             : NULL;
     if (request != NULL) {
         request->conversation = call->has_conversation ? context->conversation : random_id(core);
@@ -98,11 +98,12 @@ static struct delivery* request_new(ph_core* core,
         request->priority = priority_in(given);
         request->sequence = sequence;
         request->is_standalone = !call->has_conversation;
-        const unsigned bound = (unsigned)context->repeat / REPEAT_KINDS;
-        request->repeats_left = bound != 0 ? bound - 1 : REPEATS_DEFAULT;
-        request->repeat = request->repeats_left != 0 ? context->repeat % REPEAT_KINDS : PH_NEVER;
+        const unsigned bound = (unsigned)context->repeat / RETRY_KINDS;
+        request->retries_left = bound != 0 ? bound - 1 : RETRIES_DEFAULT;
+        request->retry_policy =
+            request->retries_left != 0 ? context->repeat % RETRY_KINDS : PH_NEVER;
         request->timeout_error = call->tells_undelivered ? PH_NOT_DELIVERED : PH_NO_ANSWER;
-        if (request->header_bytes != 0 || request->repeat == PH_NEVER || is_for_offer(&to)) {
+        if (request->header_bytes != 0 || request->retry_policy == PH_NEVER || is_for_offer(&to)) {
             request->route.start = WHEN_RECEIVER_IS_KNOWN;
         }
         request->route.absence = (given->addressing & WAITS) != 0 ? WAIT_IF_ABSENT : FAIL_IF_ABSENT;
@@ -121,7 +122,7 @@ uint64_t request_start(ph_core* core,
     if (request_error(to, bytes, &call->context) != PH_OK) {
         return 0;
     }
-    packs_send_to(core, &to->id);
+    batches_send_to(core, &to->id);
     const uint64_t ticket = next_ticket(core);
     struct stream* const stream = call->in_parts ? stream_new(core, ticket) : NULL;
     if (call->in_parts && stream == NULL) {
@@ -195,10 +196,10 @@ uint64_t ph_core_stream(ph_core* core,
 
 /* Tells the provider that nobody waits for the answer. */
 static void cancel(ph_core* core, const struct delivery* request) {
-    if ((may_have_arrived(request) || has_reported_fragments(request)) &&
+    if ((may_have_arrived(request) || has_acked_fragments(request)) &&
         request->deadline > core->now) {
         struct delivery* const probe =
-            probe_new(core, NOTICE, request, receiver_of(request), CANCEL);
+            probe_new(core, ROLE_CONTROL_PROBE, request, receiver_of(request), CANCEL);
         if (probe != NULL) {
             probe->deadline = min_u64(request->deadline, core->now + kCancel);
             probe_start(core, probe);
@@ -226,7 +227,7 @@ void requests_end(ph_core* core) {
     list_clear(&requests);
     for (struct link* at = open->next; at != open; at = at->next) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, in_core);
-        if (delivery->role == A_REQUEST) {
+        if (delivery->role == ROLE_REQUEST) {
             list_prepend(&requests, &delivery->picked); /* the latest first, so that none is sent */
         }
     }

@@ -13,9 +13,9 @@ enum { RECORD_ROOM = 20, ORDER_ROOM = 16, FILLER_SHARE = 3 /* at most this part 
 static const uint64_t kAskPeer = 1000 * MS; /* between two questions whether an agent reports */
 
 /* The router may ask for tags before a pack has arrived. */
-static size_t pack_room(const ph_core* core,
-                        const struct path* peer,
-                        const struct outgoing* message) {
+static size_t agent_batch_room(const ph_core* core,
+                               const struct path* peer,
+                               const struct outgoing* message) {
     return (message->acknowledge ? size_of(core, peer) - ORDER_ROOM : size_safe(core, peer)) -
            HEADER - TAG_ROOM - padded(trace_tlv_bytes(&message->trace));
 }
@@ -30,123 +30,124 @@ static bool start_message(ph_core* core, struct delivery* message, bool ordered)
     return delivery_start(core, message);
 }
 
-static void send_pack(ph_core* core, struct path* peer, bool acknowledge) {
-    struct pack* const pack = &peer->pack[acknowledge];
+static void send_batch(ph_core* core, struct path* peer, bool acknowledge) {
+    struct batch* const batch = &peer->batch[acknowledge];
     const ph_address to = ph_to_agent(peer->id);
     if (acknowledge) {
         struct delivery* const delivery =
-            delivery_new(A_MESSAGE, &to, pack->bytes, pack->used, NULL);
+            delivery_new(ROLE_MESSAGE, &to, batch->bytes, batch->used, NULL);
         if (delivery != NULL) {
-            set_timeout(delivery, pack->timeout, core->now);
-            delivery->conversation = pack->conversation;
-            delivery->number = pack->number;
-            delivery->priority = pack->priority;
-            delivery->trace = pack->trace;
+            set_timeout(delivery, batch->timeout, core->now);
+            delivery->conversation = batch->conversation;
+            delivery->number = batch->number;
+            delivery->priority = batch->priority;
+            delivery->trace = batch->trace;
             delivery->flags |= PACKED;
-            delivery->records = pack->records;
+            delivery->records = batch->records;
         }
         if (delivery == NULL || !start_message(core, delivery, true)) {
-            records_lost(core,
-                         (struct records){
-                             {.number = pack->number, .data = pack->bytes}, pack->records, true});
+            records_lost(
+                core,
+                (struct records){
+                    {.number = batch->number, .data = batch->bytes}, batch->records, true});
         }
-        core->deliveries.packed_bytes -= pack->used;
+        core->deliveries.batched_bytes -= batch->used;
     } else {
-        path_note_priority(peer, pack->priority);
+        path_note_priority(peer, batch->priority);
         uint8_t tlvs[TLVS_MAX];
-        const size_t tlv_bytes = write_trace(&pack->trace, tlvs);
-        const uint16_t flags = HEADER + TAG_ROOM + padded(tlv_bytes) + pack->used > DATAGRAM_MIN
-                                   ? size_sent_once(core, peer, pack->conversation, pack->number)
+        const size_t tlv_bytes = write_trace(&batch->trace, tlvs);
+        const uint16_t flags = HEADER + TAG_ROOM + padded(tlv_bytes) + batch->used > DATAGRAM_MIN
+                                   ? size_sent_once(core, peer, batch->conversation, batch->number)
                                    : 0;
         const struct frame frame = {.to = peer->id,
-                                    .conversation = pack->conversation,
-                                    .number = pack->number,
-                                    .flags = PACKED | EXTENDED | flags | trace_flag(&pack->trace),
+                                    .conversation = batch->conversation,
+                                    .number = batch->number,
+                                    .flags = PACKED | EXTENDED | flags | trace_flag(&batch->trace),
                                     .type = TYPE_MESSAGE,
-                                    .priority = pack->priority,
+                                    .priority = batch->priority,
                                     .tlvs = tlvs,
                                     .tlv_bytes = tlv_bytes,
-                                    .data = pack->bytes,
-                                    .bytes = pack->used};
+                                    .data = batch->bytes,
+                                    .bytes = batch->used};
         output_frame(core, &frame);
     }
-    pack->used = pack->records = 0;
+    batch->used = batch->records = 0;
 }
 
 /* Gives a full pack the length of all others, so that they form a train. The filler is an answer
  * that nobody waits for. */
-static void fill_pack(ph_core* core, struct pack* pack, size_t room, bool acknowledge) {
-    const size_t bytes = room - min_u64(room, pack->used);
-    if (core->out.pads && pack->uneven && bytes >= RECORD_HEAD && bytes <= room / FILLER_SHARE) {
-        uint8_t* const filler = memset(pack->bytes + pack->used, 0, bytes);
+static void fill_batch(ph_core* core, struct batch* batch, size_t room, bool acknowledge) {
+    const size_t bytes = room - min_u64(room, batch->used);
+    if (core->out.pads && batch->uneven && bytes >= RECORD_HEAD && bytes <= room / FILLER_SHARE) {
+        uint8_t* const filler = memset(batch->bytes + batch->used, 0, bytes);
         *write16(filler, (uint16_t)(OWN_IDS | (bytes - RECORD_HEAD))) = INFORM;
-        pack->used = room;
-        core->deliveries.packed_bytes += acknowledge ? bytes : 0;
+        batch->used = room;
+        core->deliveries.batched_bytes += acknowledge ? bytes : 0;
     }
 }
 
-static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* message) {
+static ph_error batch_message(ph_core* core, struct path* peer, struct outgoing* message) {
     const uint64_t now = core->now;
     const size_t bytes = message->bytes;
     const bool acknowledge = message->acknowledge;
-    struct pack* const pack = &peer->pack[acknowledge];
-    const size_t room = pack_room(core, peer, message);
-    if (pack->bytes == NULL && (pack->bytes = malloc(core->deliveries.datagram_max)) == NULL) {
+    struct batch* const batch = &peer->batch[acknowledge];
+    const size_t room = agent_batch_room(core, peer, message);
+    if (batch->bytes == NULL && (batch->bytes = malloc(core->deliveries.datagram_max)) == NULL) {
         return PH_NO_MEMORY;
     }
-    const bool differs = bytes != pack->last_bytes;
-    const size_t kept = core->out.pads && (pack->uneven || differs) ? RECORD_HEAD : 0;
-    if (pack->records != 0 &&
-        (pack->used + bytes + 2 + kept > room || pack->conversation != message->conversation ||
-         pack->priority != message->priority || !same_trace(&pack->trace, &message->trace) ||
-         (acknowledge && !is_same_timeout(pack->timeout, message->timeout)))) {
-        fill_pack(core, pack, room, acknowledge);
-        send_pack(core, peer, acknowledge);
+    const bool differs = bytes != batch->last_bytes;
+    const size_t kept = core->out.pads && (batch->uneven || differs) ? RECORD_HEAD : 0;
+    if (batch->records != 0 &&
+        (batch->used + bytes + 2 + kept > room || batch->conversation != message->conversation ||
+         batch->priority != message->priority || !same_trace(&batch->trace, &message->trace) ||
+         (acknowledge && !is_same_timeout(batch->timeout, message->timeout)))) {
+        fill_batch(core, batch, room, acknowledge);
+        send_batch(core, peer, acknowledge);
     }
-    pack->uneven = differs || (pack->uneven && pack->records != 0);
-    pack->last_bytes = bytes;
-    if (pack->records == 0) {
-        pack->number = next_ticket(core);
-        pack->conversation = message->conversation;
-        pack->timeout = message->timeout;
-        pack->priority = message->priority;
-        pack->trace = message->trace;
-        pack->due_at = now - peer->packed_at < PACK_GAP ? now + PACK_WAIT : now;
+    batch->uneven = differs || (batch->uneven && batch->records != 0);
+    batch->last_bytes = bytes;
+    if (batch->records == 0) {
+        batch->number = next_ticket(core);
+        batch->conversation = message->conversation;
+        batch->timeout = message->timeout;
+        batch->priority = message->priority;
+        batch->trace = message->trace;
+        batch->due_at = now - peer->batched_at < BATCH_GAP ? now + BATCH_WAIT : now;
     }
-    peer->packed_at = now;
+    peer->batched_at = now;
     if (acknowledge && message->receipt != NULL) {
-        receipt_enter(core, message, pack->number + pack->records);
+        receipt_enter(core, message, batch->number + batch->records);
     }
-    write_bytes(write16(pack->bytes + pack->used, (uint16_t)bytes), message->data, bytes);
-    pack->used += bytes + 2;
-    ++pack->records;
-    core->deliveries.packed_bytes += acknowledge ? bytes + 2 : 0;
-    if (pack->due_at <= now) {
-        send_pack(core, peer, acknowledge);
-    } else if (!is_listed(&peer->packing)) {
-        list_append(&core->deliveries.packing, &peer->packing);
+    write_bytes(write16(batch->bytes + batch->used, (uint16_t)bytes), message->data, bytes);
+    batch->used += bytes + 2;
+    ++batch->records;
+    core->deliveries.batched_bytes += acknowledge ? bytes + 2 : 0;
+    if (batch->due_at <= now) {
+        send_batch(core, peer, acknowledge);
+    } else if (!is_listed(&peer->batch_pending)) {
+        list_append(&core->deliveries.batch_pending, &peer->batch_pending);
     }
     return PH_OK;
 }
 
 /* Sends those that are due by `until`. Returns when the others are. */
-static uint64_t send_packs(ph_core* core, struct path* peer, uint64_t until) {
+static uint64_t send_batches(ph_core* core, struct path* peer, uint64_t until) {
     uint64_t due = NEVER;
     for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
-        const struct pack* const pack = &peer->pack[acknowledge];
-        if (pack->records != 0 && pack->due_at <= until) {
-            send_pack(core, peer, acknowledge != 0);
+        const struct batch* const batch = &peer->batch[acknowledge];
+        if (batch->records != 0 && batch->due_at <= until) {
+            send_batch(core, peer, acknowledge != 0);
         }
-        due = min_u64(due, pack->records != 0 ? pack->due_at : NEVER);
+        due = min_u64(due, batch->records != 0 ? batch->due_at : NEVER);
     }
     return due;
 }
 
-void packs_send_to(ph_core* core, const ph_id* agent) {
+void batches_send_to(ph_core* core, const ph_id* agent) {
     struct path* const peer =
-        list_is_empty(&core->deliveries.packing) ? NULL : path_find(core, agent);
+        list_is_empty(&core->deliveries.batch_pending) ? NULL : path_find(core, agent);
     if (peer != NULL) {
-        send_packs(core, peer, NEVER);
+        send_batches(core, peer, NEVER);
     }
     batch_groups_send_to(core, agent);
 }
@@ -167,13 +168,13 @@ static const struct path* provider_of(ph_core* core, const ph_address* to, uint6
     return peer;
 }
 
-static bool can_unpack(const struct path* peer, const struct outgoing* message) {
-    return peer->unpacks && keeps_batch_trace(peer, &message->trace);
+static bool can_read_batch(const struct path* peer, const struct outgoing* message) {
+    return peer->reads_batches && keeps_batch_trace(peer, &message->trace);
 }
 
 /* The first message asks whether the agent reports messages, and so unpacks them. */
-static uint16_t question_flag(struct path* peer, const struct outgoing* message, uint64_t now) {
-    if (peer == NULL || can_unpack(peer, message) ||
+static uint16_t ack_request_flag(struct path* peer, const struct outgoing* message, uint64_t now) {
+    if (peer == NULL || can_read_batch(peer, message) ||
         (peer->asked_at != 0 && now - peer->asked_at < kAskPeer)) {
         return 0;
     }
@@ -184,7 +185,7 @@ static uint16_t question_flag(struct path* peer, const struct outgoing* message,
 static ph_error send_reliably(ph_core* core, const struct outgoing* message, uint64_t number) {
     const ph_address* const to = message->to;
     struct delivery* const delivery =
-        delivery_new(A_MESSAGE, to, message->data, message->bytes, message->headers);
+        delivery_new(ROLE_MESSAGE, to, message->data, message->bytes, message->headers);
     if (delivery == NULL) {
         return PH_NO_MEMORY;
     }
@@ -197,7 +198,8 @@ static ph_error send_reliably(ph_core* core, const struct outgoing* message, uin
     delivery->route.absence = message->waits ? WAIT_IF_ABSENT : FAIL_IF_ABSENT;
     set_timeout(delivery, message->timeout, core->now);
     if (!message->acknowledge && message->timeout != 0 && message->timeout != NEVER) {
-        delivery->patience = message->timeout; /* nobody waits for it, so it may take its time */
+        delivery->idle_timeout =
+            message->timeout; /* nobody waits for it, so it may take its time */
     }
     return start_message(core, delivery, message->has_conversation) ? PH_OK : PH_NO_MEMORY;
 }
@@ -233,7 +235,7 @@ static ph_error send_alone(ph_core* core, struct outgoing* message, struct path*
         }
         return error;
     }
-    uint16_t flags = (uint16_t)(EXTENDED | question_flag(peer, message, core->now) |
+    uint16_t flags = (uint16_t)(EXTENDED | ack_request_flag(peer, message, core->now) |
                                 trace_flag(&message->trace));
     flags |= is_long ? size_sent_once(core, path, conversation, number) : 0;
     const bool follows = message->has_conversation && (to->addressing & 15) == TO_ANY;
@@ -269,7 +271,7 @@ static ph_error send_message(ph_core* core, struct outgoing* message) {
     if (error != PH_OK || (message->waits && !message->acknowledge)) {
         return error != PH_OK ? error : PH_INVALID;
     }
-    if (to->addressing == TO_ALL) {
+    if (to->addressing == TO_PUBSUB) {
         return message->acknowledge || message->headers != NULL ? PH_INVALID
                                                                 : feeds_send(core, message);
     }
@@ -285,12 +287,12 @@ static ph_error send_message(ph_core* core, struct outgoing* message) {
     message->conversation = message->has_conversation ? message->conversation : core->own;
     message->has_conversation = true;
     struct path* const peer = path_get(core, &to->id);
-    if (peer != NULL && can_unpack(peer, message) && is_plain && !is_for_offer(to) &&
-        message->bytes + RECORD_ROOM <= pack_room(core, peer, message)) {
-        return pack_message(core, peer, message);
+    if (peer != NULL && can_read_batch(peer, message) && is_plain && !is_for_offer(to) &&
+        message->bytes + RECORD_ROOM <= agent_batch_room(core, peer, message)) {
+        return batch_message(core, peer, message);
     }
     if (peer != NULL) {
-        send_packs(core, peer, NEVER);
+        send_batches(core, peer, NEVER);
     }
     return send_alone(core, message, peer);
 }
@@ -380,17 +382,18 @@ bool has_room_for(ph_core* core, const ph_address* to) {
     const size_t held = path != NULL ? path->bytes : 0, all = core->deliveries.own_bytes;
     return !core->out.blocked && feeds_have_room(core, to) &&
            held <= core->room.destination_bytes &&
-           ((all <= ALL_ON_THE_WAY_MAX && core->receipts.unawaited < core->room.receipts) ||
-            (held < LITTLE && all <= ALL_ON_THE_WAY_MAX + ALL_ON_THE_WAY_MAX / 4));
+           ((all <= ALL_UNACKED_BYTES_MAX && core->receipts.unawaited < core->room.receipts) ||
+            (held < LITTLE && all <= ALL_UNACKED_BYTES_MAX + ALL_UNACKED_BYTES_MAX / 4));
 }
 
-uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {
+uint64_t batches_due(ph_core* core, uint64_t until, uint64_t now) {
     core->now = now;
-    const struct link* const all = &core->deliveries.packing;
+    const struct link* const all = &core->deliveries.batch_pending;
     uint64_t first = batch_groups_due(core, until);
     for (struct link *at = all->next, *next; at != all; at = next) {
         next = at->next;
-        const uint64_t due = send_packs(core, CONTAINER_OF(at, struct path, packing), until);
+        const uint64_t due =
+            send_batches(core, CONTAINER_OF(at, struct path, batch_pending), until);
         if (due == NEVER) {
             list_remove(at);
         }

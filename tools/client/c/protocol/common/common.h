@@ -32,38 +32,38 @@ void output_put_back(ph_core* core, const uint8_t* datagram);
 /* Whether a datagram goes to the router that the agent is leaving. */
 bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram);
 
-/* --- shares.c: `kind` is an enum resource --- */
+/* --- quotas.c: `kind` is an enum resource --- */
 
-void shares_open(struct shares* all);
-void sender_open(struct shares* all, struct sender* sender);
+void quotas_open(struct quotas* all);
+void sender_open(struct quotas* all, struct sender* sender);
 bool sender_is_idle(const struct sender* sender);
 void sender_close(struct sender* sender);
 /* Moves what it holds to its tenant. See inbox_set_tenant(). */
 void sender_join(ph_core* core, struct sender* sender, const char* name, size_t bytes);
-void share_take(ph_core* core, struct sender* sender, unsigned kind, size_t amount);
-void share_return(ph_core* core, struct sender* sender, unsigned kind, size_t amount);
-/* share_admits() for a resource of which much is in use. */
-bool share_has_room(
+void quota_take(ph_core* core, struct sender* sender, unsigned kind, size_t amount);
+void quota_return(ph_core* core, struct sender* sender, unsigned kind, size_t amount);
+/* quota_admits() for a resource of which much is in use. */
+bool quota_has_room(
     ph_core* core, const struct sender* sender, unsigned kind, size_t amount, size_t limit);
 /* Whether one holds so much more than the other. Across tenants, their sums are compared. */
-bool share_exceeds(const struct sender* one, const struct sender* other, unsigned kind, size_t by);
+bool quota_exceeds(const struct sender* one, const struct sender* other, unsigned kind, size_t by);
 
-static inline bool share_admits(
+static inline bool quota_admits(
     ph_core* core, const struct sender* sender, unsigned kind, size_t amount, size_t limit) {
-    return core->shares.sums.held[kind] + amount <= limit / 4 ||
-           share_has_room(core, sender, kind, amount, limit);
+    return core->quotas.sums.held[kind] + amount <= limit / 4 ||
+           quota_has_room(core, sender, kind, amount, limit);
 }
 
 /* Whether a request of this caller may begin. */
-static inline bool may_answer(ph_core* core, const struct sender* caller, bool in_parts) {
+static inline bool may_reply(ph_core* core, const struct sender* caller, bool in_parts) {
     return !(in_parts &&
              core->now < max_u64(caller->no_streams_until, caller->tenant->no_streams_until)) &&
-           share_admits(
-               core, caller, ANSWER_BYTES, 1, in_parts ? STREAM_BYTES_MAX : ANSWER_BYTES_MAX);
+           quota_admits(
+               core, caller, REPLY_BYTES, 1, in_parts ? STREAM_BYTES_MAX : REPLY_BYTES_MAX);
 }
 
 static inline bool all_handlers_run(const ph_core* core) {
-    return core->shares.sums.held[HANDLERS] >= core->inbox.handlers_max;
+    return core->quotas.sums.held[HANDLERS] >= core->inbox.handlers_max;
 }
 
 /* --- job_counts.c --- */
@@ -112,17 +112,17 @@ static inline bool pacer_is_active(const ph_core* core) {
 }
 
 /* In microseconds, with the time that a receiver may take for its ACK. */
-double pacer_round_trip(const ph_core* core);
+double pacer_rtt(const ph_core* core);
 /* Whether the flow's frames wait for the pacer. */
 bool pacer_covers(const ph_core* core, const struct paced_flow* flow);
-/* False: the flow must wait until pacer_next_turn() returns it. */
+/* False: the flow must wait until pacer_next_round() returns it. */
 bool pacer_allows(ph_core* core, struct paced_flow* flow);
 void pacer_sent(ph_core* core, const struct paced_flow* flow, unsigned frames);
 /* NULL: no flow's turn has come. */
-struct paced_flow* pacer_next_turn(ph_core* core);
+struct paced_flow* pacer_next_round(ph_core* core);
 uint64_t pacer_due(const ph_core* core);
 /* An RTT of the flow, and its least one. */
-void pacer_sample(ph_core* core, struct paced_flow* flow, double round_trip, double least);
+void pacer_sample(ph_core* core, struct paced_flow* flow, double rtt, double least);
 /* A pub/sub frame counts once in `frames`, and for each subscriber in `copies`, as its losses do.
  */
 void pacer_arrived(ph_core* core, struct paced_flow* flow, unsigned frames, unsigned copies);
@@ -133,7 +133,7 @@ void pacer_lost(
  * counts as a loss, and only while other frames meet a queue. */
 void pacer_timed_out(ph_core* core, struct paced_flow* flow, uint64_t sent_at, bool is_first);
 
-/* --- turns.c --- */
+/* --- round_robin.c --- */
 
 void inbox_open(struct inbox* inbox);
 bool inbox_admits(ph_core* core, const struct sender* sender, const char* capability, size_t bytes);
@@ -167,8 +167,8 @@ void job_forget(ph_core* core, struct job* job);
 /* Whether the program has freed it, and no reply is expected any more. */
 bool job_is_dropped(const ph_core* core, const struct job* job);
 /* Count the memory of an answer. The job may be NULL. */
-void answer_take(ph_core* core, struct sender* caller, struct job* job, size_t weight);
-void answer_return(ph_core* core, struct sender* caller, struct job* job, size_t weight);
+void reply_bytes_take(ph_core* core, struct sender* caller, struct job* job, size_t weight);
+void reply_bytes_return(ph_core* core, struct sender* caller, struct job* job, size_t weight);
 void job_drop_collected(ph_core* core, struct job* job);
 /* Whether its next part may follow. */
 bool job_has_room(ph_core* core, const struct job* job);
@@ -240,7 +240,7 @@ void request_tell_end(ph_core* core, struct stream* stream, const struct queued*
 void request_ended(ph_core* core,
                    const struct delivery* request,
                    ph_error error,
-                   ph_message* answer);
+                   ph_message* reply);
 
 /* Of a delivery that has ended. */
 static inline struct event_detail detail_of(const struct delivery* delivery) {

@@ -28,7 +28,7 @@ bool core_event_with(ph_core* core, const ph_event* event, const struct event_de
     *queued = (struct queued){.event = *event, .detail = *detail};
     const bool is_gathered = event->kind == PH_ANSWER && core->gatherings.calls.count != 0 &&
                              table_find_number(&core->gatherings.calls, event->ticket) != NULL;
-    events_append(is_gathered ? &core->gatherings.answers : &core->events, queued);
+    events_append(is_gathered ? &core->gatherings.replies : &core->events, queued);
     return true;
 }
 

@@ -27,7 +27,7 @@ static void leave_stage(ph_core* core, struct job* job) {
         --core->backlog.jobs;
         core->backlog.has_news |= job->key.number == job->caller->queue.told_status;
     } else if (job->stage == JOB_IN_SLOT) {
-        share_return(core, job->caller, HANDLERS, 1);
+        quota_return(core, job->caller, HANDLERS, 1);
     } else if (job->stage == JOB_RECALLED) {
         --core->backlog.unconfirmed;
     }
@@ -44,7 +44,7 @@ void job_set_stage(ph_core* core, struct job* job, enum job_stage stage) {
         ++core->backlog.jobs;
     } else if (stage == JOB_IN_SLOT) {
         list_append(&core->slots.occupied, &job->in_stage);
-        share_take(core, job->caller, HANDLERS, 1);
+        quota_take(core, job->caller, HANDLERS, 1);
     } else if (stage == JOB_RECALLED) {
         ++core->backlog.unconfirmed;
         count_discard(job, core->now);
@@ -69,7 +69,7 @@ uint64_t queue_status(const ph_core* core, const struct sender* caller) {
     const uint64_t wait = is_fast ? kFastQueue : core->offers.draining ? 0 : kQueued;
     for (unsigned account = 0; account < ACCOUNTS; ++account) {
         const struct job* const head = queue_head(caller, account);
-        if (head != NULL && core->now >= head->came_at + wait && !is_listed(&head->unreported)) {
+        if (head != NULL && core->now >= head->came_at + wait && !is_listed(&head->unacked)) {
             return head->key.number;
         }
     }

@@ -10,8 +10,8 @@ enum {
     JOBS_MAX = 800000, /* then the oldest are forgotten: the program does not answer them */
 };
 
-void answer_take(ph_core* core, struct sender* caller, struct job* job, size_t weight) {
-    share_take(core, caller, ANSWER_BYTES, weight);
+void reply_bytes_take(ph_core* core, struct sender* caller, struct job* job, size_t weight) {
+    quota_take(core, caller, REPLY_BYTES, weight);
     if (job == NULL) {
         return;
     }
@@ -23,8 +23,8 @@ void answer_take(ph_core* core, struct sender* caller, struct job* job, size_t w
     job->weight += weight;
 }
 
-void answer_return(ph_core* core, struct sender* caller, struct job* job, size_t weight) {
-    share_return(core, caller, ANSWER_BYTES, weight);
+void reply_bytes_return(ph_core* core, struct sender* caller, struct job* job, size_t weight) {
+    quota_return(core, caller, REPLY_BYTES, weight);
     if (job != NULL && (job->weight -= weight) == 0) {
         list_remove(&job->owed);
     }
@@ -32,7 +32,7 @@ void answer_return(ph_core* core, struct sender* caller, struct job* job, size_t
 
 void job_drop_collected(ph_core* core, struct job* job) {
     if (job != NULL && job->collected != NULL) {
-        answer_return(core, job->caller, job, job->collected_bytes);
+        reply_bytes_return(core, job->caller, job, job->collected_bytes);
         free(job->collected);
         job->collected = NULL;
         job->collected_bytes = job->collected_size = 0;
@@ -51,7 +51,7 @@ bool job_has_room(ph_core* core, const struct job* job) {
         return false;
     }
     return job->weight == 0 || job->caller == NULL ||
-           share_admits(core, job->caller, ANSWER_BYTES, 1, STREAM_BYTES_MAX);
+           quota_admits(core, job->caller, REPLY_BYTES, 1, STREAM_BYTES_MAX);
 }
 
 void job_block(ph_core* core, struct job* job, bool holds_up) {
@@ -68,10 +68,10 @@ void job_forget(ph_core* core, struct job* job) {
         job_set_stage(core, job, JOB_DONE);
         --job->caller->jobs;
         job->caller = NULL;
-        list_remove(&job->unanswered);
+        list_remove(&job->awaiting_reply);
         list_remove(&job->owed);
         list_remove(&job->blocked);
-        list_remove(&job->unreported);
+        list_remove(&job->unacked);
         list_remove(&job->by_age);
         table_remove(&core->arrivals.jobs, &job->entry);
         job_release(job);
@@ -91,7 +91,7 @@ void job_cancel(ph_core* core, struct job* job) {
     if (job != NULL) {
         atomic_store(&job->cancelled, true);
         count_unwanted(core, job);
-        list_remove(&job->unanswered);
+        list_remove(&job->awaiting_reply);
         job_drop_collected(core, job);
         job_wake(core, job);
         if (job->stage == JOB_QUEUED && inbox_may_remove(core, job)) {
@@ -105,7 +105,7 @@ void job_cancel(ph_core* core, struct job* job) {
  * is still sent, with normal priority. */
 static bool is_dispensable(const ph_core* core, const struct job* job, uint64_t now) {
     return !core->for_binding && !job->extended && job->collected == NULL &&
-           now >= job->came_at + PATIENCE_MS * MS;
+           now >= job->came_at + IDLE_TIMEOUT_MS * MS;
 }
 
 bool job_is_dropped(const ph_core* core, const struct job* job) {

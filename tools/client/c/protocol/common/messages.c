@@ -155,7 +155,7 @@ bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]) 
 ph_error message_error(const ph_address* to, size_t bytes) {
     const unsigned addressing = addressing_in(to);
     const bool has_strategy = (addressing & 15) == TO_ANY && addressing >> 4 <= PH_LEAST_LOADED;
-    if (addressing > TO_ALL && !has_strategy) {
+    if (addressing > TO_PUBSUB && !has_strategy) {
         return PH_INVALID;
     }
     return bytes > MESSAGE_MAX ? PH_TOO_LARGE : PH_OK;

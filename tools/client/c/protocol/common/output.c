@@ -14,7 +14,7 @@ bool output_frame(ph_core* core, const struct frame* frame) {
     const size_t tag = tag_room(&core->identity, frame->type);
     const size_t header = HEADER + tag + padded(frame->tlv_bytes);
     const size_t bytes = header + frame->bytes;
-    core->registration.pace.had_work |= frame->type == TYPE_MESSAGE;
+    core->registration.schedule.had_work |= frame->type == TYPE_MESSAGE;
     if (output->used + bytes > output->size) {
         const size_t size = output->size * 2 + bytes + 4096;
         uint8_t* grown = realloc(output->bytes, size);

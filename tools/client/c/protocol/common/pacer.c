@@ -5,9 +5,9 @@
 #include "protocol/common/common.h"
 
 enum {
-    LOSING_FLOWS = 3, /* that start the pacer; fewer are left to their own windows */
-    EVIDENCE = 8,     /* lost frames, below which their fraction means little */
-    TURN_MAX = 16,    /* frames */
+    LOSING_FLOWS = 3,      /* that start the pacer; fewer are left to their own windows */
+    EVIDENCE = 8,          /* lost frames, below which their fraction means little */
+    ROUND_FRAMES_MAX = 16, /* frames */
     CLEAN_TO_LEAVE = 32,
     DEPARTURES_MAX = 6,
     SMALL_WINDOW = 3,
@@ -27,9 +27,9 @@ static double smaller(double a, double b) {
     return a < b ? a : b;
 }
 
-double pacer_round_trip(const ph_core* core) {
-    const double measured = core->pacer.round_trip;
-    return (measured > 0 ? measured : (double)core->registration.pace.round_trip) + kAckDelay;
+double pacer_rtt(const ph_core* core) {
+    const double measured = core->pacer.rtt;
+    return (measured > 0 ? measured : (double)core->registration.schedule.rtt) + kAckDelay;
 }
 
 static double count(struct fading_count* count, double added, double span, uint64_t now) {
@@ -42,7 +42,7 @@ static double count(struct fading_count* count, double added, double span, uint6
 
 /* Timeouts reveal losses later than ACKs reveal arrivals, so the span covers an RTO. */
 static double evidence_span(const ph_core* core) {
-    return 4 * pacer_round_trip(core) + TIMEOUT_MIN;
+    return 4 * pacer_rtt(core) + TIMEOUT_MIN;
 }
 
 /* --- turns --- */
@@ -53,7 +53,7 @@ bool pacer_covers(const ph_core* core, const struct paced_flow* flow) {
 
 bool pacer_allows(ph_core* core, struct paced_flow* flow) {
     struct pacer* const pacer = &core->pacer;
-    if (!pacer_covers(core, flow) || (pacer->holder == flow && pacer->turn_left != 0) ||
+    if (!pacer_covers(core, flow) || (pacer->holder == flow && pacer->round_left != 0) ||
         (list_is_empty(&pacer->waiting) && pacer->next_at <= (double)core->now)) {
         return true;
     }
@@ -68,20 +68,20 @@ bool pacer_allows(ph_core* core, struct paced_flow* flow) {
 void pacer_sent(ph_core* core, const struct paced_flow* flow, unsigned frames) {
     struct pacer* const pacer = &core->pacer;
     if (pacer_covers(core, flow)) {
-        pacer->turn_left -= (unsigned)min_u64(pacer->turn_left, frames);
+        pacer->round_left -= (unsigned)min_u64(pacer->round_left, frames);
         pacer->next_at = larger(pacer->next_at, (double)core->now - kCredit) +
-                         frames * pacer_round_trip(core) / pacer->window;
+                         frames * pacer_rtt(core) / pacer->window;
     }
 }
 
-struct paced_flow* pacer_next_turn(ph_core* core) {
+struct paced_flow* pacer_next_round(ph_core* core) {
     struct pacer* const pacer = &core->pacer;
     struct paced_flow* const flow =
         pacer_due(core) <= core->now
             ? CONTAINER_OF(list_take(&pacer->waiting), struct paced_flow, waiting)
             : NULL;
     pacer->holder = flow;
-    pacer->turn_left = (unsigned)smaller(TURN_MAX, 1 + pacer->window / 8);
+    pacer->round_left = (unsigned)smaller(ROUND_FRAMES_MAX, 1 + pacer->window / 8);
     return flow;
 }
 
@@ -91,15 +91,15 @@ uint64_t pacer_due(const ph_core* core) {
 
 /* --- the rate --- */
 
-void pacer_sample(ph_core* core, struct paced_flow* flow, double round_trip, double least) {
+void pacer_sample(ph_core* core, struct paced_flow* flow, double rtt, double least) {
     struct pacer* const pacer = &core->pacer;
     if (pacer_is_active(core) && !pacer_covers(core, flow)) {
         return;
     }
-    const bool is_queued = round_trip > least + larger(MS, least / 8);
+    const bool is_queued = rtt > least + larger(MS, least / 8);
     flow->clean = is_queued ? 0 : flow->clean;
-    round_trip = smaller(round_trip, least + 300 * MS); /* more comes from a paused peer */
-    pacer->round_trip += (round_trip - pacer->round_trip) / (pacer->round_trip > 0 ? 4 : 1);
+    rtt = smaller(rtt, least + 300 * MS); /* more comes from a paused peer */
+    pacer->rtt += (rtt - pacer->rtt) / (pacer->rtt > 0 ? 4 : 1);
     pacer->queued += (is_queued - pacer->queued) / (pacer->window < 3 ? 2 : 4);
 }
 
@@ -124,7 +124,7 @@ static void grow(struct pacer* pacer, double delivered) {
 static void release_if_clean(ph_core* core, struct paced_flow* flow) {
     struct pacer* const pacer = &core->pacer;
     if (flow->clean >= (unsigned)CLEAN_TO_LEAVE << flow->departures && pacer->losing_flows > 1 &&
-        (double)(core->now - pacer->departed_at) >= 4 * pacer_round_trip(core) + kSeriesGap) {
+        (double)(core->now - pacer->departed_at) >= 4 * pacer_rtt(core) + kSeriesGap) {
         flow->lost_at = flow->clean = 0;
         flow->departures += flow->departures < DEPARTURES_MAX ? 1 : 0;
         pacer->departed_at = core->now;
@@ -141,18 +141,18 @@ static bool windows_suffice(const struct pacer* pacer,
 
 void pacer_arrived(ph_core* core, struct paced_flow* flow, unsigned frames, unsigned copies) {
     struct pacer* const pacer = &core->pacer;
-    const double round_trip = pacer_round_trip(core);
-    count(&flow->delivered, frames, round_trip, core->now);
+    const double rtt = pacer_rtt(core);
+    count(&flow->delivered, frames, rtt, core->now);
     if (pacer_is_active(core) && !pacer_covers(core, flow)) {
         return;
     }
     count(&pacer->arrived, copies, evidence_span(core), core->now);
-    const double delivered = count(&pacer->delivered, frames, round_trip, core->now);
+    const double delivered = count(&pacer->delivered, frames, rtt, core->now);
     if (!pacer_is_active(core)) {
         return;
     }
     const bool is_limiting =
-        !list_is_empty(&pacer->waiting) || (double)(core->now - pacer->waited_at) < 2 * round_trip;
+        !list_is_empty(&pacer->waiting) || (double)(core->now - pacer->waited_at) < 2 * rtt;
     for (unsigned i = 0; i < frames && i < FEED_WINDOW_MAX; ++i) {
         pacer->lossy -= pacer->lossy / 16;
         ++pacer->clean;
@@ -169,7 +169,7 @@ void pacer_arrived(ph_core* core, struct paced_flow* flow, unsigned frames, unsi
 
 static void count_losing_flow(ph_core* core, struct paced_flow* flow) {
     struct pacer* const pacer = &core->pacer;
-    if ((double)(core->now - pacer->last_loss_at) > 4 * pacer_round_trip(core) + kSeriesGap &&
+    if ((double)(core->now - pacer->last_loss_at) > 4 * pacer_rtt(core) + kSeriesGap &&
         !pacer_is_active(core)) {
         pacer->losing_since = core->now;
         pacer->losing_flows = 0;
@@ -201,9 +201,9 @@ static void start(ph_core* core, double delivered) {
 
 static void decrease(ph_core* core) {
     struct pacer* const pacer = &core->pacer;
-    const double round_trip = pacer_round_trip(core), window = pacer->window;
-    const double delivered = window < 1 ? 0 : count(&pacer->delivered, 0, round_trip, core->now);
-    const double least = smaller(1, larger(kWindowMin, round_trip / kPauseMax));
+    const double rtt = pacer_rtt(core), window = pacer->window;
+    const double delivered = window < 1 ? 0 : count(&pacer->delivered, 0, rtt, core->now);
+    const double least = smaller(1, larger(kWindowMin, rtt / kPauseMax));
     pacer->window = larger(least, smaller(kDecrease * window, larger(delivered, window / 2)));
     pacer->slow_start = false;
     pacer->decreased_at = core->now;
@@ -212,10 +212,10 @@ static void decrease(ph_core* core) {
 void pacer_lost(
     ph_core* core, struct paced_flow* flow, unsigned frames, unsigned copies, uint64_t sent_at) {
     struct pacer* const pacer = &core->pacer;
-    const double round_trip = pacer_round_trip(core), span = evidence_span(core);
+    const double rtt = pacer_rtt(core), span = evidence_span(core);
     note_frame_loss(core);
     if (pacer_is_active(core) && !pacer_covers(core, flow) &&
-        count(&flow->delivered, 0, round_trip, core->now) > 4 * pacer->window + EVIDENCE) {
+        count(&flow->delivered, 0, rtt, core->now) > 4 * pacer->window + EVIDENCE) {
         return;
     }
     const bool was_paced = pacer_covers(core, flow) && sent_at >= flow->joined_at;
@@ -224,7 +224,7 @@ void pacer_lost(
     count(&pacer->lost_frames, frames, span, core->now);
     count(&pacer->lost, copies, span, core->now);
     count(&pacer->arrived, 0, span, core->now);
-    const double delivered = count(&pacer->delivered, 0, round_trip, core->now);
+    const double delivered = count(&pacer->delivered, 0, rtt, core->now);
     if (!pacer_is_active(core)) {
         if (is_overloaded(pacer) && !windows_suffice(pacer, flow, delivered)) {
             start(core, delivered);

@@ -76,18 +76,18 @@ void request_tell_end(ph_core* core, struct stream* stream, const struct queued*
 void request_ended(ph_core* core,
                    const struct delivery* request,
                    ph_error error,
-                   ph_message* answer) {
+                   ph_message* reply) {
     if (error == PH_CANCELLED) {
         return;
     }
     struct queued end = {
         .event = {.kind = PH_ANSWER,
                   .ticket = request->number,
-                  .error = answer != NULL && answer->performative == FAILURE ? PH_FAILED : error,
-                  .message = answer != NULL ? answer : reason_for(core, error)},
+                  .error = reply != NULL && reply->performative == FAILURE ? PH_FAILED : error,
+                  .message = reply != NULL ? reply : reason_for(core, error)},
         .detail = detail_of(request)};
-    if (answer != NULL) {
-        end.detail.key.from = answer->from;
+    if (reply != NULL) {
+        end.detail.key.from = reply->from;
     }
     request_tell_end(core, request->stream, &end);
 }

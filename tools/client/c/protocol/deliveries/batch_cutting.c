@@ -11,8 +11,8 @@ static const uint64_t kOverdue = 100 * MS; /* or two timeouts; then the follower
 
 static const size_t kSingle = 0, kWhole = SIZE_MAX; /* room for the records of a piece */
 
-bool takes_packs(const struct path* peer) {
-    return peer != NULL && peer->incarnation != 0 && peer->incarnation == peer->flow.packs_of;
+bool takes_batches(const struct path* peer) {
+    return peer != NULL && peer->incarnation != 0 && peer->incarnation == peer->flow.batches_of;
 }
 
 bool keeps_batch_trace(const struct path* peer, const struct trace* trace) {
@@ -20,7 +20,7 @@ bool keeps_batch_trace(const struct path* peer, const struct trace* trace) {
            (peer->incarnation != 0 && peer->incarnation == peer->flow.traced_batches_of);
 }
 
-void pause_packs(struct path* capability, uint64_t time, uint64_t now) {
+void pause_batches(struct path* capability, uint64_t time, uint64_t now) {
     capability->flow.alone_until = max_u64(capability->flow.alone_until, now + time);
 }
 
@@ -60,10 +60,10 @@ static struct delivery* piece_new(
     piece->flags |= records > 1 ? PACKED : 0;
     piece->records = records;
     piece->batching.state = BATCHED;
-    piece->repeat = batch->repeat;
+    piece->retry_policy = batch->retry_policy;
     piece->priority = batch->priority;
     piece->trace = batch->trace;
-    piece->patience = batch->patience;
+    piece->idle_timeout = batch->idle_timeout;
     piece->deadline = batch->deadline;
     piece->sequence = batch->sequence;
     piece->copies.maybe_elsewhere = !is_undelivered(batch);
@@ -159,9 +159,9 @@ static void send_lead(ph_core* core, struct delivery* batch) {
 /* The pieces wait where the batch has waited: at the front of its sequence. */
 static bool cut_in_sequence(ph_core* core, struct delivery* batch, struct path* peer) {
     struct sequence* const sequence = batch->sequence;
-    const bool packs = may_pack(batch->origin, core->now) && !sequence->basic;
-    const bool leads = packs && !takes_packs(peer);
-    const size_t room = packs && !leads && keeps_batch_trace(peer, &batch->trace)
+    const bool use_batches = may_batch(batch->origin, core->now) && !sequence->basic;
+    const bool leads = use_batches && !takes_batches(peer);
+    const size_t room = use_batches && !leads && keeps_batch_trace(peer, &batch->trace)
                             ? batch_room(core, peer, &batch->to, &batch->trace)
                             : kSingle;
     if (batch->records > 1 && batch->bytes <= room) {
@@ -183,9 +183,9 @@ bool batch_group_cut(ph_core* core, struct delivery* batch, const ph_id* receive
     if (batch->sequence != NULL) {
         return cut_in_sequence(core, batch, peer);
     }
-    if (receiver == NULL && batch->records > 2 && may_pack(batch->origin, core->now)) {
+    if (receiver == NULL && batch->records > 2 && may_batch(batch->origin, core->now)) {
         send_lead(core, batch);
-    } else if (!takes_packs(peer) || core->now < batch->origin->flow.alone_until) {
+    } else if (!takes_batches(peer) || core->now < batch->origin->flow.alone_until) {
         batch_group_send_singly(core, batch, batch->copies.maybe_elsewhere ? receiver : NULL);
     } else if (!keeps_batch_trace(peer, &batch->trace)) {
         batch->origin->flow.traced_alone_until = core->now + ALONE_MS * MS;
@@ -228,13 +228,13 @@ static void look_at_lead(ph_core* core, struct delivery* lead) {
     const bool sent = followers->copies.first_at != 0;
     if (sent ? core->now <
                    followers->copies.first_at + max_u64(kOverdue, 2 * path_timeout(core, origin))
-             : may_pack(origin, core->now)) {
+             : may_batch(origin, core->now)) {
         return;
     }
     batch_group_separate(lead);
     if (sent && is_best_effort(lead)) {
         delivery_close(core, lead, false);
-        pause_packs(origin, ALONE_MS * MS, core->now);
+        pause_batches(origin, ALONE_MS * MS, core->now);
     } else if (is_best_effort(lead)) {
         send_unacknowledged(core, lead);
     } else if (sent) {

@@ -42,15 +42,15 @@ struct batch_group {
 };
 
 static void start_group(ph_core* core, struct batch_group* group) {
-    struct delivery* delivery = delivery_new(group->acknowledge ? A_MESSAGE : A_BEST_EFFORT_MESSAGE,
+    struct delivery* delivery = delivery_new(group->acknowledge ? ROLE_MESSAGE : ROLE_BEST_EFFORT,
                                              &group->to,
                                              group->bytes,
                                              group->used,
                                              NULL);
     list_remove(&group->link);
-    assert(group->origin->users != 0 && core->deliveries.packed_bytes >= group->used);
+    assert(group->origin->users != 0 && core->deliveries.batched_bytes >= group->used);
     --group->origin->users;
-    core->deliveries.packed_bytes -= group->used;
+    core->deliveries.batched_bytes -= group->used;
     if (delivery != NULL && group->conversation != 0 &&
         (delivery->sequence = sequence_get(core, &group->to, group->conversation)) == NULL) {
         delivery_delete(delivery);
@@ -64,7 +64,7 @@ static void start_group(ph_core* core, struct batch_group* group) {
         delivery->trace = group->trace;
         delivery->records = (unsigned)group->records;
         delivery->batching.state = BATCHED;
-        delivery->repeat = group->acknowledge ? PH_IF_GONE : PH_NEVER;
+        delivery->retry_policy = group->acknowledge ? PH_IF_GONE : PH_NEVER;
         set_timeout(delivery, group->acknowledge ? group->timeout : ONCE_MS * MS, core->now);
     }
     if ((delivery == NULL || !delivery_start(core, delivery)) && group->acknowledge) {
@@ -127,7 +127,7 @@ static struct batch_group* begin_group(ph_core* core, const struct batch_group* 
         *group = *like;
         group->salt = random_id(core);
         group->number = next_ticket(core);
-        group->due_at = core->now + PACK_WAIT;
+        group->due_at = core->now + BATCH_WAIT;
         group->records_max = records;
         group->room = room;
         ++group->origin->users;
@@ -140,11 +140,11 @@ static struct batch_group* begin_group(ph_core* core, const struct batch_group* 
 static bool count_in_stream(struct path* origin, uint64_t now) {
     struct flow* const flow = &origin->flow;
     const uint64_t gap = now - min_u64(now, flow->last_at);
-    const bool begins = (gap > kStreamGap && origin->bytes == 0) || !may_pack(origin, now);
+    const bool begins = (gap > kStreamGap && origin->bytes == 0) || !may_batch(origin, now);
     flow->count = begins ? 1 : flow->count + 1;
     flow->leads = begins ? 0 : flow->leads;
     flow->last_at = now;
-    return gap < PACK_GAP;
+    return gap < BATCH_GAP;
 }
 
 bool batch_group_add(ph_core* core, struct outgoing* message) {
@@ -191,7 +191,7 @@ bool batch_group_add(ph_core* core, struct outgoing* message) {
     at = write64(at, number);
     write_bytes(at, message->data, bytes);
     group->used += size;
-    core->deliveries.packed_bytes += size;
+    core->deliveries.batched_bytes += size;
     if (++group->records == group->records_max) {
         start_group(core, group);
     }

@@ -21,8 +21,8 @@ void join_path(struct delivery* delivery, struct path* path) {
 static bool knows_incarnation(const ph_core* core,
                               const struct delivery* delivery,
                               const struct path* peer) {
-    return peer->incarnation != 0 &&
-           (delivery->repeat != PH_NEVER || core->now < peer->incarnation_at + kIncarnationLasts);
+    return peer->incarnation != 0 && (delivery->retry_policy != PH_NEVER ||
+                                      core->now < peer->incarnation_at + kIncarnationLasts);
 }
 
 /* Without memory for a path or a probe, the message waits until its deadline. */
@@ -40,10 +40,10 @@ void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiv
     }
     delivery->route.kind = receiver != NULL ? DIRECT : VIA_CAPABILITY;
     join_path(delivery, path);
-    path->named |= receiver == NULL && core->registration.pace.round_trip > kNameAtOnce;
+    path->named |= receiver == NULL && core->registration.schedule.rtt > kNameAtOnce;
     if (delivery->route.start == WHEN_RECEIVER_IS_KNOWN &&
         (receiver == NULL || !knows_incarnation(core, delivery, path))) {
-        struct delivery* const probe = probe_new(core, FINDER, delivery, receiver, 0);
+        struct delivery* const probe = probe_new(core, ROLE_DISCOVERY_PROBE, delivery, receiver, 0);
         if (probe != NULL) {
             probe->retry.bounces = delivery->retry.bounces;
             delivery_await(core, delivery, probe);
@@ -52,7 +52,7 @@ void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiv
     }
     delivery->fragments.payload_bytes = delivery->bytes + delivery->header_bytes;
     delivery->flags |= delivery->header_bytes != 0 ? HEADERS : 0;
-    if (!answer_send_and_keep(core, delivery)) {
+    if (!reply_send_and_keep(core, delivery)) {
         transmit_first(core, delivery);
     }
 }
@@ -71,26 +71,26 @@ bool probe_start(ph_core* core, struct delivery* probe) {
     return true;
 }
 
-void delivery_await(ph_core* core, struct delivery* delivery, struct delivery* finder) {
-    finder->route.probe = delivery;
-    delivery->route.probe = probe_start(core, finder) ? finder : NULL;
+void delivery_await(ph_core* core, struct delivery* delivery, struct delivery* discovery_probe) {
+    discovery_probe->route.probe = delivery;
+    delivery->route.probe = probe_start(core, discovery_probe) ? discovery_probe : NULL;
 }
 
-void questions_end(ph_core* core, struct link* questions) {
-    for (struct link* at; (at = list_take(questions)) != NULL;) {
+void status_probes_end(ph_core* core, struct link* status_probes) {
+    for (struct link* at; (at = list_take(status_probes)) != NULL;) {
         struct delivery* const probe = CONTAINER_OF(at, struct delivery, search.link);
         probe->search.running = NULL;
         delivery_close(core, probe, false);
     }
 }
 
-void inquiry_end(ph_core* core, struct delivery* delivery) {
-    struct inquiry* const inquiry = delivery->search.inquiry;
-    if (inquiry != NULL) {
-        delivery->search.inquiry = NULL;
-        questions_end(core, &inquiry->survey);
-        free(inquiry->cleared);
-        free(inquiry);
+void search_history_end(ph_core* core, struct delivery* delivery) {
+    struct search_history* const search_history = delivery->search.search_history;
+    if (search_history != NULL) {
+        delivery->search.search_history = NULL;
+        status_probes_end(core, &search_history->survey);
+        free(search_history->cleared);
+        free(search_history);
     }
 }
 
@@ -98,7 +98,7 @@ void search_end(ph_core* core, struct search* search) {
     assert(search->delivery->search.running == search);
     search->delivery->search.running = NULL;
     list_remove(&search->link);
-    questions_end(core, &search->probes);
+    status_probes_end(core, &search->probes);
     free(search->unasked);
     free(search);
 }
@@ -106,11 +106,11 @@ void search_end(ph_core* core, struct search* search) {
 void leave_path(ph_core* core, struct delivery* delivery) {
     struct path* const path = delivery->path;
     assert(is_listed(&delivery->route.in_path) && path->delivery_count != 0);
-    assert(delivery->state != IN_HAND || path->in_hand != 0);
+    assert(delivery->state != ACCEPTED || path->accepted != 0);
     list_remove(&delivery->route.in_path);
     list_remove(&delivery->route.ready);
     --path->delivery_count;
-    path->in_hand -= delivery->state == IN_HAND ? 1 : 0;
+    path->accepted -= delivery->state == ACCEPTED ? 1 : 0;
     if (path->retried == delivery) {
         path->retried = NULL;
         path_schedule(core, path);
@@ -118,7 +118,7 @@ void leave_path(ph_core* core, struct delivery* delivery) {
     if (delivery->search.running != NULL && !is_probe(delivery)) {
         search_end(core, delivery->search.running);
     }
-    inquiry_end(core, delivery);
+    search_history_end(core, delivery);
     if (delivery->route.overdue) {
         outage_note_loss(core, delivery);
     }
@@ -129,7 +129,7 @@ void delivery_unbind(ph_core* core, struct delivery* delivery) {
     if (may_have_arrived(delivery)) {
         delivery->route.last_receiver = last_receiver_of(delivery);
     }
-    if (delivery->state == IN_HAND) {
+    if (delivery->state == ACCEPTED) {
         list_remove(&delivery->place.link);
     }
     flight_discard(core, delivery);
@@ -153,8 +153,8 @@ void delivery_close(ph_core* core, struct delivery* delivery, bool arrived) {
     delivery_forget_recall(delivery);
     timer_close(&all->timers, &delivery->timer);
     list_append(&all->ended, &delivery->in_core);
-    if (delivery->state != IN_HAND) {
-        count_unreported(core, delivery, false);
+    if (delivery->state != ACCEPTED) {
+        count_unacked(core, delivery, false);
         all->progress += arrived && !is_probe(delivery) ? 1 : 0;
     }
     delivery_set_state(delivery, ENDED);

@@ -53,8 +53,9 @@ static bool needs_ping(const ph_core* core,
  * caller's pings do not arrive. */
 static void watch(ph_core* core, struct sender* caller) {
     struct path* const path = path_of(caller);
-    while (!list_is_empty(&caller->unanswered)) {
-        struct job* const job = CONTAINER_OF(caller->unanswered.next, struct job, unanswered);
+    while (!list_is_empty(&caller->awaiting_reply)) {
+        struct job* const job =
+            CONTAINER_OF(caller->awaiting_reply.next, struct job, awaiting_reply);
         if (!is_wanted(job, core->now)) {
             job_cancel(core, job);
             continue;
@@ -74,11 +75,11 @@ static void watch(ph_core* core, struct sender* caller) {
 
 /* --- answers that are not read --- */
 
-static bool is_stalled(const ph_core* core, const struct job* job, uint64_t patience) {
+static bool is_stalled(const ph_core* core, const struct job* job, uint64_t idle_timeout) {
     const uint64_t heard_at =
         job->sequence != NULL ? job->sequence->heard_at : path_of(job->caller)->heard_at;
     return job->collected == NULL &&
-           core->now >= (job->refused ? job->progress_at + patience
+           core->now >= (job->refused ? job->progress_at + idle_timeout
                                       : max_u64(job->progress_at, heard_at) + kOutage);
 }
 
@@ -94,7 +95,7 @@ static struct job* stalled_of_heaviest(const ph_core* core) {
     for (const struct link* at = callers->next; at != callers; at = at->next) {
         const struct sender* const each = CONTAINER_OF(at, struct sender, calling);
         heaviest =
-            heaviest == NULL || share_exceeds(each, heaviest, ANSWER_BYTES, 1) ? each : heaviest;
+            heaviest == NULL || quota_exceeds(each, heaviest, REPLY_BYTES, 1) ? each : heaviest;
     }
     const struct link* at = heaviest != NULL ? heaviest->owed.next : NULL;
     for (unsigned i = 0; at != NULL && at != &heaviest->owed && i < LOOKS_MAX; ++i, at = at->next) {
@@ -106,8 +107,8 @@ static struct job* stalled_of_heaviest(const ph_core* core) {
     return NULL;
 }
 
-bool answers_make_room(ph_core* core, size_t weight) {
-    while (core->shares.sums.held[ANSWER_BYTES] + weight > ANSWER_BYTES_MAX) {
+bool replies_make_room(ph_core* core, size_t weight) {
+    while (core->quotas.sums.held[REPLY_BYTES] + weight > REPLY_BYTES_MAX) {
         struct job* const job = stalled_of_heaviest(core);
         if (job == NULL) {
             return false;
@@ -117,7 +118,7 @@ bool answers_make_room(ph_core* core, size_t weight) {
     return true;
 }
 
-static bool holds_up_other_tenants(const struct shares* all, const struct tenant* tenant) {
+static bool holds_up_other_tenants(const struct quotas* all, const struct tenant* tenant) {
     return tenant->name[0] != 0 &&
            all->sums.held[INBOX_MESSAGES] >
                tenant->sums.held[INBOX_MESSAGES] + all->unknown.sums.held[INBOX_MESSAGES];
@@ -128,18 +129,18 @@ static bool holds_up_other_tenants(const struct shares* all, const struct tenant
 static bool unblock(ph_core* core, struct job* job, uint64_t held_up_for) {
     struct sender* const caller = job->caller;
     const bool is_hurried = core->now < caller->tenant->hurried_until;
-    const uint64_t patience = is_hurried ? kUnreadAgain : kUnread;
-    core->shares.contended = job->runs_ahead = true;
+    const uint64_t idle_timeout = is_hurried ? kUnreadAgain : kUnread;
+    core->quotas.contended = job->runs_ahead = true;
     if (job_has_room(core, job)) {
         job_wake(core, job);
         return true;
     }
-    if (held_up_for < patience || !is_stalled(core, job, patience)) {
+    if (held_up_for < idle_timeout || !is_stalled(core, job, idle_timeout)) {
         return false;
     }
     caller->tenant->hurried_until = core->now + kHurried;
     caller->no_streams_until = core->now + kNoStreams;
-    if (holds_up_other_tenants(&core->shares, caller->tenant)) { /* or its next id would, too */
+    if (holds_up_other_tenants(&core->quotas, caller->tenant)) { /* or its next id would, too */
         caller->tenant->no_streams_until = caller->no_streams_until;
     }
     end_unread(core, job);
@@ -180,12 +181,12 @@ static void look_at_all(ph_core* core) {
         struct sender* const caller = CONTAINER_OF(at, struct sender, calling);
         next = at->next;
         watch(core, caller);
-        has_work |= !list_is_empty(&caller->unanswered) || !list_is_empty(&caller->owed);
+        has_work |= !list_is_empty(&caller->awaiting_reply) || !list_is_empty(&caller->owed);
         if (caller->jobs == 0) {
             list_remove(at);
         }
     }
-    answers_make_room(core, 0);
+    replies_make_room(core, 0);
     for (struct link *at = all->blocked.next, *next; at != &all->blocked; at = next) {
         struct job* const job = CONTAINER_OF(at, struct job, blocked);
         next = at->next;

@@ -23,7 +23,7 @@ void closing_pings_send(ph_core* core) {
             continue;
         }
         const struct delivery about = {.conversation = CLOSING_PING, .priority = peer->priority};
-        struct delivery* const ping = probe_new(core, NOTICE, &about, &peer->id, 0);
+        struct delivery* const ping = probe_new(core, ROLE_CONTROL_PROBE, &about, &peer->id, 0);
         if (ping != NULL) {
             ping->flags |= PART;
             ping->deadline = core->now + kOutageMax;
@@ -36,7 +36,7 @@ bool closing_pings_are_pending(const ph_core* core) {
     const struct link* const open = &core->deliveries.open;
     for (const struct link* at = open->previous; at != open; at = at->previous) {
         const struct delivery* const each = CONTAINER_OF(at, struct delivery, in_core);
-        if (each->role == NOTICE && (each->flags & PART) != 0 &&
+        if (each->role == ROLE_CONTROL_PROBE && (each->flags & PART) != 0 &&
             each->conversation == CLOSING_PING) {
             return true;
         }
@@ -50,8 +50,8 @@ bool closing_ping_accept(struct path* provider, uint64_t now) {
     for (const struct link* at = all->next; at != all; at = at->next) {
         const struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         const bool needs_refusal =
-            !is_repeatable(each) || (each->repeat == PH_NEVER && is_for_any(each));
-        if (each->role == A_REQUEST && each->state != IN_HAND && needs_refusal) {
+            !is_retryable(each) || (each->retry_policy == PH_NEVER && is_for_any(each));
+        if (each->role == ROLE_REQUEST && each->state != ACCEPTED && needs_refusal) {
             return false;
         }
     }

@@ -13,10 +13,10 @@ void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiv
 void request_send_to_slot(ph_core* core, struct delivery* request, const ph_id* provider);
 /* Takes over the probe. False: no memory. */
 bool probe_start(ph_core* core, struct delivery* probe);
-/* Starts a FINDER and takes it over. The message waits for it. */
-void delivery_await(ph_core* core, struct delivery* delivery, struct delivery* finder);
-void questions_end(ph_core* core, struct link* questions);
-void inquiry_end(ph_core* core, struct delivery* delivery);
+/* Starts a ROLE_DISCOVERY_PROBE and takes it over. The message waits for it. */
+void delivery_await(ph_core* core, struct delivery* delivery, struct delivery* discovery_probe);
+void status_probes_end(ph_core* core, struct link* status_probes);
+void search_history_end(ph_core* core, struct delivery* delivery);
 /* Also ends its probes. */
 void search_end(ph_core* core, struct search* search);
 /* Its frames stay in flight. */
@@ -59,10 +59,10 @@ void last_retries_give_up(ph_core* core, struct pool* pool);
 /* --- batch_cutting.c --- */
 enum { ALONE_MS = 10000 }; /* without packs, after a provider or a policy has taken none */
 
-bool takes_packs(const struct path* peer);
+bool takes_batches(const struct path* peer);
 /* Whether a batch for the agent may carry this context. Releases before 1.4.0 can lose it. */
 bool keeps_batch_trace(const struct path* peer, const struct trace* trace);
-void pause_packs(struct path* capability, uint64_t time, uint64_t now);
+void pause_batches(struct path* capability, uint64_t time, uint64_t now);
 /* The payload of a pack on this path. */
 size_t batch_room(const ph_core* core,
                   const struct path* path,
@@ -98,7 +98,7 @@ void sequence_depart(ph_core* core, struct delivery* request);
 /* Another provider has the request, or it has ended. */
 void sequence_end_departure(ph_core* core, struct delivery* request);
 /* Its provider has reported it, and will answer. */
-void take_in_hand(ph_core* core, struct delivery* request);
+void mark_accepted(ph_core* core, struct delivery* request);
 
 /* --- batch_groups.c --- */
 /* False: the message goes alone. */
@@ -107,13 +107,13 @@ void batch_groups_send_to(ph_core* core, const ph_id* capability);
 /* Starts the batches that are due by `until`. Returns when to call it next. */
 uint64_t batch_groups_due(ph_core* core, uint64_t until);
 
-/* --- answers.c --- */
+/* --- replies.c --- */
 /* Takes over the answer. If that is NULL, there was no memory for it. Without a `job`, the answer
  * keeps its own deadline, if it has one. */
-ph_error answer_start(ph_core* core,
-                      const struct key* request,
-                      struct job* job,
-                      struct delivery* answer);
+ph_error reply_delivery_start(ph_core* core,
+                              const struct key* request,
+                              struct job* job,
+                              struct delivery* reply);
 
 /* --- suspects.c --- */
 enum { PROBE_WINDOW = 32 }; /* a search with more providers to ask paces its probes */
@@ -128,11 +128,11 @@ void search_skip_note(ph_core* core, const ph_address* to);
 /* The result of search_note(). */
 void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing);
 /* Finds the message's inquiry, or starts one. NULL: no memory. */
-struct inquiry* inquiry_of(ph_core* core, struct delivery* delivery);
+struct search_history* search_history_of(ph_core* core, struct delivery* delivery);
 /* False: the provider has said that it does not have the message, or that it deregisters. */
 bool is_suspect(ph_core* core, const struct delivery* delivery, const ph_id* provider);
-/* The receiver of a QUESTION does not have the message. */
-void suspect_clear(ph_core* core, const struct delivery* question);
+/* The receiver of a ROLE_STATUS_PROBE does not have the message. */
+void suspect_clear(ph_core* core, const struct delivery* status_probe);
 /* Iterates over the providers that may have the message and are no longer listed. `*at` starts at
  * 0. NULL: there are no more. */
 const ph_id* next_vanished(ph_core* core,
@@ -159,7 +159,7 @@ void search_start(ph_core* core,
 /* Finds another provider than the silent one. */
 void search_replacement(ph_core* core, struct delivery* request);
 /* A probe has ended: its provider has not seen the message, or is gone. */
-void search_answered(ph_core* core, struct delivery* probe, ph_error error);
+void search_probe_responded(ph_core* core, struct delivery* probe, ph_error error);
 /* Starts the queries that searches wait for. */
 void searches_due(ph_core* core);
 /* The provider list of these searches exceeds one page. Those that can get a shorter one, or have
@@ -172,11 +172,11 @@ void searches_listed(ph_core* core, struct link* searches, const struct listing*
 
 /* --- ending.c --- */
 /* Takes over the answer, which may be NULL. */
-void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, ph_message* answer);
+void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, ph_message* reply);
 /* Ends a message that cannot arrive any more, with the code or PH_GONE. */
 void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code);
 /* The agent is gone, so searches need not wait for its response. */
-void questions_fail(ph_core* core, const struct path* peer);
+void status_probes_fail(ph_core* core, const struct path* peer);
 /* Cancels the job, which may be NULL, and ends what is on its way for it. */
 void job_abandon(ph_core* core, struct job* job);
 /* The same, and its caller gets a failure. `attempt`: the last one of its answer, or 0. */
@@ -200,7 +200,7 @@ void callers_open(struct callers* all);
 bool caller_outlives_errors(const ph_core* core, const struct path* caller);
 void caller_restarted(ph_core* core, struct sender* caller);
 /* Ends unread answers until this weight fits. False: it does not. */
-bool answers_make_room(ph_core* core, size_t weight);
+bool replies_make_room(ph_core* core, size_t weight);
 uint64_t callers_due(ph_core* core);
 
 /* --- moving.c --- */

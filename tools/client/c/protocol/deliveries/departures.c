@@ -10,10 +10,10 @@ static const uint64_t kVerdictLasts = 3000 * MS; /* a new process may take the i
 
 /* A request that is never retried may fail on a guess, since no other provider gets it. */
 static bool depends_on_provider(const struct delivery* delivery) {
-    if (is_probe(delivery) || delivery->repeat == PH_NEVER) {
-        return delivery->role == QUESTION;
+    if (is_probe(delivery) || delivery->retry_policy == PH_NEVER) {
+        return delivery->role == ROLE_STATUS_PROBE;
     }
-    return delivery->state == IN_HAND ||
+    return delivery->state == ACCEPTED ||
            (is_direct(delivery) && is_for_any(delivery) && may_have_arrived(delivery));
 }
 

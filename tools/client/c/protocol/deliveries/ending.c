@@ -10,7 +10,10 @@
 static const char kForbiddenHeader[] = "forbidden";
 
 /* The probe has ended that precedes a message. */
-static void finder_ended(ph_core* core, struct delivery* probe, struct path* peer, ph_error error) {
+static void discovery_probe_ended(ph_core* core,
+                                  struct delivery* probe,
+                                  struct path* peer,
+                                  ph_error error) {
     struct delivery* const delivery = probe->route.probe;
     if (delivery == NULL) {
         return;
@@ -38,9 +41,9 @@ static void finder_ended(ph_core* core, struct delivery* probe, struct path* pee
         keep_provider(delivery, peer);
         if (peer->incarnation == 0) {
             delivery->route.start = AT_ONCE;
-            count_unreported(core, delivery, false);
+            count_unacked(core, delivery, false);
             delivery->header_bytes = 0;
-            count_unreported(core, delivery, true);
+            count_unacked(core, delivery, true);
             delivery->flags &= (uint16_t)~HEADERS;
         }
         delivery_dispatch(
@@ -56,14 +59,14 @@ static void capability_batch_ended(ph_core* core,
     struct delivery* const followers = batch_group_separate(delivery);
     delivery->origin->flow.overdue -= delivery->batching.state == OVERDUE_LEAD ? 1 : 0;
     if (is_capability_batch(delivery) && error == PH_OK && peer != NULL) {
-        peer->flow.has_packs = true;
+        peer->flow.has_acked_batch = true;
     }
     if (!is_lead(delivery) || core->ended) {
         return;
     }
     delivery->origin->flow.leads += error == PH_OK ? 1 : 0;
-    if (error == PH_OK ? !takes_packs(peer) : error == PH_NO_ANSWER) {
-        pause_packs(delivery->origin, ALONE_MS * MS, core->now);
+    if (error == PH_OK ? !takes_batches(peer) : error == PH_NO_ANSWER) {
+        pause_batches(delivery->origin, ALONE_MS * MS, core->now);
     }
     if (followers == NULL) {
         return;
@@ -83,7 +86,7 @@ void job_fail(
     count_completed(job, true, core->now);
     job_abandon(core, job);
     struct delivery* const failure =
-        delivery_new(AN_ANSWER, &to, text, strlen(text), job->extended ? headers : NULL);
+        delivery_new(ROLE_REPLY, &to, text, strlen(text), job->extended ? headers : NULL);
     if (failure != NULL) {
         failure->performative = FAILURE;
         failure->priority = job->priority;
@@ -92,7 +95,7 @@ void job_fail(
         /* So that late errors for the answer match no open attempt. */
         failure->copies.attempt = attempt;
     }
-    answer_start(core, &job->key, NULL, failure);
+    reply_delivery_start(core, &job->key, NULL, failure);
 }
 
 /* The answer cannot arrive, so the caller gets a failure instead. */
@@ -107,10 +110,13 @@ static void tell_blocked(ph_core* core, struct job* job, ph_error cause, unsigne
 
 /* The caller may live after all, and must not wait for its timeout then. */
 void fail_jobs(ph_core* core, struct sender* caller, uint64_t before, ph_error cause) {
-    while (!list_is_empty(&caller->unanswered) &&
-           CONTAINER_OF(caller->unanswered.next, struct job, unanswered)->came_at < before) {
-        tell_blocked(
-            core, CONTAINER_OF(list_take(&caller->unanswered), struct job, unanswered), cause, 0);
+    while (!list_is_empty(&caller->awaiting_reply) &&
+           CONTAINER_OF(caller->awaiting_reply.next, struct job, awaiting_reply)->came_at <
+               before) {
+        tell_blocked(core,
+                     CONTAINER_OF(list_take(&caller->awaiting_reply), struct job, awaiting_reply),
+                     cause,
+                     0);
     }
 }
 
@@ -126,14 +132,14 @@ void fail_given_up(ph_core* core, const ph_id* caller) {
     }
 }
 
-static void note_given_up(ph_core* core, const struct delivery* answer, ph_error error) {
+static void note_given_up(ph_core* core, const struct delivery* reply, ph_error error) {
     struct callers* const all = &core->callers;
     const bool is_away = error == PH_UNKNOWN_AGENT || error == PH_NO_PROVIDER || error == PH_GONE ||
-                         (error == PH_NO_ANSWER && answer->patience != 0);
-    if (is_away && (answer->job == NULL || !answer->job->abandoned)) {
+                         (error == PH_NO_ANSWER && reply->idle_timeout != 0);
+    if (is_away && (reply->job == NULL || !reply->job->abandoned)) {
         all->given_up[all->given_up_count++ % GIVEN_UP_MAX] =
-            answer->job != NULL ? answer->job->key
-                                : (struct key){answer->to.id, answer->conversation, answer->number};
+            reply->job != NULL ? reply->job->key
+                               : (struct key){reply->to.id, reply->conversation, reply->number};
     }
 }
 
@@ -163,21 +169,20 @@ static bool is_half_full(const struct job* job) {
     return job->parts > PARTS_MAX / 2 || job->part_bytes > PART_BYTES_MAX / 2;
 }
 
-static void answer_ended(ph_core* core, const struct delivery* answer, ph_error error) {
-    struct job* const job = answer->job;
-    const size_t bytes = answer->bytes + answer->header_bytes;
-    answer_return(core, &answer->origin->sender, job, answer_weight(bytes));
-    if (job != NULL && !job->abandoned && answer->performative == INFORM &&
-        (answer->code == PH_UNAUTHORISED || answer->code == PH_FORBIDDEN ||
-         answer->code == PH_TOO_LARGE)) {
-        tell_blocked(
-            core, job, answer->code, answer->role == AN_ANSWER ? answer->copies.attempt : 0);
-        if (answer->code == PH_FORBIDDEN) { /* its error ends the caller's other requests */
-            caller_ping(core, answer->origin);
+static void reply_ended(ph_core* core, const struct delivery* reply, ph_error error) {
+    struct job* const job = reply->job;
+    const size_t bytes = reply->bytes + reply->header_bytes;
+    reply_bytes_return(core, &reply->origin->sender, job, reply_weight(bytes));
+    if (job != NULL && !job->abandoned && reply->performative == INFORM &&
+        (reply->code == PH_UNAUTHORISED || reply->code == PH_FORBIDDEN ||
+         reply->code == PH_TOO_LARGE)) {
+        tell_blocked(core, job, reply->code, reply->role == ROLE_REPLY ? reply->copies.attempt : 0);
+        if (reply->code == PH_FORBIDDEN) { /* its error ends the caller's other requests */
+            caller_ping(core, reply->origin);
         }
     }
-    note_given_up(core, answer, error);
-    if (job != NULL && answer->role == AN_ANSWER) {
+    note_given_up(core, reply, error);
+    if (job != NULL && reply->role == ROLE_REPLY) {
         job_forget(core, job);
     } else if (job != NULL) {
         assert(job->parts != 0 && job->part_bytes >= bytes);
@@ -211,12 +216,12 @@ void job_abandon(ph_core* core, struct job* job) {
         end_all(core, &job->sequence->waiting);
         end_all(core, &job->sequence->open);
     }
-    struct delivery* answer = NULL;
-    while ((answer = delivery_find(core, job->key.conversation, job->key.number, answer)) != NULL &&
-           answer->job != job) {
+    struct delivery* reply = NULL;
+    while ((reply = delivery_find(core, job->key.conversation, job->key.number, reply)) != NULL &&
+           reply->job != job) {
     }
-    if (answer != NULL) {
-        delivery_finish(core, answer, PH_CLOSED, NULL);
+    if (reply != NULL) {
+        delivery_finish(core, reply, PH_CLOSED, NULL);
     }
 }
 
@@ -230,22 +235,22 @@ static void failed(ph_core* core, struct delivery* delivery, ph_error error) {
 }
 
 /* Whether its caller is known to have left, so that nobody misses an answer. */
-static bool has_left(const struct delivery* answer, ph_error error) {
+static bool has_left(const struct delivery* reply, ph_error error) {
     return error == PH_UNKNOWN_AGENT || error == PH_NO_PROVIDER || error == PH_GONE ||
-           error == SUPERSEDED || (answer->job != NULL && atomic_load(&answer->job->cancelled));
+           error == SUPERSEDED || (reply->job != NULL && atomic_load(&reply->job->cancelled));
 }
 
-void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, ph_message* answer) {
+void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, ph_message* reply) {
     if (delivery->state == ENDED) {
         return;
     }
     struct path* const path = delivery->path;
-    const bool in_hand = delivery->state == IN_HAND;
+    const bool accepted = delivery->state == ACCEPTED;
     delivery->route.last_receiver = last_receiver_of(delivery); /* also if that has refused it */
     delivery_close(core, delivery, error == PH_OK);
     sequence_end_departure(core, delivery);
     if (delivery->sequence != NULL) {
-        if (!in_hand) {
+        if (!accepted) {
             leave_sequence(core, delivery, error == PH_OK);
         } else {
             sequence_advance(core, delivery->sequence);
@@ -253,37 +258,39 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
         assert(delivery->sequence->users != 0);
         --delivery->sequence->users;
     }
-    if (answer != NULL && answer->performative == FAILURE && delivery->copies.maybe_elsewhere) {
-        message_remove_header(answer, PH_UNBEGUN_HEADER); /* an earlier provider may have run it */
+    if (reply != NULL && reply->performative == FAILURE && delivery->copies.maybe_elsewhere) {
+        message_remove_header(reply, PH_UNBEGUN_HEADER); /* an earlier provider may have run it */
     }
-    if (answer != NULL && answer->performative == FAILURE &&
-        ph_header_value(answer, kForbiddenHeader) != NULL) {
-        ph_free(answer);
+    if (reply != NULL && reply->performative == FAILURE &&
+        ph_header_value(reply, kForbiddenHeader) != NULL) {
+        ph_free(reply);
         request_ended(core, delivery, PH_REVOKED, NULL);
-    } else if (delivery->role == A_REQUEST) {
-        request_ended(core, delivery, error, answer);
-    } else if (delivery->role == FINDER) {
-        finder_ended(core, delivery, path, error);
-    } else if (delivery->role == QUESTION) {
-        search_answered(core, delivery, error);
-    } else if (delivery->role == NOTICE) {
+    } else if (delivery->role == ROLE_REQUEST) {
+        request_ended(core, delivery, error, reply);
+    } else if (delivery->role == ROLE_DISCOVERY_PROBE) {
+        discovery_probe_ended(core, delivery, path, error);
+    } else if (delivery->role == ROLE_STATUS_PROBE) {
+        search_probe_responded(core, delivery, error);
+    } else if (delivery->role == ROLE_CONTROL_PROBE) {
         if (delivery->origin->ping == delivery) {
             ping_ended(core, delivery, error);
         }
     } else {
-        const bool answers = delivery->role == AN_ANSWER || delivery->role == A_PART;
-        if (error != PH_OK && (answers ? !has_left(delivery, error) : !is_best_effort(delivery))) {
+        const bool carries_reply =
+            delivery->role == ROLE_REPLY || delivery->role == ROLE_REPLY_PART;
+        if (error != PH_OK &&
+            (carries_reply ? !has_left(delivery, error) : !is_best_effort(delivery))) {
             failed(core, delivery, error);
         }
-        if (delivery->role == A_MESSAGE && core->receipts.table.count != 0) {
+        if (delivery->role == ROLE_MESSAGE && core->receipts.table.count != 0) {
             const struct event_detail detail = detail_of(delivery);
             receipts_tell(core, records_of(delivery), error, &detail);
         }
         if (delivery->batching.state != UNBATCHED) {
             capability_batch_ended(core, delivery, path, error);
         }
-        if (answers) {
-            answer_ended(core, delivery, error);
+        if (carries_reply) {
+            reply_ended(core, delivery, error);
         }
     }
 }
@@ -295,16 +302,16 @@ void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code) {
     delivery_finish(core, delivery, is_accurate ? code : PH_GONE, NULL);
 }
 
-void questions_fail(ph_core* core, const struct path* peer) {
-    struct link questions;
-    list_clear(&questions);
+void status_probes_fail(ph_core* core, const struct path* peer) {
+    struct link status_probes;
+    list_clear(&status_probes);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
-        if (each->role == QUESTION) {
-            list_append(&questions, &each->picked);
+        if (each->role == ROLE_STATUS_PROBE) {
+            list_append(&status_probes, &each->picked);
         }
     }
-    for (struct delivery* each; (each = take_picked(&questions)) != NULL;) {
+    for (struct delivery* each; (each = take_picked(&status_probes)) != NULL;) {
         delivery_fail(core, each, PH_NO_PROVIDER);
     }
 }

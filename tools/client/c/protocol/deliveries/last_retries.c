@@ -10,8 +10,8 @@ static const uint64_t kDetection = 2000 * MS; /* from a provider's last ACK unti
 
 static bool is_last_retry(const struct delivery* request) {
     return request->is_standalone && is_for_any(request) && !is_redirected(request) &&
-           request->copies.maybe_elsewhere && request->repeats_left == 0 &&
-           request->repeat != PH_NEVER && !request->has_left_silent_provider;
+           request->copies.maybe_elsewhere && request->retries_left == 0 &&
+           request->retry_policy != PH_NEVER && !request->has_left_silent_provider;
 }
 
 bool last_retry_must_wait(const ph_core* core, const struct delivery* request) {
@@ -29,7 +29,7 @@ void last_retry_wait(ph_core* core, struct delivery* request) {
     delivery_set_timer(core, request);
     core->moves.last_retries_until = max_u64(core->moves.last_retries_until, request->retry.at);
     if (list_is_empty(&pool->last_retries)) {
-        pool->unanswered = 0;
+        pool->silent_probes = 0;
         pool_serve_at(&core->moves, pool, pool->probe == 0 ? core->now : pool->next_at);
     }
     list_append(&pool->last_retries, &request->mobility.in_pool);

@@ -17,7 +17,7 @@ static void restart_sequence(ph_core* core, struct sequence* sequence, bool same
 /* The request has left a silent provider, at which its conversation may still be. */
 static bool must_avoid_receiver(const struct delivery* request, const struct path* gone) {
     const struct sequence* const sequence = request->sequence;
-    return request->state == IN_HAND && request->has_left_silent_provider && sequence != NULL &&
+    return request->state == ACCEPTED && request->has_left_silent_provider && sequence != NULL &&
            sequence->direct && !same_id(&sequence->receiver, &gone->id);
 }
 
@@ -36,12 +36,12 @@ void deliveries_move(
         if (sequence != NULL && sequence->direct && same_id(&sequence->receiver, &gone->id)) {
             restart_sequence(core, sequence, same);
         }
-        if (!is_repeatable(delivery)) {
+        if (!is_retryable(delivery)) {
             delivery_unbind(core, delivery);
             list_append(&failed, at);
             continue;
         }
-        if (delivery->state == IN_HAND) {
+        if (delivery->state == ACCEPTED) {
             delivery->search.retried_at = core->now;
         }
         const bool goes_alone = must_avoid_receiver(delivery, gone);
@@ -83,9 +83,9 @@ void request_take_back(ph_core* core, struct delivery* request, struct path* pee
          at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         left -= each->sequence == sequence ? 1 : 0;
-        if (each->sequence == sequence && each->state == IN_HAND) {
+        if (each->sequence == sequence && each->state == ACCEPTED) {
             list_append(&picked, &each->picked);
-            left = sequence != NULL && each->place.turn + 1 == sequence->next_turn ? 0 : left;
+            left = sequence != NULL && each->place.seq + 1 == sequence->next_seq ? 0 : left;
         }
     }
     if (sequence != NULL && sequence->direct && same_id(&sequence->receiver, &peer->id)) {
@@ -93,7 +93,7 @@ void request_take_back(ph_core* core, struct delivery* request, struct path* pee
     }
     for (struct link* at = picked.next; at != &picked; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, picked);
-        if (each->role == A_REQUEST) {
+        if (each->role == ROLE_REQUEST) {
             each->copies.open = 0;
             each->returned_by = peer->incarnation;
         }

@@ -38,7 +38,7 @@ void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer) 
     }
     delivery->route.kind = DIRECT;
     join_path(delivery, peer);
-    if (delivery->state == IN_HAND) {
+    if (delivery->state == ACCEPTED) {
         provider_watch(core, peer);
     }
     keep_provider(delivery, peer);
@@ -46,15 +46,15 @@ void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer) 
 
 void delivery_reset(ph_core* core, struct delivery* delivery) {
     delivery_unbind(core, delivery);
-    if (delivery->state == IN_HAND) {
-        count_unreported(core, delivery, true);
+    if (delivery->state == ACCEPTED) {
+        count_unacked(core, delivery, true);
     }
     delivery_set_state(delivery, WAITING);
     delivery->retry.at = NEVER;
     delivery->retry.wait = 0;
     if (may_have_arrived(delivery)) {
         delivery->copies.maybe_elsewhere = true;
-        count_repeat(delivery);
+        count_retry(delivery);
     }
     delivery->copies.extent = PARTLY_SENT;
     delivery->fragments.first = FIRST_NOT_DUE;
@@ -67,7 +67,7 @@ void delivery_reset(ph_core* core, struct delivery* delivery) {
 void provider_select(ph_core* core, struct delivery* delivery) {
     delivery_reset(core, delivery);
     join_path(delivery, delivery->origin);
-    struct delivery* const probe = probe_new(core, FINDER, delivery, NULL, 0);
+    struct delivery* const probe = probe_new(core, ROLE_DISCOVERY_PROBE, delivery, NULL, 0);
     if (probe == NULL) {
         return;
     }
@@ -80,7 +80,7 @@ void provider_select(ph_core* core, struct delivery* delivery) {
 }
 
 void provider_watch(ph_core* core, struct path* peer) {
-    ++peer->in_hand;
+    ++peer->accepted;
     if (peer->watch_at == NEVER) {
         peer->watch_at = core->now + kWatch;
         timer_set(&core->deliveries.timers, &peer->timer, peer->watch_at);
@@ -93,13 +93,13 @@ static void ping(ph_core* core, struct path* peer, uint16_t flags) {
         return;
     }
     const struct delivery nothing = {.priority = peer->priority, .deadline = now};
-    struct delivery* const probe = probe_new(core, NOTICE, &nothing, &peer->id, 0);
+    struct delivery* const probe = probe_new(core, ROLE_CONTROL_PROBE, &nothing, &peer->id, 0);
     if (probe != NULL) {
         probe->flags |= flags;
         probe->deadline = now + kPing;
         peer->pinged_at = now;
-        if (is_listed(&peer->reporting_late)) { /* else the ping asks for those answers again */
-            reports_send_to(core, peer);
+        if (is_listed(&peer->ack_pending_late)) { /* else the ping asks for those answers again */
+            acks_send_to(core, peer);
         }
         peer->ping = probe_start(core, probe) ? probe : NULL;
     }
@@ -115,14 +115,14 @@ void caller_ping(ph_core* core, struct path* peer) {
 
 void provider_watch_due(ph_core* core, struct path* peer) {
     if (core->now >= peer->watch_at) {
-        peer->watch_at = peer->in_hand != 0 ? core->now + kWatch : NEVER;
+        peer->watch_at = peer->accepted != 0 ? core->now + kWatch : NEVER;
         /* A live provider pings a silent caller, so a saturated one can wait for that. */
         const uint64_t silent_at =
-            min_u64(peer->sender.frame_at + kProviderPing + core->registration.pace.round_trip,
+            min_u64(peer->sender.frame_at + kProviderPing + core->registration.schedule.rtt,
                     peer->heard_at + kWatchSaturated);
-        if (peer->in_hand != 0 && uplink_is_saturated(core) && core->now < silent_at) {
+        if (peer->accepted != 0 && uplink_is_saturated(core) && core->now < silent_at) {
             peer->watch_at = min_u64(peer->watch_at, silent_at);
-        } else if (peer->in_hand != 0) {
+        } else if (peer->accepted != 0) {
             provider_ping(core, peer);
         }
     }
@@ -134,10 +134,10 @@ void provider_watch_due(ph_core* core, struct path* peer) {
 void release_fragments(ph_core* core, const struct delivery* delivery, const ph_id* agent) {
     const struct path* const peer = agent != NULL ? path_find(core, agent) : NULL;
     if (delivery->fragments.count == 1 || (delivery->flags & PACKED) != 0 ||
-        delivery->role == AN_ANSWER || (peer != NULL && peer->basic)) {
+        delivery->role == ROLE_REPLY || (peer != NULL && peer->basic)) {
         return;
     }
-    struct delivery* const probe = probe_new(core, NOTICE, delivery, agent, CANCEL);
+    struct delivery* const probe = probe_new(core, ROLE_CONTROL_PROBE, delivery, agent, CANCEL);
     if (probe != NULL) {
         probe->deadline = core->now + kRelease;
         probe_start(core, probe);

@@ -51,7 +51,7 @@ void search_start(ph_core* core,
 
 void search_replacement(ph_core* core, struct delivery* request) {
     if (request->search.running != NULL && !list_is_empty(&request->search.running->probes) &&
-        has_repeats(request)) {
+        has_retries(request)) {
         search_end(core, request->search.running); /* the silent one will not say what it has */
     }
     if (request->search.running == NULL && sequence_may_depart(request)) {
@@ -78,14 +78,14 @@ static void conclude(ph_core* core, struct search* search) {
     const bool found_gone = gone != 0 && gone != delivery->search.gone_counted;
     const bool selects_again = has_stale_candidate(core, search);
     search_end(core, search);
-    if (found_gone && !has_repeats(delivery)) { /* its timer ends it */
+    if (found_gone && !has_retries(delivery)) { /* its timer ends it */
         delivery->code = PH_NO_PROVIDER;
         delivery->deadline = core->now;
         delivery_set_timer(core, delivery);
         return;
     }
     if (found_gone) {
-        count_repeat(delivery);
+        count_retry(delivery);
         delivery->search.gone_counted = gone;
     }
     delivery->search.state = NOT_SEARCHED;
@@ -104,7 +104,7 @@ static void conclude(ph_core* core, struct search* search) {
     if (peer != NULL) {
         delivery_bind(core, delivery, peer);
     }
-    if (delivery->path->retried != delivery && delivery->state != IN_HAND) {
+    if (delivery->path->retried != delivery && delivery->state != ACCEPTED) {
         delivery_resend(core, delivery, true);
     }
 }
@@ -112,9 +112,8 @@ static void conclude(ph_core* core, struct search* search) {
 /* The start of the period in which a router may have forwarded the first copy. */
 static uint64_t period_start(const ph_core* core, const struct delivery* delivery) {
     const uint64_t first_at = delivery->copies.first_at;
-    const uint64_t slack = first_at < core->registration.joined_at
-                               ? kNews
-                               : kSlack + core->registration.pace.round_trip;
+    const uint64_t slack =
+        first_at < core->registration.joined_at ? kNews : kSlack + core->registration.schedule.rtt;
     return first_at - min_u64(first_at, slack);
 }
 
@@ -130,7 +129,7 @@ static void recheck(ph_core* core, struct search* search) {
     if (query == NULL || query->wait != 0 || query->again_at < core->now + kRecheck * 2 / 3) {
         const uint64_t at = core->now + kRecheck;
         query = query_new(
-            core, FOR_RECHECKS, to, at + QUERY_WAIT_FIRST + core->registration.pace.round_trip);
+            core, FOR_RECHECKS, to, at + QUERY_WAIT_FIRST + core->registration.schedule.rtt);
         if (query == NULL) {
             search_end(core, search);
             return;
@@ -146,7 +145,7 @@ static void recheck(ph_core* core, struct search* search) {
     list_append(&query->searches, &search->link);
 }
 
-static void proceed_if_all_answered(ph_core* core, struct search* search) {
+static void proceed_if_all_responded(ph_core* core, struct search* search) {
     if (list_is_empty(&search->probes) && search->unasked_count == 0) {
         (search->recheck == RECHECK_DUE ? recheck : conclude)(core, search);
     }
@@ -154,7 +153,7 @@ static void proceed_if_all_answered(ph_core* core, struct search* search) {
 
 /* The lease of a provider that has the message may end just as it is asked. So the search for a
  * silent message begins again then, unless the router has said that the provider is gone. */
-void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
+void search_probe_responded(ph_core* core, struct delivery* probe, ph_error error) {
     struct search* const search = probe->search.running;
     list_remove(&probe->search.link);
     if (error == PH_OK) {
@@ -174,7 +173,7 @@ void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
                                   departure_of(core, probe->origin) != PEER_GONE)) {
         search_end(core, search);
     } else {
-        proceed_if_all_answered(core, search);
+        proceed_if_all_responded(core, search);
     }
 }
 
@@ -187,7 +186,8 @@ static bool ask_one(ph_core* core, struct search* search, const ph_id* provider)
     if (!is_other(core, search, provider) || !is_suspect(core, search->delivery, provider)) {
         return true;
     }
-    struct delivery* const probe = probe_new(core, QUESTION, search->delivery, provider, ASK);
+    struct delivery* const probe =
+        probe_new(core, ROLE_STATUS_PROBE, search->delivery, provider, ASK);
     if (probe == NULL || !probe_start(core, probe)) {
         return false;
     }
@@ -208,9 +208,9 @@ static bool ask_or_defer(ph_core* core, struct search* search, const ph_id* prov
 /* A provider that has the message reports it, and that ends the search. The others report the
  * probe, and refuse a late copy from then on. */
 static void ask(ph_core* core, struct search* search, const struct listing* listing) {
-    struct inquiry* const inquiry = inquiry_of(core, search->delivery);
-    if (inquiry != NULL) {
-        questions_end(core, &inquiry->survey);
+    struct search_history* const search_history = search_history_of(core, search->delivery);
+    if (search_history != NULL) {
+        status_probes_end(core, &search_history->survey);
     }
     const bool adds_vanished = search->recheck != RECHECK_STARTED && !listing->is_narrowed;
     bool has_asked = true;
@@ -261,7 +261,7 @@ void paced_probes_send(ph_core* core) {
             list_remove(&search->link);
             free(search->unasked);
             search->unasked = NULL;
-            proceed_if_all_answered(core, search);
+            proceed_if_all_responded(core, search);
         }
     }
 }
@@ -308,7 +308,7 @@ static bool has_lost_track(ph_core* core,
                            const struct listing* listing) {
     size_t at = 0;
     return core->registration.tells_departures
-               ? listing->lacks_formers && has_been_silent(delivery) &&
+               ? listing->lacks_departed && has_been_silent(delivery) &&
                      (delivery->search.unobserved ||
                       delivery->copies.first_at <= delivery->path->unlisted_at)
                : next_vanished(core, delivery, listing, &at) != NULL;
@@ -340,8 +340,8 @@ void searches_listed(ph_core* core, struct link* searches, const struct listing*
     core->searches_changed = true;
     for (struct link* at; (at = list_take(searches)) != NULL;) {
         struct search* const search = CONTAINER_OF(at, struct search, link);
-        if (listing->is_narrowed && (listing->lacks_formers || search->delivery->copies.first_at <
-                                                                   core->registration.joined_at)) {
+        if (listing->is_narrowed && (listing->lacks_departed || search->delivery->copies.first_at <
+                                                                    core->registration.joined_at)) {
             list_again(core, search);
         } else if (search->recheck == RECHECK_STARTED) {
             ask(core, search, listing); /* if the query has failed, the first list stands */
@@ -351,7 +351,7 @@ void searches_listed(ph_core* core, struct link* searches, const struct listing*
             if (listing->unsettled) {
                 search->delivery->search.scope = ASK_ALL;
                 search->delivery->retry.wait = kSettling / 4; /* in case that copy is lost too */
-                delivery_repeat_within(core, search->delivery, kSettling);
+                delivery_retransmit_within(core, search->delivery, kSettling);
             }
             search_end(core, search);
         } else {

@@ -34,17 +34,18 @@ bool delivery_start(ph_core* core, struct delivery* delivery) {
 }
 
 static bool may_replace_provider(const struct delivery* delivery) {
-    return delivery->repeat == PH_IF_SILENT && has_repeats(delivery) && !has_parts(delivery);
+    return delivery->retry_policy == PH_IF_SILENT && has_retries(delivery) && !has_parts(delivery);
 }
 
 /* Whether a turn is about to leave its provider, and must still precede the waiting ones. */
-static bool awaits_earlier_turn(const struct sequence* sequence) {
-    const struct link* const turns = &sequence->in_hand;
-    for (const struct link* at = turns->next; !sequence->direct && !sequence->basic && at != turns;
+static bool awaits_earlier_seq(const struct sequence* sequence) {
+    const struct link* const accepted = &sequence->accepted;
+    for (const struct link* at = accepted->next;
+         !sequence->direct && !sequence->basic && at != accepted;
          at = at->next) {
         const struct delivery* const each = CONTAINER_OF(at, struct delivery, place.link);
         if (is_being_recalled(each) || (may_replace_provider(each) && each->path->code != PH_OK) ||
-            (each->path->closed_at != 0 && is_repeatable(each))) {
+            (each->path->closed_at != 0 && is_retryable(each))) {
             return true;
         }
     }
@@ -76,7 +77,7 @@ bool sequence_may_leave(const struct sequence* sequence, const struct path* prov
 
 void sequence_advance(ph_core* core, struct sequence* sequence) {
     while (!list_is_empty(&sequence->waiting) && may_send_next(sequence) &&
-           !awaits_earlier_turn(sequence)) {
+           !awaits_earlier_seq(sequence)) {
         struct delivery* const delivery =
             CONTAINER_OF(list_take(&sequence->waiting), struct delivery, place.link);
         assert(delivery->sequence == sequence && !is_numbered(delivery));
@@ -93,7 +94,7 @@ void sequence_advance(ph_core* core, struct sequence* sequence) {
         }
         if (!sequence->basic) {
             delivery->place.state = NUMBERED;
-            delivery->place.turn = sequence->next_turn++;
+            delivery->place.seq = sequence->next_seq++;
             list_append(&sequence->open, &delivery->place.link);
         }
         delivery_dispatch(core, delivery, sequence->direct ? &sequence->receiver : NULL);
@@ -120,14 +121,14 @@ void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived) {
     list_remove(&delivery->place.link);
     list_remove(&delivery->place.parked);
     delivery->place.state = UNNUMBERED;
-    if (!arrived && is_answer(delivery->performative)) {
+    if (!arrived && is_reply(delivery->performative)) {
         return; /* the parts behind it must not arrive without it */
     }
     struct delivery* const first = first_open(sequence);
-    if (was_first && first != NULL && first->state == EARLY) {
+    if (was_first && first != NULL && first->state == OUT_OF_ORDER) {
         /* Its report may be lost. Or the receiver must learn that nothing comes before it. */
-        delivery_repeat(
-            core, first, EARLY, !arrived || first->place.turn != delivery->place.turn + 1);
+        delivery_retransmit(
+            core, first, OUT_OF_ORDER, !arrived || first->place.seq != delivery->place.seq + 1);
     }
     if (arrived || was_first) {
         unpark(core, sequence);
@@ -147,7 +148,7 @@ void sequence_detach(ph_core* core, struct delivery* delivery) {
 /* Returns the turn that is next to leave this provider after silence, or NULL. It cannot pass a
  * turn without an ACK, which another provider may still get. */
 static struct delivery* next_to_depart(const struct sequence* sequence, const struct path* from) {
-    for (struct link* at = sequence->in_hand.next; at != &sequence->in_hand; at = at->next) {
+    for (struct link* at = sequence->accepted.next; at != &sequence->accepted; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, place.link);
         if (each->path == from && may_replace_provider(each)) {
             return each;
@@ -182,8 +183,9 @@ void sequence_end_departure(ph_core* core, struct delivery* request) {
     sequence->departed = NULL;
     --sequence->users;
     struct delivery* const first = first_open(sequence);
-    if (first != NULL && first->state == EARLY) { /* its provider has woken up, and holds it */
-        delivery_repeat(core, first, EARLY, true);
+    if (first != NULL &&
+        first->state == OUT_OF_ORDER) { /* its provider has woken up, and holds it */
+        delivery_retransmit(core, first, OUT_OF_ORDER, true);
     }
     struct delivery* const next = next_to_depart(sequence, path_find(core, &sequence->receiver));
     if (next != NULL) {
@@ -192,14 +194,14 @@ void sequence_end_departure(ph_core* core, struct delivery* request) {
     sequence_advance(core, sequence);
 }
 
-void take_in_hand(ph_core* core, struct delivery* request) {
+void mark_accepted(ph_core* core, struct delivery* request) {
     list_remove(&request->route.ready);
-    delivery_set_state(request, IN_HAND);
+    delivery_set_state(request, ACCEPTED);
     request->retry.at = NEVER;
     request->copies.extent = WHOLLY_SENT;
     request->copies.open |= 1;
     provider_watch(core, request->path);
-    count_unreported(core, request, false);
+    count_unacked(core, request, false);
     ++core->deliveries.progress;
     if (request->sequence != NULL) {
         leave_sequence(core, request, true);
@@ -208,7 +210,7 @@ void take_in_hand(ph_core* core, struct delivery* request) {
         ++request->sequence->users;
     }
     if (request->sequence != NULL) {
-        list_append(&request->sequence->in_hand, &request->place.link);
+        list_append(&request->sequence->accepted, &request->place.link);
     }
     sequence_end_departure(core, request);
 }

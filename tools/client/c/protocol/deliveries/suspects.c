@@ -6,7 +6,7 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-enum { SURVEY_QUESTIONS = 1024 }; /* for one provider list; no further survey begins beyond it */
+enum { SURVEY_PROBES = 1024 }; /* for one provider list; no further survey begins beyond it */
 
 static const uint64_t kSilent = 100 * MS; /* less than any lease */
 
@@ -20,25 +20,29 @@ static struct listed* find_listed(const struct path* path, const ph_id* id) {
                : NULL;
 }
 
-struct inquiry* inquiry_of(ph_core* core, struct delivery* delivery) {
-    struct inquiry* inquiry = delivery->search.inquiry;
-    if (inquiry != NULL && inquiry->first_at == delivery->copies.first_at) {
-        return inquiry;
+struct search_history* search_history_of(ph_core* core, struct delivery* delivery) {
+    struct search_history* search_history = delivery->search.search_history;
+    if (search_history != NULL && search_history->first_at == delivery->copies.first_at) {
+        return search_history;
     }
-    inquiry_end(core, delivery);
-    inquiry = delivery->search.inquiry = malloc(sizeof *inquiry);
-    if (inquiry != NULL) {
-        *inquiry = (struct inquiry){.first_at = delivery->copies.first_at};
-        list_clear(&inquiry->survey);
+    search_history_end(core, delivery);
+    search_history = delivery->search.search_history = malloc(sizeof *search_history);
+    if (search_history != NULL) {
+        *search_history = (struct search_history){.first_at = delivery->copies.first_at};
+        list_clear(&search_history->survey);
     }
-    return inquiry;
+    return search_history;
 }
 
 bool is_suspect(ph_core* core, const struct delivery* delivery, const ph_id* provider) {
-    const struct inquiry* const inquiry = delivery->search.inquiry;
-    if (inquiry != NULL && inquiry->first_at == delivery->copies.first_at &&
-        inquiry->cleared_count != 0 &&
-        bsearch(provider, inquiry->cleared, inquiry->cleared_count, sizeof(ph_id), by_id) != NULL) {
+    const struct search_history* const search_history = delivery->search.search_history;
+    if (search_history != NULL && search_history->first_at == delivery->copies.first_at &&
+        search_history->cleared_count != 0 &&
+        bsearch(provider,
+                search_history->cleared,
+                search_history->cleared_count,
+                sizeof(ph_id),
+                by_id) != NULL) {
         return false;
     }
     const struct path* const peer = path_find(core, provider);
@@ -46,29 +50,31 @@ bool is_suspect(ph_core* core, const struct delivery* delivery, const ph_id* pro
            (peer == NULL || peer->closed_at <= delivery->copies.first_at);
 }
 
-void suspect_clear(ph_core* core, const struct delivery* question) {
+void suspect_clear(ph_core* core, const struct delivery* status_probe) {
     const struct delivery* const delivery =
-        delivery_find(core, question->conversation, read64(question->data + 1), NULL);
-    struct inquiry* const inquiry = delivery != NULL ? delivery->search.inquiry : NULL;
-    ph_id* const all = inquiry != NULL
-                           ? realloc(inquiry->cleared, (inquiry->cleared_count + 1) * sizeof *all)
-                           : NULL;
+        delivery_find(core, status_probe->conversation, read64(status_probe->data + 1), NULL);
+    struct search_history* const search_history =
+        delivery != NULL ? delivery->search.search_history : NULL;
+    ph_id* const all =
+        search_history != NULL
+            ? realloc(search_history->cleared, (search_history->cleared_count + 1) * sizeof *all)
+            : NULL;
     if (all == NULL) {
         return;
     }
     size_t at = 0;
-    for (size_t end = inquiry->cleared_count; at < end;) {
+    for (size_t end = search_history->cleared_count; at < end;) {
         const size_t middle = at + (end - at) / 2;
-        if (by_id(&all[middle], &question->to.id) < 0) {
+        if (by_id(&all[middle], &status_probe->to.id) < 0) {
             at = middle + 1;
         } else {
             end = middle;
         }
     }
-    memmove(all + at + 1, all + at, (inquiry->cleared_count - at) * sizeof *all);
-    ++inquiry->cleared_count;
-    all[at] = question->to.id;
-    inquiry->cleared = all;
+    memmove(all + at + 1, all + at, (search_history->cleared_count - at) * sizeof *all);
+    ++search_history->cleared_count;
+    all[at] = status_probe->to.id;
+    search_history->cleared = all;
 }
 
 static bool is_listed_suspect(ph_core* core,
@@ -82,27 +88,27 @@ static bool is_listed_suspect(ph_core* core,
  * not block the search. Returns the number of questions. */
 static size_t survey(ph_core* core, struct delivery* delivery) {
     const struct path* const path = delivery->path;
-    if (delivery->state != REPEATING || is_probe(delivery) || is_redirected(delivery) ||
-        delivery->repeat == PH_NEVER || !may_have_arrived(delivery) ||
+    if (delivery->state != RETRANSMITTING || is_probe(delivery) || is_redirected(delivery) ||
+        delivery->retry_policy == PH_NEVER || !may_have_arrived(delivery) ||
         delivery->copies.first_at > path->listed_at || delivery->search.state == SEARCHED) {
         return 0;
     }
-    struct inquiry* const inquiry = inquiry_of(core, delivery);
-    if (inquiry == NULL || inquiry->surveyed) {
+    struct search_history* const search_history = search_history_of(core, delivery);
+    if (search_history == NULL || search_history->surveyed) {
         return 0;
     }
-    inquiry->surveyed = true;
+    search_history->surveyed = true;
     for (size_t i = 0; i < path->listed_count; ++i) {
         struct delivery* const probe =
             is_listed_suspect(core, delivery, &path->listed[i])
-                ? probe_new(core, QUESTION, delivery, &path->listed[i].id, ASK)
+                ? probe_new(core, ROLE_STATUS_PROBE, delivery, &path->listed[i].id, ASK)
                 : NULL;
         if (probe == NULL) {
             continue;
         }
         probe->deadline = core->now + 2 * max_u64(kSilent, 2 * path_timeout(core, path));
         if (probe_start(core, probe)) {
-            list_append(&inquiry->survey, &probe->search.link);
+            list_append(&search_history->survey, &probe->search.link);
         }
     }
     return path->listed_count;
@@ -114,11 +120,11 @@ static void survey_all(ph_core* core, const struct path* path) {
         core->now < path->outage.basic_until || uplink_is_saturated(core)) {
         return;
     }
-    size_t questions = 0;
+    size_t status_probes = 0;
     for (struct link* at = path->deliveries.next;
-         at != &path->deliveries && questions < SURVEY_QUESTIONS;
+         at != &path->deliveries && status_probes < SURVEY_PROBES;
          at = at->next) {
-        questions += survey(core, CONTAINER_OF(at, struct delivery, route.in_path));
+        status_probes += survey(core, CONTAINER_OF(at, struct delivery, route.in_path));
     }
 }
 

@@ -11,12 +11,12 @@ static const uint64_t kAfterStall = 1000 * MS; /* until silent agents have had t
 /* Notes how far it has come by its deadline. */
 static void note_cause(const ph_core* core, struct delivery* delivery, const struct path* path) {
     delivery->retry.refusal = path->code != PH_OK ? (uint8_t)path->code : delivery->retry.refusal;
-    if (delivery->state == IN_HAND) {
+    if (delivery->state == ACCEPTED) {
         delivery->cause = request_progress(core, delivery);
     } else if (path->code != PH_OK && path->unreachable) {
         delivery->cause = ROUTER_UNREACHABLE;
     } else {
-        delivery->cause = delivery->retry.refusal != 0 ? WAS_REFUSED : NOT_REPORTED;
+        delivery->cause = delivery->retry.refusal != 0 ? WAS_REFUSED : NOT_ACKED;
     }
 }
 
@@ -27,10 +27,10 @@ static void expire(ph_core* core, struct delivery* delivery) {
     if (path == NULL) {
         path = first != NULL && first->path != NULL ? first->path : delivery->origin;
     }
-    if (delivery->patience != 0 &&
+    if (delivery->idle_timeout != 0 &&
         ((first != NULL && first != delivery) || delivery->copies.attempt == 0)) {
         const uint64_t heard_at = sequence != NULL ? sequence->heard_at : path->heard_at;
-        delivery->deadline = max_u64(delivery->deadline, heard_at + delivery->patience);
+        delivery->deadline = max_u64(delivery->deadline, heard_at + delivery->idle_timeout);
         if (delivery->deadline > core->now) {
             return;
         }
@@ -48,10 +48,10 @@ static void expire(ph_core* core, struct delivery* delivery) {
     } else if (is_undelivered(delivery)) {
         error = delivery->timeout_error;
     }
-    if (delivery->state != IN_HAND && has_reported_fragments(delivery)) {
+    if (delivery->state != ACCEPTED && has_acked_fragments(delivery)) {
         release_fragments(core, delivery, receiver_of(delivery));
     }
-    if (delivery->job != NULL && delivery->patience == 0) {
+    if (delivery->job != NULL && delivery->idle_timeout == 0) {
         job_cancel(core, delivery->job);
     }
     delivery_finish(core, delivery, error, NULL);
@@ -66,7 +66,7 @@ static void delete_all(struct link* list) {
 void deliveries_close(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
     assert(list_is_empty(&all->open) && all->by_ids.count == 0 && all->by_ticket.count == 0);
-    assert(all->bytes == 0 && all->packed_bytes == 0 && core->shares.sums.held[ANSWER_BYTES] == 0);
+    assert(all->bytes == 0 && all->batched_bytes == 0 && core->quotas.sums.held[REPLY_BYTES] == 0);
     delete_all(&all->ended);
     delete_all(&all->failed);
     paths_close(core);
@@ -84,24 +84,25 @@ static void wake(ph_core* core, struct delivery* delivery) {
     if (delivery->state == ENDED) {
         return;
     }
-    if (now >= delivery->retry.at && (delivery->state == BACKING_OFF || delivery->state == KEPT)) {
+    if (now >= delivery->retry.at &&
+        (delivery->state == BACKING_OFF || delivery->state == RETAINED)) {
         delivery_resend(core, delivery, true);
     } else if (now >= delivery->retry.at && delivery->state == WAITING) {
         last_retry_send(core, delivery, NULL);
     } else if (now >= delivery->retry.at) {
-        if (delivery->state == REPEATING && !is_direct(delivery) && !is_redirected(delivery)) {
+        if (delivery->state == RETRANSMITTING && !is_direct(delivery) && !is_redirected(delivery)) {
             outage_check(core, delivery);
             search_note(core, delivery);
         }
-        delivery_repeat(core, delivery, delivery->state, true);
+        delivery_retransmit(core, delivery, delivery->state, true);
     }
-    if (delivery->repeat == PH_IF_SILENT && is_for_any(delivery) && delivery->path != NULL &&
+    if (delivery->retry_policy == PH_IF_SILENT && is_for_any(delivery) && delivery->path != NULL &&
         delivery->state != BACKING_OFF && delivery->copies.first_at != 0 &&
         now >=
             max_u64(is_direct(delivery) ? delivery->path->heard_at : 0, delivery->copies.first_at) +
                 IF_SILENT_MS * MS) {
         search_replacement(core, delivery);
-    } else if (delivery->state == IN_HAND && delivery->sequence != NULL) {
+    } else if (delivery->state == ACCEPTED && delivery->sequence != NULL) {
         sequence_advance(core, delivery->sequence); /* its provider may have returned */
     }
     delivery_set_timer(core, delivery);

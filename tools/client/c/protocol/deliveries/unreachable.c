@@ -39,7 +39,7 @@ void unreachable_leave(ph_core* core, struct path* peer) {
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         if (has_selected_provider(each) && each->sequence == NULL && !may_have_arrived(each) &&
-            (is_long_silent || !has_reported_fragments(each))) {
+            (is_long_silent || !has_acked_fragments(each))) {
             ++each->retry.bounces;
             list_append(&moved, &each->picked);
         } else if (is_long_silent && leads_conversation(each)) {
@@ -91,8 +91,8 @@ void unreachable_listed(ph_core* core,
     /* The provider may be alive, so messages that it may have received fail instead of moving. */
     for (struct link* at = moved.next; at != &moved; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, picked);
-        if (may_have_arrived(each) && each->repeat != PH_IF_SILENT) {
-            each->repeat = PH_NEVER;
+        if (may_have_arrived(each) && each->retry_policy != PH_IF_SILENT) {
+            each->retry_policy = PH_NEVER;
         }
     }
     deliveries_move(core, &moved, peer, peer->code, false);

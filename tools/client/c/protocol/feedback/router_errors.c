@@ -7,7 +7,7 @@
 
 static const uint64_t kGrace = 150 * MS; /* for the news of a registration to reach all routers */
 /* The request of a new process may be faster than that news. */
-static const uint64_t kAnswerGrace = 1000 * MS;
+static const uint64_t kReplyGrace = 1000 * MS;
 static const uint64_t kStale = 200 * MS; /* errors may come so late after their frames */
 /* Of silence, until a stopped provider with requests counts as gone. A living one has pinged by
  * then. */
@@ -25,15 +25,16 @@ enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
 
 /* Whether the provider may have a turn that must precede the others at the next provider. A turn
  * that is retried after silence goes ahead by itself. */
-static bool may_hold_turn(const struct path* provider, const struct sequence* sequence) {
+static bool may_hold_ordered(const struct path* provider, const struct sequence* sequence) {
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
         if (may_have_arrived(CONTAINER_OF(at, struct delivery, place.link))) {
             return true;
         }
     }
-    for (const struct link* at = sequence->in_hand.next; at != &sequence->in_hand; at = at->next) {
+    for (const struct link* at = sequence->accepted.next; at != &sequence->accepted;
+         at = at->next) {
         const struct delivery* const each = CONTAINER_OF(at, struct delivery, place.link);
-        if (each->path == provider && each->repeat == PH_IF_GONE && is_repeatable(each)) {
+        if (each->path == provider && each->retry_policy == PH_IF_GONE && is_retryable(each)) {
             return true;
         }
     }
@@ -63,18 +64,18 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
     list_clear(&failed);
     list_clear(&moved);
     path_set_gone(path, sure, core->now);
-    const bool keeps_answers = !core->closing && (core->now < path->denied_at + kAnswerGrace ||
+    const bool keeps_replies = !core->closing && (core->now < path->denied_at + kReplyGrace ||
                                                   caller_outlives_errors(core, path));
     for (struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, route.in_path);
-        if (keeps_answers && (delivery->role == AN_ANSWER || delivery->role == A_PART)) {
+        if (keeps_replies && (delivery->role == ROLE_REPLY || delivery->role == ROLE_REPLY_PART)) {
             continue;
         }
         const bool uncertain = may_have_arrived(delivery) && !is_probe(delivery);
         const bool chosen = is_direct(delivery) && is_for_any(delivery);
-        const bool answers =
-            delivery->role >= AN_ANSWER &&
-            (path->lapsed || core->registration.tells_departures || delivery->role != QUESTION);
+        const bool is_reply_or_probe =
+            delivery->role >= ROLE_REPLY && (path->lapsed || core->registration.tells_departures ||
+                                             delivery->role != ROLE_STATUS_PROBE);
         if (!chosen && !uncertain && delivery->route.absence == WAIT_IF_ABSENT) {
             continue;
         }
@@ -83,15 +84,16 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
             continue; /* its own error will tell that it was not delivered */
         }
         if (!is_direct(delivery) && uncertain) {
-            if (delivery->search.running == NULL && delivery->repeat != PH_NEVER) {
+            if (delivery->search.running == NULL && delivery->retry_policy != PH_NEVER) {
                 search_start(core, delivery, NULL, 0);
             }
-        } else if (sure || !is_direct(delivery) || !(uncertain || (answers && !core->closing))) {
+        } else if (sure || !is_direct(delivery) ||
+                   !(uncertain || (is_reply_or_probe && !core->closing))) {
             /* A sequence moves as a whole. */
             if (!chosen) {
                 list_prepend(&failed, &delivery->picked);
             } else if (sure || delivery->sequence == NULL ||
-                       !may_hold_turn(path, delivery->sequence)) {
+                       !may_hold_ordered(path, delivery->sequence)) {
                 list_append(&moved, &delivery->picked);
             }
         }
@@ -113,8 +115,8 @@ static bool was_silent(const ph_core* core, const struct path* path) {
          !silent && at != &path->deliveries && has_stalled(core);
          at = at->next) {
         const struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
-        silent = each->role == QUESTION ||
-                 (is_for_any(each) && may_have_arrived(each) && is_repeatable(each));
+        silent = each->role == ROLE_STATUS_PROBE ||
+                 (is_for_any(each) && may_have_arrived(each) && is_retryable(each));
     }
     return silent;
 }
@@ -122,7 +124,7 @@ static bool was_silent(const ph_core* core, const struct path* path) {
 /* Routers stop an agent after "port unreachable", which a firewall or a lost NAT entry may cause.
  * Returns from when on the caller believes them. */
 static uint64_t believed_stopped_at(const struct path* peer) {
-    if (peer->in_hand == 0 || peer->basic) {
+    if (peer->accepted == 0 || peer->basic) {
         return 0;
     }
     const uint64_t frame_at = peer->sender.frame_at;
@@ -135,12 +137,12 @@ static void retry_with_ping(ph_core* core, struct path* peer) {
         peer->pinged_at = 0;
         provider_ping(core, peer);
     }
-    struct delivery* const former = peer->retried; /* NULL: the new ping has displaced it */
-    if (peer->ping != NULL && peer->ping != former) {
+    struct delivery* const previous = peer->retried; /* NULL: the new ping has displaced it */
+    if (peer->ping != NULL && peer->ping != previous) {
         peer->retried = peer->ping;
-        delivery_back_off(core, peer->ping, REPEATING);
-        if (former != NULL && former->state != IN_HAND) {
-            delivery_resend(core, former, true);
+        delivery_back_off(core, peer->ping, RETRANSMITTING);
+        if (previous != NULL && previous->state != ACCEPTED) {
+            delivery_resend(core, previous, true);
         }
     }
 }
@@ -153,7 +155,7 @@ static bool has_deregistered(const ph_core* core, const struct path* path) {
     const enum departure_verdict verdict =
         departure_matters(core, path) ? departure_of(core, path) : PEER_UNEXPLAINED;
     if (verdict == PEER_BEHIND_STATIC_ROUTE) { /* one that leaves requests unanswered says so */
-        return !path->lapsed && (path->in_hand == 0 || path->basic);
+        return !path->lapsed && (path->accepted == 0 || path->basic);
     }
     return verdict == PEER_UNEXPLAINED ? !path->lapsed : verdict == PEER_GONE;
 }
@@ -175,7 +177,7 @@ static void leave_if_gone(ph_core* core, struct path* peer) {
         }
     }
     deliveries_move(core, &moved, peer, peer->code, false);
-    questions_fail(core, peer);
+    status_probes_fail(core, peer);
 }
 
 /* Routers hold a frame for an unreachable agent before they refuse it, so this does not wait for
@@ -207,9 +209,9 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     }
     if (path->retried == delivery) {
         delivery->retry.wait = path->retry_wait;
-        delivery_back_off(core, delivery, REPEATING);
+        delivery_back_off(core, delivery, RETRANSMITTING);
         path->retry_wait = delivery->retry.wait;
-    } else if (delivery->state != EARLY) {
+    } else if (delivery->state != OUT_OF_ORDER) {
         delivery_resend(core, delivery, true);
     }
     if (path->code == PH_OK) {
@@ -248,7 +250,7 @@ static void absent(ph_core* core, struct delivery* delivery, const struct frame*
     }
     if (stopped || (!extended && delivery->fragments.count == 1) ||
         (path->retried == delivery &&
-         delivery->retry.at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
+         delivery->retry.at + core->registration.schedule.rtt > path->denied_at + kGrace)) {
         destination_missing(
             core, path, code, stopped || (extended && has_deregistered(core, path)));
     }
@@ -261,7 +263,7 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) 
     /* A message that was divided for an earlier provider may have gone to this one whole. */
     const bool fits = frames_fit(core, delivery) && delivery->fragments.bytes != 0 &&
                       delivery->fragments.bytes <= fragment_bytes_of(core, delivery);
-    if (fits && core->now <= delivery->fragments.divided_at + kStale) {
+    if (fits && core->now <= delivery->fragments.fragmented_at + kStale) {
         if (delivery->state != BACKING_OFF) {
             delivery_back_off(core, delivery, BACKING_OFF);
         }
@@ -272,13 +274,13 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) 
             size_lower(core, path, size_of(core, path) > DATAGRAM_SMALL ? DATAGRAM_SMALL : 0);
         }
         delivery_resend(core, delivery, true);
-        delivery_divide(core, delivery);
+        delivery_fragment(core, delivery);
     }
 }
 
 /* Whether the error concerns the provider that this caller has chosen, and its only copy. */
 static bool refuses_chosen_slot(const struct delivery* delivery, const struct frame* error) {
-    return delivery->role == A_REQUEST && delivery->route.has_slot_mark &&
+    return delivery->role == ROLE_REQUEST && delivery->route.has_slot_mark &&
            !is_redirected(delivery) && attempt_of(error) != 0 &&
            delivery->copies.open == 1U << attempt_of(error) &&
            (error->performative <= PH_NO_PROVIDER || error->performative == PH_FORBIDDEN);
@@ -293,7 +295,7 @@ void errors_frame(ph_core* core, const struct frame* frame) {
         size_refused(core, frame, error_limit(frame));
     }
     /* An error does not name the destination, so it could be about any with these ids. */
-    if (delivery == NULL || delivery->state == WAITING || delivery->state == IN_HAND ||
+    if (delivery == NULL || delivery->state == WAITING || delivery->state == ACCEPTED ||
         delivery_find(core, frame->conversation, frame->number, delivery) != NULL) {
         return;
     }
@@ -314,7 +316,7 @@ void errors_frame(ph_core* core, const struct frame* frame) {
     if (delivery->batching.state != UNBATCHED && code == MALFORMED) {
         if (is_capability_batch(delivery)) { /* else it is about the pack in which it was */
             close_attempt(delivery, attempt);
-            pack_send_singly(core, delivery, frame);
+            batch_send_singly(core, delivery, frame);
         }
         return;
     }
@@ -332,7 +334,7 @@ void errors_frame(ph_core* core, const struct frame* frame) {
         too_large(core, delivery, error_limit(frame));
     } else if (!is_transient(code)) {
         delivery_fail(core, delivery, code);
-    } else if (delivery->state == SENDING || delivery->state == KEPT) {
+    } else if (delivery->state == SENDING || delivery->state == RETAINED) {
         delivery->retry.refusal = (uint8_t)code;
         if (code == OVERLOADED || code == RATE_LIMITED) {
             count_loss(delivery);

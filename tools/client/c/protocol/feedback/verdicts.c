@@ -37,26 +37,23 @@ static void close_other_copies(const ph_core* core,
         time_in(error, TLV_STANDING, &standing) &&
         delivery->copies.first_at >
             max_u64(core->now - min_u64(core->now, standing), core->registration.joined_at);
-    if (delivery->state != EARLY && (attempt_of(error) == 1 || only_copy || all_judged)) {
+    if (delivery->state != OUT_OF_ORDER && (attempt_of(error) == 1 || only_copy || all_judged)) {
         delivery->copies.open = 0;
     }
 }
 
 /* The caller gets a failure with the answer's ids, so a copy follows the redirect. */
-static void divert_answer(ph_core* core, const struct delivery* answer) {
-    struct delivery* const copy = delivery_new(A_BEST_EFFORT_MESSAGE,
-                                               &answer->to,
-                                               answer->data,
-                                               answer->bytes + answer->header_bytes,
-                                               NULL);
+static void divert_reply(ph_core* core, const struct delivery* reply) {
+    struct delivery* const copy = delivery_new(
+        ROLE_BEST_EFFORT, &reply->to, reply->data, reply->bytes + reply->header_bytes, NULL);
     if (copy != NULL) {
-        copy->bytes = answer->bytes;
-        copy->header_bytes = answer->header_bytes;
-        copy->conversation = answer->conversation;
+        copy->bytes = reply->bytes;
+        copy->header_bytes = reply->header_bytes;
+        copy->conversation = reply->conversation;
         copy->number = next_ticket(core);
-        copy->performative = answer->performative;
-        copy->priority = answer->priority;
-        copy->patience = kCopy;
+        copy->performative = reply->performative;
+        copy->priority = reply->priority;
+        copy->idle_timeout = kCopy;
         copy->deadline = core->now + kCopy;
         delivery_start(core, copy);
     }
@@ -71,7 +68,7 @@ static void follow(ph_core* core, struct delivery* delivery) {
     batch_group_dismiss_lead(core, delivery);
     delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
     delivery_resend(core, delivery, true);
-    if (delivery->fragments.count > 1 && !delivery_divide(core, delivery)) {
+    if (delivery->fragments.count > 1 && !delivery_fragment(core, delivery)) {
         return; /* the router refuses the next copy too */
     }
     delivery->fragments.limit = (unsigned)min_u64(delivery->fragments.limit, FIRST_FRAGMENTS);
@@ -79,17 +76,18 @@ static void follow(ph_core* core, struct delivery* delivery) {
     delivery->copies.extent = PARTLY_SENT;
     delivery->fragments.mode = SEND_ALL;
     delivery->retry.wait = 0;
-    delivery->redirect = (struct redirect){
-        .state = TAKER_UNKNOWN, .has_former = is_direct(delivery), .former = delivery->path->id};
+    delivery->redirect = (struct redirect){.state = TARGET_UNKNOWN,
+                                           .has_previous = is_direct(delivery),
+                                           .previous = delivery->path->id};
 }
 
 /* The provider's tenant no longer accepts this agent. The target of a redirect need not. */
-static void end_requests_in_hand(ph_core* core, struct path* peer) {
+static void end_accepted_requests(ph_core* core, struct path* peer) {
     struct link ended;
     list_clear(&ended);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
         struct delivery* const request = CONTAINER_OF(at, struct delivery, route.in_path);
-        if (request->state == IN_HAND && !is_redirected(request)) {
+        if (request->state == ACCEPTED && !is_redirected(request)) {
             list_append(&ended, &request->picked);
         }
     }
@@ -101,29 +99,29 @@ static void end_requests_in_hand(ph_core* core, struct path* peer) {
 static void obey_policy(ph_core* core, struct delivery* delivery, const struct frame* error) {
     ph_error code = error->performative;
     if (code == PH_FORBIDDEN && delivery == delivery->path->ping && (delivery->flags & PART) == 0) {
-        end_requests_in_hand(core, delivery->path);
+        end_accepted_requests(core, delivery->path);
     } else if (code == PH_UNAUTHORISED && (error->flags & UNREACHABLE) != 0) {
         code = PH_FORBIDDEN; /* this agent's tenant no longer accepts the caller */
     }
     if ((delivery->flags & PACKED) != 0 && (code == PH_UNAUTHORISED || code == REDIRECT)) {
         size_t bytes = 0;
-        const uint8_t* const struck = tlv_find(error->data, error->bytes, TLV_STRUCK, &bytes);
-        if (struck == NULL) {
-            pack_send_singly(core, delivery, error);
+        const uint8_t* const rejected = tlv_find(error->data, error->bytes, TLV_REJECTED, &bytes);
+        if (rejected == NULL) {
+            batch_send_singly(core, delivery, error);
         } else {
-            pack_remove_struck(core, delivery, struck, bytes);
+            batch_remove_rejected(core, delivery, rejected, bytes);
         }
         return;
     }
-    if (code == REDIRECT && (delivery->role == AN_ANSWER || delivery->role == A_PART)) {
-        divert_answer(core, delivery);
+    if (code == REDIRECT && (delivery->role == ROLE_REPLY || delivery->role == ROLE_REPLY_PART)) {
+        divert_reply(core, delivery);
         code = PH_UNAUTHORISED;
     }
     if (code == REDIRECT) {
         follow(core, delivery);
         return;
     }
-    if (attempt_of(error) == 0 || has_reported_fragments(delivery)) { /* so some have passed */
+    if (attempt_of(error) == 0 || has_acked_fragments(delivery)) { /* so some have passed */
         release_fragments(core, delivery, is_direct(delivery) ? &delivery->path->id : NULL);
     }
     delivery_fail(core, delivery, code);
@@ -146,7 +144,7 @@ static void begin_again(ph_core* core, struct delivery* delivery, const struct f
     delivery_resend(core, delivery, true);
     const unsigned before = delivery->fragments.bytes;
     delivery->fragments.bytes = each;
-    if (!delivery_divide(core, delivery)) {
+    if (!delivery_fragment(core, delivery)) {
         delivery->fragments.bytes = before;
     }
     /* The router may hold the first fragment until it knows where the headers begin. */
@@ -164,7 +162,7 @@ bool verdicts_error(ph_core* core, struct delivery* delivery, const struct frame
         return false;
     }
     if ((code == REDIRECT && (is_redirected(delivery) || is_probe(delivery))) ||
-        (has_tlv(error, TLV_STRUCK) && (delivery->flags & PACKED) == 0) ||
+        (has_tlv(error, TLV_REJECTED) && (delivery->flags & PACKED) == 0) ||
         !close_copy(delivery, error)) {
         return true;
     }

@@ -67,7 +67,7 @@ bool budget_defers_costly(ph_core* core) {
 void budget_refused(ph_core* core) {
     struct feed_budget* const budget = &core->feeds.budget;
     advance(budget, core->now);
-    if (core->now >= budget->refused_at + kPeriod + core->registration.pace.round_trip) {
+    if (core->now >= budget->refused_at + kPeriod + core->registration.schedule.rtt) {
         const uint64_t used = max_u64(budget->used, budget->used_before);
         budget->allowance =
             max_u64(1, min_u64(used, is_rate_limited(core) ? budget->allowance : NEVER) * 7 / 10);
@@ -85,20 +85,19 @@ bool budget_take_poll(ph_core* core, bool is_long_silent) {
                  core->now);
 }
 
-void budget_status_answered(ph_core* core, uint64_t delay) {
+void budget_status_responded(ph_core* core, uint64_t delay) {
     struct feed_budget* const budget = &core->feeds.budget;
     budget->polls_paid_until -= min_u64(budget->polls_paid_until, kPollCost);
     budget->status_delay = min_u64(delay, kDelayMax);
     budget->status_delay_at = core->now;
 }
 
-void budget_query_answered(ph_core* core, uint64_t round_trip) {
+void budget_query_responded(ph_core* core, uint64_t rtt) {
     struct feed_budget* const budget = &core->feeds.budget;
-    if (budget->least_query_time == 0 || round_trip < budget->least_query_time ||
+    if (budget->least_query_time == 0 || rtt < budget->least_query_time ||
         budget->router != core->registration.joined) {
-        budget->least_query_time =
-            max_u64(1, min_u64(round_trip, core->registration.pace.round_trip));
+        budget->least_query_time = max_u64(1, min_u64(rtt, core->registration.schedule.rtt));
         budget->router = core->registration.joined;
     }
-    budget->query_delay = round_trip - min_u64(round_trip, budget->least_query_time);
+    budget->query_delay = rtt - min_u64(rtt, budget->least_query_time);
 }

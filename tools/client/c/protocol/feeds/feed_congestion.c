@@ -27,8 +27,8 @@ void congestion_count_round(ph_core* core,
     for (size_t i = 0; i < count; ++i) {
         lost += frames_between(feed, gaps[i].from, min_u64(gaps[i].until, member->repaired));
     }
-    lost = (unsigned)min_u64(lost, member->repeats);
-    pacer_arrived(core, &feed->paced, member->repeats - lost, member->repeats - lost);
+    lost = (unsigned)min_u64(lost, member->retransmits);
+    pacer_arrived(core, &feed->paced, member->retransmits - lost, member->retransmits - lost);
     if (lost != 0 && !is_flooded(core, feed, member) && loss_counts(core, feed)) {
         pacer_lost(core, &feed->paced, lost, lost, member->repaired_at);
     }

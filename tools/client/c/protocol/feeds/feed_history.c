@@ -8,19 +8,19 @@
 
 enum {
     BUNDLE_BYTES = 64 << 10,
-    KEPT_MAX = 1 << 20, /* of frames that all members have; a newcomer may need them */
-    KEPT_FOR_LAGGARDS_MAX = 16 << 20,
-    ALL_KEPT_MAX = 64 << 20,
+    RETAINED_MAX = 1 << 20, /* of frames that all members have; a newcomer may need them */
+    RETAINED_FOR_LAGGARDS_MAX = 16 << 20,
+    ALL_RETAINED_MAX = 64 << 20,
     DIVISIONS_MAX = 7, /* beyond the first one of a message; routers take no more */
 };
 
 static const uint64_t kKeep = 5000 * MS, kKeepForLaggards = 7000 * MS;
-static const uint64_t kDivision = 200 * MS; /* errors may come so late after their frames */
+static const uint64_t kRefragmentation = 200 * MS; /* errors may come so late after their frames */
 
-static void count_kept(ph_core* core, struct feed* feed, size_t added, size_t removed) {
-    assert(removed <= feed->kept && feed->kept <= core->feeds.kept);
-    feed->kept = feed->kept + added - removed;
-    core->feeds.kept = core->feeds.kept + added - removed;
+static void count_retained(ph_core* core, struct feed* feed, size_t added, size_t removed) {
+    assert(removed <= feed->retained && feed->retained <= core->feeds.retained);
+    feed->retained = feed->retained + added - removed;
+    core->feeds.retained = core->feeds.retained + added - removed;
 }
 
 static struct bundle* add_bundle(ph_core* core, struct feed* feed, size_t bytes, bool is_alone) {
@@ -33,7 +33,7 @@ static struct bundle* add_bundle(ph_core* core, struct feed* feed, size_t bytes,
     }
     *bundle = (struct bundle){.offset = last != NULL ? last->offset + sizeof *last + last->size : 0,
                               .size = size};
-    count_kept(core, feed, sizeof *bundle + size, 0);
+    count_retained(core, feed, sizeof *bundle + size, 0);
     *(last != NULL ? &last->next : &feed->oldest) = bundle;
     feed->newest = bundle;
     if (feed->queued == 0) {
@@ -54,7 +54,7 @@ bool history_add(ph_core* core, struct feed* feed, const struct outgoing* messag
         bundle->long_bytes != 0 || bundle->conversation != conversation ||
         bundle->priority != message->priority) {
         /* Spare room would be wasted if each context has a single message. */
-        const bool is_alone = is_long || (is_new_trace && !feed->repeats_trace);
+        const bool is_alone = is_long || (is_new_trace && !feed->has_same_trace);
         if ((bundle = add_bundle(core, feed, 2 + bytes, is_alone)) == NULL) {
             return false;
         }
@@ -66,7 +66,7 @@ bool history_add(ph_core* core, struct feed* feed, const struct outgoing* messag
     uint8_t* const at = write16(bundle->data + bundle->used, is_long ? 0 : (uint16_t)bytes);
     write_bytes(at, message->data, bytes);
     bundle->used += 2 + bytes;
-    feed->repeats_trace = !is_new_trace;
+    feed->has_same_trace = !is_new_trace;
     ++feed->messages;
     feed->queued += 2 + bytes;
     core->feeds.queued += 2 + bytes;
@@ -144,20 +144,20 @@ static size_t payload_room(const struct feed* feed, size_t tlv_bytes) {
            padded(tlv_bytes + 2 + PACING_BYTES);
 }
 
-size_t history_pack_room(const struct feed* feed) {
+size_t history_batch_room(const struct feed* feed) {
     return payload_room(feed, 2 + strlen(feed->to.capability));
 }
 
 /* Takes the records that share a frame. False: fewer than two do. */
-static bool cut_pack(const struct feed* feed,
-                     struct cursor* cursor,
-                     uint64_t until,
-                     struct frame* frame) {
+static bool cut_batch(const struct feed* feed,
+                      struct cursor* cursor,
+                      uint64_t until,
+                      struct frame* frame) {
     const size_t room = payload_room(feed, frame->tlv_bytes);
     struct cursor end = *cursor;
     size_t bytes = 0;
     while (end.bundle == cursor->bundle && end.at < end.bundle->used && end.position < until &&
-           (*record_at(&end) & (STRUCK | SUSPECT)) == 0 && bytes + 2 + length_at(&end) <= room) {
+           (*record_at(&end) & (REJECTED | SUSPECT)) == 0 && bytes + 2 + length_at(&end) <= room) {
         bytes += 2 + length_at(&end);
         pass_message(&end);
     }
@@ -179,7 +179,7 @@ static void cut_fragment(const struct feed* feed,
                          uint8_t* tlvs) {
     const size_t added = 2 + FRAGMENT_BYTES + 2 + PIECE_BYTES, total = frame->bytes;
     size_t each = payload_room(feed, frame->tlv_bytes + added);
-    for (unsigned i = 0; i < cursor->bundle->divisions; ++i) {
+    for (unsigned i = 0; i < cursor->bundle->refragmentations; ++i) {
         each = (total - 1) / ((total + each - 1) / each);
     }
     const size_t index = offset_at(cursor->position) / each, first = index * each;
@@ -205,7 +205,7 @@ static struct frame frame_at(const struct feed* feed,
                           .number = message_id_at(feed, cursor->position),
                           .flags = EXTENDED | PART,
                           .type = TYPE_MESSAGE,
-                          .addressing = member != NULL ? TO_AGENT : TO_ALL,
+                          .addressing = member != NULL ? TO_AGENT : TO_PUBSUB,
                           .priority = cursor->bundle->priority,
                           .tlvs = tlvs,
                           .tlv_bytes = write_name(&feed->to, tlvs)};
@@ -224,7 +224,7 @@ void history_void(ph_core* core, struct feed* feed, struct cursor* cursor, const
 
 /* Without memory the frame is lost, and repeated later. */
 void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const struct cut* cut) {
-    if (cut->member != NULL && (*record_at(cursor) & STRUCK) != 0) {
+    if (cut->member != NULL && (*record_at(cursor) & REJECTED) != 0) {
         history_void(core, feed, cursor, cut->member);
         return;
     }
@@ -236,12 +236,12 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
     frame.bytes = length_at(cursor);
     if (header_length(core, frame.tlv_bytes) + frame.bytes > cut->whole) {
         cut_fragment(feed, cursor, &frame, tlvs);
-    } else if (!cut->packs || !cut_pack(feed, cursor, cut->until, &frame)) {
+    } else if (!cut->use_batches || !cut_batch(feed, cursor, cut->until, &frame)) {
         pass_message(cursor);
     }
     if (cut->member != NULL) {
         frame.flags |=
-            (frame.flags & PACKED) != 0 ? 0 : WANT_ERROR | (cut->flags == 0 ? REPEATS_ONE : 0);
+            (frame.flags & PACKED) != 0 ? 0 : WANT_ERROR | (cut->flags == 0 ? IS_RETRANSMIT : 0);
         frame.addressing |= cut->via_all ? 0 : TO_PROVIDER;
     } else if (cursor == &feed->unsent &&
                header_length(core, frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <=
@@ -254,22 +254,22 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
     output_frame(core, &frame);
 }
 
-bool history_is_divided(const ph_core* core, const struct feed* feed, uint64_t position) {
+bool history_is_fragmented(const ph_core* core, const struct feed* feed, uint64_t position) {
     const struct cursor cursor = history_seek(feed, position);
     const size_t tlv_bytes =
         2 + strlen(feed->to.capability) + trace_tlv_bytes(&cursor.bundle->trace);
     return header_length(core, tlv_bytes) + length_at(&cursor) > feed->size;
 }
 
-void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position) {
+void history_refragment(ph_core* core, struct feed* feed, uint64_t position) {
     struct cursor cursor = history_seek(feed, position);
     struct bundle* const bundle = cursor.bundle;
-    if (bundle->divisions < DIVISIONS_MAX &&
-        (bundle->divisions == 0 || core->now >= bundle->divided_at + kDivision)) {
-        ++bundle->divisions;
-        bundle->divided_at = core->now;
+    if (bundle->refragmentations < DIVISIONS_MAX &&
+        (bundle->refragmentations == 0 || core->now >= bundle->fragmented_at + kRefragmentation)) {
+        ++bundle->refragmentations;
+        bundle->fragmented_at = core->now;
         cursor.position = position_of(number_at(position));
-        history_cut(core, feed, &cursor, &(struct cut){.whole = feed->size, .flags = WANTS_REPORT});
+        history_cut(core, feed, &cursor, &(struct cut){.whole = feed->size, .flags = WANTS_ACK});
     }
 }
 
@@ -299,7 +299,7 @@ bool history_send(ph_core* core, struct feed* feed, const struct cut* cut) {
     }
     const struct cursor start = feed->unsent;
     *sent_frame(feed, feed->frames++) = (struct sent){.start = start, .at = core->now};
-    count_kept(core, feed, sizeof(struct sent), 0);
+    count_retained(core, feed, sizeof(struct sent), 0);
     history_cut(core, feed, &feed->unsent, cut);
     const size_t end =
         feed->unsent.bundle == start.bundle ? bytes_before(&feed->unsent) : start.bundle->used;
@@ -328,8 +328,8 @@ static size_t bytes_from(const struct feed* feed, uint64_t frame) {
 /* A feed takes no more than it leaves free, so that a further one finds room. */
 bool history_has_room(const ph_core* core, const struct feed* feed, uint64_t frame) {
     const size_t bytes = bytes_from(feed, frame);
-    return bytes < KEPT_FOR_LAGGARDS_MAX &&
-           core->feeds.reserved - feed->reserved + 2 * bytes < ALL_KEPT_MAX;
+    return bytes < RETAINED_FOR_LAGGARDS_MAX &&
+           core->feeds.reserved - feed->reserved + 2 * bytes < ALL_RETAINED_MAX;
 }
 
 void history_reserve(ph_core* core, struct feed* feed) {
@@ -345,7 +345,7 @@ static void free_bundles(ph_core* core, struct feed* feed, const struct bundle* 
     while (feed->oldest != needed) {
         struct bundle* const bundle = feed->oldest;
         feed->oldest = bundle->next;
-        count_kept(core, feed, 0, sizeof *bundle + bundle->size);
+        count_retained(core, feed, 0, sizeof *bundle + bundle->size);
         free(bundle);
     }
     if (needed == NULL) {
@@ -354,9 +354,9 @@ static void free_bundles(ph_core* core, struct feed* feed, const struct bundle* 
 }
 
 uint64_t history_trim(ph_core* core, struct feed* feed) {
-    const size_t most = feed->has_laggards ? KEPT_FOR_LAGGARDS_MAX : KEPT_MAX;
+    const size_t most = feed->has_laggards ? RETAINED_FOR_LAGGARDS_MAX : RETAINED_MAX;
     const uint64_t keep = !feed->has_laggards                       ? kKeep
-                          : feed->unconfirmed || feed->is_repairing ? PATIENCE_MS * MS
+                          : feed->unconfirmed || feed->is_repairing ? IDLE_TIMEOUT_MS * MS
                                                                     : kKeepForLaggards;
     uint64_t needed = feed->needed;
     if (needed >= feed->first_frame && needed != NEVER &&
@@ -366,12 +366,12 @@ uint64_t history_trim(ph_core* core, struct feed* feed) {
     }
     while (feed->first_frame < min_u64(feed->frames, needed)) {
         const uint64_t sent_at = sent_frame(feed, feed->first_frame)->at;
-        if (core->now < sent_at + keep && feed->kept <= feed->queued + most &&
-            core->feeds.kept <= core->feeds.queued + ALL_KEPT_MAX) {
+        if (core->now < sent_at + keep && feed->retained <= feed->queued + most &&
+            core->feeds.retained <= core->feeds.queued + ALL_RETAINED_MAX) {
             return sent_at + keep + kKeep / 10; /* then many go at once */
         }
         feed->dropped_at = sent_at;
-        count_kept(core, feed, 0, sizeof(struct sent));
+        count_retained(core, feed, 0, sizeof(struct sent));
         if (++feed->first_frame < feed->frames) {
             free_bundles(core, feed, sent_frame(feed, feed->first_frame)->start.bundle);
             continue;
@@ -393,7 +393,7 @@ void history_close(ph_core* core, struct feed* feed) {
          all->keeps_failed && number_at(at.position) < feed->messages;
          pass_message(&at)) {
         struct delivery* const unsent =
-            delivery_new(A_MESSAGE, &feed->to, record_at(&at) + 2, length_at(&at), NULL);
+            delivery_new(ROLE_MESSAGE, &feed->to, record_at(&at) + 2, length_at(&at), NULL);
         if (unsent != NULL) {
             unsent->error = PH_CLOSED;
             list_prepend(&all->failed, &unsent->in_core);
@@ -401,7 +401,7 @@ void history_close(ph_core* core, struct feed* feed) {
     }
     free_bundles(core, feed, NULL);
     free(feed->history);
-    core->feeds.kept -= feed->kept;
+    core->feeds.retained -= feed->retained;
     core->feeds.reserved -= feed->reserved;
     core->feeds.queued -= feed->queued;
 }

@@ -39,7 +39,7 @@ static size_t place_of(const struct feed* feed, const ph_id* id) {
     return low;
 }
 
-struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed) {
+struct member* subscribers_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed) {
     const size_t place = place_of(feed, id);
     if (place < feed->member_count && same_id(&feed->members[place].id, id)) {
         return &feed->members[place];
@@ -65,12 +65,12 @@ struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, b
     return member;
 }
 
-uint64_t audience_refresh(const struct feed* feed) {
+uint64_t subscribers_refresh(const struct feed* feed) {
     return kRefresh * (1 + feed->list_length / PAGE_PROVIDERS);
 }
 
-uint64_t audience_relist_wait(const ph_core* core, const struct feed* feed, uint64_t least) {
-    return max_u64(max_u64(least, audience_refresh(feed)),
+uint64_t subscribers_relist_wait(const ph_core* core, const struct feed* feed, uint64_t least) {
+    return max_u64(max_u64(least, subscribers_refresh(feed)),
                    min_u64(core->feeds.unsettled * kRelistPerFeed, kRelistMax));
 }
 
@@ -82,7 +82,7 @@ static bool may_start_listing(const struct feeds* all) {
 static void resize_window(ph_core* core, const struct query* query) {
     struct feeds* const all = &core->feeds;
     const uint64_t most =
-        min_u64(core->registration.pace.round_trip / MS * LISTINGS_PER_MS, MORE_LISTINGS_MAX);
+        min_u64(core->registration.schedule.rtt / MS * LISTINGS_PER_MS, MORE_LISTINGS_MAX);
     if (query->small) {
         all->more_listings -= (unsigned)min_u64(all->more_listings, 4);
     } else if (!list_is_empty(&all->to_list) && all->more_listings < most) {
@@ -91,7 +91,8 @@ static void resize_window(ph_core* core, const struct query* query) {
 }
 
 static void start_listing(ph_core* core, struct feed* feed) {
-    struct query* const query = query_new(core, FOR_FEED, &feed->to, core->now + PATIENCE_MS * MS);
+    struct query* const query =
+        query_new(core, FOR_FEED, &feed->to, core->now + IDLE_TIMEOUT_MS * MS);
     if (query != NULL) {
         query->flags = WITH_PATTERNS;
         query->feed_id = feed->id;
@@ -108,7 +109,7 @@ static void start_listing(ph_core* core, struct feed* feed) {
     feed->dense = 0;
 }
 
-void audience_list(ph_core* core, struct feed* feed, uint64_t age) {
+void subscribers_list(ph_core* core, struct feed* feed, uint64_t age) {
     if (feed->listing || (feed->listed_frames != 0 && core->now < feed->listing_at + age)) {
         return;
     }
@@ -120,7 +121,7 @@ void audience_list(ph_core* core, struct feed* feed, uint64_t age) {
     }
 }
 
-void audience_retry_list(ph_core* core, struct feed* feed, uint64_t timeout) {
+void subscribers_retry_list(ph_core* core, struct feed* feed, uint64_t timeout) {
     if (feed->was_list_retried || is_listed(&feed->to_list) ||
         core->now < feed->listing_at + timeout) {
         return;
@@ -133,7 +134,7 @@ void audience_retry_list(ph_core* core, struct feed* feed, uint64_t timeout) {
     }
 }
 
-void audience_list_waiting(ph_core* core) {
+void subscribers_list_waiting(ph_core* core) {
     struct feeds* const all = &core->feeds;
     while (may_start_listing(all) && !list_is_empty(&all->to_list)) {
         struct feed* const feed = CONTAINER_OF(list_take(&all->to_list), struct feed, to_list);
@@ -146,7 +147,7 @@ static struct feed* feed_of_query(const ph_core* core, const struct query* query
     return feed_of(core, (uint64_t)query->feed_id << NUMBER_BITS);
 }
 
-ph_error audience_take_page(ph_core* core, struct query* query, const struct frame* reply) {
+ph_error subscribers_take_page(ph_core* core, struct query* query, const struct frame* reply) {
     if (query->count >= PROVIDERS_MAX) {
         return PH_TOO_LARGE;
     }
@@ -172,13 +173,13 @@ ph_error audience_take_page(ph_core* core, struct query* query, const struct fra
     }
     const struct feed* const feed = feed_of_query(core, query);
     if (feed != NULL && query_message_id(query) == 0) {
-        budget_query_answered(core, core->now - feed->listing_at);
+        budget_query_responded(core, core->now - feed->listing_at);
     }
     if (feed != NULL && feed->unsettled) {
         ++core->deliveries.progress;
     }
     core->feeds.page_at = core->now;
-    query->deadline = core->now + PATIENCE_MS * MS;
+    query->deadline = core->now + IDLE_TIMEOUT_MS * MS;
     return PH_OK;
 }
 
@@ -227,7 +228,7 @@ static bool take_subscriber(ph_core* core, struct feed* feed, const struct subsc
         feed->watch_until = extended && !is_notified ? feed->sent_at + kWatch : feed->watch_until;
         return true;
     }
-    struct member* const member = audience_get(core, feed, &one->id, available);
+    struct member* const member = subscribers_get(core, feed, &one->id, available);
     if (member == NULL) {
         return !available;
     }
@@ -279,7 +280,7 @@ static void note_coverage(struct feed* feed, bool unsettled, uint64_t now) {
     feed->covered = feed->listing_position;
 }
 
-void audience_listed(ph_core* core, const struct query* query, ph_error error) {
+void subscribers_listed(ph_core* core, const struct query* query, ph_error error) {
     struct feed* const feed = feed_of_query(core, query);
     const uint64_t now = core->now;
     core->feeds.listings -= core->feeds.listings != 0;

@@ -12,7 +12,7 @@ static const uint64_t kUrgentList = 250 * MS, kIdleList = 1000 * MS, kIdleListMa
 
 bool outcome_may_lack_subscribers(const struct feed* feed, uint64_t now) {
     return now < feed->watch_until ||
-           (feed->verified_frames < feed->frames && now < feed->sent_at + PATIENCE_MS * MS);
+           (feed->verified_frames < feed->frames && now < feed->sent_at + IDLE_TIMEOUT_MS * MS);
 }
 
 /* A publisher that stays open finds returning subscribers later. One that closes must look now. */
@@ -32,14 +32,14 @@ static uint64_t next_list_at(const ph_core* core, const struct feed* feed, bool 
         return core->now;
     }
     if (is_urgent) {
-        return feed->listing_at + audience_relist_wait(core, feed, kUrgentList);
+        return feed->listing_at + subscribers_relist_wait(core, feed, kUrgentList);
     }
     if (!feed->unconfirmed && !outcome_may_lack_subscribers(feed, core->now)) {
         return NEVER;
     }
     const uint64_t idle = feed->listing_at - min_u64(feed->listing_at, feed->sent_at);
     const uint64_t interval =
-        max_u64(max_u64(kIdleList, audience_refresh(feed)), min_u64(idle / 8, kIdleListMax));
+        max_u64(max_u64(kIdleList, subscribers_refresh(feed)), min_u64(idle / 8, kIdleListMax));
     return max_u64(feed->sent_at + LAZY_MS * MS,
                    feed->listed_frames != 0 ? feed->listing_at + interval : 0);
 }
@@ -59,7 +59,7 @@ bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, ui
     const uint64_t list_at =
         next_list_at(core, feed, (waits && awaited.overdue) || core->now < closing_until);
     if (core->now >= list_at) {
-        audience_list(core, feed, 0);
+        subscribers_list(core, feed, 0);
     }
     *next = min_u64(*next, feed->listing ? NEVER : max_u64(list_at, core->now + MS));
     *next = min_u64(*next, waits ? until : NEVER);

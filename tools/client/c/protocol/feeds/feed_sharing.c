@@ -48,7 +48,7 @@ bool sharing_covers(const ph_core* core,
                     uint64_t position) {
     const struct sent* const frame = frame_with(feed, position);
     /* A status follows the retransmissions that were sent before it. */
-    if (frame == NULL || frame->is_unshareable || frame->shared_at <= member->answered_at) {
+    if (frame == NULL || frame->is_unshareable || frame->shared_at <= member->responded_at) {
         return false;
     }
     const uint64_t backoff = (QUIET_MS * MS << frame->shared_rounds) / 2 - QUIET_MS * MS / 2;
@@ -71,8 +71,8 @@ bool sharing_holds_back(const ph_core* core, const struct feed* feed) {
 
 /* A round has failed if the status right behind it has arrived. Congestion tends to drop both. */
 static void count_failed_round(struct sent* frame, const struct member* member) {
-    if (frame->shared_at != 0 && member->answered_at >= frame->shared_at &&
-        member->answered_at < frame->shared_at + kBehind) {
+    if (frame->shared_at != 0 && member->responded_at >= frame->shared_at &&
+        member->responded_at < frame->shared_at + kBehind) {
         frame->shared_at = 0;
         frame->is_unshareable |= ++frame->failed_rounds >= FAILED_ROUNDS_MAX;
     }
@@ -81,9 +81,9 @@ static void count_failed_round(struct sent* frame, const struct member* member) 
 /* Only a list that is newer than the frame shows that no basic subscriber has got it. Returns when
  * to look again, or 0 if the router does not respond. */
 static uint64_t await_list(ph_core* core, struct feed* feed, const struct member* member) {
-    audience_list(core, feed, 0);
+    subscribers_list(core, feed, 0);
     if (pacer_covers(core, &feed->paced)) {
-        audience_retry_list(core, feed, response_time(core, feed, member));
+        subscribers_retry_list(core, feed, response_time(core, feed, member));
     }
     if (core->now >= max_u64(feed->listing_at, core->feeds.page_at) + kListWait) {
         return 0;
@@ -130,7 +130,7 @@ uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member)
     } else if (survey.sampled - survey.have >= quorum && member->next >= member->gathered &&
                (feed->queued == 0 || congested)) {
         member->gathered = feed->unsent.position;
-        return core->now + kGather + spread_of(audience_size(feed));
+        return core->now + kGather + spread_of(subscriber_count(feed));
     }
     return 0;
 }

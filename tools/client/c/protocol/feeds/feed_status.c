@@ -24,13 +24,13 @@ static uint64_t status_time(ph_core* core,
         case STATUS_AFTER_SUSPECT:
             return now + ROUND_WAIT_MS * MS;
         case STATUS_ENDS_PACED:
-            return member->repaired_at + (uint64_t)pacer_round_trip(core);
+            return member->repaired_at + (uint64_t)pacer_rtt(core);
         case STATUS_RETRY_OF_ROUND:
             break;
     }
     /* A long round may overflow a queue, which then drops the status at its end. */
-    const bool is_at_risk = member->repeats >= FEED_WINDOW_MIN && !is_congested(core);
-    return now + (is_at_risk ? ROUND_WAIT_MS : QUIET_MS) * MS + 2 * member->round_trip +
+    const bool is_at_risk = member->retransmits >= FEED_WINDOW_MIN && !is_congested(core);
+    return now + (is_at_risk ? ROUND_WAIT_MS : QUIET_MS) * MS + 2 * member->rtt +
            queueing_delay(core);
 }
 
@@ -55,8 +55,9 @@ static void send_status(ph_core* core,
     at = write64(write64(write64(at, status[0]), status[1]), status[2]);
     at = write32(at, (uint32_t)status[3]);
     at = write16(at, (uint16_t)size);
-    if (is_crowd(feed)) { /* the frames before the first list could not tell the member so */
-        at = write_pacing(at, 0, audience_size(feed));
+    if (is_large_fan_out(
+            feed)) { /* the frames before the first list could not tell the member so */
+        at = write_pacing(at, 0, subscriber_count(feed));
     }
     const size_t tlv_bytes = (size_t)(at - tlvs);
     const size_t header = header_length(core, tlv_bytes);

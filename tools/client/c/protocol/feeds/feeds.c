@@ -10,7 +10,7 @@ enum { FEEDS_MAX = 4096, UNSETTLED_FEEDS_MAX = 16384 }; /* then the idlest is fo
 
 enum { TOKENS = 32, DENSE_FRAMES = 16 };
 
-static const uint64_t kPackWait = 200;       /* a message that follows this soon waits for others */
+static const uint64_t kBatchWait = 200;      /* a message that follows this soon waits for others */
 static const uint64_t kPause = 10 * MS;      /* ends a burst */
 static const uint64_t kOldList = 5000 * MS;  /* outside of bursts */
 static const uint64_t kPlainList = 250 * MS; /* while nothing is packed */
@@ -103,7 +103,7 @@ static struct feed* new_feed(ph_core* core, const ph_address* to) {
                           .slowest = NEVER,
                           .allowed = FEED_WINDOW_FIRST,
                           .has_laggards = true,
-                          .crowd_window = CROWD_WINDOW_MIN,
+                          .fan_out_window = FAN_OUT_WINDOW_MIN,
                           .window = FEED_WINDOW_FIRST,
                           .size = core->deliveries.datagram_bytes,
                           .raise_at = NEVER};
@@ -150,10 +150,10 @@ bool feeds_are_full(const ph_core* core) {
 }
 
 bool feeds_have_room(const ph_core* core, const ph_address* to) {
-    const struct feed* const feed = addressing_in(to) == TO_ALL ? feed_to(core, &to->id) : NULL;
-    return addressing_in(to) != TO_ALL ||
-           (core->feeds.queued <= ALL_ON_THE_WAY_MAX &&
-            (feed == NULL ? !feeds_are_full(core) : feed->queued <= ON_THE_WAY_MAX));
+    const struct feed* const feed = addressing_in(to) == TO_PUBSUB ? feed_to(core, &to->id) : NULL;
+    return addressing_in(to) != TO_PUBSUB ||
+           (core->feeds.queued <= ALL_UNACKED_BYTES_MAX &&
+            (feed == NULL ? !feeds_are_full(core) : feed->queued <= UNACKED_BYTES_MAX));
 }
 
 void feeds_hurry(ph_core* core, uint64_t now) {
@@ -180,9 +180,9 @@ static bool take_token(struct feed* feed, uint64_t now) {
                           (feed->unheard != 0 && now < feed->unheard_at + UNHEARD_MS * MS);
         feed->tokens = TOKENS;
         feed->tokens_at = now + (slow ? kSlowStep : kPlainStep);
-        if (is_crowd(feed) && feed->pacing == 0) {
-            feed->tokens = CROWD_WINDOW_MIN;
-            feed->tokens_at = now + 2 * spread_of(audience_size(feed));
+        if (is_large_fan_out(feed) && feed->pacing == 0) {
+            feed->tokens = FAN_OUT_WINDOW_MIN;
+            feed->tokens_at = now + 2 * spread_of(subscriber_count(feed));
         }
     }
     if (feed->tokens == 0) {
@@ -195,19 +195,20 @@ static bool take_token(struct feed* feed, uint64_t now) {
 static bool send_next(ph_core* core, struct feed* feed, bool known) {
     const uint64_t pause = core->now - feed->sent_at;
     struct cut cut = {.until = NEVER,
-                      .packs = known && core->now >= feed->packs_at,
+                      .use_batches = known && core->now >= feed->batches_at,
                       .whole = known ? feed->size : core->deliveries.datagram_bytes,
                       .pause_ms = (uint32_t)min_u64(pause / MS, UINT32_MAX)};
     /* A crowd reports at the end of a window, when the router has time to read. */
     ++feed->unmarked;
     const bool ends_window = feed->frames + 1 == feed->limit || feed->unmarked >= feed->window;
-    if (feed->unmarked >= feed->allowed / 4 && (ends_window || !is_crowd(feed)) && feed->has_list) {
-        cut.flags = WANTS_REPORT;
+    if (feed->unmarked >= feed->allowed / 4 && (ends_window || !is_large_fan_out(feed)) &&
+        feed->has_list) {
+        cut.flags = WANTS_ACK;
         feed->unmarked = 0;
     }
     if (feed->paces_new_frames && pacer_covers(core, &feed->paced)) {
         pacer_sent(core, &feed->paced, 1);
-        cut.flags |= core->pacer.turn_left == 0 && !is_crowd(feed) ? WANTS_REPORT : 0;
+        cut.flags |= core->pacer.round_left == 0 && !is_large_fan_out(feed) ? WANTS_ACK : 0;
     }
     cut.flags |= may_exceed_old_limit(feed) || is_rate_limited(core) ? WANT_ERROR : 0;
     feed->run = pause < kPause ? (unsigned)min_u64(feed->run + 1, FEED_BURST) : 1;
@@ -218,8 +219,8 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
 /* Sends what may be sent. Returns when more may be; NEVER: after a message, report or list. */
 static uint64_t send_queued(ph_core* core, struct feed* feed) {
     const uint64_t now = core->now;
-    const bool known = knows_all(feed, now), packs = known && now >= feed->packs_at;
-    const size_t room = history_pack_room(feed);
+    const bool known = knows_all(feed, now), use_batches = known && now >= feed->batches_at;
+    const size_t room = history_batch_room(feed);
     if (feed->queued != 0 && sharing_holds_back(core, feed)) {
         return now + kPause;
     }
@@ -227,9 +228,9 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
         if (feed->frames == TOKENS && feed->listing && !feed->has_list) {
             return NEVER; /* it may have a crowd */
         }
-        if (packs && feed->queued < room && now < feed->sent_at + kPackWait && !feed->hurried &&
-            feed->newest->long_bytes == 0) {
-            return feed->sent_at + kPackWait;
+        if (use_batches && feed->queued < room && now < feed->sent_at + kBatchWait &&
+            !feed->hurried && feed->newest->long_bytes == 0) {
+            return feed->sent_at + kBatchWait;
         }
         if ((!known || feed->pacing == 0) && !take_token(feed, now)) {
             return feed->tokens_at;
@@ -255,9 +256,10 @@ static void after_sending(ph_core* core, struct feed* feed) {
     ++core->deliveries.progress;
     feed->waited = 0;
     if (feed->dense >= DENSE_FRAMES) {
-        audience_list(core, feed, has_only_members(feed) ? audience_refresh(feed) : kPlainList);
+        subscribers_list(
+            core, feed, has_only_members(feed) ? subscribers_refresh(feed) : kPlainList);
     } else if (feed->frames >= feed->listed_frames + 2) {
-        audience_list(core, feed, kOldList);
+        subscribers_list(core, feed, kOldList);
     }
     feed_set_unsettled(core, feed, true);
     const bool eager = feed->run >= FEED_BURST || feed->queued != 0;
@@ -283,14 +285,14 @@ static void serve_feed(ph_core* core, struct feed* feed) {
     const uint64_t now = core->now;
     struct feeds* const all = &core->feeds;
     const uint64_t frames = feed->frames;
-    const bool was_full = feed->queued > ON_THE_WAY_MAX / 2;
-    const bool were_full = all->queued > ALL_ON_THE_WAY_MAX / 2;
+    const bool was_full = feed->queued > UNACKED_BYTES_MAX / 2;
+    const bool were_full = all->queued > ALL_UNACKED_BYTES_MAX / 2;
     if (now >= feed->raise_at) {
         feed->size = core->deliveries.datagram_bytes;
         feed->raise_at = NEVER;
     }
     if (now >= feed->review_at) {
-        audience_review(core, feed);
+        subscribers_review(core, feed);
     }
     const uint64_t send_at = send_queued(core, feed);
     if (feed->frames != frames) {
@@ -299,8 +301,8 @@ static void serve_feed(ph_core* core, struct feed* feed) {
     if (feed->queued != 0 && feed->frames >= feed->limit) {
         feed_review_at(core, feed, now + QUIET_MS * MS);
     }
-    core->deliveries.has_room |= (was_full && feed->queued <= ON_THE_WAY_MAX / 2) ||
-                                 (were_full && all->queued <= ALL_ON_THE_WAY_MAX / 2);
+    core->deliveries.has_room |= (was_full && feed->queued <= UNACKED_BYTES_MAX / 2) ||
+                                 (were_full && all->queued <= ALL_UNACKED_BYTES_MAX / 2);
     const uint64_t next = min_u64(min_u64(send_at, feed->review_at), history_trim(core, feed));
     const bool is_idle = next == NEVER && !feed->unsettled && !feed->unconfirmed &&
                          !feed->listing && feed->queued == 0;
@@ -313,8 +315,8 @@ static void serve_feed(ph_core* core, struct feed* feed) {
     }
 }
 
-void feed_use_turn(ph_core* core, struct feed* feed) {
-    repairs_use_turn(core, feed);
+void feed_use_pacer_round(ph_core* core, struct feed* feed) {
+    repairs_use_pacer_round(core, feed);
     if (feed->queued != 0) {
         serve_feed(core, feed);
     }
@@ -331,7 +333,7 @@ uint64_t feeds_due(ph_core* core) {
         return core->deliveries.paused_until;
     }
 
-    audience_list_waiting(core);
+    subscribers_list_waiting(core);
     for (struct timer* timer; (timer = timers_take(&all->timers, core->now)) != NULL;) {
         serve_feed(core, CONTAINER_OF(timer, struct feed, timer));
     }
@@ -348,7 +350,7 @@ void feeds_end(ph_core* core) {
         send_queued(core, feed);
         delete_feed(core, feed);
     }
-    assert(all->queued == 0 && all->kept == 0 && all->reserved == 0 && all->members == 0 &&
+    assert(all->queued == 0 && all->retained == 0 && all->reserved == 0 && all->members == 0 &&
            all->unsettled == 0);
     free(all->by_capability.buckets);
     free(all->by_id.buckets);

@@ -4,8 +4,9 @@
 
 #include "protocol/state/core.h"
 
-static inline uint8_t* write_pacing(uint8_t* tlv, uint32_t pause_ms, size_t audience) {
-    return write16(write32(begin_tlv(tlv, TLV_PACING, PACING_BYTES), pause_ms), (uint16_t)audience);
+static inline uint8_t* write_pacing(uint8_t* tlv, uint32_t pause_ms, size_t subscribers) {
+    return write16(write32(begin_tlv(tlv, TLV_PACING, PACING_BYTES), pause_ms),
+                   (uint16_t)subscribers);
 }
 
 /* --- feed_table.c --- */
@@ -52,8 +53,8 @@ void budget_refused(ph_core* core);
 bool budget_defers_costly(ph_core* core);
 /* For a status to a member that is silent. Each response pays for another one. */
 bool budget_take_poll(ph_core* core, bool is_long_silent);
-void budget_status_answered(ph_core* core, uint64_t delay);
-void budget_query_answered(ph_core* core, uint64_t round_trip);
+void budget_status_responded(ph_core* core, uint64_t delay);
+void budget_query_responded(ph_core* core, uint64_t rtt);
 
 /* --- feed_history.c --- */
 /* How the next frame is made. */
@@ -61,7 +62,7 @@ struct cut {
     const ph_id* member; /* that it is repeated for; NULL: it goes to all */
     bool via_all;        /* that repetition goes to the capability */
     uint64_t until;      /* a pack ends before this position */
-    bool packs;
+    bool use_batches;
     unsigned whole; /* the longest datagram of a message that is not divided */
     uint16_t flags;
     uint32_t pause_ms; /* since the frame before */
@@ -69,7 +70,7 @@ struct cut {
 
 /* False: no memory. */
 bool history_add(ph_core* core, struct feed* feed, const struct outgoing* message);
-size_t history_pack_room(const struct feed* feed);
+size_t history_batch_room(const struct feed* feed);
 /* Sends the next frame to all. False: no memory. */
 bool history_send(ph_core* core, struct feed* feed, const struct cut* cut);
 /* Sends one frame, and moves the cursor behind it. */
@@ -83,10 +84,10 @@ uint64_t history_frame_since(const struct feed* feed, uint64_t time);
 /* The position must lie from the floor on, and before the unsent messages. */
 struct cursor history_seek(const struct feed* feed, uint64_t position);
 /* Whether the message there is too long for a frame. */
-bool history_is_divided(const ph_core* core, const struct feed* feed, uint64_t position);
+bool history_is_fragmented(const ph_core* core, const struct feed* feed, uint64_t position);
 /* A router must search that message from its start. The first fragment of a new count makes all
  * providers begin anew, and they ask for the rest. */
-void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position);
+void history_refragment(ph_core* core, struct feed* feed, uint64_t position);
 /* Marks the message there; SUSPECT also the rest of its frame. */
 void history_mark(const struct feed* feed, uint64_t position, uint8_t mark);
 /* Whether the history can grow while it keeps this frame. */
@@ -126,37 +127,37 @@ void status_ask(ph_core* core, const struct feed* feed, const struct member* mem
 /* The last status of a feed. */
 void status_end(ph_core* core, const struct feed* feed, const struct member* member);
 
-/* --- feed_pace.c --- */
+/* --- feed_pacing.c --- */
 /* Finds how far the feed may go, and passes members. Returns when to do it again. */
-uint64_t feed_review_pace(ph_core* core, struct feed* feed);
+uint64_t feed_review_pacing(ph_core* core, struct feed* feed);
 /* These two change the member's window. */
 void member_confirms(struct member* member, uint64_t frames);
 void member_loses(const struct feed* feed, struct member* member);
 
-/* --- feed_audience.c --- */
+/* --- feed_subscribers.c --- */
 /* Asks members, leaves some behind, and reviews the pace. */
-void audience_review(ph_core* core, struct feed* feed);
+void subscribers_review(ph_core* core, struct feed* feed);
 
 /* --- feed_list.c --- */
 struct query;
 /* Finds a member, or adds it as an unheard one. NULL: there is no room. */
-struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed);
+struct member* subscribers_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed);
 /* Starts a query, unless one runs or has begun within `age`. It waits if many are open. */
-void audience_list(ph_core* core, struct feed* feed, uint64_t age);
-void audience_list_waiting(ph_core* core);
+void subscribers_list(ph_core* core, struct feed* feed, uint64_t age);
+void subscribers_list_waiting(ph_core* core);
 /* Repairs wait for the open query, so it is sent once more if it is older than the timeout. */
-void audience_retry_list(ph_core* core, struct feed* feed, uint64_t timeout);
-ph_error audience_take_page(ph_core* core, struct query* query, const struct frame* reply);
+void subscribers_retry_list(ph_core* core, struct feed* feed, uint64_t timeout);
+ph_error subscribers_take_page(ph_core* core, struct query* query, const struct frame* reply);
 /* The query has ended. */
-void audience_listed(ph_core* core, const struct query* query, ph_error error);
+void subscribers_listed(ph_core* core, const struct query* query, ph_error error);
 /* The time between two queries during a burst. */
-uint64_t audience_refresh(const struct feed* feed);
+uint64_t subscribers_refresh(const struct feed* feed);
 /* The same while a subscriber is silent. It grows with the number of feeds that may be waiting. */
-uint64_t audience_relist_wait(const ph_core* core, const struct feed* feed, uint64_t least);
+uint64_t subscribers_relist_wait(const ph_core* core, const struct feed* feed, uint64_t least);
 
 /* An earlier client that has joined since the last query would get a pack that it cannot read. */
 static inline bool knows_all(const struct feed* feed, uint64_t now) {
-    return has_only_members(feed) && now < feed->listed_at + 3 * audience_refresh(feed);
+    return has_only_members(feed) && now < feed->listed_at + 3 * subscribers_refresh(feed);
 }
 
 /* --- feed_outcome.c --- */
@@ -200,7 +201,7 @@ static inline bool is_flooded(const ph_core* core,
                               const struct feed* feed,
                               const struct member* member) {
     return (member->standing != KEEPS_UP || member->lead != 0) &&
-           core->now < feed->sent_at + ROUND_TRIP_MAX_MS * MS;
+           core->now < feed->sent_at + RTT_MAX_MS * MS;
 }
 
 /* For the gaps of any report. */
@@ -218,12 +219,12 @@ void congestion_count_round(ph_core* core,
 /* Repairs the gap that has waited. Returns when to call it next. */
 uint64_t repairs_due(ph_core* core, struct feed* feed, struct member* member);
 /* Repairs the gaps that have waited for the pacer, for the members in turn. */
-void repairs_use_turn(ph_core* core, struct feed* feed);
-void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at);
+void repairs_use_pacer_round(ph_core* core, struct feed* feed);
+void repairs_take_ack(ph_core* core, const struct frame* frame, uint64_t came_at);
 /* Takes a router's error, if it is about a feed. */
 void repairs_error(ph_core* core, const struct frame* error);
 
-/* --- subscription_shares.c --- */
+/* --- subscription_quotas.c --- */
 /* Counts a new subscription for its sender. False: no memory. */
 bool publisher_join(ph_core* core, struct subscription* subscription, const ph_id* id);
 void publisher_leave(ph_core* core, struct subscription* subscription);
@@ -272,7 +273,7 @@ bool feeds_have_room(const ph_core* core, const ph_address* to);
 /* Asks the providers now, since the program waits until they have all messages. */
 void feeds_hurry(ph_core* core, uint64_t now);
 /* The pacer lets it send: first repairs, then new frames. */
-void feed_use_turn(ph_core* core, struct feed* feed);
+void feed_use_pacer_round(ph_core* core, struct feed* feed);
 uint64_t feeds_due(ph_core* core);
 /* Tells the providers what they will not get, and deletes all feeds and subscriptions. */
 void feeds_end(ph_core* core);

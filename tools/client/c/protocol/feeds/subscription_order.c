@@ -95,7 +95,7 @@ static void hand_over(ph_core* core, struct subscription* subscription, struct b
 }
 
 static void end_partial(ph_core* core, struct subscription* subscription) {
-    share_return(core, subscription->sender, FEED_LONG_BYTES, subscription->partial->bytes);
+    quota_return(core, subscription->sender, FEED_LONG_BYTES, subscription->partial->bytes);
     list_remove(&subscription->by_step);
     subscription->partial = NULL;
 }
@@ -120,7 +120,7 @@ static struct subscription* heaviest_of(const struct link* by_step) {
     for (unsigned i = 0; at != by_step && i < LOOKS_MAX; ++i, at = at->next) {
         struct subscription* const each = CONTAINER_OF(at, struct subscription, by_step);
         heaviest =
-            share_exceeds(each->sender, heaviest->sender, FEED_LONG_BYTES, 1) ? each : heaviest;
+            quota_exceeds(each->sender, heaviest->sender, FEED_LONG_BYTES, 1) ? each : heaviest;
     }
     return heaviest;
 }
@@ -129,10 +129,10 @@ static struct subscription* heaviest_of(const struct link* by_step) {
  * or slow messages would displace each other for ever. */
 static bool find_long_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
     struct subscriptions* const all = &core->subscriptions;
-    while (core->shares.sums.held[FEED_LONG_BYTES] + bytes > LONG_BYTES_MAX) {
+    while (core->quotas.sums.held[FEED_LONG_BYTES] + bytes > LONG_BYTES_MAX) {
         struct subscription* loser = heaviest_of(&all->by_step);
-        core->shares.contended = true;
-        if (!share_exceeds(loser->sender, subscription->sender, FEED_LONG_BYTES, bytes + 1)) {
+        core->quotas.contended = true;
+        if (!quota_exceeds(loser->sender, subscription->sender, FEED_LONG_BYTES, bytes + 1)) {
             loser = CONTAINER_OF(all->by_step.next, struct subscription, by_step);
             if (subscription->was_slow || core->now < loser->step_at + kTrickle) {
                 return false;
@@ -177,7 +177,7 @@ static bool take_messages(ph_core* core,
                           struct subscription* subscription,
                           const struct piece* piece) {
     const struct frame* const frame = &piece->frame;
-    const bool packed = (frame->flags & PACKED) != 0;
+    const bool batched = (frame->flags & PACKED) != 0;
     const unsigned count = (unsigned)(number_at(piece->end) - number_at(subscription->next));
     struct block* const block = block_new(count, frame->bytes);
     if (block == NULL) {
@@ -189,8 +189,8 @@ static bool take_messages(ph_core* core,
         at += 2 + read16(at);
     }
     for (unsigned i = 0; i < count; ++i) {
-        const size_t bytes = packed ? read16(at) : frame->bytes;
-        at += packed ? 2 : 0;
+        const size_t bytes = batched ? read16(at) : frame->bytes;
+        at += batched ? 2 : 0;
         message_in(block, i, frame, at, bytes);
         at += bytes;
     }
@@ -209,7 +209,7 @@ static bool take_fragment(ph_core* core,
         if (subscription->partial == NULL) {
             return false;
         }
-        share_take(core, subscription->sender, FEED_LONG_BYTES, piece->total);
+        quota_take(core, subscription->sender, FEED_LONG_BYTES, piece->total);
     }
     if (!is_listed(&subscription->by_step) ||
         offset * STEPS / piece->total != (offset + piece->frame.bytes) * STEPS / piece->total) {
@@ -378,17 +378,17 @@ void subscription_take(ph_core* core,
     if (piece->end <= subscription->next) {
         return;
     }
-    const bool has_turn = subscription->placed && piece->start <= subscription->next;
-    if (has_turn && piece->total != 0 && subscription->partial == NULL) {
+    const bool is_in_order = subscription->placed && piece->start <= subscription->next;
+    if (is_in_order && piece->total != 0 && subscription->partial == NULL) {
         /* The short last fragment of an earlier division may have passed a narrow path. */
         drop_other_divisions(core, subscription, piece);
     }
-    const bool taken = has_turn && take_piece(core, subscription, piece);
+    const bool taken = is_in_order && take_piece(core, subscription, piece);
     if (!taken) {
         hold(core, subscription, piece);
     }
     subscription_release(core, subscription);
-    subscription->full |= has_turn && !taken;
+    subscription->full |= is_in_order && !taken;
 }
 
 uint8_t* subscription_gaps(const struct subscription* subscription,

@@ -70,36 +70,36 @@ static void note_reordering(const ph_core* core,
 
 /* --- reports --- */
 
-static void report_within(struct subscription* subscription, uint64_t at) {
-    subscription->report_at = min_u64(subscription->report_at, at);
+static void ack_within(struct subscription* subscription, uint64_t at) {
+    subscription->ack_at = min_u64(subscription->ack_at, at);
 }
 
 /* A large audience backs off, or its reminders would displace the repairs at a busy router.
  * So does a subscriber whose heartbeats are lost, since the silence may not be the publisher's. */
 static uint64_t reminder_interval(const ph_core* core, const struct subscription* subscription) {
-    const uint64_t lost_at = core->registration.pace.repeated_at;
-    if (subscription->unanswered >= PROMPT_REMINDERS && lost_at != 0 &&
+    const uint64_t lost_at = core->registration.schedule.retransmitted_at;
+    if (subscription->ignored_reminders >= PROMPT_REMINDERS && lost_at != 0 &&
         core->now < lost_at + kLossyFor) {
         return kReminderMax;
     }
-    const uint64_t most = min_u64(subscription->audience * kReminderPerSubscriber, kReminderMax);
-    return max_u64(kLazy, min_u64(kLazy * subscription->unanswered, most));
+    const uint64_t most = min_u64(subscription->subscribers * kReminderPerSubscriber, kReminderMax);
+    return max_u64(kLazy, min_u64(kLazy * subscription->ignored_reminders, most));
 }
 
-static void report_lazily(ph_core* core, struct subscription* subscription) {
+static void ack_lazily(ph_core* core, struct subscription* subscription) {
     const uint64_t interval = reminder_interval(core, subscription);
-    if (subscription->report_at >
-        core->now + max_u64(2 * interval, spread_of(subscription->audience))) {
-        report_within(subscription, core->now + interval + share_of(core, interval));
+    if (subscription->ack_at >
+        core->now + max_u64(2 * interval, spread_of(subscription->subscribers))) {
+        ack_within(subscription, core->now + interval + share_of(core, interval));
     }
 }
 
 /* A large audience spreads its reports, or they would overflow the sender's socket. */
-static void report_soon(ph_core* core, struct subscription* subscription, uint64_t at) {
+static void ack_soon(ph_core* core, struct subscription* subscription, uint64_t at) {
     const uint64_t spread =
-        subscription->audience != 0 ? spread_of(subscription->audience) : kFirstSpread;
-    if (subscription->report_at > at + spread) {
-        report_within(subscription, at + (spread != 0 ? share_of(core, spread) : 0));
+        subscription->subscribers != 0 ? spread_of(subscription->subscribers) : kFirstSpread;
+    if (subscription->ack_at > at + spread) {
+        ack_within(subscription, at + (spread != 0 ? share_of(core, spread) : 0));
     }
 }
 
@@ -134,7 +134,7 @@ static unsigned room_for_one(ph_core* core, struct publisher* publisher) {
                                  count_bursts(&publisher->feeds, core->now));
 }
 
-static void send_report(ph_core* core, struct subscription* subscription) {
+static void send_ack(ph_core* core, struct subscription* subscription) {
     const struct piece* const first = first_held(subscription);
     const unsigned room = room_for_one(core, subscription->publisher);
     uint8_t tlvs[TLVS_MAX] = {TLV_PROGRESS};
@@ -158,7 +158,7 @@ static void send_report(ph_core* core, struct subscription* subscription) {
                                  .priority = subscription->priority,
                                  .tlvs = tlvs,
                                  .tlv_bytes = (size_t)(at - tlvs)});
-    subscription->report_at = NEVER;
+    subscription->ack_at = NEVER;
     subscription->stamp = subscription->longest = 0;
 }
 
@@ -225,7 +225,7 @@ static struct subscription* new_subscription(ph_core* core,
     }
     subscription->to = to;
     subscription->id = (uint32_t)(frame->number >> NUMBER_BITS);
-    subscription->report_at = NEVER;
+    subscription->ack_at = NEVER;
     list_clear(&subscription->held);
     return subscription;
 }
@@ -274,11 +274,11 @@ static void take_status(ph_core* core, struct subscription* subscription, const 
     }
     subscription->stamp = read32(status + 24);
     subscription->longest = (unsigned)max_u64(subscription->longest, read16(status + 28));
-    subscription->unanswered = 0;
+    subscription->ignored_reminders = 0;
     if (subscription->stamp != 0) { /* else the sender has ended */
         const bool has_gap = subscription->placed && subscription->next < subscription->top;
-        report_within(subscription,
-                      core->now + (has_gap ? reordering_window(core, subscription->publisher) : 0));
+        ack_within(subscription,
+                   core->now + (has_gap ? reordering_window(core, subscription->publisher) : 0));
     }
 }
 
@@ -294,18 +294,18 @@ static void take_frame(ph_core* core,
             (pacing != NULL && read32(pacing) * MS > subscription_age(core, subscription))) {
             place(subscription, piece->start);
         }
-        report_soon(core, subscription, now);
+        ack_soon(core, subscription, now);
     } else if (piece->start > max_u64(subscription->top, subscription->next)) {
         note_frame_loss(core);
-        report_soon(core,
-                    subscription,
-                    now + max_u64(kReordering, reordering_window(core, subscription->publisher)));
+        ack_soon(core,
+                 subscription,
+                 now + max_u64(kReordering, reordering_window(core, subscription->publisher)));
     } else if (pacing != NULL && piece->start < subscription->top) { /* only a first copy has it */
         note_reordering(core, subscription, piece);
     }
-    if ((frame->flags & ATTEMPT_BITS) == WANTS_REPORT) {
+    if ((frame->flags & ATTEMPT_BITS) == WANTS_ACK) {
         note_burst(core, subscription);
-        report_soon(core, subscription, now);
+        ack_soon(core, subscription, now);
     }
     const uint64_t next = subscription->next;
     subscription->top = max_u64(subscription->top, piece->end);
@@ -314,8 +314,9 @@ static void take_frame(ph_core* core,
         subscription->floor = max_u64(subscription->floor, piece->start);
     }
     subscription_take(core, subscription, piece);
-    subscription->unanswered = subscription->next != next ? 0 : subscription->unanswered;
-    report_lazily(core, subscription);
+    subscription->ignored_reminders =
+        subscription->next != next ? 0 : subscription->ignored_reminders;
+    ack_lazily(core, subscription);
 }
 
 /* An agent misses nothing while it does not offer the capability. */
@@ -336,9 +337,8 @@ static void set_timer(ph_core* core, struct subscription* subscription) {
     const uint64_t look_at = subscription->full          ? core->now + kLookForRoom
                              : subscription->untold != 0 ? core->now + kLazy
                                                          : NEVER;
-    timer_set(&core->subscriptions.timers,
-              &subscription->timer,
-              min_u64(subscription->report_at, look_at));
+    timer_set(
+        &core->subscriptions.timers, &subscription->timer, min_u64(subscription->ack_at, look_at));
 }
 
 bool subscriptions_frame(ph_core* core, const struct frame* frame) {
@@ -370,9 +370,9 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame) {
     subscription->is_retained = false;
     subscription->heard_at = core->now;
     subscription->priority = higher_priority(
-        frame->priority, subscription->report_at != NEVER ? subscription->priority : 0);
+        frame->priority, subscription->ack_at != NEVER ? subscription->priority : 0);
     const uint8_t* const pacing = header_tlv(frame, TLV_PACING, PACING_BYTES);
-    subscription->audience = pacing != NULL ? read16(pacing + 4) : subscription->audience;
+    subscription->subscribers = pacing != NULL ? read16(pacing + 4) : subscription->subscribers;
     follow_offers(core, subscription);
     if (status != NULL) {
         take_status(core, subscription, status);
@@ -406,9 +406,9 @@ static void count_reminder(ph_core* core, struct subscription* subscription) {
     const bool is_silent = is_publisher_silent(subscription, subscription->reminded_at);
     subscription->silent_reminders = is_silent ? subscription->silent_reminders + 1 : 0;
     subscription->reminded_at = core->now;
-    if (++subscription->unanswered > REMINDERS_WHILE_ALIVE_MAX ||
-        min_u64(subscription->unanswered, subscription->silent_reminders) > REMINDERS_MAX) {
-        subscription->unanswered = 0;
+    if (++subscription->ignored_reminders > REMINDERS_WHILE_ALIVE_MAX ||
+        min_u64(subscription->ignored_reminders, subscription->silent_reminders) > REMINDERS_MAX) {
+        subscription->ignored_reminders = 0;
         give_up_before(core, subscription, next_message_at(subscription->top));
     }
 }
@@ -418,19 +418,19 @@ static void serve_subscription(ph_core* core, struct subscription* subscription)
     subscription_tell(core, subscription);
     if (subscription->full) {
         subscription_release(core, subscription);
-        report_within(subscription, subscription->full ? NEVER : now);
+        ack_within(subscription, subscription->full ? NEVER : now);
     }
-    if (now >= subscription->report_at) {
+    if (now >= subscription->ack_at) {
         if (now >= subscription->reminded_at + reminder_interval(core, subscription) &&
             !subscription->full && is_waiting(subscription)) {
             count_reminder(core, subscription);
         }
-        send_report(core, subscription);
+        send_ack(core, subscription);
         if (!subscription->full && is_waiting(subscription)) {
-            report_lazily(core, subscription);
-            report_within(subscription,
-                          subscription_next_gap_at(
-                              subscription, now, reordering_window(core, subscription->publisher)));
+            ack_lazily(core, subscription);
+            ack_within(subscription,
+                       subscription_next_gap_at(
+                           subscription, now, reordering_window(core, subscription->publisher)));
         }
     }
     set_timer(core, subscription);
@@ -480,11 +480,11 @@ void subscriptions_end(ph_core* core) {
         give_up_before(core, subscription, next_message_at(subscription->top));
         if (core->now < subscription->heard_at + LEAVE_BEHIND_MS * MS) {
             subscription->left = true;
-            send_report(core, subscription);
+            send_ack(core, subscription);
         }
         delete_subscription(core, subscription);
     }
-    assert(all->stocks[FEED_HELD].used == 0 && core->shares.sums.held[FEED_LONG_BYTES] == 0);
+    assert(all->stocks[FEED_HELD].used == 0 && core->quotas.sums.held[FEED_LONG_BYTES] == 0);
     free(all->publishers.buckets);
     free(all->table.buckets);
     free(all->timers.heap);

@@ -42,10 +42,10 @@ static void give_back(ph_core* core, struct job* job) {
 }
 
 /* Whether the turn can move together with all later ones. */
-static bool can_hand_over(const ph_core* core, const struct job* turn) {
-    const struct order* const order = turn->order;
+static bool can_hand_over(const ph_core* core, const struct job* ordered) {
+    const struct order* const order = ordered->order;
     return core->handover.is_active && order != NULL &&
-           (!order->has_one_way || precedes(order->last_one_way, turn->turn));
+           (!order->has_one_way || precedes(order->last_one_way, ordered->seq));
 }
 
 static bool is_for_capability(ph_core* core, const struct job* job, const char* name) {
@@ -65,10 +65,10 @@ static uint8_t recall(ph_core* core, struct job* job, const struct frame* probe)
         const char* const name = offers_name_of(core, probe);
 
         if (!is_unstarted(core, job) || !is_for_capability(core, job, name) ||
-            (job->is_turn && !can_hand_over(core, job))) {
+            (job->is_ordered && !can_hand_over(core, job))) {
             return NOT_RECALLED;
         }
-        if (!job->is_turn) {
+        if (!job->is_ordered) {
             give_back(core, job);
         } else if (job->order->is_handed_over || handover_has_successor(core, name, &probe->from)) {
             job->order->is_handed_over = true;
@@ -88,7 +88,7 @@ static uint8_t recall(ph_core* core, struct job* job, const struct frame* probe)
 
 /* A turn keeps its ids when it moves, so its job stays to refuse it. */
 static void confirm_recall(ph_core* core, struct job* job) {
-    if (!job->is_turn) {
+    if (!job->is_ordered) {
         job_forget(core, job);
         return;
     }
@@ -119,8 +119,9 @@ void backlog_probed(ph_core* core,
 }
 
 /* Whether an earlier turn has neither started nor been recalled. */
-static bool follows_unstarted_turn(const ph_core* core, const struct job* turn) {
-    for (const struct link* at = turn->order->jobs.next; at != &turn->in_order; at = at->next) {
+static bool follows_unstarted_job(const ph_core* core, const struct job* ordered) {
+    for (const struct link* at = ordered->order->jobs.next; at != &ordered->in_order;
+         at = at->next) {
         const struct job* const job = CONTAINER_OF(at, struct job, in_order);
         if (is_wanted(job, core->now) && (job->stage == JOB_QUEUED || is_unstarted(core, job))) {
             return true;
@@ -135,7 +136,7 @@ void backlog_close(ph_core* core) {
          at = next) {
         struct job* const job = CONTAINER_OF(at, struct job, by_age);
         next = at->next;
-        if (job->stage == JOB_RECALLED && job->order != NULL && follows_unstarted_turn(core, job)) {
+        if (job->stage == JOB_RECALLED && job->order != NULL && follows_unstarted_job(core, job)) {
             job_forget(core, job); /* its caller retries both, in order, once this agent is gone */
             continue;
         }
@@ -144,7 +145,7 @@ void backlog_close(ph_core* core) {
                 RECALLED, job->key.conversation, job->key.number, core->incarnation};
             signal_respond(core, job->caller, job->priority, &response);
         }
-        if (job->stage == JOB_RECALLED && job->is_turn) {
+        if (job->stage == JOB_RECALLED && job->is_ordered) {
             confirm_recall(core, job); /* the later turns must not move without this one */
         }
     }
@@ -189,7 +190,7 @@ static void drop_expired(ph_core* core, struct sender* caller) {
 
 static bool has_news_for(const ph_core* core, const struct sender* caller) {
     const struct caller_queue* const queue = &caller->queue;
-    return !list_is_empty(&caller->unanswered) &&
+    return !list_is_empty(&caller->awaiting_reply) &&
            (max_u64(queue_status(core, caller), NONE_QUEUED) !=
                 max_u64(queue->told_status, NONE_QUEUED) ||
             (queue_flags(core) != queue->told_flags &&
@@ -204,7 +205,7 @@ static void tell_callers(ph_core* core) {
         struct sender* const caller = CONTAINER_OF(at, struct sender, calling);
         if (has_news_for(core, caller) && ++notices <= NOTICES_PER_LOOK) {
             const struct job* const oldest =
-                CONTAINER_OF(caller->unanswered.next, struct job, unanswered);
+                CONTAINER_OF(caller->awaiting_reply.next, struct job, awaiting_reply);
             const struct frame notice = ack_frame_for(core, path_of(caller), oldest->priority);
             output_frame(core, &notice);
         }

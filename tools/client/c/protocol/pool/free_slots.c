@@ -41,7 +41,8 @@ struct path* free_slot_take(const ph_core* core,
         request->route.start == AT_ONCE ||
         (peer->incarnation != 0 && core->now < peer->incarnation_at + kLasts);
     const uint64_t age = core->now - peer->free_slots.announced_at;
-    if (!needs_no_probe || age >= (request->repeat == PH_NEVER ? kLastsWithoutRetries : kLasts)) {
+    if (!needs_no_probe ||
+        age >= (request->retry_policy == PH_NEVER ? kLastsWithoutRetries : kLasts)) {
         return NULL;
     }
     --peer->free_slots.count;

@@ -61,7 +61,7 @@ static bool has_unhandled_messages(const ph_core* core, const struct sender* cal
            caller->queue.counts[FOR_HANDLERS] + running;
 }
 
-static bool blocks_later_turns(const ph_core* core, const struct job* job) {
+static bool blocks_later_seqs(const ph_core* core, const struct job* job) {
     const struct account* const inbox = &core->inbox.account[FOR_HANDLERS];
     if (job->stage == JOB_RECALLED) {
         return core->now < job->deadline;
@@ -86,7 +86,7 @@ bool handover_must_wait(const ph_core* core,
         if (job == until) {
             break;
         }
-        if (blocks_later_turns(core, job)) {
+        if (blocks_later_seqs(core, job)) {
             return true;
         }
     }
@@ -96,7 +96,7 @@ bool handover_must_wait(const ph_core* core,
 ph_error handover_refusal(ph_core* core, const struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     struct order* const order = arrival->order;
-    if (is_answer(frame->performative) || (frame->flags & REPEATED) != 0) {
+    if (is_reply(frame->performative) || (frame->flags & REPEATED) != 0) {
         return PH_OK;
     }
     if (!order->is_handed_over) {
@@ -114,7 +114,7 @@ ph_error handover_refusal(ph_core* core, const struct arrival* arrival) {
     }
     /* An earlier turn that is still on its way may be one that cannot move. */
     if (handover_must_wait(core, arrival->sender, order, NULL) ||
-        (!order->is_handed_over && arrival->turn != order->next)) {
+        (!order->is_handed_over && arrival->seq != order->next)) {
         return OVERLOADED;
     }
     order->is_handed_over = true;

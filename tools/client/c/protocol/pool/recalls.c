@@ -15,7 +15,8 @@ static const uint64_t kTargetLasts = 250 * MS; /* plus one RTO; later the target
 static const uint64_t kLateLasts = 5000 * MS;  /* for so long the tail of a queue moves first */
 
 bool recall_was_tried(const struct delivery* request) {
-    return is_being_recalled(request) || request->mobility.kept_by == request->path->incarnation;
+    return is_being_recalled(request) ||
+           request->mobility.retained_by == request->path->incarnation;
 }
 
 static void send_signal(ph_core* core, const struct delivery* request, enum signal_kind kind) {
@@ -65,7 +66,7 @@ struct delivery* recall_responded(ph_core* core,
                                   struct path* peer,
                                   const struct signal* response,
                                   ph_id* unused_target) {
-    struct delivery* const request = request_in_hand(core, response->number, peer);
+    struct delivery* const request = accepted_request(core, response->number, peer);
     if (request == NULL || request->conversation != response->conversation ||
         !is_being_recalled(request)) {
         return NULL;
@@ -73,7 +74,7 @@ struct delivery* recall_responded(ph_core* core,
     const struct recall recall = *request->mobility.recall;
     delivery_forget_recall(request);
     if (response->kind == NOT_RECALLED || has_parts(request)) {
-        request->mobility.kept_by = peer->incarnation;
+        request->mobility.retained_by = peer->incarnation;
         peer->queue.recalls_late_until = core->now + kLateLasts;
         if (core->now < recall.target_until) {
             *unused_target = recall.target;

@@ -13,7 +13,7 @@ static const uint64_t kReported = 200 * MS;  /* by then a queued request is know
 
 /* A standalone request moves with new ids, so a silent provider could run it again. */
 static bool may_move(const struct delivery* request) {
-    return request->state == IN_HAND && is_for_any(request) && !is_redirected(request) &&
+    return request->state == ACCEPTED && is_for_any(request) && !is_redirected(request) &&
            !has_parts(request) && !recall_was_tried(request) &&
            !(request->is_standalone && request->has_left_silent_provider);
 }
@@ -86,7 +86,7 @@ struct delivery* pool_next_request(const ph_core* core, struct pool* pool) {
     for (struct link *at = pool->requests.next, *next; at != &pool->requests; at = next) {
         struct delivery* const request = CONTAINER_OF(at, struct delivery, mobility.in_pool);
         next = at->next;
-        if (request->state != IN_HAND) {
+        if (request->state != ACCEPTED) {
             continue;
         }
         if (!is_behind_head(request)) {
@@ -101,7 +101,7 @@ struct delivery* pool_next_request(const ph_core* core, struct pool* pool) {
 }
 
 /* After a withdrawal, later turns may be at another provider already. This one then stays. */
-static void recall_turn(ph_core* core, struct delivery* request) {
+static void recall_ordered(ph_core* core, struct delivery* request) {
     const struct sequence* const sequence = request->sequence;
     if (sequence != NULL && may_move(request) && sequence->direct &&
         same_id(&sequence->receiver, &request->path->id)) {
@@ -115,7 +115,7 @@ void pool_accepted(ph_core* core, struct delivery* request) {
     free_slot_note_use(request, request->path);
     enter_pool(core, request, false);
     if ((queue->flags & HANDS_OVER) != 0) {
-        recall_turn(core, request);
+        recall_ordered(core, request);
     }
 }
 
@@ -123,7 +123,7 @@ void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame)
     struct remote_queue* const queue = &peer->queue;
     if ((frame->flags & ~queue->flags & HANDS_OVER) != 0) {
         for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-            recall_turn(core, CONTAINER_OF(at, struct delivery, route.in_path));
+            recall_ordered(core, CONTAINER_OF(at, struct delivery, route.in_path));
         }
     }
     queue->flags = frame->flags & (IS_DRAINING | HANDS_OVER);
@@ -137,7 +137,7 @@ struct pool* pool_take_status(ph_core* core, struct path* peer, const struct fra
     }
     peer->free_slots.count = 0;
     core->moves.backlog_until = max_u64(core->moves.backlog_until, responsive_until(core, peer));
-    struct delivery* const head = request_in_hand(core, frame->number, peer);
+    struct delivery* const head = accepted_request(core, frame->number, peer);
     if (head == NULL) { /* it has ended, or its ACK is lost */
         queue->state = queue->state == QUEUE_EMPTY ? QUEUE_UNKNOWN : queue->state;
         return NULL;

@@ -8,15 +8,15 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    BURST = 4,         /* probes between two pauses */
-    SOLE_MISSES = 8,   /* so many in a row at the request's own provider suggest that it is alone */
-    CROWD_CALLERS = 8, /* if more wait at one provider, each of them probes less often */
-    COUNTED_MAX = 32,  /* requests of a pool; more do not make its caller probe faster */
+    BURST = 4,        /* probes between two pauses */
+    SOLE_MISSES = 8,  /* so many in a row at the request's own provider suggest that it is alone */
+    MANY_CALLERS = 8, /* if more wait at one provider, each of them probes less often */
+    COUNTED_MAX = 32, /* requests of a pool; more do not make its caller probe faster */
     MOVES_PER_PROBE = 32,
-    UNANSWERED_MAX = 4, /* probes in a row; then the capability may have no provider */
+    SILENT_PROBES_MAX = 4, /* probes in a row; then the capability may have no provider */
 };
 
-static const uint64_t kPauseFirst = 12 * MS, kPauseMax = 400 * MS, kCrowdedPauseMax = 5000 * MS;
+static const uint64_t kPauseFirst = 12 * MS, kPauseMax = 400 * MS, kManyCallersPauseMax = 5000 * MS;
 static const uint64_t kPausePerPool = 20 * MS;   /* bounds the probes for many capabilities */
 static const uint64_t kLook = 25 * MS;           /* at a pool that has no queued request */
 static const uint64_t kSparingPause = 1000 * MS; /* half the rate of the pings for one request */
@@ -72,8 +72,8 @@ static void count_miss(ph_core* core, struct pool* pool, uint64_t callers, uint6
     const uint64_t limited_at = core->deliveries.paused_until;
     uint64_t pause = 0;
     pool->probe = 0;
-    if (callers > CROWD_CALLERS) {
-        pause = min_u64(kPauseMax * callers / CROWD_CALLERS, kCrowdedPauseMax);
+    if (callers > MANY_CALLERS) {
+        pause = min_u64(kPauseMax * callers / MANY_CALLERS, kManyCallersPauseMax);
     } else if (pool->holder_misses >= SOLE_MISSES) {
         pause = kPauseMax;
     } else if (++pool->misses % BURST == 0) {
@@ -115,7 +115,7 @@ static void send_probe(ph_core* core, struct pool* pool, const struct delivery* 
 
 static void serve_pool(ph_core* core, struct pool* pool) {
     if (pool->probe != 0) { /* it is lost, or an older provider has it */
-        if (++pool->unanswered >= UNANSWERED_MAX) {
+        if (++pool->silent_probes >= SILENT_PROBES_MAX) {
             last_retries_give_up(core, pool);
         }
         count_miss(core, pool, 0, 0);
@@ -209,7 +209,7 @@ static void probe_responded(ph_core* core, struct path* peer, const struct signa
     if (pool == NULL) {
         return;
     }
-    pool->unanswered = 0;
+    pool->silent_probes = 0;
     struct delivery* const request = pool_next_request(core, pool);
     if (request == NULL) {
         pool->probe = 0;
@@ -222,7 +222,7 @@ static void probe_responded(ph_core* core, struct path* peer, const struct signa
     pool->holder_misses = is_at(request, peer) ? pool->holder_misses + 1 : 0;
     if (!is_better || is_at(request, peer)) {
         const uint64_t callers = is_free ? 0 : response->value;
-        const bool is_contended = callers > (peer->in_hand != 0 ? 1U : 0U) && pool->misses != 0;
+        const bool is_contended = callers > (peer->accepted != 0 ? 1U : 0U) && pool->misses != 0;
         count_miss(
             core, pool, callers, is_contended ? contended_pause(core, pool, request, callers) : 0);
         return;
@@ -246,7 +246,7 @@ void pool_replied(ph_core* core, const struct delivery* request, struct path* pe
     if (pool == NULL || !request->is_standalone || is_redirected(request)) {
         return;
     }
-    if (request->state != IN_HAND) {
+    if (request->state != ACCEPTED) {
         free_slot_note_use(request, peer);
     }
     const bool has_backlog = core->now < pool->backlog_until || !list_is_empty(&pool->last_retries);
@@ -261,7 +261,7 @@ void pool_replied(ph_core* core, const struct delivery* request, struct path* pe
     }
     peer->free_slots.count = 0;
     /* Providers of release 1.3.0 announce nothing, so a probe has to ask. */
-    if (has_backlog && request->state == IN_HAND && peer->queue.state == QUEUE_EMPTY &&
+    if (has_backlog && request->state == ACCEPTED && peer->queue.state == QUEUE_EMPTY &&
         peer->queue.flags == 0 && core->now >= request->mobility.accepted_at + QUEUED_MS * MS) {
         set_hint(pool, request, peer);
         probe_now(core, pool);

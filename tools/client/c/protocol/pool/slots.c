@@ -54,7 +54,7 @@ size_t slots_count_free(ph_core* core) {
     release_dropped(core);
     const size_t slots = limit != SIZE_MAX ? limit : core->slots.count;
     /* A program that has not finished its batch is busy in a handler that does not yield. */
-    return account->loans != 0 ? 0 : slots - min_u64(slots, core->shares.sums.held[HANDLERS]);
+    return account->loans != 0 ? 0 : slots - min_u64(slots, core->quotas.sums.held[HANDLERS]);
 }
 
 /* Only a success clears the failures, so the provider must take a request again after a pause. The
@@ -117,7 +117,7 @@ bool slots_are_open(ph_core* core, const char* capability) {
 
 /* A pattern stands by once any agent offers the name itself, which only the router knows. */
 bool slots_may_announce(const ph_core* core, const struct job* job) {
-    return job != NULL && job->extended && !job->is_turn && job->count.offer != NULL &&
+    return job != NULL && job->extended && !job->is_ordered && job->count.offer != NULL &&
            !job->count.offer->is_pattern && core->inbox.account[FOR_HANDLERS].senders == 0 &&
            is_selectable(core) && core->registration.takes_marks;
 }
@@ -131,11 +131,11 @@ static bool wants_requests(ph_core* core, const struct sender* caller, const str
     const ph_id capability = offers_id_of(core, name);
     return core->now >=
                core->health.paused_until[capability_digest(&capability) % HEALTH_BUCKETS] &&
-           inbox_admits(core, caller, name, 0) && may_answer(core, caller, true);
+           inbox_admits(core, caller, name, 0) && may_reply(core, caller, true);
 }
 
 void slots_renew_promise(ph_core* core) {
-    core->slots.promised_until = core->now + kPromise + 4 * core->registration.pace.round_trip;
+    core->slots.promised_until = core->now + kPromise + 4 * core->registration.schedule.rtt;
 }
 
 void slots_probed(ph_core* core,
@@ -153,7 +153,7 @@ void slots_probed(ph_core* core,
         signal.kind = SLOTS_CLOSED;
     } else if (unused <= slots->promised || inbox_has_others(core, caller) ||
                caller->waiting[FOR_HANDLERS].first != NULL ||
-               !share_admits(core, caller, HANDLERS, 1, core->inbox.handlers_max)) {
+               !quota_admits(core, caller, HANDLERS, 1, core->inbox.handlers_max)) {
         signal.kind = SLOTS_FULL;
     } else {
         signal.kind = SLOT_FREE;

@@ -21,7 +21,7 @@ static void copy_offers(struct offer_list* to, const struct offer_list* from) {
 
 /* Otherwise the pending changes succeed or fail together. */
 static bool has_complete_log(const struct offer_changes* changes) {
-    return changes->logged == changes->made - changes->answered;
+    return changes->logged == changes->made - changes->resolved;
 }
 
 static void keep_latest_changes(struct offer_changes* changes, uint64_t count) {
@@ -35,7 +35,7 @@ static void keep_latest_changes(struct offer_changes* changes, uint64_t count) {
 /* Sets the list to the accepted offers with the pending changes up to `last`. */
 static void replay_changes(const struct offers* offers, uint64_t last, struct offer_list* list) {
     copy_offers(list, &offers->accepted);
-    for (size_t i = 0; i < last - offers->changes.answered; ++i) {
+    for (size_t i = 0; i < last - offers->changes.resolved; ++i) {
         const struct offer_change* const change = &offers->changes.log[i];
         if (change->kind == CHANGE_OFFER) {
             offers_insert(list, &change->offer);
@@ -119,9 +119,9 @@ void changes_select(struct offers* offers) {
     struct offer_changes* const changes = &offers->changes;
     offers->is_sent_registered = false;
     if (changes->are_withheld) {
-        changes->sent = changes->answered;
-    } else if (changes->refused > changes->answered && has_complete_log(changes)) {
-        changes->sent = min_u64(changes->answered + changes->group, changes->refused);
+        changes->sent = changes->resolved;
+    } else if (changes->refused > changes->resolved && has_complete_log(changes)) {
+        changes->sent = min_u64(changes->resolved + changes->group, changes->refused);
     } else {
         changes->sent = changes->made;
     }
@@ -132,16 +132,16 @@ void changes_select(struct offers* offers) {
     }
 }
 
-static void answer_changes(ph_core* core, uint64_t last, ph_error error) {
+static void resolve_changes(ph_core* core, uint64_t last, ph_error error) {
     struct offer_changes* const changes = &core->offers.changes;
-    changes->answered = changes->sent = last;
+    changes->resolved = changes->sent = last;
     keep_latest_changes(changes, changes->made - last);
     const uint64_t ticket = changes->has_tickets ? last : 0;
     core_event(core, &(ph_event){.kind = PH_CHANGED, .error = error, .ticket = ticket});
 }
 
 static void undo_changes(ph_core* core, uint64_t last, ph_error error) {
-    answer_changes(core, last, error);
+    resolve_changes(core, last, error);
     replay_changes(&core->offers, core->offers.changes.made, &core->offers.wanted);
 }
 
@@ -152,17 +152,17 @@ void changes_accepted(ph_core* core) {
     if (changes->sent >= changes->refused) {
         changes->refused = 0;
     }
-    if (changes->sent != changes->answered &&
+    if (changes->sent != changes->resolved &&
         (changes->has_tickets || changes->sent == changes->made)) {
-        changes->group = 2 * (changes->sent - changes->answered);
+        changes->group = 2 * (changes->sent - changes->resolved);
         copy_offers(&offers->accepted, &offers->sent);
-        answer_changes(core, changes->sent, PH_OK);
+        resolve_changes(core, changes->sent, PH_OK);
     }
 }
 
 bool changes_refused(ph_core* core, const struct frame* error, uint64_t now) {
     struct offer_changes* const changes = &core->offers.changes;
-    const uint64_t count = changes->sent - changes->answered;
+    const uint64_t count = changes->sent - changes->resolved;
     if (count != 0 && error->performative == PH_UNAUTHORISED && (error->flags & UNSETTLED) != 0) {
         return true; /* the router has lost the agent between two frames, whatever it offers */
     }
@@ -171,9 +171,9 @@ bool changes_refused(ph_core* core, const struct frame* error, uint64_t now) {
         changes->are_withheld = false;
         return false;
     }
-    const bool is_retry = changes->refused > changes->answered && has_session(&core->registration);
+    const bool is_retry = changes->refused > changes->resolved && has_session(&core->registration);
     /* A series of refusals must not keep the agent from renewing its lease. */
-    changes->are_withheld = !is_retry || now >= core->registration.pace.beat_at;
+    changes->are_withheld = !is_retry || now >= core->registration.schedule.beat_at;
     changes->group = (count + 1) / 2;
     const bool may_concern_agent = error->performative == PH_UNAUTHORISED ||
                                    error->performative == SUPERSEDED ||

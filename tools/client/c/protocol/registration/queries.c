@@ -69,7 +69,7 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
                                 .bytes = page_bytes(query)};
     output_frame(core, &frame);
     query->wait = wait;
-    query->again_at = now + jitter(core, wait) + core->registration.pace.round_trip;
+    query->again_at = now + jitter(core, wait) + core->registration.schedule.rtt;
 }
 
 struct query* query_new(ph_core* core,

@@ -6,15 +6,16 @@
 #include "protocol/registration/registration.h"
 
 static const uint64_t kHeartbeatGap = 3000 * MS;
-static const uint64_t kRegisterGap = 2500 * MS;   /* then a restarted router's lists are settled */
-static const uint64_t kNoticeDelay = 1000 * MS;   /* until all routers list the agent again */
-static const uint64_t kNoticeRepeats = 2250 * MS; /* a router sends its notice several times */
+static const uint64_t kRegisterGap = 2500 * MS; /* then a restarted router's lists are settled */
+static const uint64_t kNoticeDelay = 1000 * MS; /* until all routers list the agent again */
+static const uint64_t kNoticeDuplicates = 2250 * MS; /* a router sends its notice several times */
 
 static void note_outage(ph_core* core, uint64_t now) {
     struct reachability* const state = &core->registration.reachability;
     if (core->offers.wanted.count != 0) {
         state->notify_at = now + kNoticeDelay;
-        state->repeats_until = now + kNoticeRepeats; /* the router may report the same outage */
+        state->duplicates_until =
+            now + kNoticeDuplicates; /* the router may report the same outage */
     }
 }
 
@@ -24,11 +25,11 @@ static uint64_t gap_limit(const struct registration* r,
                           uint8_t asked) {
     if (asked == TYPE_REGISTER && r->returning) {
         /* A router that refuses an agent has deregistered it. */
-        return r->refusal != PH_OK ? 0 : min_u64(kRegisterGap, r->pace.lease);
+        return r->refusal != PH_OK ? 0 : min_u64(kRegisterGap, r->schedule.lease);
     }
     /* A busy router expects long gaps. It sends a notice if it has listed the agent as silent. */
     const bool is_busy = asked == TYPE_HEARTBEAT ? payload_tlv(router_ack, TLV_HEARTBEAT, 4) != NULL
-                                                 : r->pace.told != 0;
+                                                 : r->schedule.told != 0;
     return is_busy ? NEVER : kHeartbeatGap;
 }
 
@@ -66,11 +67,11 @@ void reachability_take_router_ack(ph_core* core,
     struct registration* const r = &core->registration;
     struct reachability* const state = &r->reachability;
     const uint64_t gap =
-        now - min_u64(now, r->pace.renewed_at + r->pace.round_trip) + take_suspended_time(state);
+        now - min_u64(now, r->schedule.renewed_at + r->schedule.rtt) + take_suspended_time(state);
     const bool was_removed = take_removal(state, router_ack, gap);
     /* The router reports an undrain, but cannot know that a failover has ended a drain. */
     const bool drain_has_ended =
-        take_drain(core, router_ack) && asked == TYPE_REGISTER && now >= state->repeats_until;
+        take_drain(core, router_ack) && asked == TYPE_REGISTER && now >= state->duplicates_until;
     if (r->state == PH_NEW) {
         return;
     }
@@ -80,7 +81,7 @@ void reachability_take_router_ack(ph_core* core,
     if (asked == TYPE_HEARTBEAT) {
         const bool is_cut_off = condition_in(router_ack, WELL) == CUT_OFF;
         if (!state->is_cut_off) {
-            state->connected_at = r->pace.renewed_at;
+            state->connected_at = r->schedule.renewed_at;
         } else if (!is_cut_off && now >= state->connected_at + kHeartbeatGap) {
             note_outage(core, now);
         }
@@ -94,7 +95,7 @@ bool reachability_take_notice(ph_core* core, const struct frame* error, uint64_t
         (error->flags & (UNREACHABLE | FINAL | ID_TAKEN)) != UNREACHABLE) {
         return false;
     }
-    if (now >= state->repeats_until) {
+    if (now >= state->duplicates_until) {
         note_outage(core, now);
     }
     return true;

@@ -30,14 +30,15 @@ static bool must_reach_router(const struct registration* r) {
 /* Its router may have restarted and settled while no agent could reach it. */
 static bool is_long_lost(const struct registration* r, uint64_t now) {
     return r->state == PH_LOST && r->refusal == PH_OK &&
-           now >= add_saturating(r->pace.renewed_at, kSettle);
+           now >= add_saturating(r->schedule.renewed_at, kSettle);
 }
 
 static bool may_be_held(const ph_core* core) {
     const struct registration* const r = &core->registration;
     /* An agent without a key gets no cookie, so it cannot tell whether the router is there. */
     return r->asked == TYPE_REGISTER &&
-           (has_key(&core->identity) ? has_cookie(&core->identity) : r->pace.silent < r->routers);
+           (has_key(&core->identity) ? has_cookie(&core->identity)
+                                     : r->schedule.silent < r->routers);
 }
 
 /* Without a key, an agent cannot be sure that another router takes it. */
@@ -62,19 +63,19 @@ static bool may_beat(const struct registration* r) {
 /* Whether another router would serve an agent better than the wait for this one. */
 static bool needs_router(const struct registration* r, uint64_t now) {
     return r->routers > 1 && !may_beat(r) &&
-           (r->state != PH_REGISTERED || !pace_is_idle(&r->pace, now));
+           (r->state != PH_REGISTERED || !schedule_is_idle(&r->schedule, now));
 }
 
 /* A longer wait does not keep the agent from its other routers for long. */
 static unsigned tries_max(const ph_core* core) {
     const struct registration* const r = &core->registration;
-    if (r->on_trial) {
+    if (r->is_checking) {
         return r->asked == TYPE_HELLO ? 1 : TRIES;
     }
     if (may_be_held(core)) {
-        return pace_held_tries(core);
+        return schedule_held_tries(core);
     }
-    return r->pace.silent < r->routers || r->asked == TYPE_DEREGISTER ? TRIES : TRIES / 2;
+    return r->schedule.silent < r->routers || r->asked == TYPE_DEREGISTER ? TRIES : TRIES / 2;
 }
 
 static void changed(ph_core* core, ph_state state, ph_error error) {
@@ -87,7 +88,7 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
     if (state >= PH_REFUSED) {
         r->asked = 0;
         r->retry_after.waits = false;
-        r->next_at = r->pace.busy_at = NEVER;
+        r->next_at = r->schedule.busy_at = NEVER;
     }
     r->slow_link.since = r->slow_link.heartbeat = 0;
     if (r->state == state && state != PH_LOST) {
@@ -127,7 +128,7 @@ static void try_again(ph_core* core, uint64_t now) {
     assert(r->asked != 0 && r->request_bytes <= sizeof r->request);
     send_request(core);
     r->retry_after.waits &= r->asked == TYPE_HEARTBEAT;
-    r->next_at = pace_plan_try(core, ++r->tries, may_be_held(core), now);
+    r->next_at = schedule_plan_try(core, ++r->tries, may_be_held(core), now);
 }
 
 static uint8_t* write_age(struct registration* r, uint64_t now) {
@@ -146,7 +147,7 @@ static bool is_holder_older(const struct registration* r, const struct frame* er
 /* Makes the payload of the request, for a new message id. */
 static void encode_request(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
-    r->pace.asked_at = now;
+    r->schedule.asked_at = now;
     ++r->number;
     if (r->tlv_bytes != 0 && r->tlvs[0] == TLV_AGE) {
         write_age(r, now);
@@ -196,9 +197,9 @@ static void write_offers(ph_core* core, uint8_t* at, bool announces) {
     r->tlv_bytes = (size_t)(at - r->tlvs);
 }
 
-static void end_trial(struct registration* r) {
-    if (r->on_trial) {
-        r->on_trial = r->moving = false;
+static void end_router_check(struct registration* r) {
+    if (r->is_checking) {
+        r->is_checking = r->moving = false;
         r->router = r->joined;
         r->epoch += r->returning; /* the other router may have taken a register */
     }
@@ -235,13 +236,13 @@ static void write_first_register(ph_core* core, uint64_t now) {
 
 static bool register_lacks_changes(const ph_core* core) {
     const struct registration* const r = &core->registration;
-    return r->asked == TYPE_REGISTER && !r->on_trial &&
+    return r->asked == TYPE_REGISTER && !r->is_checking &&
            core->offers.changes.sent != core->offers.changes.made;
 }
 
 static void send_register(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
-    end_trial(r);
+    end_router_check(r);
     if (!retry_after_holds_back(&r->retry_after, r->router, now)) {
         write_first_register(core, now);
         ask(core, TYPE_REGISTER, now);
@@ -260,7 +261,7 @@ void registration_start(ph_core* core, uint64_t now) {
  * interrupts them is followed by a whole registration. */
 static void register_changes(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
-    if (!changes_only_add(&core->offers) || r->retry_after.waits || r->on_trial ||
+    if (!changes_only_add(&core->offers) || r->retry_after.waits || r->is_checking ||
         r->router != r->joined) {
         registration_start(core, now);
         return;
@@ -276,7 +277,7 @@ static void register_changes(ph_core* core, uint64_t now) {
 }
 
 static void heartbeat(ph_core* core, uint64_t now) {
-    end_trial(&core->registration);
+    end_router_check(&core->registration);
     ask(core, TYPE_HEARTBEAT, now);
 }
 
@@ -290,7 +291,8 @@ void registration_check(ph_core* core, uint64_t now) {
 /* The router lacks routes. The ack of a heartbeat tells whether it is cut off. */
 void registration_check_routes(ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
-    if (r->routers > 1 && r->asked == 0 && now >= add_saturating(r->pace.renewed_at, TRY_MS * MS)) {
+    if (r->routers > 1 && r->asked == 0 &&
+        now >= add_saturating(r->schedule.renewed_at, TRY_MS * MS)) {
         registration_check(core, now);
     }
 }
@@ -328,10 +330,10 @@ void registration_end(ph_core* core, uint64_t now) {
     r->closing_at = now;
     r->leave_by = is_provider && is_awaited ? now + kLeaving : NEVER;
     if (must_reach_router(r) && r->returning && r->asked == TYPE_REGISTER &&
-        r->pace.silent < r->routers) {
+        r->schedule.silent < r->routers) {
         return; /* its move ends first */
     }
-    end_trial(r);
+    end_router_check(r);
     if (must_reach_router(r) && !r->returning && r->joined_at != 0 &&
         now < r->joined_at + kLastSession) {
         r->asked = 0;
@@ -351,7 +353,8 @@ void registration_abort(ph_core* core) {
 
 static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
     struct registration* const r = &core->registration;
-    if (r->leave_by != 0 && (!must_reach_router(r) || pause != 0 || r->pace.silent >= r->routers)) {
+    if (r->leave_by != 0 &&
+        (!must_reach_router(r) || pause != 0 || r->schedule.silent >= r->routers)) {
         changed(core, PH_ENDED, PH_OK);
         return;
     }
@@ -371,7 +374,7 @@ static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
 
 static void next_router(ph_core* core, bool may_be_slow, uint64_t now) {
     struct registration* const r = &core->registration;
-    ++r->pace.silent;
+    ++r->schedule.silent;
     retry_after_cancel(&r->retry_after, r->router);
     r->refusals = 0;
     /* After a lost update, the next router shows whether its size was the cause. */
@@ -383,23 +386,23 @@ static void next_router(ph_core* core, bool may_be_slow, uint64_t now) {
     ask_next(core, 0, now);
 }
 
-static void begin_trial(ph_core* core, enum condition condition, bool urgent, uint64_t now) {
+static void begin_router_check(ph_core* core, enum condition condition, bool urgent, uint64_t now) {
     struct registration* const r = &core->registration;
-    const unsigned router = trials_choose(core, condition, urgent, now);
+    const unsigned router = router_check_choose(core, condition, urgent, now);
     if (router != r->joined && !core->offers.draining && !r->retry_after.waits) {
         r->router = router;
-        r->on_trial = r->moving = true;
+        r->is_checking = r->moving = true;
         ++r->moves;
         ask(core, TYPE_HELLO, now);
     }
 }
 
-static void give_up_trial(ph_core* core, uint64_t retry_at, uint64_t now) {
+static void give_up_router_check(ph_core* core, uint64_t retry_at, uint64_t now) {
     struct registration* const r = &core->registration;
     if (retry_at != 0) {
-        trials_postpone(&r->trials, r->router, retry_at);
+        router_check_postpone(&r->router_checks, r->router, retry_at);
     } else if (r->returning) { /* it has sent a register */
-        trials_failed(&r->trials, now);
+        router_check_failed(&r->router_checks, now);
     }
     if (r->returning && (retry_at == 0 || r->tries > 1)) {
         registration_start(core, now); /* the other router may have taken a copy */
@@ -407,38 +410,38 @@ static void give_up_trial(ph_core* core, uint64_t retry_at, uint64_t now) {
     }
     r->epoch -= r->returning;
     r->returning = false;
-    end_trial(r);
+    end_router_check(r);
     r->asked = 0;
-    r->next_at = r->trials.left != 0 ? now : pace_next_beat(core, now);
+    r->next_at = r->router_checks.left != 0 ? now : schedule_next_beat(core, now);
 }
 
-static void hello_answered(ph_core* core, const struct frame* frame, uint64_t now) {
+static void take_hello_response(ph_core* core, const struct frame* frame, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->leave_by != 0) {
         changed(core, PH_ENDED, PH_OK);
         return;
     }
     if (frame->type != TYPE_COOKIE || core->offers.draining ||
-        !trials_is_better(&r->trials, condition_in(frame, CONDITION_UNKNOWN)) ||
-        trials_see_queue_drain(r, now)) {
-        give_up_trial(core, retry_at_of(core, frame, now), now);
+        !router_check_is_better(&r->router_checks, condition_in(frame, CONDITION_UNKNOWN)) ||
+        router_check_see_queue_drain(r, now)) {
+        give_up_router_check(core, retry_at_of(core, frame, now), now);
         return;
     }
-    if (!trials_take_hello(r, now)) {
+    if (!router_check_take_hello(r, now)) {
         ask(core, TYPE_HELLO, now);
         return;
     }
     ++r->epoch;
-    r->on_trial = false;
+    r->is_checking = false;
     r->returning = true;
     registration_start(core, now);
-    r->on_trial = true;
+    r->is_checking = true;
 }
 
 /* The router shuts down. It forwards messages until another one has taken the agent. */
 static void leave_router(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
-    r->next_at = pace_plan_restart(core, now);
+    r->next_at = schedule_plan_restart(core, now);
     if (r->routers > 1) {
         ask_next(core, 0, now);
     }
@@ -462,8 +465,8 @@ static void handle_timer(ph_core* core, uint64_t now) {
         registration_start(core, now); /* the offer that the router had no room for may be gone */
     } else if (r->tries < tries_max(core)) {
         try_again(core, now);
-    } else if (r->on_trial) {
-        give_up_trial(core, 0, now);
+    } else if (r->is_checking) {
+        give_up_router_check(core, 0, now);
     } else {
         if (slow_link_copy_at(r, now) != NEVER) {
             send_request(core); /* its ACK cancels the failover */
@@ -477,8 +480,8 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
     if (must_reach_router(r) && r->state < PH_REFUSED && now >= r->leave_by) {
         changed(core, PH_ENDED, PH_OK);
     }
-    if (r->pace.had_work) {
-        r->next_at = min_u64(r->next_at, pace_note_work(&r->pace, now));
+    if (r->schedule.had_work) {
+        r->next_at = min_u64(r->next_at, schedule_note_work(&r->schedule, now));
     }
     if (r->retry_after.waits && needs_router(r, now) &&
         retry_after_asks_others(&r->retry_after, now)) {
@@ -488,7 +491,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         handle_timer(core, now);
     } else if (now >= slow_link_copy_at(r, now)) {
         send_request(core);
-        r->pace.repeated_at = now;
+        r->schedule.retransmitted_at = now;
     }
     /* A change never replaces an open request, whose timer detects a dead router. */
     if (has_pending_changes(&core->offers) && r->asked == 0 && has_session(r) && r->leave_by == 0 &&
@@ -505,10 +508,10 @@ void registration_conflict(ph_core* core, const struct frame* frame, uint64_t no
         return;
     }
     if (may_beat(r) && r->asked != TYPE_REGISTER && r->leave_by == 0 &&
-        pace_answers_conflict(&r->pace, now)) {
+        schedule_responds_to_conflict(&r->schedule, now)) {
         heartbeat(core, now);
     }
-    if (pace_tells_conflict(&r->pace, now)) {
+    if (schedule_tells_conflict(&r->schedule, now)) {
         tell_reason(core, PH_CONFLICT, frame);
     }
 }
@@ -548,7 +551,7 @@ static void tell_lost(ph_core* core, const struct frame* frame, ph_error error) 
     }
 }
 
-static void repeat_at(struct registration* r, uint8_t asked, uint64_t at) {
+static void retransmit_at(struct registration* r, uint8_t asked, uint64_t at) {
     r->asked = asked;
     r->tries = r->cookies = 0;
     r->next_at = at;
@@ -567,11 +570,11 @@ static void deregistered(ph_core* core,
     } else if (frame->type == TYPE_ACK && must_reach_router(r) && r->routers > 1 &&
                has_key(&core->identity)) {
         /* A response shows that the router has lived long enough to tell the others. */
-        r->pace.busy_at = NEVER;
-        repeat_at(r, TYPE_HELLO, now + kLastSession / 2);
+        r->schedule.busy_at = NEVER;
+        retransmit_at(r, TYPE_HELLO, now + kLastSession / 2);
         encode_request(core, now);
     } else if (retry_at != 0 && retry_at < r->closing_at + kLeaving) {
-        repeat_at(r, TYPE_DEREGISTER, retry_at);
+        retransmit_at(r, TYPE_DEREGISTER, retry_at);
     } else {
         changed(core, PH_ENDED, PH_OK);
     }
@@ -592,7 +595,7 @@ static void told_to_wait(ph_core* core, const struct frame* frame, uint64_t at, 
     } else if (may_beat(r) && is_long_wait(at, now) && !continues_offers(r)) {
         heartbeat(core, now); /* the router has the agent, so heartbeats go on meanwhile */
     } else {
-        repeat_at(r, TYPE_REGISTER, at);
+        retransmit_at(r, TYPE_REGISTER, at);
     }
 }
 
@@ -601,7 +604,7 @@ static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uin
     const bool drains = frame->performative == DRAINING;
     /* A change of offers may wait while the router has the agent. */
     const bool has_agent =
-        asked == TYPE_REGISTER && has_session(r) && !pace_may_have_lapsed(&r->pace, now);
+        asked == TYPE_REGISTER && has_session(r) && !schedule_may_have_lapsed(&r->schedule, now);
     ++r->delays;
     if (drains && ++r->refusals % r->routers != 0) {
         ask_next(core, 0, now); /* until all have refused: then a pause */
@@ -609,7 +612,7 @@ static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uin
         tell_lost(core, frame, frame->performative);
         ask_next(core, r->routers == 1 ? REFUSED_MS * MS : 0, now);
     } else {
-        repeat_at(r, asked, pace_plan_refused(core, now));
+        retransmit_at(r, asked, schedule_plan_refused(core, now));
     }
 }
 
@@ -653,21 +656,21 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
 /* An update postpones no heartbeat, because only heartbeats report the load, fetch the router's
  * condition and measure loss. */
 static uint64_t beat_after_update(const struct registration* r, uint64_t now) {
-    return trials_next_sample(&r->trials, now) != NEVER ? now : r->pace.beat_at;
+    return router_check_next_sample(&r->router_checks, now) != NEVER ? now : r->schedule.beat_at;
 }
 
 static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     reachability_take_router_ack(core, frame, asked, now);
     r->others_back_at = is_long_lost(r, now) ? now + kOthersBack : r->others_back_at;
-    pace_renewed(&r->pace, now);
+    schedule_renewed(&r->schedule, now);
     const uint8_t* const state = payload_tlv(frame, TLV_STATE, 1);
     const bool leaves = asked == TYPE_HEARTBEAT && state != NULL && state[0] == STATE_DRAINING;
     const bool may_try = asked == TYPE_HEARTBEAT && may_try_others(core);
     const bool is_update = asked == TYPE_REGISTER && has_session(r);
     const enum condition condition = condition_in(frame, WELL);
     r->delays = 0;
-    r->takes_marks = (frame->marks & ANSWERS_OFFER) != 0;
+    r->takes_marks = (frame->marks & RESPONDS_TO_OFFER) != 0;
     r->shares = core->out.offers_sharing && (frame->marks & SHARED) != 0;
     if (leaves && !(may_try && condition == CUT_OFF)) {
         leave_router(core, now);
@@ -676,15 +679,15 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
     if (asked == TYPE_REGISTER) {
         core->identity.session = core->identity.offered;
         if (r->joined != r->router) {
-            trials_moved(&r->trials, r->router < r->joined, now);
+            router_check_moved(&r->router_checks, r->router < r->joined, now);
         }
         r->joined = r->router;
         ++r->joins;
         r->tells_departures = has_tlv(frame, TLV_DEPARTURE);
         const uint8_t* const limit = payload_tlv(frame, TLV_LIMIT, 2);
         core->deliveries.router_jumbo_bytes = limit != NULL ? read16(limit) : 0;
-        r->moving = r->on_trial = false;
-        pace_take_lease(&r->pace, frame);
+        r->moving = r->is_checking = false;
+        schedule_take_lease(&r->schedule, frame);
         if (!adds_offers(r) || has_tlv(frame, TLV_STATS_TOKEN)) {
             stats_take_token(core, frame);
         }
@@ -707,23 +710,23 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         core->offers.is_sent_registered = r->leave_by == 0;
         changes_accepted(core);
     } else {
-        pace_take_interval(&r->pace, frame);
+        schedule_take_interval(&r->schedule, frame);
     }
-    const uint64_t beat_at =
-        is_update ? beat_after_update(r, now) : pace_plan_beat(core, asked == TYPE_HEARTBEAT, now);
+    const uint64_t beat_at = is_update ? beat_after_update(r, now)
+                                       : schedule_plan_beat(core, asked == TYPE_HEARTBEAT, now);
     r->next_at = min_u64(beat_at, r->retry_after.waits ? r->retry_after.at : NEVER);
     changed(core, PH_REGISTERED, PH_OK);
     if (r->leave_by != 0) {
-        r->next_at = r->pace.busy_at = now + kLastSession;
+        r->next_at = r->schedule.busy_at = now + kLastSession;
     } else if (r->drain == DRAIN_DEFERRED && !may_have_old_session(r, now)) {
         registration_start(core, now);
     } else if (may_try) {
-        r->next_at = min_u64(r->next_at, trials_next_sample(&r->trials, now));
-        begin_trial(core, condition, leaves, now);
+        r->next_at = min_u64(r->next_at, router_check_next_sample(&r->router_checks, now));
+        begin_router_check(core, condition, leaves, now);
     }
 }
 
-void registration_answer(ph_core* core, const struct frame* frame, uint64_t now) {
+void registration_take_response(ph_core* core, const struct frame* frame, uint64_t now) {
     struct registration* const r = &core->registration;
     if (slow_link_take_router_ack(r, frame)) {
         r->slow_link.since = 0;
@@ -734,14 +737,15 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
     }
     r->slow_link.heartbeat = 0;
     if (r->asked == TYPE_HELLO) {
-        hello_answered(core, frame, now);
+        take_hello_response(core, frame, now);
         return;
     }
     const bool is_own_loss = r->asked == TYPE_HEARTBEAT && slow_link_explains_loss(r, now);
     const bool was_lost =
-        pace_answered(&r->pace, frame->type != TYPE_COOKIE && may_be_held(core), now);
+        schedule_take_response(&r->schedule, frame->type != TYPE_COOKIE && may_be_held(core), now);
     if (r->asked == TYPE_HEARTBEAT && may_try_others(core)) {
-        trials_note_heartbeat(r, was_lost && !is_own_loss && r->tries > 1 ? r->tries - 1 : 0, now);
+        router_check_note_heartbeat(
+            r, was_lost && !is_own_loss && r->tries > 1 ? r->tries - 1 : 0, now);
     }
     if (frame->type == TYPE_COOKIE) {
         return_cookie(core, frame, now);
@@ -754,8 +758,8 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
         deregistered(core, frame, retry_at, now);
     } else if (frame->type == TYPE_ACK) {
         acknowledged(core, frame, asked, now);
-    } else if (r->on_trial) {
-        give_up_trial(core, retry_at, now);
+    } else if (r->is_checking) {
+        give_up_router_check(core, retry_at, now);
     } else if (retry_at != 0) {
         told_to_wait(core, frame, retry_at, now);
     } else if (is_for_a_while(frame->performative)) {
@@ -769,14 +773,14 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
 void registration_connected(ph_core* core, unsigned router, uint64_t now) {
     struct registration* const r = &core->registration;
     const bool is_asked = router == r->router;
-    if (r->state >= PH_REFUSED || !(is_asked || (r->on_trial && router == r->joined))) {
+    if (r->state >= PH_REFUSED || !(is_asked || (r->is_checking && router == r->joined))) {
         return;
     }
-    r->pace.silent = 0;
+    r->schedule.silent = 0;
     const bool needs_no_session =
         r->asked == TYPE_HELLO || (r->asked == TYPE_DEREGISTER && !must_reach_router(r));
-    if (is_asked && (needs_no_session || r->on_trial)) {
-        r->pace.asked_at = now;
+    if (is_asked && (needs_no_session || r->is_checking)) {
+        r->schedule.asked_at = now;
         r->tries = 0;
         try_again(core, now);
     } else if (r->slow_link.heartbeat != 0 && router != r->joined) {
@@ -794,8 +798,8 @@ void registration_no_connection(ph_core* core, unsigned router, bool is_refusal,
     }
     if (r->leave_by != 0) {
         next_router(core, false, now);
-    } else if (r->on_trial) {
-        give_up_trial(core, 0, now);
+    } else if (r->is_checking) {
+        give_up_router_check(core, 0, now);
     } else if (r->slow_link.since != 0 && router != r->joined) {
         next_router(core, true, now);
     } else if (is_refusal) {
@@ -806,13 +810,13 @@ void registration_no_connection(ph_core* core, unsigned router, bool is_refusal,
     }
 }
 
-bool may_lack_agents(const ph_core* core, const struct frame* answer) {
+bool may_lack_agents(const ph_core* core, const struct frame* response) {
     const struct registration* const r = &core->registration;
     const uint64_t now = core->now;
-    if ((answer->flags & (UNREACHABLE | UNSETTLED)) != 0) {
+    if ((response->flags & (UNREACHABLE | UNSETTLED)) != 0) {
         return true;
     }
-    if ((answer->flags & EXTENDED) == 0) { /* such a router sets neither flag */
+    if ((response->flags & EXTENDED) == 0) { /* such a router sets neither flag */
         return r->returning || (r->joined_at != 0 && now < r->joined_at + kSettle);
     }
     return is_long_lost(r, now) || now < r->others_back_at;

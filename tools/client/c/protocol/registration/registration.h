@@ -10,7 +10,7 @@ static inline bool has_session(const struct registration* registration) {
 }
 
 static inline bool has_pending_changes(const struct offers* offers) {
-    return offers->changes.answered != offers->changes.made;
+    return offers->changes.resolved != offers->changes.made;
 }
 
 /* --- refusals.c --- */
@@ -82,37 +82,37 @@ bool changes_refused(ph_core* core, const struct frame* error, uint64_t now);
 /* Undoes all pending changes, and reports the error. */
 void changes_fail(ph_core* core, ph_error error);
 
-/* --- pace.c --- */
+/* --- heartbeat_schedule.c --- */
 
-void pace_open(struct pace* pace);
+void schedule_open(struct heartbeat_schedule* schedule);
 /* Returns when the next request leaves at the latest. */
-uint64_t pace_note_work(struct pace* pace, uint64_t now);
-bool pace_is_idle(const struct pace* pace, uint64_t now);
+uint64_t schedule_note_work(struct heartbeat_schedule* schedule, uint64_t now);
+bool schedule_is_idle(const struct heartbeat_schedule* schedule, uint64_t now);
 
-void pace_renewed(struct pace* pace, uint64_t now);
-bool pace_may_have_lapsed(const struct pace* pace, uint64_t now);
+void schedule_renewed(struct heartbeat_schedule* schedule, uint64_t now);
+bool schedule_may_have_lapsed(const struct heartbeat_schedule* schedule, uint64_t now);
 /* From the ack of a register, and from that of a heartbeat. */
-void pace_take_lease(struct pace* pace, const struct frame* router_ack);
-void pace_take_interval(struct pace* pace, const struct frame* router_ack);
+void schedule_take_lease(struct heartbeat_schedule* schedule, const struct frame* router_ack);
+void schedule_take_interval(struct heartbeat_schedule* schedule, const struct frame* router_ack);
 /* After an ack. These three return the time of the next heartbeat. */
-uint64_t pace_plan_beat(ph_core* core, bool may_idle, uint64_t now);
-uint64_t pace_next_beat(ph_core* core, uint64_t now);
+uint64_t schedule_plan_beat(ph_core* core, bool may_idle, uint64_t now);
+uint64_t schedule_next_beat(ph_core* core, uint64_t now);
 /* The router has said that it shuts down. */
-uint64_t pace_plan_restart(ph_core* core, uint64_t now);
+uint64_t schedule_plan_restart(ph_core* core, uint64_t now);
 
 /* Of a register that the router may hold for 1.5 s, while it asks the id's holder. */
-unsigned pace_held_tries(const ph_core* core);
+unsigned schedule_held_tries(const ph_core* core);
 /* A request leaves for the `tries`-th time. Returns when its answer is overdue. */
-uint64_t pace_plan_try(ph_core* core, unsigned tries, bool held, uint64_t now);
+uint64_t schedule_plan_try(ph_core* core, unsigned tries, bool held, uint64_t now);
 /* After a refusal that ends by itself, and names no time. */
-uint64_t pace_plan_refused(ph_core* core, uint64_t now);
+uint64_t schedule_plan_refused(ph_core* core, uint64_t now);
 /* `held`: the router may have kept the request for a while. Returns whether the answer seems to
  * be for a retransmission, so that the earlier copies were lost. */
-bool pace_answered(struct pace* pace, bool held, uint64_t now);
+bool schedule_take_response(struct heartbeat_schedule* schedule, bool held, uint64_t now);
 
 /* Whether this conflict gets a heartbeat, and whether the program is told of it. */
-bool pace_answers_conflict(struct pace* pace, uint64_t now);
-bool pace_tells_conflict(struct pace* pace, uint64_t now);
+bool schedule_responds_to_conflict(struct heartbeat_schedule* schedule, uint64_t now);
+bool schedule_tells_conflict(struct heartbeat_schedule* schedule, uint64_t now);
 
 /* --- retry_after.c --- */
 
@@ -156,30 +156,30 @@ bool slow_link_needs_port(const struct registration* registration, uint64_t now)
  */
 bool slow_link_take_router_ack(struct registration* registration, const struct frame* frame);
 
-/* --- trials.c --- */
+/* --- router_checks.c --- */
 
 enum { TLV_CONDITION = 49 };
 
 /* After the ack of a heartbeat. `urgent`: the router knows of a better one. Returns the router to
  * ask, or the agent's own one. */
-unsigned trials_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now);
+unsigned router_check_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now);
 /* For the answer of the router that was asked. */
-bool trials_is_better(const struct trials* trials, enum condition condition);
+bool router_check_is_better(const struct router_checks* router_checks, enum condition condition);
 /* For the answer to a hello: whether a queue has drained since the first one. The loss at the
  * agent's router may then have come from congestion that is over. */
-bool trials_see_queue_drain(struct registration* registration, uint64_t now);
+bool router_check_see_queue_drain(struct registration* registration, uint64_t now);
 /* Counts that answer. False: the router must answer another hello. */
-bool trials_take_hello(struct registration* registration, uint64_t now);
+bool router_check_take_hello(struct registration* registration, uint64_t now);
 /* A heartbeat was answered after `lost` of its copies were not. */
-void trials_note_heartbeat(struct registration* registration, unsigned lost, uint64_t now);
+void router_check_note_heartbeat(struct registration* registration, unsigned lost, uint64_t now);
 /* When the loss measurement needs the next heartbeat; NEVER: none is running. */
-uint64_t trials_next_sample(const struct trials* trials, uint64_t now);
+uint64_t router_check_next_sample(const struct router_checks* router_checks, uint64_t now);
 /* The agent has registered at another router. `returned`: at one before the last. */
-void trials_moved(struct trials* trials, bool returned, uint64_t now);
+void router_check_moved(struct router_checks* router_checks, bool returned, uint64_t now);
 /* A router that seemed better has not taken the agent. */
-void trials_failed(struct trials* trials, uint64_t now);
+void router_check_failed(struct router_checks* router_checks, uint64_t now);
 /* A router that was asked has named a time. The next round begins then. */
-void trials_postpone(struct trials* trials, unsigned router, uint64_t at);
+void router_check_postpone(struct router_checks* router_checks, unsigned router, uint64_t at);
 enum condition condition_in(const struct frame* frame, enum condition otherwise);
 
 /* --- queries.c --- */
@@ -219,7 +219,7 @@ struct query {
     unsigned candidates;  /* at most this many of them name their candidate in it */
     bool unsettled;       /* the list may be incomplete */
     bool incomplete;      /* an unsettled page lacked the flag COMPLETE */
-    bool lacks_formers;   /* as in struct listing */
+    bool lacks_departed;  /* as in struct listing */
     bool is_narrowed;     /* as in struct listing */
     bool asked_again;     /* after the router had no provider */
     bool small;           /* its pages */
@@ -250,7 +250,7 @@ struct link* query_for_searches(
 /* --- registration.c --- */
 void registration_start(ph_core* core, uint64_t now);
 /* These two may end the registration. Their caller then ends all calls, and tells the program. */
-void registration_answer(ph_core* core, const struct frame* frame, uint64_t now);
+void registration_take_response(ph_core* core, const struct frame* frame, uint64_t now);
 uint64_t registration_due(ph_core* core, uint64_t now);
 /* Another endpoint claims the id. */
 void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now);
@@ -266,4 +266,4 @@ void registration_end(ph_core* core, uint64_t now);
 /* Waits no longer for the router's answer to that. The caller tells the program. */
 void registration_abort(ph_core* core);
 /* Whether a router's error or provider list may leave out agents that are alive. */
-bool may_lack_agents(const ph_core* core, const struct frame* answer);
+bool may_lack_agents(const ph_core* core, const struct frame* response);

@@ -172,7 +172,7 @@ void router_list_lookup_begun(struct router_list* list, unsigned name, uint64_t 
 
 void router_list_follow(struct router_list* list, const ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
-    const bool has_left = list->moves != r->moves && !r->on_trial;
+    const bool has_left = list->moves != r->moves && !r->is_checking;
     list->moves = r->moves;
     for (unsigned i = 0; has_left && i < list->name_count; ++i) {
         struct router_name* const name = &list->names[i];

@@ -21,7 +21,7 @@ static const uint64_t kCopyInterval = 60 * MS;
 
 static bool is_congested(const ph_core* core) {
     return core->arrivals.transfers.count != 0 || core->deliveries.bytes >= BULK_BYTES ||
-           core->registration.pace.round_trip >= TRY_MS * MS;
+           core->registration.schedule.rtt >= TRY_MS * MS;
 }
 
 bool slow_link_is_silent(const struct registration* registration) {
@@ -35,10 +35,10 @@ static bool is_recent(uint64_t at, uint64_t now) {
 
 bool slow_link_explains_loss(struct registration* registration, uint64_t now) {
     struct slow_link* const link = &registration->slow_link;
-    const struct pace* const pace = &registration->pace;
-    const uint64_t last_copy_at = max_u64(pace->asked_at, pace->repeated_at);
+    const struct heartbeat_schedule* const schedule = &registration->schedule;
+    const uint64_t last_copy_at = max_u64(schedule->asked_at, schedule->retransmitted_at);
     if (is_recent(link->loss_at, now) &&
-        now > add_saturating(last_copy_at, pace->base_round_trip * 9 / 8 + kQueue)) {
+        now > add_saturating(last_copy_at, schedule->base_rtt * 9 / 8 + kQueue)) {
         link->queued_at = now;
     }
     return is_recent(link->queued_at, now);
@@ -46,9 +46,9 @@ bool slow_link_explains_loss(struct registration* registration, uint64_t now) {
 
 uint64_t slow_link_copy_at(const struct registration* registration, uint64_t now) {
     const struct registration* const r = registration;
-    return (is_recent(r->slow_link.loss_at, now) || r->trials.loss_score != 0) &&
-                   r->asked == TYPE_HEARTBEAT && r->tries > 1 && r->pace.silent == 0
-               ? r->pace.repeated_at + max_u64(kCopyInterval, r->pace.round_trip / 4)
+    return (is_recent(r->slow_link.loss_at, now) || r->router_checks.loss_score != 0) &&
+                   r->asked == TYPE_HEARTBEAT && r->tries > 1 && r->schedule.silent == 0
+               ? r->schedule.retransmitted_at + max_u64(kCopyInterval, r->schedule.rtt / 4)
                : NEVER;
 }
 
@@ -58,13 +58,13 @@ bool slow_link_suspect(ph_core* core, uint64_t now) {
     if (link->since == 0) {
         const bool is_reversible = r->asked == TYPE_HEARTBEAT && has_key(&core->identity) &&
                                    !r->moving && !r->returning && r->retry_after.refusal == PH_OK;
-        link->since = min_u64(r->pace.asked_at, now);
+        link->since = min_u64(r->schedule.asked_at, now);
         link->heartbeat = is_reversible ? r->number : 0;
         link->epoch = r->epoch;
         link->is_congested = is_congested(core);
     }
     return link->message_at != 0 && now < link->message_at + kGapMax &&
-           now < add_saturating(r->pace.renewed_at, r->pace.lease) &&
+           now < add_saturating(r->schedule.renewed_at, r->schedule.lease) &&
            (link->is_congested || !slow_link_is_silent(r));
 }
 
@@ -85,6 +85,6 @@ bool slow_link_take_router_ack(struct registration* registration, const struct f
     r->epoch = link->epoch;
     r->moving = r->returning = false;
     r->asked = TYPE_HEARTBEAT;
-    r->pace.asked_at = r->pace.repeated_at = link->since;
+    r->schedule.asked_at = r->schedule.retransmitted_at = link->since;
     return true;
 }

@@ -12,7 +12,7 @@ struct arrival {
     uint64_t came_at;
     unsigned index, count; /* of a fragment */
     struct order* order;   /* NULL: it has no turn */
-    uint32_t turn;
+    uint32_t seq;
     bool is_part;
     uint64_t request;     /* of a part */
     uint32_t incarnation; /* of a part's sender */
@@ -27,7 +27,7 @@ struct order {
     struct link by_age, holding;
     struct key key; /* with the run as its number */
     uint32_t next;
-    struct link early;
+    struct link out_of_order;
     uint64_t heard_at;
 
     /* For a handover. */
@@ -37,8 +37,8 @@ struct order {
     bool is_handed_over;   /* it takes no further message */
 };
 
-static inline bool is_early(const struct arrival* arrival) {
-    return arrival->order != NULL && arrival->turn != arrival->order->next;
+static inline bool is_out_of_order(const struct arrival* arrival) {
+    return arrival->order != NULL && arrival->seq != arrival->order->next;
 }
 
 /* A long message of which some fragments have arrived. */
@@ -48,7 +48,7 @@ struct transfer {
     struct arrival first; /* later ones may go to the agent instead of the capability */
     unsigned count, received, highest, held;
     unsigned attempt; /* of the first fragment */
-    unsigned unreported;
+    unsigned unacked;
     size_t fragment_bytes, room; /* 0: only the last fragment has come, which tells neither */
     uint64_t begun_at, progress_at;
     /* For a basic sender. */
@@ -75,18 +75,18 @@ enum { CHOSEN_MAX = 64 };
 
 struct arrivals {
     struct seen seen[2]; /* now, and before */
-    struct table transfers, orders, early, jobs;
+    struct table transfers, orders, out_of_order, jobs;
     struct link transfers_by_age, orders_by_age, holding, jobs_by_age;
     size_t open_bytes;
     /* Room is kept for the first message that found none, or shorter ones would starve it. */
     uint64_t next_hash, next_until;
     size_t next_bytes;
     size_t jobs_tidy_at;
-    uint64_t early_tidy_at;
-    uint64_t check_at;                             /* nothing is due before, but for reports */
-    struct link reporting, urgent, reporting_late; /* paths */
-    uint64_t report_at;                            /* no report of `reporting` is due before */
-    uint64_t report_late_at;                       /* then all of `reporting_late` leave */
+    uint64_t out_of_order_tidy_at;
+    uint64_t check_at;                                 /* nothing is due before, but for reports */
+    struct link ack_pending, urgent, ack_pending_late; /* paths */
+    uint64_t ack_at;      /* no report of `ack_pending` is due before */
+    uint64_t ack_late_at; /* then all of `ack_pending_late` leave */
     unsigned chosen_count;
     struct chosen chosen[CHOSEN_MAX]; /* a ring of the last ones */
 };

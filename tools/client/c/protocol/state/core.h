@@ -33,11 +33,11 @@ struct ending {
     enum closing_wait wait;
     uint64_t begun_at, deadline;
     uint64_t progress, progress_at; /* as last seen in the deliveries */
-    uint64_t lingers_until;         /* see linger_for_turns() */
+    uint64_t lingers_until;         /* see linger_for_ordered() */
     uint64_t pings_until;           /* see await_closing_pings(); 0: none was sent yet */
 };
 
-/* Beyond these limits, and ALL_ON_THE_WAY_MAX, the program waits before it sends. */
+/* Beyond these limits, and ALL_UNACKED_BYTES_MAX, the program waits before it sends. */
 struct room {
     size_t destination_bytes;
     size_t receipts;
@@ -62,7 +62,7 @@ struct ph_core {
     struct link stream_list;
     struct event_list events;         /* answers and states */
     struct event_detail last_failure; /* see ph_core_last_provider() */
-    struct shares shares;
+    struct quotas quotas;
     struct callers callers;
     struct inbox inbox;
     struct moves moves;
@@ -98,12 +98,12 @@ struct ph_core {
 
 /* Requests that the program has not freed; or messages that the handlers of a binding have. */
 static inline size_t unfinished_work(const ph_core* core) {
-    return core->for_binding ? core->shares.sums.held[INBOX_MESSAGES + FOR_HANDLERS]
+    return core->for_binding ? core->quotas.sums.held[INBOX_MESSAGES + FOR_HANDLERS]
                              : atomic_load(&core->offers.requests->holders) - 1;
 }
 
-static inline bool packs_are_waiting(const ph_core* core) {
-    return !list_is_empty(&core->deliveries.packing) ||
+static inline bool batches_are_waiting(const ph_core* core) {
+    return !list_is_empty(&core->deliveries.batch_pending) ||
            !list_is_empty(&core->deliveries.batch_groups);
 }
 

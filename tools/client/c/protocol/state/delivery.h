@@ -11,26 +11,26 @@
 #define ONE_BYTE __attribute__((packed))
 
 enum ONE_BYTE role {
-    A_MESSAGE,             /* an acknowledged one, or a pack of them */
-    A_BEST_EFFORT_MESSAGE, /* the same, but the program is not told if it fails */
-    A_REQUEST,
-    AN_ANSWER,
-    A_PART,
+    ROLE_MESSAGE,     /* an acknowledged one, or a pack of them */
+    ROLE_BEST_EFFORT, /* the same, but the program is not told if it fails */
+    ROLE_REQUEST,
+    ROLE_REPLY,
+    ROLE_REPLY_PART,
     /* Probes. */
-    FINDER,   /* finds the receiver of a message, and learns whether that is extended */
-    QUESTION, /* asks a provider whether it has a message */
-    NOTICE,   /* a ping or a cancellation */
+    ROLE_DISCOVERY_PROBE, /* finds the receiver of a message, and learns whether that is extended */
+    ROLE_STATUS_PROBE,    /* asks a provider whether it has a message */
+    ROLE_CONTROL_PROBE,   /* a ping or a cancellation */
 };
 
 /* It is changed only by delivery_set_state(). */
 enum ONE_BYTE delivery_state {
-    WAITING,     /* for its turn in the sequence, its lead, its FINDER, or a free slot */
-    SENDING,     /* has frames to send, or on their way */
-    BACKING_OFF, /* was refused; its timer puts it back into the window */
-    REPEATING,   /* its timer repeats the first frame, outside the window */
-    EARLY,       /* is complete at the receiver, and waits there for its turn */
-    KEPT,        /* an answer that was sent once; its caller asks again if it is lost */
-    IN_HAND,     /* a request that its provider has taken */
+    WAITING, /* for its turn in the sequence, its lead, its ROLE_DISCOVERY_PROBE, or a free slot */
+    SENDING, /* has frames to send, or on their way */
+    BACKING_OFF,    /* was refused; its timer puts it back into the window */
+    RETRANSMITTING, /* its timer repeats the first frame, outside the window */
+    OUT_OF_ORDER,   /* is complete at the receiver, and waits there for its turn */
+    RETAINED,       /* an answer that was sent once; its caller asks again if it is lost */
+    ACCEPTED,       /* a request that its provider has taken */
     ENDED,
 };
 
@@ -42,30 +42,32 @@ struct route {
 
     enum ONE_BYTE { FAIL_IF_ABSENT, WAIT_IF_ABSENT /* its destination */ } absence;
 
-    /* Of a FINDER. In an outage it is optional: its message can also be sent without it. */
+    /* Of a ROLE_DISCOVERY_PROBE. In an outage it is optional: its message can also be sent without
+     * it. */
     enum ONE_BYTE { PROBE_REQUIRED, PROBE_OPTIONAL } need;
 
     bool overdue;       /* it is counted in the outage of its path */
     bool has_slot_mark; /* its frames have the bit FREE_SLOT */
     struct link in_path, ready;
-    struct delivery* probe; /* the FINDER that it waits for; of a FINDER: the one that waits */
+    struct delivery* probe; /* the ROLE_DISCOVERY_PROBE that it waits for; of a
+                               ROLE_DISCOVERY_PROBE: the one that waits */
     ph_id last_receiver;    /* for errors, once it has left that agent's path; nil: unknown */
 };
 
 /* A policy gives the frames to another capability, so any agent may report them. */
 struct redirect {
-    enum ONE_BYTE { NOT_REDIRECTED, TAKER_UNKNOWN, TAKER_KNOWN } state;
+    enum ONE_BYTE { NOT_REDIRECTED, TARGET_UNKNOWN, TARGET_KNOWN } state;
 
-    bool has_former;
-    ph_id taker;  /* the agent that reports them */
-    ph_id former; /* the receiver from before the redirect, which may keep fragments */
+    bool has_previous;
+    ph_id target;   /* the agent that reports them */
+    ph_id previous; /* the receiver from before the redirect, which may keep fragments */
 };
 
 /* The place of a delivery in its sequence. */
 struct place {
     enum ONE_BYTE { UNNUMBERED, NUMBERED /* it is open in the sequence */ } state;
 
-    uint32_t turn;
+    uint32_t seq;
     struct link link, parked;
     struct sequence* left; /* the one whose `departed` it is */
 };
@@ -84,10 +86,10 @@ struct batching {
 };
 
 /* What all searches for one message have found out. See deliveries/suspects.c. */
-struct inquiry {
+struct search_history {
     uint64_t first_at;  /* of the copy that it is about */
     bool surveyed;      /* providers were asked ahead of a search */
-    struct link survey; /* those QUESTIONs */
+    struct link survey; /* those status probes */
     ph_id* cleared;     /* providers that do not have the message, sorted */
     size_t cleared_count;
 };
@@ -106,9 +108,9 @@ struct searching {
     bool unobserved;       /* this process stalled before it could list the providers */
     uint32_t gone_counted; /* `gone` of the search that used up the last retry, or 0 */
     uint64_t retried_at;   /* when it last left a provider that had acknowledged it, or 0 */
-    struct inquiry* inquiry;
-    struct search* running; /* of a QUESTION: the search that asks */
-    struct link link;       /* of a QUESTION, in that search or in a survey */
+    struct search_history* search_history;
+    struct search* running; /* of a ROLE_STATUS_PROBE: the search that asks */
+    struct link link;       /* of a ROLE_STATUS_PROBE, in that search or in a survey */
 };
 
 struct fragment {
@@ -116,7 +118,7 @@ struct fragment {
     struct path* path; /* NULL: it is not on its way */
     struct delivery* delivery;
     uint64_t number, at; /* of its frame */
-    bool repeated;
+    bool retransmitted;
     uint8_t weight; /* see standard_frames() */
 };
 
@@ -130,7 +132,7 @@ struct fragments {
     bool disabled_jumbo;   /* their missing ACK has disabled jumbo datagrams on the path */
     size_t payload_bytes;  /* with the headers, if they are sent */
     unsigned count, bytes; /* all but the last have that length */
-    uint64_t divided_at;
+    uint64_t fragmented_at;
     unsigned sent;  /* at least once */
     unsigned limit; /* that may be sent */
     unsigned in_flight;
@@ -179,12 +181,12 @@ struct delivery {
     ph_address to;
     struct trace trace;
     uint64_t conversation, number;
-    ph_repeat repeat;
-    unsigned repeats_left;  /* further providers that may get a request */
+    ph_repeat retry_policy;
+    unsigned retries_left;  /* further providers that may get a request */
     uint32_t returned_by;   /* the incarnation that has given it back; 0: none */
     ph_error timeout_error; /* if it has certainly not arrived by its deadline */
     uint64_t deadline;
-    uint64_t patience; /* each report moves the deadline so far ahead */
+    uint64_t idle_timeout; /* each report moves the deadline so far ahead */
 
     /* What it belongs to. */
     struct path* origin; /* of `to` */
@@ -219,14 +221,14 @@ static inline bool may_become(const struct delivery* delivery, enum delivery_sta
     if (state == WAITING || state == ENDED) {
         return delivery->path == NULL;
     }
-    if (delivery->path == NULL || delivery->state == IN_HAND) {
+    if (delivery->path == NULL || delivery->state == ACCEPTED) {
         return false;
     }
-    if (state == KEPT) {
-        return delivery->state == WAITING && delivery->role == AN_ANSWER;
+    if (state == RETAINED) {
+        return delivery->state == WAITING && delivery->role == ROLE_REPLY;
     }
     return delivery->state == WAITING ? state == SENDING
-                                      : state != IN_HAND || delivery->role == A_REQUEST;
+                                      : state != ACCEPTED || delivery->role == ROLE_REQUEST;
 }
 
 static inline void delivery_set_state(struct delivery* delivery, enum delivery_state state) {
@@ -235,27 +237,27 @@ static inline void delivery_set_state(struct delivery* delivery, enum delivery_s
 }
 
 static inline bool is_probe(const struct delivery* delivery) {
-    return delivery->role >= FINDER;
+    return delivery->role >= ROLE_DISCOVERY_PROBE;
 }
 
 /* Whether it may go to a further provider, after one may have begun it. */
-static inline bool has_repeats(const struct delivery* delivery) {
-    return delivery->role != A_REQUEST || delivery->repeats_left != 0;
+static inline bool has_retries(const struct delivery* delivery) {
+    return delivery->role != ROLE_REQUEST || delivery->retries_left != 0;
 }
 
-static inline void count_repeat(struct delivery* delivery) {
-    delivery->repeats_left -= delivery->repeats_left != 0 ? 1 : 0;
+static inline void count_retry(struct delivery* delivery) {
+    delivery->retries_left -= delivery->retries_left != 0 ? 1 : 0;
     delivery->search.gone_counted = 0;
 }
 
 /* The memory of an answer or a part, with its fragments and its job. */
-static inline size_t answer_weight(size_t payload_bytes) {
+static inline size_t reply_weight(size_t payload_bytes) {
     return payload_bytes + payload_bytes / 16 + sizeof(struct delivery) + sizeof(struct job);
 }
 
 /* Whether its timer repeats the request until something of its provider comes. */
 static inline bool asks_again(const struct delivery* request) {
-    return request->role == A_REQUEST && request->repeat != PH_NEVER &&
+    return request->role == ROLE_REQUEST && request->retry_policy != PH_NEVER &&
            request->fragments.count == 1;
 }
 
@@ -281,7 +283,7 @@ static inline bool is_lead(const struct delivery* delivery) {
 }
 
 static inline bool is_best_effort(const struct delivery* delivery) {
-    return delivery->role == A_BEST_EFFORT_MESSAGE;
+    return delivery->role == ROLE_BEST_EFFORT;
 }
 
 static inline bool has_been_silent(const struct delivery* delivery) {
@@ -294,13 +296,13 @@ static inline bool is_wholly_sent(const struct delivery* delivery) {
 
 /* Whether one known agent reports its frames, so that a missing report means a loss. */
 static inline bool is_bound(const struct delivery* delivery) {
-    return is_redirected(delivery) ? delivery->redirect.state == TAKER_KNOWN : is_direct(delivery);
+    return is_redirected(delivery) ? delivery->redirect.state == TARGET_KNOWN : is_direct(delivery);
 }
 
 /* Whether another provider has taken the request. This agent may have seen its ids in a copy that
  * it did not keep. */
 static inline bool is_taken_by_another(const struct delivery* request, const ph_id* agent) {
-    return request->state == IN_HAND && request->repeat != PH_IF_SILENT &&
+    return request->state == ACCEPTED && request->retry_policy != PH_IF_SILENT &&
            !same_id(&request->path->id, agent);
 }
 
@@ -318,9 +320,9 @@ static inline bool has_parts(const struct delivery* request) {
 }
 
 /* Whether it may go to another provider if this one is gone. */
-static inline bool is_repeatable(const struct delivery* delivery) {
+static inline bool is_retryable(const struct delivery* delivery) {
     return !may_have_arrived(delivery) ||
-           (delivery->repeat != PH_NEVER && has_repeats(delivery) && !has_parts(delivery));
+           (delivery->retry_policy != PH_NEVER && has_retries(delivery) && !has_parts(delivery));
 }
 
 static inline unsigned strategy_of(const struct delivery* request) {
@@ -340,7 +342,7 @@ static inline bool is_behind_head(const struct delivery* request) {
 
 static inline bool is_being_recalled(const struct delivery* request) {
     const struct recall* const recall = request->mobility.recall;
-    return recall != NULL && request->state == IN_HAND &&
+    return recall != NULL && request->state == ACCEPTED &&
            request->path->incarnation == recall->incarnation;
 }
 
@@ -363,8 +365,8 @@ static inline bool is_capability_batch(const struct delivery* delivery) {
 
 /* The agent that has some of a message. NULL: that is not known. */
 static inline const ph_id* receiver_of(const struct delivery* delivery) {
-    if (delivery->redirect.state == TAKER_KNOWN) {
-        return &delivery->redirect.taker;
+    if (delivery->redirect.state == TARGET_KNOWN) {
+        return &delivery->redirect.target;
     }
     return is_direct(delivery) && delivery->path != NULL ? &delivery->path->id : NULL;
 }
@@ -388,8 +390,8 @@ struct sequence {
     bool direct;  /* a provider has reported; or else it goes to an agent */
     ph_id receiver;
     bool basic; /* the provider's client keeps no order, and takes nothing by its id */
-    uint32_t run, next_turn;
-    struct link waiting, open, in_hand;
+    uint32_t run, next_seq;
+    struct link waiting, open, accepted;
     /* A request that has left a silent provider. The later turns wait until another has it. */
     struct delivery* departed;
     /* Open ones that were refused for lack of room. Each that arrives lets two of them go. */
@@ -447,34 +449,34 @@ struct deliveries {
     struct table by_ids, by_ticket, paths, sequences;
     struct link open, ended, paths_by_age, sequences_by_age;
     struct link unindexed;
-    struct link scheduled;    /* paths that deliveries_due() will serve */
-    struct link packing;      /* paths with packs */
-    struct link batch_groups; /* that still take messages */
-    struct link leads;        /* with followers */
+    struct link scheduled;     /* paths that deliveries_due() will serve */
+    struct link batch_pending; /* paths with packs */
+    struct link batch_groups;  /* that still take messages */
+    struct link leads;         /* with followers */
     uint64_t leads_look_at;
     struct timers timers;
-    uint64_t due_at;                /* the first of them, after the last deliveries_due() */
-    uint64_t stalled_until;         /* see has_stalled() */
-    uint64_t paused_until;          /* see throttle.c; 0: it has never paused */
-    uint64_t repeats_answers_until; /* see kept_answers.c */
-    unsigned datagram_max;          /* by the option `mtu` */
-    unsigned datagram_bytes;        /* the longest that this host can send to the router now */
-    uint64_t busy_timeout;          /* the least for a few frames, while the host is busy; else 0 */
-    unsigned burst_frames;          /* long ones that a socket's buffer holds; 0: not known */
-    uint64_t timeouts;              /* of all paths */
-    unsigned new_losses;            /* of frames in either direction; the host resets it */
-    uint64_t sized_at;              /* when a retransmission last started a round of probes */
-    unsigned round;                 /* the number of the last round of probes */
+    uint64_t due_at;                    /* the first of them, after the last deliveries_due() */
+    uint64_t stalled_until;             /* see has_stalled() */
+    uint64_t paused_until;              /* see throttle.c; 0: it has never paused */
+    uint64_t retransmits_replies_until; /* see retained_replies.c */
+    unsigned datagram_max;              /* by the option `mtu` */
+    unsigned datagram_bytes;            /* the longest that this host can send to the router now */
+    uint64_t busy_timeout; /* the least for a few frames, while the host is busy; else 0 */
+    unsigned burst_frames; /* long ones that a socket's buffer holds; 0: not known */
+    uint64_t timeouts;     /* of all paths */
+    unsigned new_losses;   /* of frames in either direction; the host resets it */
+    uint64_t sized_at;     /* when a retransmission last started a round of probes */
+    unsigned round;        /* the number of the last round of probes */
     struct recent recent[RECENT];
     size_t recent_count;
-    size_t bytes;        /* of messages that have not arrived, without probes */
-    size_t packed_bytes; /* of acknowledged messages that wait for others */
-    size_t own_bytes;    /* the part of `bytes` that is no answers */
-    bool has_room;       /* somewhere, for the first time since it was full */
-    uint64_t progress;   /* grows when messages or fragments are reported */
-    size_t lost;         /* messages since ph_core_failure() */
-    ph_error lost_error; /* of the first one */
-    bool keeps_failed;   /* for ph_finish() */
+    size_t bytes;         /* of messages that have not arrived, without probes */
+    size_t batched_bytes; /* of acknowledged messages that wait for others */
+    size_t own_bytes;     /* the part of `bytes` that is no answers */
+    bool has_room;        /* somewhere, for the first time since it was full */
+    uint64_t progress;    /* grows when messages or fragments are reported */
+    size_t lost;          /* messages since ph_core_failure() */
+    ph_error lost_error;  /* of the first one */
+    bool keeps_failed;    /* for ph_finish() */
     struct link failed;
 
     /* Limits of jumbo datagrams; 0: unknown. */
@@ -483,15 +485,15 @@ struct deliveries {
 };
 
 enum {
-    ON_THE_WAY_MAX = 4 << 20,      /* bytes to one destination; ph_send() then waits for half */
-    ALL_ON_THE_WAY_MAX = 64 << 20, /* to all */
-    PATIENCE_MS = 30000,           /* without a report, for messages that have no deadline */
-    IF_SILENT_MS = 2000,           /* then a request with PH_IF_SILENT goes to another provider */
-    ONCE_MS = 3000,                /* for a batch of messages without acknowledgement */
+    UNACKED_BYTES_MAX = 4 << 20,      /* bytes to one destination; ph_send() then waits for half */
+    ALL_UNACKED_BYTES_MAX = 64 << 20, /* to all */
+    IDLE_TIMEOUT_MS = 30000,          /* without a report, for messages that have no deadline */
+    IF_SILENT_MS = 2000, /* then a request with PH_IF_SILENT goes to another provider */
+    ONCE_MS = 3000,      /* for a batch of messages without acknowledgement */
 };
 
 /* `timeout` as in struct outgoing. */
 static inline void set_timeout(struct delivery* message, uint64_t timeout, uint64_t now) {
-    message->patience = timeout == 0 ? PATIENCE_MS * MS : 0;
-    message->deadline = add_saturating(now, timeout == 0 ? message->patience : timeout);
+    message->idle_timeout = timeout == 0 ? IDLE_TIMEOUT_MS * MS : 0;
+    message->deadline = add_saturating(now, timeout == 0 ? message->idle_timeout : timeout);
 }

@@ -20,7 +20,7 @@ struct key {
 
 /* How far a call had come when its time was up. */
 enum timeout_cause {
-    NOT_REPORTED,
+    NOT_ACKED,
     PROVIDER_HAS_IT,
     ROUTER_UNREACHABLE,
     WAS_REFUSED,
@@ -70,7 +70,7 @@ struct receipts {
 struct gatherings {
     struct table all, calls; /* by their tickets */
     struct link list;
-    struct event_list answers; /* to those calls */
+    struct event_list replies; /* to those calls */
 };
 
 /* The options of a request or a message. */
@@ -80,7 +80,7 @@ struct call {
     bool in_parts;
     bool tells_undelivered; /* by PH_NOT_DELIVERED, which programs of 0.1.0 do not know */
     uint64_t timeout;
-    enum receipt_kind receipt; /* without one, a message has no timeout but PATIENCE_MS */
+    enum receipt_kind receipt; /* without one, a message has no timeout but IDLE_TIMEOUT_MS */
 };
 
 /* `context` may be NULL. */

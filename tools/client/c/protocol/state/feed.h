@@ -20,8 +20,8 @@ enum { UNPLACED = 1, LEAVES = 2 }; /* flags of a report */
 
 /* The attempt bits of a frame. A router's error repeats them. */
 enum {
-    WANTS_REPORT = 1 << ATTEMPT_SHIFT,
-    REPEATS_ONE = 2 << ATTEMPT_SHIFT,
+    WANTS_ACK = 1 << ATTEMPT_SHIFT,
+    IS_RETRANSMIT = 2 << ATTEMPT_SHIFT,
 };
 
 /* A message id has the id of the feed, and then the number of the message. A position has that
@@ -50,8 +50,8 @@ static inline bool is_of_feed(const struct frame* frame) {
 }
 
 /* The time over which so many providers spread their reports. */
-static inline uint64_t spread_of(size_t audience) {
-    return audience > 64 ? 20 * (uint64_t)audience : 0;
+static inline uint64_t spread_of(size_t subscribers) {
+    return subscribers > 64 ? 20 * (uint64_t)subscribers : 0;
 }
 
 /* --- the sender --- */
@@ -62,16 +62,16 @@ struct bundle {
     uint64_t conversation;
     struct trace trace;
     uint8_t priority;
-    size_t long_bytes;  /* its record has the length 0 */
-    unsigned divisions; /* how often its messages were divided anew */
-    uint64_t divided_at;
+    size_t long_bytes;         /* its record has the length 0 */
+    unsigned refragmentations; /* how often its messages were divided anew */
+    uint64_t fragmented_at;
     uint64_t offset; /* bytes of all earlier bundles of the feed */
     size_t used, size;
     uint8_t data[];
 };
 
 /* Marks in the first byte of a record. */
-enum { STRUCK = 0x80, SUSPECT = 0x40 }; /* a policy drops it; it is repeated outside of packs */
+enum { REJECTED = 0x80, SUSPECT = 0x40 }; /* a policy drops it; it is repeated outside of packs */
 
 struct cursor {
     uint64_t position;
@@ -118,7 +118,7 @@ struct gap {
     uint64_t from, until;
 };
 
-enum { KEPT_GAPS = 4 };
+enum { RETAINED_GAPS = 4 };
 
 #define PASSED NEVER /* as a lead: only the history limits it */
 
@@ -126,23 +126,23 @@ struct member {
     ph_id id;
     enum standing standing;
     uint32_t incarnation;
-    bool listed;         /* by the last query, as available */
-    bool was_listed;     /* by any query */
-    bool extended;       /* the router says so: it answers statuses */
-    bool is_notified;    /* see LISTED_NOTIFIED */
-    bool is_original;    /* it was listed as silent, and its offer is older than the feed */
-    bool wants_start;    /* its last report was unplaced */
-    bool is_placing;     /* its start position awaits the response to a status */
-    uint64_t since;      /* it is known */
-    uint64_t absent_at;  /* since when queries lack it; NEVER: they do not */
-    uint64_t next;       /* it has all before this position */
-    uint64_t frame;      /* the number of the frame with that position */
-    unsigned room;       /* frames */
-    uint64_t round_trip; /* the least; 0: not measured */
-    bool was_behind;     /* at the last review */
-    uint64_t stuck;      /* time without progress */
-    uint64_t debt;       /* time for which the others have waited */
-    bool must_answer;    /* it is asked at `ask_at`, whatever the feed does */
+    bool listed;        /* by the last query, as available */
+    bool was_listed;    /* by any query */
+    bool extended;      /* the router says so: it answers statuses */
+    bool is_notified;   /* see LISTED_NOTIFIED */
+    bool is_original;   /* it was listed as silent, and its offer is older than the feed */
+    bool wants_start;   /* its last report was unplaced */
+    bool is_placing;    /* its start position awaits the response to a status */
+    uint64_t since;     /* it is known */
+    uint64_t absent_at; /* since when queries lack it; NEVER: they do not */
+    uint64_t next;      /* it has all before this position */
+    uint64_t frame;     /* the number of the frame with that position */
+    unsigned room;      /* frames */
+    uint64_t rtt;       /* the least; 0: not measured */
+    bool was_behind;    /* at the last review */
+    uint64_t stuck;     /* time without progress */
+    uint64_t debt;      /* time for which the others have waited */
+    bool must_respond;  /* it is asked at `ask_at`, whatever the feed does */
     uint64_t ask_at, wait;
     unsigned asks; /* while it was unheard */
     unsigned window, growth;
@@ -157,10 +157,10 @@ struct member {
     uint64_t expected_until;
     uint64_t known_frames;       /* it has answered a status that announced so many */
     uint64_t heard_at, moved_at; /* of its last report, and of the last one with progress */
-    uint64_t answered_at;        /* when the last status was sent that it has answered */
+    uint64_t responded_at;       /* when the last status was sent that it has answered */
     uint64_t keepalive_at;       /* of the last one */
 
-    struct gap gaps[KEPT_GAPS]; /* the first ones of its last report; unused ones end at 0 */
+    struct gap gaps[RETAINED_GAPS]; /* the first ones of its last report; unused ones end at 0 */
     uint64_t repair_at; /* they wait until then; 0: they do not wait; NEVER: for the pacer */
     uint64_t counted;   /* the pacer knows the fate of its first copies before this position */
     uint64_t gathered;  /* gaps before this position have waited for the reports of others */
@@ -168,15 +168,15 @@ struct member {
     /* A round of repetitions lasts until the status behind them is answered. */
     uint64_t repaired; /* position; 0: there is no round */
     uint32_t repaired_stamp;
-    uint64_t repaired_at;  /* of the first frame in the round */
-    bool shares_repairs;   /* this round goes to the capability */
-    unsigned repeats;      /* frames in the round */
-    unsigned tries;        /* rounds without progress */
-    unsigned longest;      /* status that it has got in them */
-    uint64_t narrow_until; /* padded statuses have not reached it, so it is not passed before */
-    unsigned restarts;     /* of the long message at `next` */
-    uint64_t repeated;     /* frames before this position count as repeated once */
-    uint64_t paid_until;   /* its own allowance for further repetitions is spent until then */
+    uint64_t repaired_at;   /* of the first frame in the round */
+    bool shares_repairs;    /* this round goes to the capability */
+    unsigned retransmits;   /* frames in the round */
+    unsigned tries;         /* rounds without progress */
+    unsigned longest;       /* status that it has got in them */
+    uint64_t narrow_until;  /* padded statuses have not reached it, so it is not passed before */
+    unsigned restarts;      /* of the long message at `next` */
+    uint64_t retransmitted; /* frames before this position count as repeated once */
+    uint64_t paid_until;    /* its own allowance for further repetitions is spent until then */
 };
 
 struct feed {
@@ -193,7 +193,7 @@ struct feed {
     uint64_t messages;    /* that were accepted */
     struct cursor unsent; /* all before it has gone to all */
     size_t queued;        /* bytes from there on */
-    size_t kept;          /* bytes of all bundles and frames */
+    size_t retained;      /* bytes of all bundles and frames */
     size_t reserved;      /* those from `needed` on that were sent */
     struct sent* history; /* a ring; its size is a power of two */
     size_t history_size;
@@ -247,14 +247,14 @@ struct feed {
     uint64_t left_out_below; /* messages before this number are counted, if listeners lack them */
     uint64_t tells_at;       /* when the program may be told of that again */
     uint64_t direct_until;   /* frames to single members of a crowd have used the time until then */
-    unsigned crowd_window;
+    unsigned fan_out_window;
     unsigned unmarked; /* frames since the last one that wanted reports */
     unsigned run;      /* frames since the last pause */
     unsigned tokens;   /* frames that may leave before `tokens_at`, if no window paces them */
     uint64_t tokens_at;
     unsigned size; /* of datagrams that reach all members */
     uint64_t raise_at;
-    uint64_t packs_at; /* a router has refused a pack, so none is sent before */
+    uint64_t batches_at; /* a router has refused a pack, so none is sent before */
     /* A router of an earlier release is on the way. All repetitions then go to the capability. */
     uint64_t old_router_until;
 
@@ -268,8 +268,8 @@ struct feed {
     uint64_t unshared_until; /* a frame number; paced repairs before it go to single members */
     size_t next_repaired;    /* the index of the member that goes first in the pacer's next turn */
 
-    bool hurried;       /* the program waits until it is settled */
-    bool repeats_trace; /* the last two messages have the same trace context, or none */
+    bool hurried;        /* the program waits until it is settled */
+    bool has_same_trace; /* the last two messages have the same trace context, or none */
 };
 
 /* See feeds/feed_budget.c. */
@@ -291,15 +291,15 @@ struct feeds {
     struct table by_capability, by_id;
     struct link by_age;
     struct timers timers;
-    struct feed* last;                                 /* that got a message */
-    uint32_t begun;                                    /* feeds so far */
-    uint64_t secret[2];                                /* of their ids */
-    size_t queued, kept, reserved, members, unsettled; /* of all */
-    unsigned listings;                                 /* open queries */
-    unsigned more_listings;                            /* that may be open on a long path */
-    struct link to_list;                               /* feeds that wait to start one */
-    uint64_t page_at;                                  /* of the last reply */
-    bool were_full;                                    /* see feeds_are_full() */
+    struct feed* last;                                     /* that got a message */
+    uint32_t begun;                                        /* feeds so far */
+    uint64_t secret[2];                                    /* of their ids */
+    size_t queued, retained, reserved, members, unsettled; /* of all */
+    unsigned listings;                                     /* open queries */
+    unsigned more_listings;                                /* that may be open on a long path */
+    struct link to_list;                                   /* feeds that wait to start one */
+    uint64_t page_at;                                      /* of the last reply */
+    bool were_full;                                        /* see feeds_are_full() */
     bool closing;
     uint64_t closing_at;
 };
@@ -309,16 +309,16 @@ enum {
     FEED_WINDOW_MIN = 16,
     FEED_WINDOW_MAX = 1024, /* frames */
     LEAVE_BEHIND_MS = 2000,
-    TOLERATED_MS = 50,       /* a wait of the others that is no debt */
-    UNHEARD_MS = 200,        /* after that, one that has not reported probably never will */
-    LAZY_MS = 300,           /* by then a provider has reported unasked */
-    QUIET_MS = 20,           /* after a burst; then the providers that lack its end are asked */
-    ROUND_TRIP_MAX_MS = 250, /* assumed of a member at most */
-    ROUND_WAIT_MS = 5,       /* between rounds that have brought no progress */
-    POLL_MAX_MS = 250,       /* between polls of a member that the feed waits for */
+    TOLERATED_MS = 50, /* a wait of the others that is no debt */
+    UNHEARD_MS = 200,  /* after that, one that has not reported probably never will */
+    LAZY_MS = 300,     /* by then a provider has reported unasked */
+    QUIET_MS = 20,     /* after a burst; then the providers that lack its end are asked */
+    RTT_MAX_MS = 250,  /* assumed of a member at most */
+    ROUND_WAIT_MS = 5, /* between rounds that have brought no progress */
+    POLL_MAX_MS = 250, /* between polls of a member that the feed waits for */
     FEED_BURST = 8,
-    CROWD_WINDOW_MIN = 8,
-    CROWD_ROUND_MS = 40, /* for which the copies of one window may occupy a router */
+    FAN_OUT_WINDOW_MIN = 8,
+    FAN_OUT_ROUND_MS = 40, /* for which the copies of one window may occupy a router */
 };
 
 static inline struct sent* sent_frame(const struct feed* feed, uint64_t number) {
@@ -344,7 +344,7 @@ static inline bool has_only_members(const struct feed* feed) {
     return feed->has_list && feed->unheard == 0 && feed->member_count != 0;
 }
 
-static inline size_t audience_size(const struct feed* feed) {
+static inline size_t subscriber_count(const struct feed* feed) {
     return feed->has_list ? feed->listed_count : feed->member_count;
 }
 
@@ -356,13 +356,13 @@ static inline bool is_unconfirmed(const struct feed* feed, const struct member* 
 }
 
 /* Then the copies take a router so long that the feed could overload it. */
-static inline bool is_crowd(const struct feed* feed) {
-    return spread_of(audience_size(feed)) != 0;
+static inline bool is_large_fan_out(const struct feed* feed) {
+    return spread_of(subscriber_count(feed)) != 0;
 }
 
 static inline uint64_t timeout_for(const struct feed* feed, const struct member* member) {
-    return (QUIET_MS + (is_crowd(feed) ? 2 * CROWD_ROUND_MS : 0)) * MS + 2 * member->round_trip +
-           spread_of(audience_size(feed));
+    return (QUIET_MS + (is_large_fan_out(feed) ? 2 * FAN_OUT_ROUND_MS : 0)) * MS + 2 * member->rtt +
+           spread_of(subscriber_count(feed));
 }
 
 /* A token bucket that holds `credit`. */
@@ -377,16 +377,16 @@ static inline bool spend(uint64_t* paid_until, uint64_t cost, uint64_t credit, u
 /* The frames that may be on their way to a member. */
 static inline unsigned window_for(const struct feed* feed, const struct member* member) {
     return (unsigned)min_u64(min_u64(member->window, member->room),
-                             is_crowd(feed) ? feed->crowd_window : NEVER);
+                             is_large_fan_out(feed) ? feed->fan_out_window : NEVER);
 }
 
 /* Counts a frame to a single member. False: in a crowd, `burst` of them have just been sent. */
-static inline bool feed_take_turn(struct feed* feed, unsigned burst, uint64_t now) {
+static inline bool feed_admit_unicast(struct feed* feed, unsigned burst, uint64_t now) {
     const uint64_t each = 50;
-    if (is_crowd(feed) && feed->direct_until >= now + burst * each) {
+    if (is_large_fan_out(feed) && feed->direct_until >= now + burst * each) {
         return false;
     }
-    feed->direct_until = is_crowd(feed) ? max_u64(feed->direct_until, now) + each : 0;
+    feed->direct_until = is_large_fan_out(feed) ? max_u64(feed->direct_until, now) + each : 0;
     return true;
 }
 
@@ -413,7 +413,7 @@ struct stock {
 };
 
 /* Of one sender. */
-struct stock_share {
+struct stock_quota {
     struct link link;
     size_t amount;
     struct link subscriptions; /* their parts, the idlest first */
@@ -435,7 +435,7 @@ struct bursts {
 struct publisher {
     struct entry entry;
     ph_id id;
-    struct stock_share has[FEED_STOCKS];
+    struct stock_quota has[FEED_STOCKS];
     struct bursts feeds;
     uint64_t reordering; /* the time that its late frames need; 0: none has been late */
     uint64_t reordered_at;
@@ -481,13 +481,13 @@ struct subscription {
     uint64_t missed;       /* since the last message for the program */
     uint64_t untold;       /* missed messages that wait for their event */
 
-    uint64_t heard_at, report_at, reminded_at;
-    uint64_t period;           /* in which it last counted among the bursts */
-    unsigned audience;         /* 0: not known */
-    unsigned unanswered;       /* reminders in a row */
-    unsigned silent_reminders; /* in a row, without a frame of any other feed of its publisher */
-    uint32_t stamp;            /* of the last status */
-    unsigned longest;          /* of those since the last report */
+    uint64_t heard_at, ack_at, reminded_at;
+    uint64_t period;            /* in which it last counted among the bursts */
+    unsigned subscribers;       /* 0: not known */
+    unsigned ignored_reminders; /* reminders in a row */
+    unsigned silent_reminders;  /* in a row, without a frame of any other feed of its publisher */
+    uint32_t stamp;             /* of the last status */
+    unsigned longest;           /* of those since the last report */
 };
 
 /* NULL: none is held. */

@@ -49,30 +49,30 @@ struct job {
     bool returned; /* to its caller, unbegun */
 
     struct sender* caller; /* NULL: the core has forgotten the job */
-    struct link unanswered, owed, blocked, unreported;
+    struct link awaiting_reply, owed, blocked, unacked;
     struct taken taken; /* for its report */
     bool asks_again;    /* its caller, if the answer is lost */
     uint64_t came_at;
-    size_t weight; /* that it holds of ANSWER_BYTES */
+    size_t weight; /* that it holds of REPLY_BYTES */
     /* Its place in the queue and in its conversation. */
     enum job_stage stage;
     uint32_t capability; /* see capability_digest(); 0: it is for the agent's id */
     struct link in_stage, in_order;
     struct stored* predecessor; /* of its message in the inbox, unless that is the first */
     struct order* order;        /* while it is listed there */
-    uint32_t turn;
-    bool is_turn; /* of a named conversation */
-    bool is_held; /* a binding's handler has it, beyond its batch */
+    uint32_t seq;
+    bool is_ordered; /* of a named conversation */
+    bool is_held;    /* a binding's handler has it, beyond its batch */
     uint8_t account;
     uint64_t started_at;
     struct job_count count;
 
     /* Of its parts. */
-    uintptr_t taker; /* for the host: the thread that has received the request */
-    bool holds_up;   /* the program takes no message in place of its blocked handler */
-    bool runs_ahead; /* of its caller, so that the handler can end */
-    bool refused;    /* by the caller, since `progress_at` */
-    size_t progress; /* since then */
+    uintptr_t handler_thread; /* for the host: the thread that has received the request */
+    bool holds_up;            /* the program takes no message in place of its blocked handler */
+    bool runs_ahead;          /* of its caller, so that the handler can end */
+    bool refused;             /* by the caller, since `progress_at` */
+    size_t progress;          /* since then */
     uint64_t progress_at;
 };
 

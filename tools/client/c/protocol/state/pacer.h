@@ -25,7 +25,7 @@ struct paced_flow {
 struct pacer {
     uint64_t active_until;
     double window;      /* frames per RTT; may be below 1 */
-    double round_trip;  /* smoothed over the flows, in microseconds; 0: not measured */
+    double rtt;         /* smoothed over the flows, in microseconds; 0: not measured */
     double next_at;     /* of the next frame */
     uint64_t waited_at; /* a flow last had to wait */
     bool slow_start;
@@ -43,5 +43,5 @@ struct pacer {
 
     struct link waiting;             /* flows, in the order of their turns */
     const struct paced_flow* holder; /* of the current turn; it is only compared */
-    unsigned turn_left;              /* frames */
+    unsigned round_left;             /* frames */
 };

@@ -5,14 +5,14 @@
 #include "protocol/base/congestion.h"
 #include "protocol/state/pacer.h"
 #include "protocol/state/pool.h"
-#include "protocol/state/share.h"
+#include "protocol/state/quota.h"
 
 /* Microseconds. A message that follows another one within the first time waits for further ones,
  * at most for the second. */
-enum { PACK_GAP = 50, PACK_WAIT = 200 };
+enum { BATCH_GAP = 50, BATCH_WAIT = 200 };
 
 /* Small messages that will leave in one frame. */
-struct pack {
+struct batch {
     uint8_t* bytes;
     size_t used;
     unsigned records;
@@ -33,10 +33,10 @@ struct flow {
     uint64_t alone_until, traced_alone_until;
     size_t overdue; /* leads */
     /* Of an agent. */
-    uint32_t packs_of; /* the incarnation that takes such packs */
-    bool has_packs;    /* it has reported one */
-    bool has_led;      /* it has sent a lead, so reports tell it that packs are taken */
-    bool has_traced;   /* it has sent a trace context, so ACKs have ACCEPTS_TRACED_BATCHES */
+    uint32_t batches_of;  /* the incarnation that takes such packs */
+    bool has_acked_batch; /* it has reported one */
+    bool has_led;         /* it has sent a lead, so reports tell it that packs are taken */
+    bool has_traced;      /* it has sent a trace context, so ACKs have ACCEPTS_TRACED_BATCHES */
     uint32_t traced_batches_of; /* the incarnation that has sent that flag */
     /* Of either. */
     uint32_t last_trace; /* a digest of the last context that was sent to it */
@@ -71,11 +71,11 @@ struct outage {
 
 /* The size of a path's datagrams, and its probes. */
 struct sizing {
-    unsigned datagram_bytes; /* the longest that arrives, as far as is known */
-    bool confirmed;          /* by the last round of probes */
-    unsigned long_repeats;   /* since then */
-    bool has_oversized;      /* a message may be divided for a larger size */
-    unsigned round;          /* the number of the one that is on its way; 0: none */
+    unsigned datagram_bytes;   /* the longest that arrives, as far as is known */
+    bool confirmed;            /* by the last round of probes */
+    unsigned long_retransmits; /* since then */
+    bool has_oversized;        /* a message may be divided for a larger size */
+    unsigned round;            /* the number of the one that is on its way; 0: none */
     /* In a row: without any report, and without that of the size. */
     unsigned rounds_silent, rounds_lost;
     unsigned longest_probe; /* that was reported in these rounds */
@@ -106,27 +106,27 @@ enum { RECENT = 16 };
 /* An agent or a capability. All messages to it share its window. */
 struct path {
     struct entry entry;
-    struct link by_age, scheduled, packing, reporting, reporting_late;
+    struct link by_age, scheduled, batch_pending, ack_pending, ack_pending_late;
     struct timer timer;
     ph_id id;
     size_t users, bytes; /* deliveries whose origin it is, and their unreported data */
 
     bool basic; /* the agent's frames lack the flag EXTENDED */
-    bool unpacks;
+    bool reads_batches;
     uint8_t priority;                           /* of its probes */
     uint32_t incarnation, previous_incarnation; /* 0: not known */
     uint64_t incarnation_at;                    /* when the agent last stated it */
     bool named;                                 /* frames to the capability need its name */
-    uint64_t packed_at;                         /* the last message */
+    uint64_t batched_at;                        /* the last message */
     uint64_t asked_at;                          /* whether it unpacks */
-    struct pack pack[2];                        /* messages without and with acknowledgement */
-    struct reports* reports;                    /* for the agent */
+    struct batch batch[2];                      /* messages without and with acknowledgement */
+    struct pending_acks* pending_acks;          /* for the agent */
 
     struct outage outage;
     struct flow flow;
     struct sizing sizing;
     struct jumbo jumbo;
-    struct round_trip trip;
+    struct rtt_estimator trip;
     struct window window;
     struct paced_flow paced;
     struct overflow overflow;
@@ -135,15 +135,15 @@ struct path {
     uint64_t next_number; /* the first is 1 */
     unsigned in_flight;   /* in standard frames */
     uint64_t largest_arrived;
-    uint64_t largest_reported; /* the receiver has told of all frames before it that it has got */
+    uint64_t largest_acked; /* the receiver has told of all frames before it that it has got */
     unsigned reordering;
     unsigned timeouts; /* in a row */
     uint64_t sent_at, heard_at, watch_at, pinged_at;
     double paced_until;
 
-    struct link kept;   /* answers, by `route.ready` */
-    unsigned long_kept; /* since the agent's last report */
-    uint64_t repeats_answers_until;
+    struct link retained;   /* answers, by `route.ready` */
+    unsigned long_retained; /* since the agent's last report */
+    uint64_t retransmits_replies_until;
 
     struct delivery* retried; /* routers refuse the destination; only this one is repeated */
     uint64_t retry_wait;
@@ -163,7 +163,7 @@ struct path {
     size_t listed_count;
     uint64_t listed_at;
     uint64_t unlisted_at; /* the last `listed_at` whose list was too long to be read */
-    size_t in_hand;       /* requests */
+    size_t accepted;      /* requests */
     struct delivery* ping;
     struct remote_queue queue;      /* of a provider */
     struct free_slots free_slots;   /* of a provider */
@@ -187,6 +187,6 @@ static inline void path_note_priority(struct path* path, uint8_t priority) {
 }
 
 /* Whether the messages to a capability may be packed now. */
-static inline bool may_pack(const struct path* capability, uint64_t now) {
+static inline bool may_batch(const struct path* capability, uint64_t now) {
     return capability->flow.overdue == 0 && now >= capability->flow.alone_until;
 }

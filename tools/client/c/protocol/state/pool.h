@@ -44,7 +44,7 @@ struct pool {
     uint64_t probed_at;
     unsigned misses;        /* consecutive probes that found no slot */
     unsigned holder_misses; /* consecutive probes that reached the request's own provider */
-    unsigned unanswered;    /* consecutive probes without a response */
+    unsigned silent_probes; /* consecutive probes without a response */
     bool is_idle;           /* it has no request to probe for, so `next_at` ends no pause */
     bool has_hint;
     ph_id hint; /* a provider that probably has a free slot */
@@ -66,7 +66,7 @@ struct mobility {
     struct link in_pool;
     uint64_t accepted_at; /* strictly increasing among the requests at one provider */
     struct recall* recall;
-    uint32_t kept_by; /* the incarnation that has refused a recall, or 0 */
+    uint32_t retained_by; /* the incarnation that has refused a recall, or 0 */
 };
 
 struct moves {

@@ -12,8 +12,8 @@ enum {
     REFUSED_MS = 500,    /* until a request is repeated that was refused for a while */
 };
 
-struct pace {
-    bool had_work;       /* there was work since pace_note_work() */
+struct heartbeat_schedule {
+    bool had_work;       /* there was work since schedule_note_work() */
     uint64_t busy_until; /* then the agent is idle, unless it gets more work */
     uint64_t lease;      /* as granted; NEVER: none */
     uint64_t renewed_at; /* when the router last renewed it, at the earliest */
@@ -22,14 +22,14 @@ struct pace {
     uint64_t idle_at;    /* one of the times at which the idle agent beats */
     uint64_t spread;     /* the interval over which that time was spread; 0: there is none yet */
     uint64_t busy_at;    /* with work, the next request would leave at this time */
-    uint64_t restarts_until; /* a router shuts down, and may be back before this time */
-    unsigned silent;         /* routers that have not answered, in a row */
-    uint64_t asked_at;       /* of the first copy of the request, until its first answer */
-    uint64_t repeated_at;    /* of the latest retransmission of a request */
-    bool is_estimate;        /* the only RTT sample is from a retransmitted request */
-    uint64_t round_trip, last_round_trip; /* to the router; the lesser of the last two */
-    uint64_t base_round_trip;             /* without queueing; 0: not known */
-    uint64_t queued_until;                /* the link to the router counts as congested */
+    uint64_t restarts_until;   /* a router shuts down, and may be back before this time */
+    unsigned silent;           /* routers that have not answered, in a row */
+    uint64_t asked_at;         /* of the first copy of the request, until its first answer */
+    uint64_t retransmitted_at; /* of the latest retransmission of a request */
+    bool is_estimate;          /* the only RTT sample is from a retransmitted request */
+    uint64_t rtt, last_rtt;    /* to the router; the lesser of the last two */
+    uint64_t base_rtt;         /* without queueing; 0: not known */
+    uint64_t queued_until;     /* the link to the router counts as congested */
     uint64_t conflict_heartbeat_at, conflict_notice_at; /* not before */
 };
 
@@ -46,10 +46,10 @@ struct slow_link {
 
 /* For outage notices; see reachability.c. */
 struct reachability {
-    bool is_cut_off;        /* the router, by the last ACK of a heartbeat */
-    uint64_t connected_at;  /* when it last was not */
-    uint64_t repeats_until; /* further notices of the router are copies */
-    uint64_t notify_at;     /* 0: no notice is pending */
+    bool is_cut_off;           /* the router, by the last ACK of a heartbeat */
+    uint64_t connected_at;     /* when it last was not */
+    uint64_t duplicates_until; /* further notices of the router are copies */
+    uint64_t notify_at;        /* 0: no notice is pending */
     uint64_t outages;
     uint32_t unknown_until_ms; /* the last TLV_OUTAGES of an ACK */
     /* Reads a clock that advances only while the machine is suspended. May be NULL. */
@@ -67,7 +67,7 @@ struct retry_after {
     bool asked_others; /* the other routers were asked */
 };
 
-struct trials {
+struct router_checks {
     enum condition condition; /* of the agent's router */
     unsigned doublings;       /* of the pause between two rounds */
     uint64_t round_at;        /* not before */
@@ -115,13 +115,13 @@ struct registration {
     ph_error end_error; /* why it has ended */
     bool narrow;        /* a long register has not arrived, so all are short now */
     bool has_wide_path; /* a long one was acknowledged, so an outage is the likelier cause */
-    struct trials trials;
+    struct router_checks router_checks;
     enum drain_notice drain;
-    bool may_try;  /* the program sends each datagram to its own router */
-    bool on_trial; /* `router` is asked although `joined` still has the agent */
+    bool may_try;     /* the program sends each datagram to its own router */
+    bool is_checking; /* `router` is asked although `joined` still has the agent */
     uint64_t next_at;
     struct retry_after retry_after;
-    struct pace pace;
+    struct heartbeat_schedule schedule;
     struct slow_link slow_link;
     struct reachability reachability;
     uint64_t others_back_at; /* after a long outage, which other agents may have shared */
@@ -141,10 +141,10 @@ struct listing {
     const ph_provider* providers;
     size_t count;
     bool failed;
-    bool unsettled;     /* it may be incomplete */
-    bool incomplete;    /* and the router has not ruled that out */
-    bool lacks_formers; /* the router may not know all providers that have left */
-    bool is_narrowed;   /* to the providers that routers may have chosen for one conversation */
+    bool unsettled;      /* it may be incomplete */
+    bool incomplete;     /* and the router has not ruled that out */
+    bool lacks_departed; /* the router may not know all providers that have left */
+    bool is_narrowed;    /* to the providers that routers may have chosen for one conversation */
 };
 
 struct offer_list {
@@ -161,7 +161,7 @@ struct offer_change {
 struct offer_changes {
     uint64_t made;     /* the latest change */
     uint64_t sent;     /* the latest one in the current or last registration */
-    uint64_t answered; /* the latest one that a PH_CHANGED has covered; later ones are pending */
+    uint64_t resolved; /* the latest one that a PH_CHANGED has covered; later ones are pending */
     uint64_t refused;  /* the pending changes up to this one are retried in groups */
     uint64_t group;    /* the number of changes in the next group */
     bool are_withheld; /* from the next registration */

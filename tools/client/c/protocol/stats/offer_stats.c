@@ -7,7 +7,7 @@
 
 enum {
     CACHE_ENTRIES = 128,
-    FORMER_OFFERS_MAX = 512, /* with unreported counts; further offers are then not counted */
+    PREVIOUS_OFFERS_MAX = 512, /* with unreported counts; further offers are then not counted */
 };
 
 struct cached_offer {
@@ -46,7 +46,7 @@ static struct offer_stats* find_or_add(ph_core* core, const struct offer* offer)
             return each;
         }
     }
-    if (all->offer_count >= core->offers.wanted.count + FORMER_OFFERS_MAX) {
+    if (all->offer_count >= core->offers.wanted.count + PREVIOUS_OFFERS_MAX) {
         return NULL;
     }
     const size_t name_bytes = strlen(offer->name) + 1;

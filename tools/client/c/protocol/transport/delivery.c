@@ -62,7 +62,7 @@ struct delivery* probe_new(ph_core* core,
         probe->performative = INFORM;
         probe->priority = about->priority;
         probe->flags |= PROBE;
-        probe->route.absence = role == FINDER ? about->route.absence : FAIL_IF_ABSENT;
+        probe->route.absence = role == ROLE_DISCOVERY_PROBE ? about->route.absence : FAIL_IF_ABSENT;
         probe->deadline = add_saturating(about->deadline, 1000 * MS);
     }
     return probe;
@@ -111,25 +111,25 @@ static bool falls_below(size_t* sum, size_t less, size_t mark) {
     return *sum <= mark && *sum + less > mark;
 }
 
-void count_unreported(ph_core* core, const struct delivery* delivery, bool unreported) {
+void count_unacked(ph_core* core, const struct delivery* delivery, bool unacked) {
     struct deliveries* const all = &core->deliveries;
     const size_t bytes = is_probe(delivery) ? 0 : delivery->bytes + delivery->header_bytes + HEADER;
-    const size_t own = delivery->role < AN_ANSWER ? bytes : 0;
-    if (unreported) {
+    const size_t own = delivery->role < ROLE_REPLY ? bytes : 0;
+    if (unacked) {
         all->bytes += bytes;
         all->own_bytes += own;
         delivery->origin->bytes += bytes;
     } else {
         all->bytes -= bytes;
-        all->has_room |= falls_below(&all->own_bytes, own, ALL_ON_THE_WAY_MAX / 2) ||
-                         all->own_bytes > ALL_ON_THE_WAY_MAX;
-        all->has_room |= falls_below(&delivery->origin->bytes, bytes, ON_THE_WAY_MAX / 2);
+        all->has_room |= falls_below(&all->own_bytes, own, ALL_UNACKED_BYTES_MAX / 2) ||
+                         all->own_bytes > ALL_UNACKED_BYTES_MAX;
+        all->has_room |= falls_below(&delivery->origin->bytes, bytes, UNACKED_BYTES_MAX / 2);
     }
 }
 
 void delivery_set_timer(ph_core* core, struct delivery* delivery) {
     const uint64_t look_at =
-        delivery->repeat == PH_IF_SILENT ? core->now + IF_SILENT_MS * MS / 4 : NEVER;
+        delivery->retry_policy == PH_IF_SILENT ? core->now + IF_SILENT_MS * MS / 4 : NEVER;
     timer_set(&core->deliveries.timers,
               &delivery->timer,
               min_u64(min_u64(delivery->deadline, delivery->retry.at), look_at));
@@ -140,7 +140,7 @@ void delivery_index(ph_core* core, struct delivery* delivery) {
     list_remove(&delivery->unindexed);
     table_add(
         &all->by_ids, &delivery->by_ids, hash_ids(core, delivery->conversation, delivery->number));
-    if (delivery->role == A_REQUEST) {
+    if (delivery->role == ROLE_REQUEST) {
         table_add_number(&all->by_ticket, &delivery->by_ticket, delivery->number);
     }
 }
@@ -152,7 +152,7 @@ void delivery_unindex(ph_core* core, struct delivery* delivery) {
         return;
     }
     table_remove(&all->by_ids, &delivery->by_ids);
-    if (delivery->role == A_REQUEST) {
+    if (delivery->role == ROLE_REQUEST) {
         table_remove(&all->by_ticket, &delivery->by_ticket);
     }
 }
@@ -169,16 +169,16 @@ struct delivery* request_find(ph_core* core, uint64_t ticket) {
     return found != NULL ? CONTAINER_OF(found, struct delivery, by_ticket) : NULL;
 }
 
-struct delivery* request_in_hand(const ph_core* core, uint64_t ticket, const struct path* peer) {
+struct delivery* accepted_request(const ph_core* core, uint64_t ticket, const struct path* peer) {
     struct entry* const found = table_find_number(&core->deliveries.by_ticket, ticket);
     struct delivery* const request =
         found != NULL ? CONTAINER_OF(found, struct delivery, by_ticket) : NULL;
-    return request != NULL && request->state == IN_HAND && request->path == peer ? request : NULL;
+    return request != NULL && request->state == ACCEPTED && request->path == peer ? request : NULL;
 }
 
 enum timeout_cause request_progress(const ph_core* core, const struct delivery* request) {
-    if (request->state != IN_HAND) {
-        return NOT_REPORTED;
+    if (request->state != ACCEPTED) {
+        return NOT_ACKED;
     }
     const struct remote_queue* const queue = &request->path->queue;
     if (has_parts(request)) {
@@ -217,13 +217,13 @@ bool delivery_enter(ph_core* core, struct delivery* delivery) {
         return false;
     }
     ++delivery->origin->users;
-    if (delivery->role == A_REQUEST) {
+    if (delivery->role == ROLE_REQUEST) {
         list_append(&all->unindexed, &delivery->unindexed);
     } else {
         delivery_index(core, delivery);
     }
     list_append(&all->open, &delivery->in_core);
-    count_unreported(core, delivery, true);
+    count_unacked(core, delivery, true);
     delivery_set_timer(core, delivery);
     if (delivery->sequence != NULL) {
         ++delivery->sequence->users;
@@ -231,18 +231,18 @@ bool delivery_enter(ph_core* core, struct delivery* delivery) {
     return true;
 }
 
-void delivery_rewrite(ph_core* core, struct delivery* pack, size_t bytes, unsigned records) {
+void delivery_rewrite(ph_core* core, struct delivery* batch, size_t bytes, unsigned records) {
     struct table* const by_ids = &core->deliveries.by_ids;
-    table_remove(by_ids, &pack->by_ids);
-    pack->number = next_ticket(core);
-    table_add(by_ids, &pack->by_ids, hash_ids(core, pack->conversation, pack->number));
-    count_unreported(core, pack, false);
-    pack->bytes = pack->fragments.payload_bytes = bytes;
-    count_unreported(core, pack, true);
-    delivery_undivide(pack);
-    pack->records = records;
-    pack->fragments.bytes = 0;
-    pack->copies.open = may_have_arrived(pack) ? 1 : 0;
+    table_remove(by_ids, &batch->by_ids);
+    batch->number = next_ticket(core);
+    table_add(by_ids, &batch->by_ids, hash_ids(core, batch->conversation, batch->number));
+    count_unacked(core, batch, false);
+    batch->bytes = batch->fragments.payload_bytes = bytes;
+    count_unacked(core, batch, true);
+    delivery_undivide(batch);
+    batch->records = records;
+    batch->fragments.bytes = 0;
+    batch->copies.open = may_have_arrived(batch) ? 1 : 0;
 }
 
 void deliveries_lost(ph_core* core, size_t messages, ph_error error) {
@@ -270,7 +270,7 @@ void count_loss(const struct delivery* delivery) {
     window_lost(&path->window, delivery->copies.first_number, path->next_number, &path->trip);
 }
 
-bool has_reported_fragments(const struct delivery* delivery) {
+bool has_acked_fragments(const struct delivery* delivery) {
     for (unsigned at = 0; delivery->fragments.arrived != NULL && 8 * at < delivery->fragments.sent;
          ++at) {
         if (delivery->fragments.arrived[at] != 0) {

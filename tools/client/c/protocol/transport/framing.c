@@ -20,7 +20,7 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
     const bool named = is_direct(delivery) ? !is_probe(delivery) : delivery->path->named;
     uint8_t* at = tlvs + (named ? write_name(&delivery->to, tlvs) : 0);
     at += write_trace(&delivery->trace, at);
-    at = delivery->role == A_PART ? write_part(core, delivery, at) : at;
+    at = delivery->role == ROLE_REPLY_PART ? write_part(core, delivery, at) : at;
     if (is_lead(delivery)) {
         at = begin_tlv(at, TLV_LEAD, 0);
     }
@@ -29,8 +29,8 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
         const struct delivery* const first =
             sequence->departed != NULL ? sequence->departed : first_open(sequence);
         at = begin_tlv(at, TLV_ORDER, ORDER_BYTES);
-        at = write32(write32(at, sequence->run), delivery->place.turn);
-        at = write32(at, first->place.turn);
+        at = write32(write32(at, sequence->run), delivery->place.seq);
+        at = write32(at, first->place.seq);
     }
     return (size_t)(at - tlvs);
 }
@@ -38,7 +38,7 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
 /* Receivers delay the ACK of an unfragmented request or reply, and a few jumbo frames fill a
  * window. */
 static bool has_delayed_ack(const struct delivery* delivery) {
-    return delivery->role == A_REQUEST || delivery->role == AN_ANSWER;
+    return delivery->role == ROLE_REQUEST || delivery->role == ROLE_REPLY;
 }
 
 /* Fragments have room for all TLVs that they may need later. */
@@ -73,7 +73,7 @@ static unsigned rounded_up(size_t bytes, size_t each) {
 }
 
 /* Only by the count can a receiver tell that fragments of another size came before. */
-bool delivery_divide(ph_core* core, struct delivery* delivery) {
+bool delivery_fragment(ph_core* core, struct delivery* delivery) {
     const size_t size = delivery->fragments.payload_bytes, before = delivery->fragments.bytes;
     unsigned bytes =
         (unsigned)min_u64(fragment_bytes_of(core, delivery), before != 0 ? before : NEVER);
@@ -88,7 +88,7 @@ bool delivery_divide(ph_core* core, struct delivery* delivery) {
     }
     delivery_undivide(delivery);
     delivery->fragments.bytes = bytes;
-    delivery->fragments.divided_at = core->now;
+    delivery->fragments.fragmented_at = core->now;
     delivery->redirect.state = NOT_REDIRECTED;
     if (count > 1) {
         const bool known = is_direct(delivery) && delivery->path->incarnation != 0;
@@ -110,7 +110,7 @@ static uint16_t count_attempt(struct delivery* delivery, uint64_t now) {
         delivery->copies.first_at = now;
         delivery->copies.first_number = path->next_number;
     } else if (is_wholly_sent(delivery) && !is_probe(delivery) && !is_redirected(delivery) &&
-               (delivery->repeat == PH_NEVER || !is_direct(delivery))) {
+               (delivery->retry_policy == PH_NEVER || !is_direct(delivery))) {
         flags |= REPEATED;
     }
     delivery->copies.named |= path->named;
@@ -134,7 +134,7 @@ static uint8_t marks_of(const ph_core* core, const struct delivery* delivery) {
         return FOLLOWS;
     }
     const bool may_offer = delivery->copies.attempt == 0 && core->registration.takes_marks;
-    return (delivery->state == KEPT || (may_offer && asks_again(delivery)) ? ASKS_AGAIN : 0) |
+    return (delivery->state == RETAINED || (may_offer && asks_again(delivery)) ? ASKS_AGAIN : 0) |
            (delivery->route.has_slot_mark ? FREE_SLOT : 0);
 }
 
@@ -146,13 +146,13 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_tlvs(core, delivery, tlvs);
     if (delivery->fragments.count == 1 && !is_one_frame(core, delivery, tlv_bytes)) {
-        if (!delivery_divide(core, delivery)) {
+        if (!delivery_fragment(core, delivery)) {
             return;
         }
-        size_divided(core, delivery);
+        size_fragmented(core, delivery);
     }
     assert(index <= delivery->fragments.sent && index < delivery->fragments.count);
-    const bool repeated = index < delivery->fragments.sent;
+    const bool retransmitted = index < delivery->fragments.sent;
     struct frame frame = {.to = delivery->path->id,
                           .conversation = delivery->conversation,
                           .number = delivery->number,
@@ -166,7 +166,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
                           .bytes = delivery->fragments.payload_bytes};
     if (index == 0) {
         frame.flags |= count_attempt(delivery, now);
-    } else if (repeated) {
+    } else if (retransmitted) {
         frame.flags |= WANT_ERROR; /* a policy may drop just this one */
         delivery->fragments.resent = true;
     }
@@ -175,15 +175,15 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
         frame.flags |= FRAGMENT;
         frame.bytes = min_u64(delivery->fragments.bytes, delivery->fragments.payload_bytes - first);
         uint8_t* at = tlvs + tlv_bytes;
-        at = delivery->role == AN_ANSWER && has_origin(delivery) ? write_part(core, delivery, at)
-                                                                 : at;
+        at = delivery->role == ROLE_REPLY && has_origin(delivery) ? write_part(core, delivery, at)
+                                                                  : at;
         tlv_bytes = (size_t)(write_position(at, index, delivery->fragments.count) - tlvs);
     }
     if (index == delivery->fragments.sent &&
         ++delivery->fragments.sent == delivery->fragments.count) {
         delivery->copies.extent = WHOLLY_SENT;
     }
-    if (delivery->role == A_REQUEST && delivery->deadline != NEVER) {
+    if (delivery->role == ROLE_REQUEST && delivery->deadline != NEVER) {
         const uint64_t left = delivery->deadline > now ? delivery->deadline - now : 0;
         frame.lifetime_ms = (uint32_t)max_u64(1, min_u64((left + MS - 1) / MS, UINT32_MAX));
     }
@@ -191,11 +191,12 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
     frame.data = delivery->data + first;
     output_frame(core, &frame);
     const size_t size = header_length(core, tlv_bytes) + frame.bytes;
-    if (repeated && size > core->deliveries.datagram_bytes && delivery->state != EARLY) {
+    if (retransmitted && size > core->deliveries.datagram_bytes &&
+        delivery->state != OUT_OF_ORDER) {
         jumbo_retransmitted(core, delivery, size);
     }
-    if (repeated && size > DATAGRAM_MIN && delivery->state != EARLY &&
+    if (retransmitted && size > DATAGRAM_MIN && delivery->state != OUT_OF_ORDER &&
         !throttle_is_recent(core, now)) {
-        size_repeated(core, delivery, size);
+        size_retransmitted(core, delivery, size);
     }
 }

@@ -21,7 +21,7 @@ static unsigned limit_of(const ph_core* core, const struct delivery* delivery) {
     const struct path* const path = delivery->path;
     const unsigned limit = (unsigned)min_u64(all->host_jumbo_bytes, all->router_jumbo_bytes);
     const bool is_allowed = limit > all->datagram_max && !all->has_explicit_mtu &&
-                            delivery->repeat != PH_NEVER && (delivery->flags & PACKED) == 0 &&
+                            delivery->retry_policy != PH_NEVER && (delivery->flags & PACKED) == 0 &&
                             !path->basic && core->now >= path->outage.basic_until &&
                             path->sizing.datagram_bytes >= all->datagram_bytes;
     return is_allowed ? limit : 0;
@@ -57,7 +57,7 @@ unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery) {
     }
     jumbo->fragments =
         (uint8_t)min_u64(jumbo->fragments + delivery->fragments.count, FRAGMENTS_PER_PROBE);
-    const bool is_extended = is_direct(delivery) ? path->unpacks : path->outage.has_extended;
+    const bool is_extended = is_direct(delivery) ? path->reads_batches : path->outage.has_extended;
     if (jumbo->fragments < FRAGMENTS_PER_PROBE || !is_extended || path->trip.least <= 0 ||
         path->trip.least > kRttMax || has_small_buffer(core) ||
         throttle_is_recent(core, core->now)) {
@@ -99,12 +99,11 @@ void jumbo_fall_back(ph_core* core, const struct delivery* delivery) {
 
 /* A probe could not settle the doubt: it may reach another provider, and no policy redirects it. */
 void jumbo_retransmitted(ph_core* core, struct delivery* delivery, size_t size) {
-    unsigned unanswered = 0;
+    unsigned unacked = 0;
     for (unsigned open = delivery->copies.open; open != 0; open &= open - 1) {
-        ++unanswered;
+        ++unacked;
     }
-    const bool was_overloaded =
-        delivery->retry.refusal == OVERLOADED && unanswered < FALLBACK_ATTEMPT;
+    const bool was_overloaded = delivery->retry.refusal == OVERLOADED && unacked < FALLBACK_ATTEMPT;
     if (delivery->copies.attempt >= FALLBACK_ATTEMPT && !was_overloaded) {
         delivery->fragments.disabled_jumbo |= jumbo_size(core, delivery) != 0;
         jumbo_fall_back(core, delivery);
@@ -123,7 +122,7 @@ static void cancel_backoff(struct jumbo* jumbo) {
 /* If the standard frames had no prompt ACK either, the cause was a stall or an outage. */
 void jumbo_review_fallback(ph_core* core, struct delivery* delivery) {
     delivery->fragments.disabled_jumbo = false;
-    if (core->now > delivery->fragments.divided_at + path_timeout(core, delivery->path)) {
+    if (core->now > delivery->fragments.fragmented_at + path_timeout(core, delivery->path)) {
         cancel_backoff(&delivery->path->jumbo);
         cancel_backoff(&delivery->origin->jumbo);
     }

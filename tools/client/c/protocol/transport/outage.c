@@ -8,7 +8,7 @@ static const uint64_t kBasic = 60000 * MS;
 
 static bool is_load_balanced(const struct delivery* delivery) {
     return !is_direct(delivery) && !is_redirected(delivery) &&
-           (delivery->role == A_REQUEST || delivery->role == A_MESSAGE) &&
+           (delivery->role == ROLE_REQUEST || delivery->role == ROLE_MESSAGE) &&
            (delivery->to.addressing & 15) == TO_ANY;
 }
 
@@ -66,5 +66,5 @@ bool outage_allows_probe(const ph_core* core, const struct delivery* delivery) {
     return is_load_balanced(delivery) && delivery->fragments.sent == 0 &&
            delivery->copies.open == 0 && outage->has_extended && core->now >= outage->basic_until &&
            (!throttle_is_recent(core, core->now) || outage->overdue != 0) &&
-           (sequence == NULL || !(sequence->basic || delivery->repeat == PH_IF_SILENT));
+           (sequence == NULL || !(sequence->basic || delivery->retry_policy == PH_IF_SILENT));
 }

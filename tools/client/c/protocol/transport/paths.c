@@ -18,7 +18,7 @@ void paths_open(struct deliveries* all) {
     list_clear(&all->paths_by_age);
     list_clear(&all->sequences_by_age);
     list_clear(&all->scheduled);
-    list_clear(&all->packing);
+    list_clear(&all->batch_pending);
     list_clear(&all->batch_groups);
     list_clear(&all->leads);
     list_clear(&all->failed);
@@ -58,10 +58,10 @@ struct path* path_get(ph_core* core, const ph_id* id) {
         path->reordering = REORDERING;
         path->watch_at = path->denied_at = NEVER;
         path->sizing = (struct sizing){.datagram_bytes = UINT16_MAX, .raise_at = NEVER};
-        sender_open(&core->shares, &path->sender);
+        sender_open(&core->quotas, &path->sender);
         list_clear(&path->flight);
         list_clear(&path->ready);
-        list_clear(&path->kept);
+        list_clear(&path->retained);
         list_clear(&path->deliveries);
         table_add(&all->paths, &path->entry, hash_id(id, core->seed));
     }
@@ -71,7 +71,7 @@ struct path* path_get(ph_core* core, const ph_id* id) {
 
 static void path_delete(struct deliveries* all, struct path* path) {
     assert(path->users == 0 && path->bytes == 0 && path->flow.overdue == 0);
-    assert(path->delivery_count == 0 && path->in_flight == 0 && path->in_hand == 0);
+    assert(path->delivery_count == 0 && path->in_flight == 0 && path->accepted == 0);
     assert(path->retried == NULL && path->ping == NULL && list_is_empty(&path->ready));
     table_remove(&all->paths, &path->entry);
     list_remove(&path->scheduled);
@@ -87,9 +87,9 @@ static void path_delete(struct deliveries* all, struct path* path) {
             free(path->pools[i]);
         }
     }
-    free(path->pack[0].bytes);
-    free(path->pack[1].bytes);
-    free(path->reports);
+    free(path->batch[0].bytes);
+    free(path->batch[1].bytes);
+    free(path->pending_acks);
     free(path->listed);
     free(path->sizing.to);
     free(path);
@@ -107,7 +107,7 @@ void path_refit(ph_core* core, struct path* path) {
 }
 
 uint64_t path_timeout(const ph_core* core, const struct path* path) {
-    return trip_timeout(&path->trip, core->registration.pace.round_trip);
+    return trip_timeout(&path->trip, core->registration.schedule.rtt);
 }
 
 void sequence_open(ph_core* core, struct sequence* sequence, const ph_address* to) {
@@ -117,7 +117,7 @@ void sequence_open(ph_core* core, struct sequence* sequence, const ph_address* t
                                   .run = (uint32_t)random_id(core)};
     list_clear(&sequence->waiting);
     list_clear(&sequence->open);
-    list_clear(&sequence->in_hand);
+    list_clear(&sequence->accepted);
     list_clear(&sequence->parked);
 }
 
@@ -153,8 +153,8 @@ struct sequence* sequence_get(ph_core* core, const ph_address* to, uint64_t conv
 
 static bool is_in_use(const struct path* path) {
     return path->users != 0 || path->delivery_count != 0 || path->in_flight != 0 ||
-           is_listed(&path->packing) || is_listed(&path->reporting) ||
-           is_listed(&path->reporting_late) || !sender_is_idle(&path->sender);
+           is_listed(&path->batch_pending) || is_listed(&path->ack_pending) ||
+           is_listed(&path->ack_pending_late) || !sender_is_idle(&path->sender);
 }
 
 void path_release(ph_core* core, const ph_id* publisher) {

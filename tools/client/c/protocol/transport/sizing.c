@@ -10,8 +10,8 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    REPEATS = 2,     /* of long frames, until a round begins */
-    ROUNDS_LOST = 4, /* in a row, until the size goes down */
+    RETRANSMITS_BEFORE_PROBE = 2, /* of long frames, until a round begins */
+    ROUNDS_LOST = 4,              /* in a row, until the size goes down */
 };
 
 enum { REFRAGMENT_BYTES = 256 * 1024 }; /* little enough to send again after a wrong decrease */
@@ -25,7 +25,7 @@ static const uint64_t kRaise = 10000 * MS; /* between two tries of larger sizes 
 static const uint64_t kDistantRto = 200 * MS;
 
 static bool is_extended(const struct path* path) {
-    return path->unpacks && !path->basic;
+    return path->reads_batches && !path->basic;
 }
 
 unsigned size_of(const ph_core* core, const struct path* path) {
@@ -117,7 +117,7 @@ static bool merges_rounds(const ph_core* core, const struct path* path) {
 /* `about`: a message whose conversation leads to its provider, or NULL. */
 static bool prepare_probes(ph_core* core, struct path* path, const struct delivery* about) {
     struct sizing* const sizing = &path->sizing;
-    if (path->basic && !path->unpacks) {
+    if (path->basic && !path->reads_batches) {
         return false; /* its program would get the probes */
     }
     if (about != NULL && !is_direct(about)) {
@@ -185,7 +185,7 @@ static const uint64_t kHeard = 1000 * MS;
 /* For so long a router's error explains a repetition: a little longer than the wait for it. */
 static const uint64_t kRefused = 600 * MS;
 
-void size_repeated(ph_core* core, const struct delivery* delivery, size_t size) {
+void size_retransmitted(ph_core* core, const struct delivery* delivery, size_t size) {
     struct sizing* const sizing = &delivery->path->sizing;
     if (delivery->path->code != PH_OK && core->now < delivery->path->code_at + kRefused) {
         return;
@@ -194,12 +194,13 @@ void size_repeated(ph_core* core, const struct delivery* delivery, size_t size) 
         path_refit(core, delivery->path);
     }
     /* The ACKs on a capability's path are those of other messages. */
-    if (delivery->state == REPEATING && delivery->fragments.count > 1 && is_bound(delivery) &&
+    if (delivery->state == RETRANSMITTING && delivery->fragments.count > 1 && is_bound(delivery) &&
         delivery->path->heard_at != 0 && core->now < delivery->path->heard_at + kHeard) {
         return; /* it waits for a grant */
     }
-    const unsigned repeats = path_timeout(core, delivery->path) < kDistantRto ? REPEATS : 1;
-    if (++sizing->long_repeats >= repeats && core->now >= sizing->probe_at &&
+    const unsigned retransmits =
+        path_timeout(core, delivery->path) < kDistantRto ? RETRANSMITS_BEFORE_PROBE : 1;
+    if (++sizing->long_retransmits >= retransmits && core->now >= sizing->probe_at &&
         (!(uplink_is_queued(core) || pacer_is_active(core)) ||
          core->now >= core->deliveries.sized_at + kCheck)) {
         core->deliveries.sized_at = core->now;
@@ -207,7 +208,7 @@ void size_repeated(ph_core* core, const struct delivery* delivery, size_t size) 
     }
 }
 
-void size_divided(ph_core* core, const struct delivery* delivery) {
+void size_fragmented(ph_core* core, const struct delivery* delivery) {
     if (core->now >= delivery->path->sizing.raise_at) {
         probe(core, delivery->path, delivery);
     }
@@ -244,15 +245,15 @@ static void end_round(ph_core* core, struct path* path, struct path* peer) {
         size_lower(core, peer, sizing->longest_probe);
     }
     sizing->confirmed = true;
-    sizing->rounds_lost = sizing->long_repeats = 0;
+    sizing->rounds_lost = sizing->long_retransmits = 0;
     sizing->probe_at = core->now + kCheck;
     path_refit(core, path);
 }
 
-struct path* size_reported(ph_core* core, const uint8_t* report, struct path* peer) {
-    const uint64_t number = read64(report + 8);
+struct path* size_acked(ph_core* core, const uint8_t* ack, struct path* peer) {
+    const uint64_t number = read64(ack + 8);
     const unsigned size = number & 0xffff;
-    struct path* const capability = recall(core, read64(report), number - size);
+    struct path* const capability = recall(core, read64(ack), number - size);
     struct path* const path = capability != NULL ? capability : peer;
     struct sizing* const sizing = &path->sizing;
     if (sizing->secret == 0 || number >> 32 != sizing->secret) {

@@ -45,6 +45,6 @@ bool throttle_explains(const ph_core* core,
     if (!throttle_is_recent(core, core->now) || path->code != PH_OK || is_probe(delivery)) {
         return false;
     }
-    return delivery->state == EARLY ||
-           (delivery->state != IN_HAND && (delivery->copies.limited || is_undelivered(delivery)));
+    return delivery->state == OUT_OF_ORDER ||
+           (delivery->state != ACCEPTED && (delivery->copies.limited || is_undelivered(delivery)));
 }

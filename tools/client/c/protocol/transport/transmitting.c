@@ -4,10 +4,11 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    TURN = 8,         /* frames of one message in a row */
+    ROUND_FRAMES = 8, /* frames of one message in a row */
     BURST_FRAMES = 4, /* these or kBurst may leave without a pause */
     PERSISTENT = 3,   /* timeouts in a row, after which the window starts anew (RFC 9002, 7.6) */
-    REPEATS_PER_SECOND = 1000, /* to one capability; waits grow beyond kTimeoutMax to keep to it */
+    RETRANSMITS_PER_SECOND =
+        1000, /* to one capability; waits grow beyond kTimeoutMax to keep to it */
     REORDERING_MAX = 1024,
     FEW_FRAMES = 4,
     NEAR_REQUESTS = 1024, /* on a short path; more would only wait in sockets, and in the tables */
@@ -60,14 +61,14 @@ static bool is_earlier_copy_gone(const ph_core* core,
 
 static void flight_send(ph_core* core, struct delivery* delivery, unsigned index) {
     struct path* const path = delivery->path;
-    const bool repeated =
+    const bool retransmitted =
         index < delivery->fragments.sent && !is_earlier_copy_gone(core, delivery, index);
     if (delivery->fragments.each[index].path != NULL) {
         flight_remove(&delivery->fragments.each[index]);
     }
     send_frame(core, delivery, index); /* it may divide the message */
-    if (delivery->role == AN_ANSWER && index == 0 && !repeated) {
-        report_withdraw(core, delivery);
+    if (delivery->role == ROLE_REPLY && index == 0 && !retransmitted) {
+        ack_withdraw(core, delivery);
     }
     struct fragment* const fragment = &delivery->fragments.each[index];
     list_append(&path->flight, &fragment->link);
@@ -75,7 +76,7 @@ static void flight_send(ph_core* core, struct delivery* delivery, unsigned index
     fragment->delivery = delivery;
     fragment->number = path->next_number++;
     fragment->at = path->sent_at = core->now;
-    fragment->repeated = repeated;
+    fragment->retransmitted = retransmitted;
     fragment->weight = (uint8_t)standard_frames(core, payload_of(&delivery->fragments, index));
     path->in_flight += fragment->weight;
     if (is_bulk(delivery)) {
@@ -85,8 +86,8 @@ static void flight_send(ph_core* core, struct delivery* delivery, unsigned index
 }
 
 /* Basic clients ignore the flag REPEATED, and a redirect may reach any provider. */
-static bool may_repeat(const struct delivery* delivery) {
-    return delivery->repeat != PH_NEVER || !may_have_arrived(delivery) ||
+static bool may_retransmit(const struct delivery* delivery) {
+    return delivery->retry_policy != PH_NEVER || !may_have_arrived(delivery) ||
            (is_direct(delivery) && delivery->path->incarnation != 0 && !is_redirected(delivery));
 }
 
@@ -131,9 +132,9 @@ static unsigned burst_of(const ph_core* core, const struct path* path) {
 static bool fills_buffers(const ph_core* core, const struct delivery* delivery) {
     const struct path* const path = delivery->path;
     const bool is_long = delivery->fragments.payload_bytes > DATAGRAM_MIN;
-    const unsigned most = is_long                       ? burst_of(core, path)
-                          : delivery->role == A_REQUEST ? NEAR_REQUESTS
-                                                        : 0;
+    const unsigned most = is_long                          ? burst_of(core, path)
+                          : delivery->role == ROLE_REQUEST ? NEAR_REQUESTS
+                                                           : 0;
     return most != 0 && path->in_flight >= most && path->trip.least < kNear;
 }
 
@@ -200,7 +201,7 @@ void transmit_first(ph_core* core, struct delivery* delivery) {
 static int next_index(struct delivery* delivery) {
     if (delivery->fragments.first == FIRST_DUE || delivery->fragments.sent == 0) {
         delivery->fragments.first = FIRST_NOT_DUE;
-        if (may_repeat(delivery)) {
+        if (may_retransmit(delivery)) {
             return 0;
         }
     }
@@ -265,7 +266,7 @@ struct delivery* path_send_ready(ph_core* core, struct path* path) {
         if (delivery->fragments.sent >= delivery->fragments.limit &&
             list_is_empty(&delivery->fragments.lost)) {
             list_remove(&delivery->route.ready);
-        } else if (index % TURN == TURN - 1) {
+        } else if (index % ROUND_FRAMES == ROUND_FRAMES - 1) {
             list_append(&path->ready, &delivery->route.ready);
         }
         if (is_wholly_sent(delivery) && !was_whole && delivery->sequence != NULL) {
@@ -297,8 +298,8 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     flight_remove(fragment);
     path_schedule(core, path);
     const bool is_of_earlier_copy =
-        fragment->repeated && (first ? news->attempt != delivery->copies.attempt
-                                     : (double)(news->now - fragment->at) < path->trip.least);
+        fragment->retransmitted && (first ? news->attempt != delivery->copies.attempt
+                                          : (double)(news->now - fragment->at) < path->trip.least);
     /* Only the report of the last copy shows that other fragments are lost. So the timeout must
      * stay long enough for it (Karn's algorithm; RFC 6298, 5). */
     if (!is_of_earlier_copy || !first || delivery->fragments.in_flight == 0) {
@@ -319,7 +320,8 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     }
     if (pacer_covers(core, &path->paced) &&
         fragment + 1 < delivery->fragments.each + delivery->fragments.count) {
-        path->sizing.long_repeats = 0; /* a full fragment has passed, so the MTU needs no probe */
+        path->sizing.long_retransmits =
+            0; /* a full fragment has passed, so the MTU needs no probe */
     }
     if (holds_window(core, path)) {
         path->window.limited = path->window.was_limited = false;
@@ -330,13 +332,13 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     if (fragment->number > path->largest_arrived) {
         path->largest_arrived = fragment->number;
         if (news->delay != NEVER && is_direct(delivery) && path == delivery->path) {
-            path->largest_reported = fragment->number;
+            path->largest_acked = fragment->number;
         }
     }
     if (news->path == NULL || fragment->at > news->at) {
         news->path = path;
         news->at = fragment->at;
-        news->ambiguous = fragment->repeated && !first;
+        news->ambiguous = fragment->retransmitted && !first;
     }
 }
 
@@ -377,18 +379,18 @@ static bool take_received(ph_core* core,
     return any;
 }
 
-static void take_sample(ph_core* core, const struct news* news, bool is_answer) {
-    struct round_trip* const trip = &news->path->trip;
+static void take_sample(ph_core* core, const struct news* news, bool is_reply) {
+    struct rtt_estimator* const trip = &news->path->trip;
     const uint64_t time = news->now - news->at, timeout = path_timeout(core, news->path);
     const uint64_t delay = news->delay != NEVER ? news->delay : 0;
-    if (is_answer && time > max_u64(trip->smoothed > 0 ? 0 : kTimeoutMax, timeout)) {
+    if (is_reply && time > max_u64(trip->smoothed > 0 ? 0 : kTimeoutMax, timeout)) {
         return; /* if the report was lost, it tells the time of the handler or of repetitions */
     }
     if (trip->smoothed > 0 && time > delay + timeout + kHeld) {
         trip_sample_late(trip, (double)(time - delay), news->now);
     } else {
         trip_sample(trip, (double)time, (double)delay);
-        if (!is_answer) {
+        if (!is_reply) {
             pacer_sample(core, &news->path->paced, trip->latest, trip->least);
         }
     }
@@ -440,7 +442,7 @@ void fragment_lost(ph_core* core, struct fragment* fragment) {
             window_lost(&path->window, fragment->number, path->next_number, &path->trip);
             outage_check(core, delivery);
         }
-        delivery_repeat(core, delivery, REPEATING, true);
+        delivery_retransmit(core, delivery, RETRANSMITTING, true);
         return;
     }
     flight_remove(fragment);
@@ -468,7 +470,7 @@ void fill_gap(ph_core* core, struct delivery* delivery, unsigned index) {
     if (index == 0) {
         delivery->fragments.first = FIRST_NOT_DUE;
     }
-    if (index != 0 || may_repeat(delivery)) {
+    if (index != 0 || may_retransmit(delivery)) {
         flight_send(core, delivery, index);
     }
 }
@@ -481,7 +483,7 @@ static struct fragment* oldest(const struct path* path) {
 static void find_losses(ph_core* core, struct path* path) {
     for (struct fragment* at; (at = oldest(path)) != NULL && at->number < path->largest_arrived;) {
         const uint64_t lost_at = at->at + trip_loss_delay(&path->trip);
-        if (path->largest_reported < at->number + path->reordering && lost_at > core->now) {
+        if (path->largest_acked < at->number + path->reordering && lost_at > core->now) {
             timer_set(&core->deliveries.timers, &path->timer, lost_at);
             return;
         }
@@ -500,7 +502,7 @@ static void time_out(ph_core* core, struct path* path) {
         path->troubled_at = core->now;
     }
     for (struct fragment* at; (at = oldest(path)) != NULL;) {
-        if (at->delivery->path == path && is_bound(at->delivery) && may_repeat(at->delivery)) {
+        if (at->delivery->path == path && is_bound(at->delivery) && may_retransmit(at->delivery)) {
             flight_send(core, at->delivery, 0);
             break;
         }
@@ -510,16 +512,16 @@ static void time_out(ph_core* core, struct path* path) {
     path->sent_at = core->now - min_u64(core->now, wait - jitter(core, wait));
 }
 
-static void divide_oversized(ph_core* core, struct path* path) {
+static void fragment_oversized(ph_core* core, struct path* path) {
     path->sizing.has_oversized = false;
     for (struct link* at = path->deliveries.next; at != &path->deliveries && path->retried == NULL;
          at = at->next) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, route.in_path);
-        if ((delivery->state == SENDING || delivery->state == REPEATING) &&
-            delivery->search.running == NULL && may_repeat(delivery) &&
+        if ((delivery->state == SENDING || delivery->state == RETRANSMITTING) &&
+            delivery->search.running == NULL && may_retransmit(delivery) &&
             !frames_fit(core, delivery)) {
             delivery_resend(core, delivery, false);
-            delivery_divide(core, delivery);
+            delivery_fragment(core, delivery);
         }
     }
 }
@@ -530,10 +532,10 @@ bool path_prepare(ph_core* core, struct path* path) {
         return false;
     }
     if (path->retried != NULL && path->retried->state == SENDING) { /* it would wait for itself */
-        delivery_back_off(core, path->retried, REPEATING);
+        delivery_back_off(core, path->retried, RETRANSMITTING);
     }
     if (path->sizing.has_oversized) {
-        divide_oversized(core, path);
+        fragment_oversized(core, path);
     }
     find_losses(core, path);
     return true;
@@ -590,8 +592,8 @@ void delivery_back_off(ph_core* core, struct delivery* delivery, enum delivery_s
     wait_again(core, delivery, kBackOffFirst, kBackOffMax);
 }
 
-static uint64_t least_repeat_wait(const struct path* path) {
-    return path->delivery_count * 1000 * MS / REPEATS_PER_SECOND;
+static uint64_t least_retransmit_wait(const struct path* path) {
+    return path->delivery_count * 1000 * MS / RETRANSMITS_PER_SECOND;
 }
 
 /* Routers select by conversation id, so a new one lets a probe bypass a silent provider. */
@@ -604,27 +606,27 @@ static void reselect(ph_core* core, struct delivery* probe) {
     }
 }
 
-void delivery_repeat(ph_core* core,
-                     struct delivery* delivery,
-                     enum delivery_state state,
-                     bool at_once) {
+void delivery_retransmit(ph_core* core,
+                         struct delivery* delivery,
+                         enum delivery_state state,
+                         bool at_once) {
     const struct path* const path = delivery->path;
     delivery_rest(core, delivery, state);
-    if (at_once && may_repeat(delivery) && !core->out.blocked) {
+    if (at_once && may_retransmit(delivery) && !core->out.blocked) {
         if (delivery->route.need == PROBE_OPTIONAL) {
             reselect(core, delivery);
         }
         send_frame(core, delivery, 0);
     }
     const uint64_t longest =
-        path->retried == delivery ? kBackOffMax : max_u64(kTimeoutMax, least_repeat_wait(path));
+        path->retried == delivery ? kBackOffMax : max_u64(kTimeoutMax, least_retransmit_wait(path));
     wait_again(core, delivery, path_timeout(core, path), longest);
 }
 
-void delivery_repeat_within(ph_core* core, struct delivery* delivery, uint64_t wait) {
-    if (delivery->state == REPEATING) {
+void delivery_retransmit_within(ph_core* core, struct delivery* delivery, uint64_t wait) {
+    if (delivery->state == RETRANSMITTING) {
         const struct path* const path = delivery->path;
-        wait = max_u64(wait, max_u64(path_timeout(core, path), least_repeat_wait(path)));
+        wait = max_u64(wait, max_u64(path_timeout(core, path), least_retransmit_wait(path)));
         delivery->retry.at = min_u64(delivery->retry.at, core->now + wait);
         delivery_set_timer(core, delivery);
     }

@@ -33,43 +33,43 @@ void paths_tidy(ph_core* core);
 void path_release(ph_core* core, const ph_id* publisher);
 void paths_close(ph_core* core);
 
-/* --- reporting.c --- */
+/* --- pending_acks.c --- */
 /* For how long a report may wait, in microseconds. Only that of a kept answer waits so long. */
-enum { REPORT_SOON = 5000, REPORT_LATE = 1000000 };
+enum { ACK_SOON = 5000, ACK_LATE = 1000000 };
 
 /* Tells the sender of a frame how its message is. The report may `wait` for others. */
-void report(ph_core* core,
-            const struct frame* frame,
-            unsigned state,
-            const uint8_t* details,
-            size_t bytes,
-            uint64_t wait);
+void ack_enqueue(ph_core* core,
+                 const struct frame* frame,
+                 unsigned state,
+                 const uint8_t* details,
+                 size_t bytes,
+                 uint64_t wait);
 
 /* For a sender without the flag EXTENDED. */
-struct basic_report {
+struct basic_ack {
     unsigned received, granted; /* fragments */
     ph_error code;
     const uint8_t* gaps; /* pairs of a first index and a count */
     size_t gap_count;
 };
 
-void report_basic(ph_core* core,
-                  const struct frame* frame,
-                  const struct basic_report* what,
-                  uint64_t wait);
-/* The report of a request is written only if no answer has taken its place within REPORT_SOON. */
-void report_defer(ph_core* core, struct job* job);
+void ack_enqueue_basic(ph_core* core,
+                       const struct frame* frame,
+                       const struct basic_ack* what,
+                       uint64_t wait);
+/* The report of a request is written only if no answer has taken its place within ACK_SOON. */
+void ack_defer(ph_core* core, struct job* job);
 /* The answer is on its way, which tells as much as the report. */
-void report_withdraw(ph_core* core, const struct delivery* answer);
+void ack_withdraw(ph_core* core, const struct delivery* reply);
 /* An extended ACK frame without entries. The caller must send it, since it has the queue status. */
 struct frame ack_frame_for(ph_core* core, struct path* peer, uint8_t priority);
-void reports_send_to(ph_core* core, struct path* peer);
+void acks_send_to(ph_core* core, struct path* peer);
 /* Call it after all datagrams at hand. */
-uint64_t reports_due(ph_core* core);
+uint64_t acks_due(ph_core* core);
 /* Sends those that would leave soon. */
-void reports_hurry(ph_core* core, uint64_t now);
+void acks_hurry(ph_core* core, uint64_t now);
 /* Sends all. */
-void reports_flush(ph_core* core, uint64_t now);
+void acks_flush(ph_core* core, uint64_t now);
 
 /* --- delivery.c --- */
 /* NULL: no memory. The headers must be valid. */
@@ -97,19 +97,19 @@ void delivery_unindex(ph_core* core, struct delivery* delivery);
 /* NULL: it has ended. */
 struct delivery* request_find(ph_core* core, uint64_t ticket);
 /* NULL: this provider does not have it. */
-struct delivery* request_in_hand(const ph_core* core, uint64_t ticket, const struct path* peer);
-/* STILL_QUEUED, STILL_RUNNING, or else PROVIDER_HAS_IT or NOT_REPORTED. */
+struct delivery* accepted_request(const ph_core* core, uint64_t ticket, const struct path* peer);
+/* STILL_QUEUED, STILL_RUNNING, or else PROVIDER_HAS_IT or NOT_ACKED. */
 enum timeout_cause request_progress(const ph_core* core, const struct delivery* request);
 void delivery_forget_recall(struct delivery* delivery);
 /* Takes over the delivery, but neither sends it nor puts it into its sequence. False: no memory. */
 bool delivery_enter(ph_core* core, struct delivery* delivery);
 void delivery_set_timer(ph_core* core, struct delivery* delivery);
 /* Gives a pack whose records have changed new ids, which no late error has. */
-void delivery_rewrite(ph_core* core, struct delivery* pack, size_t bytes, unsigned records);
+void delivery_rewrite(ph_core* core, struct delivery* batch, size_t bytes, unsigned records);
 /* Makes it one frame again, that was never sent. */
 void delivery_undivide(struct delivery* delivery);
 /* Counts it among those that have not arrived, or no longer. */
-void count_unreported(ph_core* core, const struct delivery* delivery, bool unreported);
+void count_unacked(ph_core* core, const struct delivery* delivery, bool unacked);
 /* Counts messages that were accepted and will not arrive. */
 void deliveries_lost(ph_core* core, size_t messages, ph_error error);
 /* The same for acknowledged messages for whose delivery there was no memory. */
@@ -118,7 +118,7 @@ void records_lost(ph_core* core, struct records records);
 bool close_attempt(struct delivery* delivery, unsigned attempt);
 /* Its first copy was lost, so the window of its path shrinks. */
 void count_loss(const struct delivery* delivery);
-bool has_reported_fragments(const struct delivery* delivery);
+bool has_acked_fragments(const struct delivery* delivery);
 
 /* --- outage.c --- */
 enum { OUTAGE_MS = 5000 }; /* routers stop selecting a silent provider sooner */
@@ -148,14 +148,14 @@ unsigned size_of(const ph_core* core, const struct path* path);
 unsigned size_safe(const ph_core* core, const struct path* path);
 void size_lower(ph_core* core, struct path* path, unsigned size);
 /* A long frame was sent again. */
-void size_repeated(ph_core* core, const struct delivery* delivery, size_t size);
-void size_divided(ph_core* core, const struct delivery* delivery);
+void size_retransmitted(ph_core* core, const struct delivery* delivery, size_t size);
+void size_fragmented(ph_core* core, const struct delivery* delivery);
 /* A long frame is about to be sent once, and so its loss will not be noticed. Returns flags for it:
  * without probes, only a router's error can tell. */
 uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation, uint64_t number);
 /* Takes a report, or the error too-large, that is about no open message. */
 /* Returns the path whose round of probes it ends, or NULL. */
-struct path* size_reported(ph_core* core, const uint8_t* report, struct path* peer);
+struct path* size_acked(ph_core* core, const uint8_t* ack, struct path* peer);
 void size_refused(ph_core* core, const struct frame* error, unsigned limit);
 
 /* --- jumbo.c --- */
@@ -183,7 +183,7 @@ static inline unsigned standard_frames(const ph_core* core, size_t payload_bytes
 bool frames_fit(const ph_core* core, const struct delivery* delivery);
 unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery);
 /* False: no memory. */
-bool delivery_divide(ph_core* core, struct delivery* delivery);
+bool delivery_fragment(ph_core* core, struct delivery* delivery);
 /* Without memory the frame is lost, and sent again later. */
 void send_frame(ph_core* core, struct delivery* delivery, unsigned index);
 
@@ -219,12 +219,12 @@ void delivery_rest(ph_core* core, struct delivery* delivery, enum delivery_state
 /* It was refused, and is sent again after a while. */
 void delivery_back_off(ph_core* core, struct delivery* delivery, enum delivery_state state);
 /* Repeats the first frame until a report comes. */
-void delivery_repeat(ph_core* core,
-                     struct delivery* delivery,
-                     enum delivery_state state,
-                     bool at_once);
+void delivery_retransmit(ph_core* core,
+                         struct delivery* delivery,
+                         enum delivery_state state,
+                         bool at_once);
 /* Shortens the wait for such a repetition, as far as the path allows. */
-void delivery_repeat_within(ph_core* core, struct delivery* delivery, uint64_t wait);
+void delivery_retransmit_within(ph_core* core, struct delivery* delivery, uint64_t wait);
 /* Sends the first frame again, within the window. */
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first);
 /* The three steps of serving a path. The first finds losses. False: the agent pauses. */
@@ -236,17 +236,17 @@ void path_check_timeout(ph_core* core, struct path* path);
 /* After a failover: the timeouts at the previous router say little about the new one. */
 void paths_shorten_backoff(ph_core* core);
 
-/* --- kept_answers.c --- */
+/* --- retained_replies.c --- */
 /* Sends an answer outside the window, and does not repeat it unasked. False: it is no answer, or
  * must take the usual way. */
-bool answer_send_and_keep(ph_core* core, struct delivery* answer);
+bool reply_send_and_keep(ph_core* core, struct delivery* reply);
 /* A copy of a request has come, or a question about it. */
-void answer_asked_again(ph_core* core, const struct frame* request);
+void reply_asked_again(ph_core* core, const struct frame* request);
 /* The caller has not reported them before its ping, so it lacks them. */
-void kept_answers_repeat(ph_core* core, struct path* caller);
+void retained_replies_retransmit(ph_core* core, struct path* caller);
 /* Makes all callers report, since the program waits for that, or the agent has changed its router.
  */
-void kept_answers_hurry(ph_core* core, uint64_t now);
+void retained_replies_hurry(ph_core* core, uint64_t now);
 
 /* --- throttle.c --- */
 void throttle_pause(ph_core* core, const struct frame* error);
@@ -264,7 +264,7 @@ static inline bool throttle_is_recent(const ph_core* core, uint64_t now) {
 }
 
 static inline bool uplink_is_queued(const ph_core* core) {
-    return core->now < core->registration.pace.queued_until;
+    return core->now < core->registration.schedule.queued_until;
 }
 
 /* All paths share the rate limit and the link to the router. While either is saturated, a late ACK

@@ -5,7 +5,7 @@
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
-struct report {
+struct ack {
     struct path* peer;
     unsigned state, attempt;
     uint64_t delay; /* NEVER: not known */
@@ -46,43 +46,43 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
         return true;
     }
     caller_restarted(core, &peer->sender);
-    struct link in_hand, open;
-    list_clear(&in_hand);
+    struct link accepted, open;
+    list_clear(&accepted);
     list_clear(&open);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, route.in_path);
         const struct sequence* const sequence = delivery->sequence;
         delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
-        if (delivery->state == IN_HAND) {
-            list_append(&in_hand, &delivery->picked);
+        if (delivery->state == ACCEPTED) {
+            list_append(&accepted, &delivery->picked);
         }
-        if ((delivery->state == IN_HAND || delivery->state == EARLY) && sequence != NULL &&
+        if ((delivery->state == ACCEPTED || delivery->state == OUT_OF_ORDER) && sequence != NULL &&
             sequence->direct && same_id(&sequence->receiver, &peer->id) &&
             first_open(sequence) != NULL && !is_listed(&first_open(sequence)->picked)) {
             pick_open(&open, sequence);
         }
     }
-    list_append_all(&in_hand, &open);
-    deliveries_move(core, &in_hand, peer, PH_UNKNOWN_AGENT, true);
+    list_append_all(&accepted, &open);
+    deliveries_move(core, &accepted, peer, PH_UNKNOWN_AGENT, true);
     return true;
 }
 
-/* Routers find the destination again. `reported`: the message that shows it, or NULL. */
-static void end_absence(ph_core* core, struct path* path, const struct delivery* reported) {
+/* Routers find the destination again. `acked`: the message that shows it, or NULL. */
+static void end_absence(ph_core* core, struct path* path, const struct delivery* acked) {
     struct delivery* const retried = path->retried;
     path->code = PH_OK;
     if (retried != NULL) {
         path->retried = NULL;
         path_schedule(core, path);
-        if (retried != reported && retried->state != IN_HAND) {
+        if (retried != acked && retried->state != ACCEPTED) {
             delivery_resend(core, retried, true);
         }
     }
 }
 
 /* The message that tries for all may be too long for the path, and then only probes arrive. */
-static void probe_reported(ph_core* core, const uint8_t* report, struct path* peer) {
-    struct path* const path = size_reported(core, report, peer);
+static void probe_acked(ph_core* core, const uint8_t* ack, struct path* peer) {
+    struct path* const path = size_acked(core, ack, peer);
     if (path != NULL) {
         end_absence(core, path, NULL);
     }
@@ -95,8 +95,8 @@ static void heard(ph_core* core, struct delivery* delivery, bool progress) {
         jumbo_review_fallback(core, delivery);
     }
     end_absence(core, delivery->path, delivery);
-    if (progress && delivery->patience != 0) {
-        delivery->deadline = core->now + delivery->patience;
+    if (progress && delivery->idle_timeout != 0) {
+        delivery->deadline = core->now + delivery->idle_timeout;
     }
     if (progress && delivery->sequence != NULL) {
         delivery->sequence->heard_at = core->now;
@@ -104,40 +104,40 @@ static void heard(ph_core* core, struct delivery* delivery, bool progress) {
 }
 
 static void conclude(ph_core* core, struct delivery* delivery) {
-    if (delivery->state == WAITING || delivery->state >= IN_HAND) {
+    if (delivery->state == WAITING || delivery->state >= ACCEPTED) {
         return;
     }
-    if (delivery->role == A_REQUEST) {
-        take_in_hand(core, delivery);
+    if (delivery->role == ROLE_REQUEST) {
+        mark_accepted(core, delivery);
         pool_accepted(core, delivery);
     } else {
         delivery_finish(core, delivery, PH_OK, NULL);
     }
 }
 
-static void taken(ph_core* core, struct delivery* delivery, const struct report* r) {
+static void taken(ph_core* core, struct delivery* delivery, const struct ack* r) {
     if (delivery->fragments.in_flight != 0) {
         fragments_arrived(core, delivery, NULL, r->attempt, r->delay);
-    } else if (r->peer->basic && delivery->state == REPEATING) {
+    } else if (r->peer->basic && delivery->state == RETRANSMITTING) {
         count_loss(delivery);
-    } else if (delivery->state == KEPT && r->delay < (uint64_t)UINT16_MAX * DELAY_UNIT) {
+    } else if (delivery->state == RETAINED && r->delay < (uint64_t)UINT16_MAX * DELAY_UNIT) {
         trip_sample(&delivery->path->trip,
                     (double)(core->now - delivery->copies.first_at),
                     (double)r->delay);
     }
-    if (is_redirected(delivery) && delivery->redirect.has_former &&
-        !same_id(&delivery->redirect.former, &r->peer->id)) {
-        release_fragments(core, delivery, &delivery->redirect.former);
-        delivery->redirect.has_former = false;
+    if (is_redirected(delivery) && delivery->redirect.has_previous &&
+        !same_id(&delivery->redirect.previous, &r->peer->id)) {
+        release_fragments(core, delivery, &delivery->redirect.previous);
+        delivery->redirect.has_previous = false;
     }
     delivery_bind(core, delivery, r->peer);
-    r->peer->sender.was_called |= delivery->role <= A_REQUEST;
+    r->peer->sender.was_called |= delivery->role <= ROLE_REQUEST;
     const struct sequence* const sequence = delivery->sequence;
     if (sequence != NULL && r->bytes == RUN_BYTES && sequence->direct &&
         same_id(&sequence->receiver, &r->peer->id) && read32(r->details) == sequence->run) {
         struct delivery* first;
         while ((first = first_open(sequence)) != NULL && first->state != WAITING &&
-               precedes(first->place.turn, read32(r->details + 4))) {
+               precedes(first->place.seq, read32(r->details + 4))) {
             fragments_arrived(core, first, NULL, 1, r->delay);
             conclude(core, first);
             if (first != delivery && core->registration.takes_marks &&
@@ -149,12 +149,12 @@ static void taken(ph_core* core, struct delivery* delivery, const struct report*
     conclude(core, delivery);
 }
 
-void reports_answered(ph_core* core,
-                      struct delivery* request,
-                      struct path* peer,
-                      ph_message* answer) {
+void acks_take_reply(ph_core* core,
+                     struct delivery* request,
+                     struct path* peer,
+                     ph_message* reply) {
     peer->sender.was_called = true;
-    if (request->state != WAITING && answer != NULL && answer->performative == INFORM) {
+    if (request->state != WAITING && reply != NULL && reply->performative == INFORM) {
         pool_replied(core, request, peer);
     }
     if (request->state != WAITING) {
@@ -162,18 +162,18 @@ void reports_answered(ph_core* core,
         heard(core, request, true);
         outage_note_ack(core, request, peer);
         fragments_arrived(core, request, NULL, 1, NEVER);
-        if (request->sequence != NULL || answer == NULL) {
+        if (request->sequence != NULL || reply == NULL) {
             delivery_bind(core, request, peer);
         }
     }
-    if (answer == NULL) {
+    if (reply == NULL) {
         conclude(core, request);
     } else {
-        delivery_finish(core, request, PH_OK, answer);
+        delivery_finish(core, request, PH_OK, reply);
     }
 }
 
-static void held(ph_core* core, struct delivery* delivery, const struct report* r) {
+static void held(ph_core* core, struct delivery* delivery, const struct ack* r) {
     if (!is_numbered(delivery)) {
         return;
     }
@@ -182,35 +182,38 @@ static void held(ph_core* core, struct delivery* delivery, const struct report* 
     delivery->copies.extent = WHOLLY_SENT;
     delivery->copies.open |= 1;
     if (first_open(delivery->sequence) == delivery) {
-        delivery_back_off(core, delivery, EARLY);
+        delivery_back_off(core, delivery, OUT_OF_ORDER);
     } else {
-        delivery_rest(core, delivery, EARLY);
+        delivery_rest(core, delivery, OUT_OF_ORDER);
     }
     sequence_advance(core, delivery->sequence);
 }
 
 /* False: a report of fragments is from the receiver that had them before a redirect. */
-static bool is_taker(struct delivery* delivery, const struct path* peer, unsigned attempt) {
+static bool is_redirect_target(struct delivery* delivery,
+                               const struct path* peer,
+                               unsigned attempt) {
     if (!is_redirected(delivery)) {
         return true;
     }
     if (attempt != 0 && (delivery->copies.open >> attempt & 1) == 0) {
-        delivery->redirect.former =
-            delivery->redirect.has_former ? delivery->redirect.former : peer->id;
-        delivery->redirect.has_former = true;
+        delivery->redirect.previous =
+            delivery->redirect.has_previous ? delivery->redirect.previous : peer->id;
+        delivery->redirect.has_previous = true;
         return false;
     }
-    if (attempt != 0 || !delivery->redirect.has_former ||
-        !same_id(&delivery->redirect.former, &peer->id)) {
-        delivery->redirect.taker = peer->id;
-        delivery->redirect.state = TAKER_KNOWN;
+    if (attempt != 0 || !delivery->redirect.has_previous ||
+        !same_id(&delivery->redirect.previous, &peer->id)) {
+        delivery->redirect.target = peer->id;
+        delivery->redirect.state = TARGET_KNOWN;
     }
-    return delivery->redirect.state != TAKER_KNOWN || same_id(&delivery->redirect.taker, &peer->id);
+    return delivery->redirect.state != TARGET_KNOWN ||
+           same_id(&delivery->redirect.target, &peer->id);
 }
 
 static void partial(ph_core* core,
                     struct delivery* delivery,
-                    const struct report* r,
+                    const struct ack* r,
                     const struct received* has) {
     if (fragments_arrived(core, delivery, has, r->attempt, r->delay)) {
         ++core->deliveries.progress;
@@ -252,17 +255,17 @@ static void send_more(ph_core* core,
     delivery_enqueue(core, delivery, resumes);
 }
 
-static void not_seen(ph_core* core, struct delivery* delivery, const struct report* r) {
+static void not_seen(ph_core* core, struct delivery* delivery, const struct ack* r) {
     if (is_redirected(delivery)) {
-        delivery_repeat(core, delivery, REPEATING, false);
+        delivery_retransmit(core, delivery, RETRANSMITTING, false);
     } else if (!is_direct(delivery) && may_have_arrived(delivery)) {
-        if (delivery->search.running == NULL && delivery->repeat != PH_NEVER &&
+        if (delivery->search.running == NULL && delivery->retry_policy != PH_NEVER &&
             !is_probe(delivery)) {
             count_loss(delivery);
-            delivery_repeat(core, delivery, REPEATING, false);
+            delivery_retransmit(core, delivery, RETRANSMITTING, false);
             search_start(core, delivery, &r->peer->id, read32(r->details) * MS);
         }
-    } else if (delivery->repeat == PH_NEVER && delivery->copies.maybe_elsewhere) {
+    } else if (delivery->retry_policy == PH_NEVER && delivery->copies.maybe_elsewhere) {
         delivery_fail(core, delivery, PH_UNKNOWN_AGENT);
     } else {
         delivery_bind(core, delivery, r->peer);
@@ -291,7 +294,8 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     for (struct link* at = picked.next; at != &picked; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, picked);
         /* All copies of such a request went to this provider, which accepts nothing any more. */
-        const bool is_refused = is_closing && each->role == A_REQUEST && each->repeat == PH_NEVER;
+        const bool is_refused =
+            is_closing && each->role == ROLE_REQUEST && each->retry_policy == PH_NEVER;
         each->copies.maybe_elsewhere |= may_have_arrived(each) && !is_final && !is_refused;
         each->copies.open = 0;
     }
@@ -336,14 +340,14 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
     }
 }
 
-static void other(ph_core* core, struct delivery* delivery, const struct report* r) {
+static void other(ph_core* core, struct delivery* delivery, const struct ack* r) {
     if (r->state == HELD) {
         held(core, delivery, r);
     } else if (r->state == PARTIAL && r->bytes >= 4) {
         const struct received has = {read16(r->details + 2), r->details + 4, r->bytes - 4};
         /* Without a provider, only the fate of the first frame tells where the rest may go. */
         if (read16(r->details) == delivery->fragments.count &&
-            is_taker(delivery, r->peer, r->attempt) &&
+            is_redirect_target(delivery, r->peer, r->attempt) &&
             (is_direct(delivery) || is_received(&has, 0) || delivery->fragments.mode == SEND_ALL)) {
             if (is_wholly_sent(delivery) && delivery->fragments.sent < delivery->fragments.count &&
                 delivery->path == r->peer) {
@@ -374,35 +378,35 @@ static void other(ph_core* core, struct delivery* delivery, const struct report*
 }
 
 /* One report of a client without the flag EXTENDED. */
-static void basic(ph_core* core, struct path* peer, const uint8_t* report) {
-    struct delivery* const delivery = find(core, report, peer, false);
+static void basic(ph_core* core, struct path* peer, const uint8_t* ack) {
+    struct delivery* const delivery = find(core, ack, peer, false);
     if (delivery == NULL) {
-        probe_reported(core, report, peer);
+        probe_acked(core, ack, peer);
         return;
     }
-    const struct report r = {.peer = peer, .attempt = 1, .delay = NEVER};
-    const struct received has = {.received = read16(report + 16)};
+    const struct ack r = {.peer = peer, .attempt = 1, .delay = NEVER};
+    const struct received has = {.received = read16(ack + 16)};
     heard(core, delivery, true);
     outage_note_ack(core, delivery, peer);
-    if (delivery->state == IN_HAND) {
+    if (delivery->state == ACCEPTED) {
         return;
     }
-    if (report[20] != 0) {
+    if (ack[20] != 0) {
         close_attempt(delivery, 0);
-        refused(core, delivery, error_from_wire(report[20]));
+        refused(core, delivery, error_from_wire(ack[20]));
         return;
     }
     if (has.received >= delivery->fragments.count) {
         taken(core, delivery, &r);
         return;
     }
-    if (!is_taker(delivery, peer, 0)) {
+    if (!is_redirect_target(delivery, peer, 0)) {
         return;
     }
     partial(core, delivery, &r, &has);
-    for (unsigned gap = 0; gap < report[21]; ++gap) {
-        const unsigned first = read16(report + REPORT_BYTES + 4 * gap);
-        const unsigned end = first + read16(report + REPORT_BYTES + 4 * gap + 2);
+    for (unsigned gap = 0; gap < ack[21]; ++gap) {
+        const unsigned first = read16(ack + ACK_ENTRY_BYTES + 4 * gap);
+        const unsigned end = first + read16(ack + ACK_ENTRY_BYTES + 4 * gap + 2);
         for (unsigned i = first; i < end && i < delivery->fragments.sent; ++i) {
             /* Such a receiver also asks for fragments that are still on their way. */
             struct fragment* const fragment = &delivery->fragments.each[i];
@@ -413,37 +417,37 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report) {
             fill_gap(core, delivery, i);
         }
     }
-    send_more(core, delivery, read16(report + 18), &has);
+    send_more(core, delivery, read16(ack + 18), &has);
 }
 
 /* A request that was given back twice knows the earlier provider only by its sequence. A receiver
  * also acknowledges a turn that it has skipped because that had left the sequence. */
-static bool is_from_former_provider(const struct delivery* delivery, const struct report* r) {
+static bool is_from_previous_provider(const struct delivery* delivery, const struct ack* r) {
     return delivery->returned_by == r->peer->incarnation ||
            (r->bytes == RUN_BYTES &&
             (delivery->sequence == NULL ||
              (delivery->returned_by != 0 && read32(r->details) != delivery->sequence->run)));
 }
 
-static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
-    const struct report r = {peer,
-                             report[16],
-                             report[17] & ATTEMPT_MAX,
-                             (uint64_t)read16(report + 18) * DELAY_UNIT,
-                             report + REPORT_BYTES,
-                             read16(report + 20)};
-    struct delivery* const delivery = find(core, report, peer, r.state == TAKEN);
+static void extended(ph_core* core, struct path* peer, const uint8_t* ack) {
+    const struct ack r = {peer,
+                          ack[16],
+                          ack[17] & ATTEMPT_MAX,
+                          (uint64_t)read16(ack + 18) * DELAY_UNIT,
+                          ack + ACK_ENTRY_BYTES,
+                          read16(ack + 20)};
+    struct delivery* const delivery = find(core, ack, peer, r.state == TAKEN);
     if (delivery == NULL) {
-        if (r.state == RETURNED && read64(report) == 0 && read64(report + 8) == 0) {
+        if (r.state == RETURNED && read64(ack) == 0 && read64(ack + 8) == 0) {
             peer->closed_at = core->now;
             path_set_gone(peer, true, core->now);
-            questions_fail(core, peer);
+            status_probes_fail(core, peer);
         }
-        probe_reported(core, report, peer);
+        probe_acked(core, ack, peer);
         return;
     }
     const bool has_it = r.state == TAKEN || r.state == RETURNED;
-    if (has_it && is_from_former_provider(delivery, &r)) {
+    if (has_it && is_from_previous_provider(delivery, &r)) {
         return; /* a late copy */
     }
     heard(core, delivery, r.state != NOT_SEEN);
@@ -457,18 +461,18 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
     }
     if (has_it) {
         taken(core, delivery, &r);
-        if (r.state == RETURNED && delivery->state == IN_HAND && !has_parts(delivery)) {
+        if (r.state == RETURNED && delivery->state == ACCEPTED && !has_parts(delivery)) {
             request_take_back(core, delivery, peer);
         }
-    } else if (delivery->state != IN_HAND) {
+    } else if (delivery->state != ACCEPTED) {
         other(core, delivery, &r);
     }
 }
 
-void reports_frame(ph_core* core, const struct frame* frame, struct path* peer) {
+void acks_take_frame(ph_core* core, const struct frame* frame, struct path* peer) {
     const bool is_extended = (frame->flags & EXTENDED) != 0;
     peer->heard_at = core->now;
-    peer->long_kept = 0;
+    peer->long_retained = 0;
     if (is_extended && !is_current(core, peer, (uint32_t)frame->conversation)) {
         return;
     }
@@ -476,21 +480,21 @@ void reports_frame(ph_core* core, const struct frame* frame, struct path* peer) 
         pool_ack_flags(core, peer, frame);
     }
     if (is_extended && (frame->flags & PACKED) != 0) {
-        peer->flow.packs_of = peer->incarnation;
+        peer->flow.batches_of = peer->incarnation;
     }
     if (is_extended && (frame->flags & ACCEPTS_TRACED_BATCHES) != 0) {
         peer->flow.traced_batches_of = peer->incarnation;
     }
-    for (size_t at = 0; is_extended && at + REPORT_BYTES <= frame->bytes;) {
-        const uint8_t* const report = frame->data + at;
-        delivery_prefetch(core, read64(report), read64(report + 8));
-        at += REPORT_BYTES + read16(report + 20);
+    for (size_t at = 0; is_extended && at + ACK_ENTRY_BYTES <= frame->bytes;) {
+        const uint8_t* const ack = frame->data + at;
+        delivery_prefetch(core, read64(ack), read64(ack + 8));
+        at += ACK_ENTRY_BYTES + read16(ack + 20);
     }
-    for (size_t at = 0; at + REPORT_BYTES <= frame->bytes;) {
-        const uint8_t* const report = frame->data + at;
-        at += REPORT_BYTES + (is_extended ? read16(report + 20) : 4 * (size_t)report[21]);
+    for (size_t at = 0; at + ACK_ENTRY_BYTES <= frame->bytes;) {
+        const uint8_t* const ack = frame->data + at;
+        at += ACK_ENTRY_BYTES + (is_extended ? read16(ack + 20) : 4 * (size_t)ack[21]);
         if (at <= frame->bytes) {
-            (is_extended ? extended : basic)(core, peer, report);
+            (is_extended ? extended : basic)(core, peer, ack);
         }
     }
     if (is_extended) {

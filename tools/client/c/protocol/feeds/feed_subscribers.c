@@ -28,7 +28,8 @@ static uint64_t ask_time(const ph_core* core,
     if (member->repair_at == NEVER && member->repaired == 0) { /* its gaps wait for the pacer */
         return max_u64(member->ask_at, member->heard_at + kAskLaggardMax);
     }
-    if (member->must_answer || member->frame < feed->first_frame || member->frame == feed->frames) {
+    if (member->must_respond || member->frame < feed->first_frame ||
+        member->frame == feed->frames) {
         return member->ask_at;
     }
     const uint64_t timeout = response_time(core, feed, member);
@@ -39,7 +40,7 @@ static uint64_t ask_time(const ph_core* core,
         return max_u64(max_u64(at, member->moved_at + lazy),
                        max_u64(member->ask_at, member->next >= feed->furthest ? feed->poll_at : 0));
     }
-    if (feed->hurried && feed->queued == 0 && !is_crowd(feed)) {
+    if (feed->hurried && feed->queued == 0 && !is_large_fan_out(feed)) {
         at = min_u64(at, feed->sent_at + MS);
     } else if (feed->run >= FEED_BURST || feed->queued != 0 || feed->hurried) {
         at = min_u64(at, max_u64(feed->sent_at, member->moved_at) + timeout);
@@ -52,7 +53,7 @@ static bool ask_when_due(
     ph_core* core, struct feed* feed, struct member* member, uint64_t at, struct review* review) {
     at = review->now < at ? at : budget_allows_at(core, FEED_STATUS);
     if (review->now < at || review->asks == ASKS_AT_ONCE ||
-        !feed_take_turn(feed, ASKS_AT_ONCE, review->now)) {
+        !feed_admit_unicast(feed, ASKS_AT_ONCE, review->now)) {
         review->next = min_u64(review->next, max_u64(at, review->now + MS));
         return false;
     }
@@ -161,18 +162,18 @@ static void review_member(ph_core* core,
     const bool is_live =
         member->listed || (member->was_listed && review->now < member->heard_at + kAskLaggardMax);
     feed->is_repairing |= lacks && is_live && member->room != 0;
-    if ((behind || member->must_answer) &&
-        (member->stuck < PATIENCE_MS * MS || (member->listed && is_unconfirmed(feed, member)))) {
+    if ((behind || member->must_respond) && (member->stuck < IDLE_TIMEOUT_MS * MS ||
+                                             (member->listed && is_unconfirmed(feed, member)))) {
         const bool expected = member->stuck < LEAVE_BEHIND_MS * MS && member->absent_at == NEVER;
         review->unsettled |= expected && lacks;
         if (ask_when_due(core, feed, member, ask_time(core, feed, member), review) &&
             (expected || !may_listen(feed, member)) && member->stuck >= QUIET_MS * MS) {
-            audience_list(core, feed, audience_relist_wait(core, feed, kCheckList));
+            subscribers_list(core, feed, subscribers_relist_wait(core, feed, kCheckList));
         }
     }
 }
 
-void audience_review(ph_core* core, struct feed* feed) {
+void subscribers_review(ph_core* core, struct feed* feed) {
     struct review review = {
         .now = core->now,
         .elapsed =
@@ -197,7 +198,7 @@ void audience_review(ph_core* core, struct feed* feed) {
         review.next = min_u64(review.next, repairs_due(core, feed, &feed->members[i]));
     }
     review.unsettled |= outcome_review(core, feed, review.awaited, &review.next);
-    feed->review_at = min_u64(review.next, feed_review_pace(core, feed));
+    feed->review_at = min_u64(review.next, feed_review_pacing(core, feed));
     feed->reviewed_at = core->now;
     feed->hurried &= review.unsettled || feed->queued != 0;
     feed->hurried &=

@@ -32,11 +32,11 @@ static const uint64_t kSampleInterval = 10 * MS;
 static const uint64_t kQueueDrain = 10 * MS; /* more than the jitter of a busy host */
 
 static bool measures_loss(const struct registration* r, uint64_t now) {
-    return r->routers > 1 && r->pace.told <= kSecond && !pace_is_idle(&r->pace, now);
+    return r->routers > 1 && r->schedule.told <= kSecond && !schedule_is_idle(&r->schedule, now);
 }
 
-void trials_note_heartbeat(struct registration* registration, unsigned lost, uint64_t now) {
-    struct trials* const t = &registration->trials;
+void router_check_note_heartbeat(struct registration* registration, unsigned lost, uint64_t now) {
+    struct router_checks* const t = &registration->router_checks;
     if (now < t->measure_at || !measures_loss(registration, now)) {
         t->loss_score = 0;
         return;
@@ -45,13 +45,13 @@ void trials_note_heartbeat(struct registration* registration, unsigned lost, uin
     t->loss_score -= t->loss_score != 0;
 }
 
-uint64_t trials_next_sample(const struct trials* trials, uint64_t now) {
-    return trials->loss_score != 0 ? now + kSampleInterval : NEVER;
+uint64_t router_check_next_sample(const struct router_checks* router_checks, uint64_t now) {
+    return router_checks->loss_score != 0 ? now + kSampleInterval : NEVER;
 }
 
-unsigned trials_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now) {
+unsigned router_check_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now) {
     const struct registration* const r = &core->registration;
-    struct trials* const t = &core->registration.trials;
+    struct router_checks* const t = &core->registration.router_checks;
     const bool changed = condition != t->condition;
     const bool is_lossy = t->loss_score >= LOSS_SCORE_MAX;
     t->escapes_loss = is_lossy || (t->escapes_loss && t->left != 0);
@@ -66,9 +66,9 @@ unsigned trials_choose(ph_core* core, enum condition condition, bool urgent, uin
     if (changed) {
         t->left = 0;
     }
-    if (t->left == 0 && now >= t->round_at && condition == WELL && r->pace.told > kSecond &&
+    if (t->left == 0 && now >= t->round_at && condition == WELL && r->schedule.told > kSecond &&
         count != 0 && !t->is_spread) {
-        t->round_at = now + share_of(core, kSpread * (r->pace.told - kSecond));
+        t->round_at = now + share_of(core, kSpread * (r->schedule.told - kSecond));
         t->is_spread = true;
     }
     if (t->left == 0 &&
@@ -90,61 +90,61 @@ unsigned trials_choose(ph_core* core, enum condition condition, bool urgent, uin
     return r->joined;
 }
 
-bool trials_is_better(const struct trials* trials, enum condition condition) {
-    return condition_allows_move(trials->condition, condition);
+bool router_check_is_better(const struct router_checks* router_checks, enum condition condition) {
+    return condition_allows_move(router_checks->condition, condition);
 }
 
 static unsigned hellos_needed(const struct registration* r, uint64_t now) {
-    if (r->trials.escapes_loss) {
+    if (r->router_checks.escapes_loss) {
         return HELLOS_TO_LEAVE;
     }
-    if (r->trials.suspects_loss) {
+    if (r->router_checks.suspects_loss) {
         return HELLOS_AFTER_LOSS;
     }
     return measures_loss(r, now) ? HELLOS_TO_RETURN : 1; /* loss may have looked like silence */
 }
 
-bool trials_see_queue_drain(struct registration* registration, uint64_t now) {
-    struct trials* const t = &registration->trials;
-    const uint64_t round_trip = now - min_u64(now, registration->pace.asked_at);
-    t->first_trip = t->hellos == 0 ? round_trip : t->first_trip;
-    return t->escapes_loss && t->condition != CUT_OFF && round_trip + kQueueDrain < t->first_trip;
+bool router_check_see_queue_drain(struct registration* registration, uint64_t now) {
+    struct router_checks* const t = &registration->router_checks;
+    const uint64_t rtt = now - min_u64(now, registration->schedule.asked_at);
+    t->first_trip = t->hellos == 0 ? rtt : t->first_trip;
+    return t->escapes_loss && t->condition != CUT_OFF && rtt + kQueueDrain < t->first_trip;
 }
 
 /* No heartbeat leaves during a series, so a slow series is cut short. */
-bool trials_take_hello(struct registration* registration, uint64_t now) {
-    struct trials* const t = &registration->trials;
+bool router_check_take_hello(struct registration* registration, uint64_t now) {
+    struct router_checks* const t = &registration->router_checks;
     return ++t->hellos >= hellos_needed(registration, now) || t->condition == CUT_OFF ||
-           now >= registration->pace.beat_at;
+           now >= registration->schedule.beat_at;
 }
 
-void trials_moved(struct trials* trials, bool returned, uint64_t now) {
-    trials->suspects_loss =
-        trials->escapes_loss || trials->loss_score != 0 || (trials->suspects_loss && !returned);
-    trials->escapes_loss = false;
-    trials->loss_score = 0;
-    trials->measure_at = now;
+void router_check_moved(struct router_checks* router_checks, bool returned, uint64_t now) {
+    router_checks->suspects_loss = router_checks->escapes_loss || router_checks->loss_score != 0 ||
+                                   (router_checks->suspects_loss && !returned);
+    router_checks->escapes_loss = false;
+    router_checks->loss_score = 0;
+    router_checks->measure_at = now;
     if (returned) {
-        trials->returned_at = now;
-    } else if (trials->returned_at != 0 && now < trials->returned_at + kSoon) {
-        trials->doublings += trials->doublings < kDoublingsMax;
+        router_checks->returned_at = now;
+    } else if (router_checks->returned_at != 0 && now < router_checks->returned_at + kSoon) {
+        router_checks->doublings += router_checks->doublings < kDoublingsMax;
     } else {
-        trials->doublings = 0;
+        router_checks->doublings = 0;
     }
-    trials->condition = WELL;
-    trials->left = 0;
-    trials->is_spread = false;
-    trials->round_at = now + (kPause << trials->doublings);
+    router_checks->condition = WELL;
+    router_checks->left = 0;
+    router_checks->is_spread = false;
+    router_checks->round_at = now + (kPause << router_checks->doublings);
 }
 
-void trials_failed(struct trials* trials, uint64_t now) {
-    trials->round_at = now + kRefusedPause;
+void router_check_failed(struct router_checks* router_checks, uint64_t now) {
+    router_checks->round_at = now + kRefusedPause;
 }
 
-void trials_postpone(struct trials* trials, unsigned router, uint64_t at) {
-    trials->full = router;
-    trials->full_until = trials->round_at = at;
-    trials->is_spread = true;
+void router_check_postpone(struct router_checks* router_checks, unsigned router, uint64_t at) {
+    router_checks->full = router;
+    router_checks->full_until = router_checks->round_at = at;
+    router_checks->is_spread = true;
 }
 
 enum condition condition_in(const struct frame* frame, enum condition otherwise) {

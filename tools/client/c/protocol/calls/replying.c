@@ -26,11 +26,11 @@ static ph_error collect(ph_core* core, struct job* job, const void* data, size_t
     }
     write_bytes(job->collected + job->collected_bytes, data, bytes);
     job->collected_bytes = wanted;
-    answer_take(core, job->caller, job, bytes);
+    reply_bytes_take(core, job->caller, job, bytes);
     return PH_OK;
 }
 
-static ph_error answer_error(const ph_core* core, size_t bytes, const ph_header* headers) {
+static ph_error reply_error(const ph_core* core, size_t bytes, const ph_header* headers) {
     if (core->ended) {
         return PH_CLOSED;
     }
@@ -58,11 +58,11 @@ ph_error reply_start(ph_core* core,
                      uint8_t performative,
                      uint64_t now) {
     core->now = now;
-    ph_error error = answer_error(core, bytes, headers);
+    ph_error error = reply_error(core, bytes, headers);
     if (error != PH_OK) {
         return error;
     }
-    answers_make_room(core, bytes); /* it is sent in any case, since its work is done */
+    replies_make_room(core, bytes); /* it is sent in any case, since its work is done */
     struct job* const job = job_find(core, &request->from, request->conversation, request->number);
     slots_note_reply(core, job, performative == FAILURE ? failure_kind(headers) : REPLY_OK);
     if (was_recalled(job)) {
@@ -82,18 +82,18 @@ ph_error reply_start(ph_core* core,
     const bool announces_slot = performative == INFORM && slots_may_announce(core, job);
     count_end(job, performative == FAILURE, now);
     const ph_address to = ph_to_agent(request->from);
-    struct delivery* const answer =
-        delivery_new(AN_ANSWER, &to, data, bytes, job != NULL && job->extended ? headers : NULL);
-    if (answer != NULL) {
-        answer->performative = performative;
-        answer->route.has_slot_mark = announces_slot;
+    struct delivery* const reply =
+        delivery_new(ROLE_REPLY, &to, data, bytes, job != NULL && job->extended ? headers : NULL);
+    if (reply != NULL) {
+        reply->performative = performative;
+        reply->route.has_slot_mark = announces_slot;
     }
     if (job != NULL) {
         job_drop_collected(core, job);
-        list_remove(&job->unanswered);
+        list_remove(&job->awaiting_reply);
     }
     const struct key key = {request->from, request->conversation, request->number};
-    return answer_start(core, &key, job, answer);
+    return reply_delivery_start(core, &key, job, reply);
 }
 
 ph_error ph_core_reply(ph_core* core,
@@ -143,15 +143,15 @@ void request_return(ph_core* core,
                                 .priority = job->priority};
     job->returned = core->callers.has_returned = true;
     job_set_stage(core, job, JOB_RECALLED); /* a recall may be on its way */
-    list_remove(&job->unanswered);
-    report(core, &about, RETURNED, NULL, 0, 0);
+    list_remove(&job->awaiting_reply);
+    ack_enqueue(core, &about, RETURNED, NULL, 0, 0);
 }
 
 /* False: the job has ended instead. */
 static bool make_room_for_part(ph_core* core, struct job* job, size_t bytes) {
     static const ph_header kCode[] = {{PH_CODE_HEADER, "overloaded"}, {0}};
-    if (!answers_make_room(core, bytes) && !job->abandoned &&
-        !share_admits(core, job->caller, ANSWER_BYTES, bytes, ANSWER_BYTES_MAX)) {
+    if (!replies_make_room(core, bytes) && !job->abandoned &&
+        !quota_admits(core, job->caller, REPLY_BYTES, bytes, REPLY_BYTES_MAX)) {
         job_fail(
             core, job, "the provider's buffer for reply parts to this caller is full", kCode, 0);
     }
@@ -165,7 +165,7 @@ ph_error part_start(ph_core* core,
                     const ph_header* headers,
                     uint64_t now) {
     core->now = now;
-    const ph_error error = answer_error(core, bytes, headers);
+    const ph_error error = reply_error(core, bytes, headers);
     if (error != PH_OK || !make_room_for_part(core, job, bytes)) {
         return error != PH_OK ? error : PH_CANCELLED;
     }
@@ -179,11 +179,11 @@ ph_error part_start(ph_core* core,
         }
         sequence_open(core, job->sequence, &to);
     }
-    struct delivery* const part = delivery_new(A_PART, &to, data, bytes, headers);
+    struct delivery* const part = delivery_new(ROLE_REPLY_PART, &to, data, bytes, headers);
     if (part != NULL) {
         part->performative = INFORM;
     }
-    return answer_start(core, &job->key, job, part);
+    return reply_delivery_start(core, &job->key, job, part);
 }
 
 ph_error ph_core_reply_part(ph_core* core,
@@ -192,8 +192,7 @@ ph_error ph_core_reply_part(ph_core* core,
                             size_t bytes,
                             const ph_header* headers,
                             uint64_t now) {
-    const ph_error error =
-        ph_wants_reply(request) ? answer_error(core, bytes, headers) : PH_INVALID;
+    const ph_error error = ph_wants_reply(request) ? reply_error(core, bytes, headers) : PH_INVALID;
     if (error != PH_OK || !is_wanted(block_of(request)->job, now)) {
         return error != PH_OK ? error : PH_CANCELLED;
     }

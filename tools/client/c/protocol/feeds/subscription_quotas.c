@@ -54,19 +54,19 @@ void stock_use(ph_core* core,
                enum feed_stock kind,
                size_t amount) {
     struct stock* const stock = &core->subscriptions.stocks[kind];
-    struct stock_share* const share = &subscription->publisher->has[kind];
+    struct stock_quota* const quota = &subscription->publisher->has[kind];
     struct stock_part* const part = &subscription->uses[kind];
-    assert(stock->used >= share->amount && share->amount >= part->amount);
+    assert(stock->used >= quota->amount && quota->amount >= part->amount);
     stock->used = stock->used - part->amount + amount;
-    share->amount = share->amount - part->amount + amount;
+    quota->amount = quota->amount - part->amount + amount;
     part->amount = amount;
     list_remove(&part->link);
-    list_remove(&share->link);
+    list_remove(&quota->link);
     if (amount != 0) {
-        list_append(&share->subscriptions, &part->link);
+        list_append(&quota->subscriptions, &part->link);
     }
-    if (share->amount != 0) {
-        list_append(&stock->ranks[rank_of(share->amount)], &share->link);
+    if (quota->amount != 0) {
+        list_append(&stock->ranks[rank_of(quota->amount)], &quota->link);
     }
 }
 
@@ -74,11 +74,11 @@ struct subscription* stock_loser(const ph_core* core, enum feed_stock kind, size
     const struct link* const ranks = core->subscriptions.stocks[kind].ranks;
     for (unsigned rank = STOCK_RANKS; rank-- > 0;) {
         if (!list_is_empty(&ranks[rank])) {
-            const struct stock_share* const share =
-                CONTAINER_OF(ranks[rank].next, struct stock_share, link);
+            const struct stock_quota* const quota =
+                CONTAINER_OF(ranks[rank].next, struct stock_quota, link);
             struct stock_part* const part =
-                CONTAINER_OF(share->subscriptions.next, struct stock_part, link);
-            return share->amount > beyond ? CONTAINER_OF(part - kind, struct subscription, uses)
+                CONTAINER_OF(quota->subscriptions.next, struct stock_part, link);
+            return quota->amount > beyond ? CONTAINER_OF(part - kind, struct subscription, uses)
                                           : NULL;
         }
     }

@@ -11,12 +11,12 @@ enum resource {
     HANDLERS = INBOX_BYTES + ACCOUNTS, /* while they run; in C, only with ph_set_slots() */
     TRANSFER_BYTES,
     FEED_LONG_BYTES,
-    EARLY_BYTES,
-    ANSWER_BYTES,
+    OUT_OF_ORDER_BYTES,
+    REPLY_BYTES,
     RESOURCES
 };
 
-enum { ANSWER_BYTES_MAX = 256 << 20, STREAM_BYTES_MAX = ANSWER_BYTES_MAX / 4 * 3 };
+enum { REPLY_BYTES_MAX = 256 << 20, STREAM_BYTES_MAX = REPLY_BYTES_MAX / 4 * 3 };
 
 /* The sums of a tenant's senders, or of all tenants. */
 struct sums {
@@ -25,7 +25,7 @@ struct sums {
 };
 
 /* The members whose messages wait, in the order of their turns. */
-struct turns {
+struct round_robin {
     struct link members;
     /* It goes to the end only before the next turn, behind those that have come meanwhile. */
     struct link* served;
@@ -35,8 +35,8 @@ struct tenant {
     struct link link;
     size_t senders;
     struct sums sums;
-    struct turns turns[ACCOUNTS];
-    struct link turn[ACCOUNTS];
+    struct round_robin round_robin[ACCOUNTS];
+    struct link in_round[ACCOUNTS];
     uint64_t hurried_until; /* one of its streams has held up the program */
     uint64_t no_streams_until;
     char name[PH_TENANT_BYTES]; /* empty: the agents without a tenant */
@@ -61,7 +61,7 @@ struct sender {
     struct link unasked; /* for its tenant */
     size_t held[RESOURCES];
     struct stored_list waiting[ACCOUNTS];
-    struct link turn[ACCOUNTS];
+    struct link in_round[ACCOUNTS];
     uint64_t frame_at;   /* of its last frame */
     uint64_t slow_until; /* a long message of it has lost its room */
     /* Its last messages, which no flood of others pushes out. */
@@ -73,10 +73,10 @@ struct sender {
     struct link calling;
     uint64_t selected_at; /* its last probe for a provider or a free slot; 0: none */
     struct caller_queue queue;
-    bool has_conversation;        /* a named one, with a capability of this agent */
-    struct link unanswered, owed; /* jobs; the second list has those that hold answer bytes */
-    struct link unreported;       /* jobs whose answers may still take the place of a report */
-    uint64_t confirmed_at;        /* its incarnation has reported a ping of this time */
+    bool has_conversation;            /* a named one, with a capability of this agent */
+    struct link awaiting_reply, owed; /* jobs; the second list has those that hold answer bytes */
+    struct link unacked;              /* jobs whose answers may still take the place of a report */
+    uint64_t confirmed_at;            /* its incarnation has reported a ping of this time */
     uint64_t no_streams_until;
     uint64_t
         authorized_at; /* of its last frame that an access rule against it would have stopped */
@@ -85,7 +85,7 @@ struct sender {
 
 enum { CALLER_SILENT_MS = 1000 }; /* a caller that waits pings twice in this time */
 
-struct shares {
+struct quotas {
     struct sums sums;
     struct tenant unknown; /* of the senders about which the router was not asked */
     struct link tenants, unasked;
@@ -102,9 +102,9 @@ struct loan {
 enum { LOANS_MAX = 32 };
 
 struct account {
-    struct turns turns; /* of tenants */
-    size_t senders;     /* whose messages wait */
-    size_t batch;       /* messages that the program may take at once */
+    struct round_robin round_robin; /* of tenants */
+    size_t senders;                 /* whose messages wait */
+    size_t batch;                   /* messages that the program may take at once */
     size_t last_batch;
     bool had_more; /* than that */
     uint64_t taken_at;

@@ -7,23 +7,23 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    REPORT_ROOM = DATAGRAM_SMALL - HEADER - TAG_ROOM,
-    REPORTS_MAX = REPORT_ROOM / REPORT_BYTES,
-    REPORTS_URGENT = 16, /* so many wait for no timer, unless they may be late */
+    ACK_ROOM = DATAGRAM_SMALL - HEADER - TAG_ROOM,
+    ACKS_MAX = ACK_ROOM / ACK_ENTRY_BYTES,
+    ACKS_URGENT = 16, /* so many wait for no timer, unless they may be late */
 };
 
 static const uint64_t kNearlyDue = 1 * MS; /* such reports leave with those that are due */
 
 /* For one agent. */
-struct reports {
+struct pending_acks {
     bool extended, urgent;
     uint8_t priority; /* the highest of the reported messages */
     unsigned count;
     uint64_t due_at; /* NEVER: they may be late */
     size_t used;
-    uint16_t offset[REPORTS_MAX + 1]; /* of each, and of the end */
-    uint64_t at[REPORTS_MAX];         /* when its frame came */
-    uint8_t bytes[REPORT_ROOM];
+    uint16_t offset[ACKS_MAX + 1]; /* of each, and of the end */
+    uint64_t at[ACKS_MAX];         /* when its frame came */
+    uint8_t bytes[ACK_ROOM];
 };
 
 struct frame ack_frame_for(ph_core* core, struct path* peer, uint8_t priority) {
@@ -42,7 +42,7 @@ struct frame ack_frame_for(ph_core* core, struct path* peer, uint8_t priority) {
 }
 
 static void send_written(ph_core* core, struct path* peer) {
-    struct reports* const all = peer->reports;
+    struct pending_acks* const all = peer->pending_acks;
     for (unsigned i = 0; all->extended && i < all->count; ++i) {
         write16(all->bytes + all->offset[i] + 18,
                 (uint16_t)min_u64((core->now - min_u64(core->now, all->at[i])) / DELAY_UNIT,
@@ -64,7 +64,7 @@ static void send_written(ph_core* core, struct path* peer) {
 }
 
 /* NULL: there is none about this message. */
-static const uint8_t* find(const struct reports* all,
+static const uint8_t* find(const struct pending_acks* all,
                            uint64_t conversation,
                            uint64_t number,
                            unsigned* index) {
@@ -77,7 +77,7 @@ static const uint8_t* find(const struct reports* all,
     return NULL;
 }
 
-static void remove_at(struct reports* all, unsigned index) {
+static void remove_at(struct pending_acks* all, unsigned index) {
     const size_t from = all->offset[index], to = all->offset[index + 1];
     memmove(all->bytes + from, all->bytes + to, all->used - to);
     all->used -= to - from;
@@ -88,21 +88,22 @@ static void remove_at(struct reports* all, unsigned index) {
     --all->count;
 }
 
-static struct job* first_unreported(const struct path* peer) {
-    const struct link* const jobs = &peer->sender.unreported;
-    return list_is_empty(jobs) ? NULL : CONTAINER_OF(jobs->next, struct job, unreported);
+static struct job* first_unacked(const struct path* peer) {
+    const struct link* const jobs = &peer->sender.unacked;
+    return list_is_empty(jobs) ? NULL : CONTAINER_OF(jobs->next, struct job, unacked);
 }
 
 static bool is_urgent(const struct path* peer) {
-    return peer->reports != NULL && peer->reports->urgent;
+    return peer->pending_acks != NULL && peer->pending_acks->urgent;
 }
 
 /* NEVER: no report must leave soon. */
 static uint64_t due_at(const struct path* peer) {
-    const struct job* const job = first_unreported(peer);
-    return min_u64(
-        job != NULL ? job->came_at + REPORT_SOON : NEVER,
-        peer->reports != NULL && peer->reports->count != 0 ? peer->reports->due_at : NEVER);
+    const struct job* const job = first_unacked(peer);
+    return min_u64(job != NULL ? job->came_at + ACK_SOON : NEVER,
+                   peer->pending_acks != NULL && peer->pending_acks->count != 0
+                       ? peer->pending_acks->due_at
+                       : NEVER);
 }
 
 static void plan(ph_core* core, struct path* peer, uint64_t wait) {
@@ -111,49 +112,50 @@ static void plan(ph_core* core, struct path* peer, uint64_t wait) {
         return;
     }
     if (wait == 0) {
-        peer->reports->urgent = true;
-        list_append(&all->urgent, &peer->reporting);
-    } else if (wait == REPORT_LATE) {
-        list_append(&all->reporting_late, &peer->reporting_late);
-        all->report_late_at = min_u64(all->report_late_at, core->now + wait);
+        peer->pending_acks->urgent = true;
+        list_append(&all->urgent, &peer->ack_pending);
+    } else if (wait == ACK_LATE) {
+        list_append(&all->ack_pending_late, &peer->ack_pending_late);
+        all->ack_late_at = min_u64(all->ack_late_at, core->now + wait);
     } else {
-        list_append(&all->reporting, &peer->reporting);
-        all->report_at = min_u64(all->report_at, core->now + wait);
+        list_append(&all->ack_pending, &peer->ack_pending);
+        all->ack_at = min_u64(all->ack_at, core->now + wait);
     }
 }
 
-void report_defer(ph_core* core, struct job* job) {
-    list_append(&job->caller->unreported, &job->unreported);
-    plan(core, path_of(job->caller), REPORT_SOON);
+void ack_defer(ph_core* core, struct job* job) {
+    list_append(&job->caller->unacked, &job->unacked);
+    plan(core, path_of(job->caller), ACK_SOON);
 }
 
-void report_withdraw(ph_core* core, const struct delivery* answer) {
-    struct path* const peer = answer->origin;
+void ack_withdraw(ph_core* core, const struct delivery* reply) {
+    struct path* const peer = reply->origin;
     unsigned index = 0;
-    if (answer->job != NULL && is_listed(&answer->job->unreported)) {
-        list_remove(&answer->job->unreported);
-    } else if (find(peer->reports, answer->conversation, answer->number, &index) != NULL) {
-        remove_at(peer->reports, index);
+    if (reply->job != NULL && is_listed(&reply->job->unacked)) {
+        list_remove(&reply->job->unacked);
+    } else if (find(peer->pending_acks, reply->conversation, reply->number, &index) != NULL) {
+        remove_at(peer->pending_acks, index);
     }
     if (!is_urgent(peer) && due_at(peer) == NEVER) { /* so that no timer rings in vain */
-        list_remove(&peer->reporting);
-        core->arrivals.report_at =
-            list_is_empty(&core->arrivals.reporting) ? NEVER : core->arrivals.report_at;
+        list_remove(&peer->ack_pending);
+        core->arrivals.ack_at =
+            list_is_empty(&core->arrivals.ack_pending) ? NEVER : core->arrivals.ack_at;
     }
 }
 
 /* Makes room for a report of so many bytes. Returns where the part after its ids goes, or NULL. */
 static uint8_t* append(
     ph_core* core, struct path* peer, const struct frame* frame, size_t bytes, uint64_t came_at) {
-    if (peer->reports == NULL && (peer->reports = calloc(1, sizeof *peer->reports)) == NULL) {
+    if (peer->pending_acks == NULL &&
+        (peer->pending_acks = calloc(1, sizeof *peer->pending_acks)) == NULL) {
         return NULL;
     }
-    struct reports* const all = peer->reports;
+    struct pending_acks* const all = peer->pending_acks;
     const bool extended = (frame->flags & EXTENDED) != 0;
-    if (all->count == 0 || all->used + bytes > REPORT_ROOM || all->extended != extended) {
+    if (all->count == 0 || all->used + bytes > ACK_ROOM || all->extended != extended) {
         send_written(core, peer);
     }
-    assert(all->used + bytes <= REPORT_ROOM && all->count < REPORTS_MAX);
+    assert(all->used + bytes <= ACK_ROOM && all->count < ACKS_MAX);
     uint8_t* const one = all->bytes + all->used;
     all->extended = extended;
     all->priority = higher_priority(all->priority, frame_priority(frame));
@@ -174,14 +176,14 @@ static void write_state(
 }
 
 static void write_deferred(ph_core* core, struct path* peer) {
-    for (struct job* job; (job = first_unreported(peer)) != NULL;) {
+    for (struct job* job; (job = first_unacked(peer)) != NULL;) {
         const struct frame request = {.conversation = job->key.conversation,
                                       .number = job->key.number,
                                       .flags = EXTENDED,
                                       .priority = job->priority};
         const struct taken* const taken = &job->taken;
-        list_remove(&job->unreported);
-        write_state(append(core, peer, &request, REPORT_BYTES + taken->bytes, job->came_at),
+        list_remove(&job->unacked);
+        write_state(append(core, peer, &request, ACK_ENTRY_BYTES + taken->bytes, job->came_at),
                     TAKEN,
                     taken->attempt,
                     taken->run,
@@ -189,13 +191,13 @@ static void write_deferred(ph_core* core, struct path* peer) {
     }
 }
 
-void reports_send_to(ph_core* core, struct path* peer) {
-    list_remove(&peer->reporting);
-    list_remove(&peer->reporting_late);
+void acks_send_to(ph_core* core, struct path* peer) {
+    list_remove(&peer->ack_pending);
+    list_remove(&peer->ack_pending_late);
     write_deferred(core, peer);
-    if (peer->reports != NULL) {
+    if (peer->pending_acks != NULL) {
         send_written(core, peer);
-        peer->reports->urgent = false;
+        peer->pending_acks->urgent = false;
     }
 }
 
@@ -207,10 +209,10 @@ static uint8_t* add(
     }
     /* A longer RTT spreads a stream's parts, and an ACK for each would keep the uplink full. */
     if (wait == 0 && (frame->flags & (PART | FRAGMENT | PROBE)) == PART && uplink_is_queued(core)) {
-        wait = REPORT_SOON;
+        wait = ACK_SOON;
     }
-    if (wait != REPORT_LATE && peer->reports != NULL &&
-        peer->reports->count + 1 >= REPORTS_URGENT) {
+    if (wait != ACK_LATE && peer->pending_acks != NULL &&
+        peer->pending_acks->count + 1 >= ACKS_URGENT) {
         wait = 0;
     }
     if (wait == 0) {
@@ -218,19 +220,19 @@ static uint8_t* add(
     }
     uint8_t* const at = append(core, peer, frame, bytes, core->now);
     if (at != NULL) {
-        peer->reports->due_at =
-            min_u64(peer->reports->due_at, wait != REPORT_LATE ? core->now + wait : NEVER);
+        peer->pending_acks->due_at =
+            min_u64(peer->pending_acks->due_at, wait != ACK_LATE ? core->now + wait : NEVER);
         plan(core, peer, wait);
     }
     return at;
 }
 
-void report_basic(ph_core* core,
-                  const struct frame* frame,
-                  const struct basic_report* what,
-                  uint64_t wait) {
+void ack_enqueue_basic(ph_core* core,
+                       const struct frame* frame,
+                       const struct basic_ack* what,
+                       uint64_t wait) {
     const size_t bytes = 4 * what->gap_count;
-    uint8_t* at = add(core, path_get(core, &frame->from), frame, REPORT_BYTES + bytes, wait);
+    uint8_t* at = add(core, path_get(core, &frame->from), frame, ACK_ENTRY_BYTES + bytes, wait);
     if (at != NULL) {
         at = write16(write16(at, (uint16_t)what->received), (uint16_t)what->granted);
         *at++ = (uint8_t)what->code;
@@ -239,30 +241,30 @@ void report_basic(ph_core* core,
     }
 }
 
-void report(ph_core* core,
-            const struct frame* frame,
-            unsigned state,
-            const uint8_t* details,
-            size_t bytes,
-            uint64_t wait) {
+void ack_enqueue(ph_core* core,
+                 const struct frame* frame,
+                 unsigned state,
+                 const uint8_t* details,
+                 size_t bytes,
+                 uint64_t wait) {
     if ((frame->flags & EXTENDED) == 0) {
-        report_basic(core, frame, &(struct basic_report){.received = 1, .granted = 1}, wait);
+        ack_enqueue_basic(core, frame, &(struct basic_ack){.received = 1, .granted = 1}, wait);
         return;
     }
     struct path* const peer = path_get(core, &frame->from);
     unsigned index = 0;
     const uint8_t* const before =
         peer != NULL && (frame->flags & FRAGMENT) != 0
-            ? find(peer->reports, frame->conversation, frame->number, &index)
+            ? find(peer->pending_acks, frame->conversation, frame->number, &index)
             : NULL;
     if (before != NULL) {
         if (attempt_of(frame) == 0 && state >= PARTIAL && state <= NOT_SEEN &&
             (before[16] == REFUSED || before[16] == NOT_SEEN)) {
             return; /* that of the first fragment tells more */
         }
-        remove_at(peer->reports, index);
+        remove_at(peer->pending_acks, index);
     }
-    write_state(add(core, peer, frame, REPORT_BYTES + bytes, wait),
+    write_state(add(core, peer, frame, ACK_ENTRY_BYTES + bytes, wait),
                 state,
                 attempt_of(frame),
                 details,
@@ -272,43 +274,43 @@ void report(ph_core* core,
 /* Those of the agents that have a report which is due by then. */
 static void send_due(ph_core* core, uint64_t until) {
     struct arrivals* const all = &core->arrivals;
-    all->report_at = NEVER;
-    for (struct link *at = all->reporting.next, *next; at != &all->reporting; at = next) {
-        struct path* const peer = CONTAINER_OF(at, struct path, reporting);
+    all->ack_at = NEVER;
+    for (struct link *at = all->ack_pending.next, *next; at != &all->ack_pending; at = next) {
+        struct path* const peer = CONTAINER_OF(at, struct path, ack_pending);
         const uint64_t due = due_at(peer);
         next = at->next;
         if (due == NEVER) {
             list_remove(at);
         } else if (due <= until) {
-            reports_send_to(core, peer);
+            acks_send_to(core, peer);
         } else {
-            all->report_at = min_u64(all->report_at, due);
+            all->ack_at = min_u64(all->ack_at, due);
         }
     }
 }
 
-uint64_t reports_due(ph_core* core) {
+uint64_t acks_due(ph_core* core) {
     struct arrivals* const all = &core->arrivals;
     while (!list_is_empty(&all->urgent)) {
-        reports_send_to(core, CONTAINER_OF(all->urgent.next, struct path, reporting));
+        acks_send_to(core, CONTAINER_OF(all->urgent.next, struct path, ack_pending));
     }
-    if (core->now >= all->report_at) {
+    if (core->now >= all->ack_at) {
         send_due(core, core->now + kNearlyDue);
     }
-    while (core->now >= all->report_late_at && !list_is_empty(&all->reporting_late)) {
-        reports_send_to(core, CONTAINER_OF(all->reporting_late.next, struct path, reporting_late));
+    while (core->now >= all->ack_late_at && !list_is_empty(&all->ack_pending_late)) {
+        acks_send_to(core, CONTAINER_OF(all->ack_pending_late.next, struct path, ack_pending_late));
     }
-    all->report_late_at = list_is_empty(&all->reporting_late) ? NEVER : all->report_late_at;
-    return min_u64(all->report_at, all->report_late_at);
+    all->ack_late_at = list_is_empty(&all->ack_pending_late) ? NEVER : all->ack_late_at;
+    return min_u64(all->ack_at, all->ack_late_at);
 }
 
-void reports_hurry(ph_core* core, uint64_t now) {
+void acks_hurry(ph_core* core, uint64_t now) {
     core->now = now;
     send_due(core, NEVER);
 }
 
-void reports_flush(ph_core* core, uint64_t now) {
-    reports_hurry(core, now);
-    core->arrivals.report_late_at = now;
-    reports_due(core);
+void acks_flush(ph_core* core, uint64_t now) {
+    acks_hurry(core, now);
+    core->arrivals.ack_late_at = now;
+    acks_due(core);
 }

@@ -4,11 +4,11 @@
  * that is sent as a train tries the way first, and again each second while trains are used. */
 #pragma once
 
-#include "protocol/transport/train_layout.h"
+#include "protocol/transport/gso_layout.h"
 #include "protocol/transport/transport.h"
 
 /* All zero: nothing is known of the way. */
-struct trains {
+struct gso_state {
     bool pass;       /* the last probe has arrived */
     bool used;       /* since the last heartbeat, or wanted by now */
     bool probing;    /* the heartbeat `number` has left as a train */
@@ -20,10 +20,10 @@ struct trains {
 };
 
 /* Learns from the core what has become of the probe, and of the trains. */
-void trains_follow(struct trains* trains, ph_core* core, uint64_t now);
+void gso_follow(struct gso_state* gso, ph_core* core, uint64_t now);
 /* Whether the output is worth a heartbeat now, as a probe. */
-bool trains_want_probe(struct trains* trains, const ph_core* core, uint64_t now);
+bool gso_wants_probe(struct gso_state* gso, const ph_core* core, uint64_t now);
 /* The core sends a heartbeat. Returns whether it is to leave twice, as a train. */
-bool trains_take_heartbeat(struct trains* trains, const ph_core* core);
+bool gso_take_heartbeat(struct gso_state* gso, const ph_core* core);
 /* A probe was lost, or the kernel has refused a train. */
-void trains_failed(struct trains* trains, uint64_t now);
+void gso_failed(struct gso_state* gso, uint64_t now);

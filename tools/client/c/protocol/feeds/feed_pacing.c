@@ -25,9 +25,9 @@ static bool counts(const struct feed* feed, const struct member* member) {
 static struct waits count_waits(const struct feed* feed, uint64_t now) {
     struct waits waits = {
         .elapsed = min_u64(now, add_saturating(feed->review_at, kOnTime)) - feed->reviewed_at,
-        .tolerated =
-            kPassAfter +
-            (is_crowd(feed) ? 2 * CROWD_ROUND_MS * MS + spread_of(audience_size(feed)) : 0)};
+        .tolerated = kPassAfter + (is_large_fan_out(feed) ? 2 * FAN_OUT_ROUND_MS * MS +
+                                                                spread_of(subscriber_count(feed))
+                                                          : 0)};
     if (feed->queued != 0 && feed->frames >= feed->limit) {
         waits.blocked = min_u64(waits.elapsed, now - feed->sent_at);
     }
@@ -47,9 +47,9 @@ static struct waits count_waits(const struct feed* feed, uint64_t now) {
 
 /* In a burst somebody is always the last. That is no reason to pass it, since repetitions cost more
  * than the wait. Returns how long the member may still hold the feed back. */
-static uint64_t patience_with(const struct feed* feed,
-                              struct member* member,
-                              const struct waits* waits) {
+static uint64_t grace_for(const struct feed* feed,
+                          struct member* member,
+                          const struct waits* waits) {
     const bool is_blamed =
         member->limit <= feed->frames && 2 * waits->idle >= waits->pacing && !member->has_filled;
     const uint64_t blamed = is_blamed ? waits->blocked : 0;
@@ -64,7 +64,7 @@ static void review_lead(const ph_core* core,
                         const struct waits* waits,
                         uint64_t* next) {
     const uint64_t lacks = feed->frames - member->frame, window = window_for(feed, member);
-    const uint64_t patience = patience_with(feed, member, waits);
+    const uint64_t grace = grace_for(feed, member, waits);
     if (lacks < window / 2 || waits->pacing == 0) {
         member->lead = 0;
         member->has_filled &= feed->queued != 0;
@@ -75,8 +75,8 @@ static void review_lead(const ph_core* core,
                core->now >= member->narrow_until && waits->holding < waits->pacing &&
                waits->holding + waits->passed <= PASSED_MAX &&
                history_has_room(core, feed, member->frame)) {
-        member->lead = patience == 0 ? PASSED : 0;
-        *next = min_u64(*next, core->now + max_u64(patience, MS));
+        member->lead = grace == 0 ? PASSED : 0;
+        *next = min_u64(*next, core->now + max_u64(grace, MS));
     }
 }
 
@@ -95,14 +95,15 @@ static void follow_member(struct feed* feed, struct member* member) {
     }
 }
 
-static void size_crowd_window(struct feed* feed, unsigned confirmed, uint64_t now) {
-    const bool is_quick = now < sent_frame(feed, feed->slowest - 1)->at + CROWD_ROUND_MS * MS +
-                                    spread_of(audience_size(feed));
-    const uint64_t next = is_quick ? feed->crowd_window + confirmed / 2 : feed->crowd_window / 2;
-    feed->crowd_window = (unsigned)max_u64(CROWD_WINDOW_MIN, min_u64(next, feed->window));
+static void size_fan_out_window(struct feed* feed, unsigned confirmed, uint64_t now) {
+    const bool is_quick = now < sent_frame(feed, feed->slowest - 1)->at + FAN_OUT_ROUND_MS * MS +
+                                    spread_of(subscriber_count(feed));
+    const uint64_t next =
+        is_quick ? feed->fan_out_window + confirmed / 2 : feed->fan_out_window / 2;
+    feed->fan_out_window = (unsigned)max_u64(FAN_OUT_WINDOW_MIN, min_u64(next, feed->window));
 }
 
-uint64_t feed_review_pace(ph_core* core, struct feed* feed) {
+uint64_t feed_review_pacing(ph_core* core, struct feed* feed) {
     const struct waits waits = count_waits(feed, core->now);
     const uint64_t slowest = feed->slowest;
     uint64_t next = NEVER;
@@ -117,9 +118,9 @@ uint64_t feed_review_pace(ph_core* core, struct feed* feed) {
         }
     }
     feed->allowed = (unsigned)min_u64(feed->allowed, feed->window);
-    if (is_crowd(feed) && feed->queued != 0 && feed->slowest <= feed->frames &&
+    if (is_large_fan_out(feed) && feed->queued != 0 && feed->slowest <= feed->frames &&
         feed->slowest > max_u64(slowest, feed->first_frame)) {
-        size_crowd_window(
+        size_fan_out_window(
             feed, (unsigned)min_u64(feed->slowest - slowest, FEED_WINDOW_MAX), core->now);
     }
     history_reserve(core, feed);

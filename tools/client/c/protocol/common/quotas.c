@@ -15,21 +15,21 @@ enum {
 
 static void tenant_open(struct tenant* tenant) {
     for (unsigned account = 0; account < ACCOUNTS; ++account) {
-        list_clear(&tenant->turns[account].members);
+        list_clear(&tenant->round_robin[account].members);
     }
 }
 
-void shares_open(struct shares* all) {
+void quotas_open(struct quotas* all) {
     tenant_open(&all->unknown);
     list_clear(&all->tenants);
     list_clear(&all->unasked);
 }
 
-void sender_open(struct shares* all, struct sender* sender) {
+void sender_open(struct quotas* all, struct sender* sender) {
     sender->tenant = &all->unknown;
-    list_clear(&sender->unanswered);
+    list_clear(&sender->awaiting_reply);
     list_clear(&sender->owed);
-    list_clear(&sender->unreported);
+    list_clear(&sender->unacked);
     for (unsigned account = 0; account < ACCOUNTS; ++account) {
         list_clear(&sender->queue.jobs[account]);
     }
@@ -53,8 +53,8 @@ void sender_close(struct sender* sender) {
     }
 }
 
-void share_take(ph_core* core, struct sender* sender, unsigned kind, size_t amount) {
-    struct shares* const all = &core->shares;
+void quota_take(ph_core* core, struct sender* sender, unsigned kind, size_t amount) {
+    struct quotas* const all = &core->quotas;
     struct sums* const tenant = &sender->tenant->sums;
     if (sender->held[kind] == 0 && amount != 0) {
         all->sums.holders[kind] += tenant->holders[kind]++ == 0 ? 1 : 0;
@@ -67,8 +67,8 @@ void share_take(ph_core* core, struct sender* sender, unsigned kind, size_t amou
     all->sums.held[kind] += amount;
 }
 
-void share_return(ph_core* core, struct sender* sender, unsigned kind, size_t amount) {
-    struct sums* const all = &core->shares.sums;
+void quota_return(ph_core* core, struct sender* sender, unsigned kind, size_t amount) {
+    struct sums* const all = &core->quotas.sums;
     struct sums* const tenant = &sender->tenant->sums;
     assert(sender->held[kind] >= amount);
     sender->held[kind] -= amount;
@@ -79,35 +79,35 @@ void share_return(ph_core* core, struct sender* sender, unsigned kind, size_t am
     }
 }
 
-bool share_has_room(
+bool quota_has_room(
     ph_core* core, const struct sender* sender, unsigned kind, size_t amount, size_t limit) {
-    const struct sums* const all = &core->shares.sums;
+    const struct sums* const all = &core->quotas.sums;
     const struct sums* const tenant = &sender->tenant->sums;
     const size_t held = sender->held[kind], total = all->held[kind], mark = limit - limit / RESERVE;
-    core->shares.contended |= held != total;
+    core->quotas.contended |= held != total;
     if (total + amount <= mark) {
         return true;
     }
     const size_t tenants = all->holders[kind] + (tenant->held[kind] == 0 ? 1 : 0);
-    const size_t share = mark / tenants / (tenant->holders[kind] + (held == 0 ? 1 : 0));
-    const size_t tenant_share = (limit - limit / RESERVE / 2) / tenants;
+    const size_t quota = mark / tenants / (tenant->holders[kind] + (held == 0 ? 1 : 0));
+    const size_t tenant_quota = (limit - limit / RESERVE / 2) / tenants;
     /* Long messages that were admitted together may have overfilled it. That must not shut out
      * another tenant, or the only other sender. */
     const bool is_bystander = tenants > 1 ? tenant->held[kind] < limit / RESERVE / tenants
                                           : held == 0 && tenant->holders[kind] == 1;
-    return ((is_bystander ? total / 2 : total) < limit && held < share &&
-            tenant->held[kind] < tenant_share) ||
-           held + amount <= max_u64(share / FLOOR, 1);
+    return ((is_bystander ? total / 2 : total) < limit && held < quota &&
+            tenant->held[kind] < tenant_quota) ||
+           held + amount <= max_u64(quota / FLOOR, 1);
 }
 
-bool share_exceeds(const struct sender* one, const struct sender* other, unsigned kind, size_t by) {
+bool quota_exceeds(const struct sender* one, const struct sender* other, unsigned kind, size_t by) {
     return one->tenant != other->tenant
                ? one->tenant->sums.held[kind] >= other->tenant->sums.held[kind] + by
                : one->held[kind] >= other->held[kind] + by;
 }
 
 /* NULL: no memory. */
-static struct tenant* tenant_get(struct shares* all, const char* name, size_t bytes) {
+static struct tenant* tenant_get(struct quotas* all, const char* name, size_t bytes) {
     for (struct link* at = all->tenants.next; at != &all->tenants; at = at->next) {
         struct tenant* const tenant = CONTAINER_OF(at, struct tenant, link);
         if (tenant->name[bytes] == 0 && (bytes == 0 || memcmp(tenant->name, name, bytes) == 0)) {
@@ -124,20 +124,20 @@ static struct tenant* tenant_get(struct shares* all, const char* name, size_t by
 }
 
 void sender_join(ph_core* core, struct sender* sender, const char* name, size_t bytes) {
-    assert(bytes < PH_TENANT_BYTES && sender->tenant == &core->shares.unknown);
-    struct tenant* const tenant = tenant_get(&core->shares, name, bytes);
+    assert(bytes < PH_TENANT_BYTES && sender->tenant == &core->quotas.unknown);
+    struct tenant* const tenant = tenant_get(&core->quotas, name, bytes);
     if (tenant == NULL) {
         return;
     }
     size_t held[RESOURCES];
     for (unsigned kind = 0; kind < RESOURCES; ++kind) {
         held[kind] = sender->held[kind];
-        share_return(core, sender, kind, held[kind]);
+        quota_return(core, sender, kind, held[kind]);
     }
     list_remove(&sender->unasked);
     sender->tenant = tenant;
     ++tenant->senders;
     for (unsigned kind = 0; kind < RESOURCES; ++kind) {
-        share_take(core, sender, kind, held[kind]);
+        quota_take(core, sender, kind, held[kind]);
     }
 }

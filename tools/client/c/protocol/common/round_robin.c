@@ -15,7 +15,7 @@ void inbox_open(struct inbox* inbox) {
     inbox->messages_max = inbox->handlers_max = SIZE_MAX;
     inbox->bytes_max = PH_INBOX_MAX;
     for (unsigned account = 0; account < ACCOUNTS; ++account) {
-        list_clear(&inbox->account[account].turns.members);
+        list_clear(&inbox->account[account].round_robin.members);
         inbox->account[account].batch = 1;
     }
 }
@@ -34,8 +34,8 @@ bool inbox_admits(ph_core* core,
                   size_t bytes) {
     const struct inbox* const inbox = &core->inbox;
     const unsigned account = account_of(inbox, capability);
-    return share_admits(core, sender, INBOX_MESSAGES + account, 1, inbox->messages_max) &&
-           share_admits(
+    return quota_admits(core, sender, INBOX_MESSAGES + account, 1, inbox->messages_max) &&
+           quota_admits(
                core, sender, INBOX_BYTES + account, bytes + sizeof(struct block), inbox->bytes_max);
 }
 
@@ -44,37 +44,37 @@ bool inbox_admits(ph_core* core,
 static void line_up(ph_core* core, struct sender* sender, unsigned account) {
     struct account* const all = &core->inbox.account[account];
     struct tenant* const tenant = sender->tenant;
-    if (sender->waiting[account].first == NULL || is_listed(&sender->turn[account])) {
+    if (sender->waiting[account].first == NULL || is_listed(&sender->in_round[account])) {
         return;
     }
-    list_append(&tenant->turns[account].members, &sender->turn[account]);
-    if (!is_listed(&tenant->turn[account])) {
-        list_append(&all->turns.members, &tenant->turn[account]);
+    list_append(&tenant->round_robin[account].members, &sender->in_round[account]);
+    if (!is_listed(&tenant->in_round[account])) {
+        list_append(&all->round_robin.members, &tenant->in_round[account]);
     }
-    core->shares.contended |= ++all->senders >= MANY_SENDERS;
+    core->quotas.contended |= ++all->senders >= MANY_SENDERS;
 }
 
 /* The member that was served last must still go to the end, if another one leaves. */
-static void leave_turns(struct turns* turns, struct link* member) {
+static void leave_round_robin(struct round_robin* round_robin, struct link* member) {
     list_remove(member);
-    turns->served = turns->served != member ? turns->served : NULL;
+    round_robin->served = round_robin->served != member ? round_robin->served : NULL;
 }
 
 static void step_out(ph_core* core, struct sender* sender, unsigned account) {
     struct account* const all = &core->inbox.account[account];
-    struct turns* const turns = &sender->tenant->turns[account];
-    if (!is_listed(&sender->turn[account])) {
+    struct round_robin* const round_robin = &sender->tenant->round_robin[account];
+    if (!is_listed(&sender->in_round[account])) {
         return;
     }
     --all->senders;
-    leave_turns(turns, &sender->turn[account]);
-    if (list_is_empty(&turns->members)) {
-        leave_turns(&all->turns, &sender->tenant->turn[account]);
+    leave_round_robin(round_robin, &sender->in_round[account]);
+    if (list_is_empty(&round_robin->members)) {
+        leave_round_robin(&all->round_robin, &sender->tenant->in_round[account]);
     }
 }
 
 void inbox_set_tenant(ph_core* core, struct sender* sender, const char* name, size_t bytes) {
-    if (sender->tenant == &core->shares.unknown) {
+    if (sender->tenant == &core->quotas.unknown) {
         step_out(core, sender, FOR_HANDLERS);
         step_out(core, sender, FOR_RECEIVE);
         sender_join(core, sender, name, bytes);
@@ -94,8 +94,8 @@ void inbox_add(ph_core* core, struct sender* sender, struct stored_list* message
     block->in_a_row = has_no_gap && block->requests == NULL ? count : 0;
     block->weight += block->job != NULL ? sizeof *block->job : 0;
     block->weight = count > 1 ? block->weight / count + 1 : block->weight;
-    share_take(core, sender, INBOX_MESSAGES + account, count);
-    share_take(core, sender, INBOX_BYTES + account, count * block->weight);
+    quota_take(core, sender, INBOX_MESSAGES + account, count);
+    quota_take(core, sender, INBOX_BYTES + account, count * block->weight);
     if (block->job != NULL) {
         block->job->account = (uint8_t)account;
         block->job->predecessor = sender->waiting[account].last;
@@ -130,8 +130,8 @@ void inbox_remove(ph_core* core, struct job* job) {
     if (waiting->first == NULL) {
         step_out(core, sender, job->account);
     }
-    share_return(core, sender, INBOX_MESSAGES + job->account, 1);
-    share_return(core, sender, INBOX_BYTES + job->account, removed->block->weight);
+    quota_return(core, sender, INBOX_MESSAGES + job->account, 1);
+    quota_return(core, sender, INBOX_BYTES + job->account, removed->block->weight);
     ph_free(&removed->message);
 }
 
@@ -144,7 +144,7 @@ static bool asks_for_parts(const struct stored* stored) {
 static bool is_removed(const ph_core* core, const struct sender* caller) {
     const struct path* const path = path_of(caller);
     return path->code == PH_UNKNOWN_AGENT && path->denied_at != NEVER && !path->unreachable &&
-           !list_is_empty(&caller->unanswered) &&
+           !list_is_empty(&caller->awaiting_reply) &&
            core->now >= caller->frame_at + CALLER_SILENT_MS * MS;
 }
 
@@ -155,29 +155,29 @@ static bool may_begin(ph_core* core, const struct sender* sender, unsigned accou
         return true;
     }
     if (account == FOR_HANDLERS &&
-        !share_admits(core, sender, HANDLERS, 1, core->inbox.handlers_max)) {
+        !quota_admits(core, sender, HANDLERS, 1, core->inbox.handlers_max)) {
         return false;
     }
     return next->message.performative != REQUEST ||
-           (may_answer(core, sender, asks_for_parts(next)) && !is_removed(core, sender)) ||
+           (may_reply(core, sender, asks_for_parts(next)) && !is_removed(core, sender)) ||
            !is_wanted(next->block->job, core->now);
 }
 
-static const struct link* in_order(struct turns* turns) {
-    if (turns->served != NULL && turns->served != turns->members.previous) {
-        list_append(&turns->members, turns->served);
+static const struct link* in_order(struct round_robin* round_robin) {
+    if (round_robin->served != NULL && round_robin->served != round_robin->members.previous) {
+        list_append(&round_robin->members, round_robin->served);
     }
-    return &turns->members;
+    return &round_robin->members;
 }
 
 /* NULL: no other sender has a message that may begin. */
 static struct sender* next_sender(ph_core* core, unsigned account, const struct sender* but) {
-    const struct link* const tenants = in_order(&core->inbox.account[account].turns);
+    const struct link* const tenants = in_order(&core->inbox.account[account].round_robin);
     for (struct link* tenant = tenants->next; tenant != tenants; tenant = tenant->next) {
-        const struct link* const senders =
-            in_order(&CONTAINER_OF(tenant - account, struct tenant, turn)->turns[account]);
+        const struct link* const senders = in_order(
+            &CONTAINER_OF(tenant - account, struct tenant, in_round)->round_robin[account]);
         for (struct link* at = senders->next; at != senders; at = at->next) {
-            struct sender* const sender = CONTAINER_OF(at - account, struct sender, turn);
+            struct sender* const sender = CONTAINER_OF(at - account, struct sender, in_round);
             if (sender != but && may_begin(core, sender, account)) {
                 return sender;
             }
@@ -205,22 +205,22 @@ void inbox_settle(ph_core* core, unsigned account) {
     struct account* const all = &core->inbox.account[account];
     while (all->loans != 0) {
         const struct loan* const loan = &all->loan[--all->loans];
-        share_return(core, loan->sender, INBOX_MESSAGES + account, loan->messages);
-        share_return(core, loan->sender, INBOX_BYTES + account, loan->bytes);
+        quota_return(core, loan->sender, INBOX_MESSAGES + account, loan->messages);
+        quota_return(core, loan->sender, INBOX_BYTES + account, loan->bytes);
     }
 }
 
 /* Near a limit, each message must count before the next one begins. */
 static size_t batch_size(ph_core* core, unsigned account, uint64_t now) {
     struct account* const all = &core->inbox.account[account];
-    const size_t* const held = core->shares.sums.held;
+    const size_t* const held = core->quotas.sums.held;
     const uint64_t time = now - min_u64(now, all->taken_at);
     if (time > (all->had_more ? BATCH_US : PAUSE_US)) {
         all->batch = max_u64(1, all->last_batch * BATCH_US / time);
     } else if (time < BATCH_US / 2 && all->last_batch >= all->batch) {
         all->batch *= 2;
     }
-    const bool is_near = held[ANSWER_BYTES] > ANSWER_BYTES_MAX / 4 ||
+    const bool is_near = held[REPLY_BYTES] > REPLY_BYTES_MAX / 4 ||
                          held[HANDLERS] + all->batch > core->inbox.handlers_max / 2;
     return is_near ? 1 : all->batch;
 }
@@ -258,13 +258,13 @@ struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint
     bool is_full = false;
     for (struct sender* sender; !is_full && all->senders != 0 && all->loans < LOANS_MAX &&
                                 (sender = next_sender(core, account, NULL)) != NULL;) {
-        const size_t turn = all->senders == 1 ? most : most / LOANS_MAX + 1;
+        const size_t in_round = all->senders == 1 ? most : most / LOANS_MAX + 1;
         struct stored_list* const waiting = &sender->waiting[account];
         struct stored_list taken = {waiting->first, NULL};
         struct loan loan = {.sender = sender};
         do {
             const size_t row =
-                min_u64(row_from(waiting->first), min_u64(turn - loan.messages, most - count));
+                min_u64(row_from(waiting->first), min_u64(in_round - loan.messages, most - count));
             taken.last = waiting->first + row - 1;
             waiting->first = taken.last->next;
             loan.bytes += row * taken.last->block->weight;
@@ -274,13 +274,13 @@ struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint
                 (taken.last->message.performative == REQUEST &&
                  (start_request(core, taken.last, now) || ++requests == BATCH_REQUESTS_MAX)) ||
                 count == most || bytes + loan.bytes >= BATCH_BYTES_MAX;
-        } while (loan.messages < turn && !is_full && waiting->first != NULL);
+        } while (loan.messages < in_round && !is_full && waiting->first != NULL);
         taken.last->next = NULL;
         stored_append(&batch, &taken);
         bytes += loan.bytes;
         all->loan[all->loans++] = loan;
-        all->turns.served = &sender->tenant->turn[account];
-        sender->tenant->turns[account].served = &sender->turn[account];
+        all->round_robin.served = &sender->tenant->in_round[account];
+        sender->tenant->round_robin[account].served = &sender->in_round[account];
         if (waiting->first == NULL) {
             step_out(core, sender, account);
         }

@@ -7,14 +7,14 @@
 #include <stdint.h>
 
 enum {
-    TRAIN_DATAGRAMS = 64, /* UDP_MAX_SEGMENTS of Linux before 6.9 */
-    TRAIN_BYTES = 65000,
+    GSO_BATCH_DATAGRAMS = 64, /* UDP_MAX_SEGMENTS of Linux before 6.9 */
+    GSO_BATCH_BYTES = 65000,
 };
 
 enum sharing { NO_SHARING, LITTLE_PADDING, ANY_PADDING };
 
 /* Frames that lie one behind the other, and leave as one. */
-struct train {
+struct gso_batch {
     const uint8_t* first;
     size_t bytes; /* of the frames */
     size_t each;  /* the longest datagram; all but the last are padded to it */
@@ -24,15 +24,18 @@ struct train {
     unsigned size_kinds; /* of its frames; see size_kind_of() */
 };
 
-enum train_place { NOT_IN_TRAIN, SAME_DATAGRAM, NEXT_DATAGRAM };
+enum gso_batch_place { NOT_IN_GSO_BATCH, SAME_DATAGRAM, NEXT_DATAGRAM };
 
-struct train train_of(const uint8_t* frame, size_t bytes);
+struct gso_batch gso_batch_of(const uint8_t* frame, size_t bytes);
 
 /* With the padding. */
-static inline size_t train_bytes(const struct train* train) {
-    return (train->datagrams - 1) * train->each + train->last;
+static inline size_t gso_batch_bytes(const struct gso_batch* gso_batch) {
+    return (gso_batch->datagrams - 1) * gso_batch->each + gso_batch->last;
 }
 
 /* Adds the frame that follows a train. Without GSO, a train has only one datagram. */
-enum train_place train_add(
-    struct train* train, const uint8_t* frame, size_t bytes, enum sharing sharing, bool has_gso);
+enum gso_batch_place gso_batch_add(struct gso_batch* gso_batch,
+                                   const uint8_t* frame,
+                                   size_t bytes,
+                                   enum sharing sharing,
+                                   bool has_gso);

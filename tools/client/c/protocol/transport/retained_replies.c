@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Answers that are sent once and kept. A caller repeats a request of which it has heard nothing, so
+ * an answer in the place of the report needs no timeout of its own. Its report can then wait for
+ * many others. After a loss, answers use the window and its timers again for a while. */
+#include "protocol/common/common.h"
+#include "protocol/transport/transport.h"
+
+enum { LONG_RETAINED_MAX = 64 }; /* between two reports; more than one frame of reports names */
+
+static const uint64_t kKeep = ACK_LATE + 500 * MS; /* then it is repeated unasked */
+static const uint64_t kAfterLoss = 1000 * MS;
+
+/* The caller's window limits short answers, as they are about as long as requests. */
+static bool has_room(const struct path* caller, bool is_long) {
+    return list_is_empty(&caller->ready) &&
+           (!is_long ||
+            (caller->in_flight < WINDOW_MIN && caller->long_retained < LONG_RETAINED_MAX));
+}
+
+static bool is_undisturbed(const ph_core* core, const struct path* caller) {
+    const struct deliveries* const all = &core->deliveries;
+    return !core->closing && !core->leaving && caller->retried == NULL && caller->timeouts == 0 &&
+           core->now >=
+               max_u64(all->paused_until,
+                       max_u64(all->retransmits_replies_until, caller->retransmits_replies_until));
+}
+
+bool reply_send_and_keep(ph_core* core, struct delivery* reply) {
+    const struct job* const job = reply->job;
+    struct path* const caller = reply->path;
+    const bool is_long = reply->fragments.payload_bytes > DATAGRAM_MIN;
+    if (reply->role != ROLE_REPLY || job == NULL || !job->asks_again || !is_listed(&job->unacked) ||
+        reply->sequence != NULL || !has_room(caller, is_long) || !is_undisturbed(core, caller) ||
+        !frames_fit(core, reply)) {
+        return false;
+    }
+    delivery_set_state(reply, RETAINED);
+    send_frame(core, reply, 0);
+    ack_withdraw(core, reply);
+    list_append(&caller->retained, &reply->route.ready);
+    caller->long_retained += is_long ? 1 : 0;
+    reply->retry.at = core->now + kKeep;
+    delivery_set_timer(core, reply);
+    return true;
+}
+
+void reply_asked_again(ph_core* core, const struct frame* request) {
+    struct job* const job = job_find(core, &request->from, request->conversation, request->number);
+    if (job == NULL) {
+        return;
+    }
+    job->asks_again = false; /* it gets a report now */
+    struct delivery* at = NULL;
+    while ((at = delivery_find(core, request->conversation, request->number, at)) != NULL) {
+        if (at->job == job && at->state == RETAINED) {
+            at->path->retransmits_replies_until = core->now + kAfterLoss;
+            delivery_resend(core, at, false);
+        }
+    }
+}
+
+void retained_replies_retransmit(ph_core* core, struct path* caller) {
+    caller->retransmits_replies_until = core->now + kAfterLoss;
+    for (struct link* at; (at = list_take(&caller->retained)) != NULL;) {
+        delivery_resend(core, CONTAINER_OF(at, struct delivery, route.ready), false);
+    }
+}
+
+void retained_replies_hurry(ph_core* core, uint64_t now) {
+    const struct link* const callers = &core->callers.all;
+    const bool may_have_some = now >= core->deliveries.retransmits_replies_until;
+    core->now = now;
+    core->deliveries.retransmits_replies_until = now + kAfterLoss;
+    for (struct link* at = callers->next; may_have_some && at != callers; at = at->next) {
+        retained_replies_retransmit(core, path_of(CONTAINER_OF(at, struct sender, calling)));
+    }
+}
