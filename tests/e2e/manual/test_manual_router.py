@@ -42,7 +42,8 @@ def test_a_first_router_on_a_kernel_interface(lab):
 
 
 def test_the_files_with_cards_pass_the_check(build, tmp_path):
-    for blocks in (code_blocks(MANUAL / "appliance.md", "a-first-router"),
+    for blocks in (code_blocks(ROOT / "README.md", "on-a-nic"),
+                   code_blocks(MANUAL / "appliance.md", "a-first-router"),
                    code_blocks(MANUAL / "network.md", "bonds-and-vlans"),
                    code_blocks(MANUAL / "network.md", "routed-uplinks"),
                    code_blocks(MANUAL / "network.md", "a-shared-address-by-vrrp"),
