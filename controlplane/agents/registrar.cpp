@@ -135,8 +135,8 @@ bool asks_for(const ControlRequest& request, std::uint8_t tlv) {
 }
 
 bool reports_outages(const ControlRequest& request, const routing::AgentRecord* adds_to) {
-    return (adds_to != nullptr && adds_to->registration.reports_outages) ||
-           asks_for(request, kTlvOutages);
+    return adds_to != nullptr ? adds_to->registration.reports_outages
+                              : asks_for(request, kTlvOutages);
 }
 
 // Another process with the agent's key must not inherit the offers of the one that holds the id.

@@ -179,3 +179,20 @@ def test_a_new_name_is_registered_alone_and_any_other_change_with_all(core):
                      if kind == 36}
             wire.answer(registers[-1], ACK)
         assert sent == names
+
+
+def test_a_withdrawal_during_a_registration_is_not_hidden_by_an_addition(core):
+    wire = Wire(core, "first", "gone")
+    wire.core.offer("second", wire.now)
+    register, _ = wire.offers_in_register()
+    assert wire.call(wire.c.withdraw_for_good, b"gone") == 0
+    wire.core.offer("third", wire.now)
+    wire.answer(register, ACK)
+    assert wire.offers_in_register()[1] == {"first", "second", "third"}
+
+
+def test_an_addition_at_a_restarted_router_is_followed_by_all_offers(core):
+    wire = Wire(core, "first")
+    wire.core.offer("second", wire.now)
+    wire.answer(wire.offers_in_register()[0], ACK, payload=bytes((56, 4, 1, 2, 3, 4)))
+    assert wire.offers_in_register()[1] == {"first", "second"}

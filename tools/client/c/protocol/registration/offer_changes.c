@@ -80,6 +80,7 @@ void changes_forget_offer(ph_core* core, const char* name) {
         --core->registration.offered;
     }
     offers->is_sent_registered = false;
+    offers->has_sent_shrunk = true;
     offers_remove(&offers->sent, name);
     offers_remove(&offers->accepted, name);
     for (size_t i = 0; i < offers->changes.logged; ++i) {
@@ -117,7 +118,7 @@ bool changes_only_add(const struct offers* offers) {
 
 void changes_select(struct offers* offers) {
     struct offer_changes* const changes = &offers->changes;
-    offers->is_sent_registered = false;
+    offers->is_sent_registered = offers->has_sent_shrunk = false;
     if (changes->are_withheld) {
         changes->sent = changes->resolved;
     } else if (changes->refused > changes->resolved && has_complete_log(changes)) {

@@ -270,9 +270,7 @@ static void register_changes(ph_core* core, uint64_t now) {
     r->only_adds = true;
     r->offered = core->offers.sent.count;
     changes_select(&core->offers);
-    /* A router that has restarted since needs the two requests again. */
-    uint8_t* const at = begin_tlv(begin_tlv(r->tlvs, TLV_ADDS, 0), TLV_OUTAGES, 0);
-    write_offers(core, begin_tlv(at, TLV_STATS_TOKEN, 0), false);
+    write_offers(core, begin_tlv(begin_tlv(r->tlvs, TLV_ADDS, 0), TLV_STATS_TOKEN, 0), false);
     ask(core, TYPE_REGISTER, now);
 }
 
@@ -659,6 +657,15 @@ static uint64_t beat_after_update(const struct registration* r, uint64_t now) {
     return router_check_next_sample(&r->router_checks, now) != NEVER ? now : r->schedule.beat_at;
 }
 
+/* Returns whether the token has changed, as it does with the router's process. */
+static bool take_stats_token(ph_core* core, const struct frame* router_ack) {
+    const uint32_t before = core->stats.token;
+    if (!adds_offers(&core->registration) || has_tlv(router_ack, TLV_STATS_TOKEN)) {
+        stats_take_token(core, router_ack);
+    }
+    return core->stats.token != before;
+}
+
 static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     reachability_take_router_ack(core, frame, asked, now);
@@ -688,8 +695,9 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         core->deliveries.router_jumbo_bytes = limit != NULL ? read16(limit) : 0;
         r->moving = r->is_checking = false;
         schedule_take_lease(&r->schedule, frame);
-        if (!adds_offers(r) || has_tlv(frame, TLV_STATS_TOKEN)) {
-            stats_take_token(core, frame);
+        if (take_stats_token(core, frame) && r->only_adds) {
+            registration_start(core, now); /* a restarted router may have restored other offers */
+            return;
         }
         r->has_wide_path |= !r->narrow && r->request_bytes > NARROW_BYTES;
         offers_accepted(&core->offers, r->offered, now);
@@ -707,7 +715,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         r->refusals = 0;
         r->refusal = PH_OK;
         r->retry_after = (struct retry_after){0};
-        core->offers.is_sent_registered = r->leave_by == 0;
+        core->offers.is_sent_registered = r->leave_by == 0 && !core->offers.has_sent_shrunk;
         changes_accepted(core);
     } else {
         schedule_take_interval(&r->schedule, frame);

@@ -178,6 +178,7 @@ struct offers {
     struct offer_list withdrawn;   /* the last ones; messages for them may still come */
     struct offer_list handed_over; /* withdrawn by a handover */
     struct offer_changes changes;
+    bool has_sent_shrunk;    /* a withdrawal has removed an offer from `sent` since it was sent */
     bool is_sent_registered; /* the router has acknowledged exactly the list `sent` */
     bool draining;
     struct asked_name* asked; /* names that came with messages; NULL until there is a pattern */
