@@ -11,7 +11,7 @@ from sim.clients.mixes import HISTORIES, seeds_in_parts
 from sim.clients.processes import Process, World
 from sim.clients.wire import ACK, HEARTBEAT, REGISTER, tlvs_of, with_tlvs
 
-NAME, TLV_DEPARTURE, PROBE_WINDOW = "work", 53, 32
+NAME, TLV_SINCE, TLV_DEPARTURE, PROBE_WINDOW = "work", 48, 53, 32
 
 
 class Member(Process):
@@ -79,6 +79,21 @@ def test_a_wide_search_is_paced(core, strategy, is_old_router):
         assert 150 < pool.lose_requests(5, strategy=strategy) < 2.2 * 150
         per_round_trip = collections.Counter(at // 0.01 for at in caller.sent_at)
         assert max(per_round_trip.values()) <= PROBE_WINDOW + 10
+
+
+def test_a_search_goes_on_when_the_query_that_it_waits_for_is_abandoned(core):
+    with contextlib.closing(Pool(core, 60, 1)) as pool:
+        caller, requests = pool.start("c", delay=0.02), pool.cluster.requests
+        pool.clock.run(1)
+        for _ in range(8):
+            pool.cut(caller.up, 0.05)
+            abandoned, awaited = (caller.call(Call(NAME, timeout=3)) for _ in range(2))
+            requests.clear()
+            assert pool.clock.run(3, lambda: any(TLV_SINCE in each.tlvs for each in requests))
+            caller.cancel(abandoned)
+            pool.settle()
+            assert awaited.outcome == "ok"
+            pool.clock.run(6)  # until the caller no longer probes first
 
 
 def change_pool(pool, pick, share):

@@ -225,6 +225,7 @@ static void take_reply(ph_core* core, struct query** at, const struct frame* fra
         memcpy(&query->after, after, sizeof(ph_id));
         ++query->pages;
     } else if (error == PH_OK && cursor != NULL && !needs_long_list(core, query)) {
+        core->searches_changed = true; /* other searches may wait for this query to end */
         delete_query(at);
         return;
     } else if (error == PH_OK && cursor != NULL && read32(cursor) > query->cursor) {

@@ -308,9 +308,7 @@ static bool has_lost_track(ph_core* core,
                            const struct listing* listing) {
     size_t at = 0;
     return core->registration.tells_departures
-               ? listing->lacks_departed && has_been_silent(delivery) &&
-                     (delivery->search.unobserved ||
-                      delivery->copies.first_at <= delivery->path->unlisted_at)
+               ? listing->lacks_departed && has_been_silent(delivery) && delivery->search.unobserved
                : next_vanished(core, delivery, listing, &at) != NULL;
 }
 

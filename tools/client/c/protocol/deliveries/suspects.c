@@ -136,7 +136,8 @@ void search_note(ph_core* core, struct delivery* delivery) {
         return;
     }
     if (delivery->search.state == NOT_SEARCHED) {
-        delivery->search.unobserved = has_stalled(core);
+        delivery->search.unobserved =
+            has_stalled(core) || delivery->copies.first_at <= path->unlisted_at;
     }
     delivery->search.state = SILENT;
     if (path->listed_at < delivery->copies.first_at &&
@@ -147,8 +148,13 @@ void search_note(ph_core* core, struct delivery* delivery) {
 
 void search_skip_note(ph_core* core, const ph_address* to) {
     struct path* const path = path_find(core, &to->id);
-    if (path != NULL) {
-        path->unlisted_at = path->listed_at;
+    if (path == NULL) {
+        return;
+    }
+    path->unlisted_at = path->listed_at;
+    for (struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
+        struct delivery* const delivery = CONTAINER_OF(at, struct delivery, route.in_path);
+        delivery->search.unobserved |= delivery->copies.first_at > path->fully_listed_at;
     }
 }
 
@@ -183,6 +189,7 @@ void search_noted(ph_core* core, const ph_id* capability, const struct listing* 
     qsort(all, kept, sizeof *all, by_id);
     free(path->listed);
     path->listed = all;
+    path->fully_listed_at = path->listed_at;
     path->listed_count = kept;
     survey_all(core, path);
 }

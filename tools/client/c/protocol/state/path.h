@@ -162,8 +162,9 @@ struct path {
     struct listed* listed; /* providers, sorted by id */
     size_t listed_count;
     uint64_t listed_at;
-    uint64_t unlisted_at; /* the last `listed_at` whose list was too long to be read */
-    size_t accepted;      /* requests */
+    uint64_t fully_listed_at; /* the last `listed_at` whose list was read to its end */
+    uint64_t unlisted_at;     /* the last `listed_at` whose list was too long to be read */
+    size_t accepted;          /* requests */
     struct delivery* ping;
     struct remote_queue queue;      /* of a provider */
     struct free_slots free_slots;   /* of a provider */
