@@ -166,6 +166,8 @@ tl::expected<std::unique_ptr<Router>, std::string> Router::open(const RouterStar
                 router->add_network();
                 router->add_routes();
                 router->add_agents();
+                router->get<HandoverModule>().pass_on(
+                    router->get<IdentityModule>().authenticator().exchange_secret());
                 return start.take_over(*router);
             })
             .and_then([&router] { return router->open_devices(); })
@@ -272,7 +274,6 @@ void Router::add_agents() {
                                           neighbours,
                                           store,
                                           spare_threads_});
-    get<HandoverModule>().pass_on(identity.authenticator().exchange_secret());
     auto& agents = add<AgentsModule>({config_,
                                       tables,
                                       *publisher_,
