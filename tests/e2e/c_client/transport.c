@@ -6,7 +6,6 @@
 #include <netdb.h>
 #include <poll.h>
 
-#define PATIENCE_MS TEST_PATIENCE_MS /* the library has such a constant, too */
 #include "tests/e2e/c_client/name_server.h"
 
 enum { CROWD = 50 };

@@ -6,7 +6,6 @@
 
 #include "tools/client/c/host/agent/agent.h"
 
-#define PATIENCE_MS TEST_PATIENCE_MS /* the library has such a constant, too */
 #include "tests/e2e/c_client/steps.h"
 
 enum { OTHERS = 32 };
