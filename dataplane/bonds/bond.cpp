@@ -14,8 +14,8 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// A member may be only the name of a device that EAL has made for --vdev. That device is removed,
-// so that a Port can open it. Returns its whole device string.
+// A member may be given as just the name of a device that EAL created for --vdev. Removes such a
+// device, so that a Port can open it, and returns its full device string.
 std::string take_from_eal(const std::string& name) {
     const DeviceString device(name);
     std::uint16_t ethdev = 0;
@@ -36,7 +36,7 @@ void discard_received(const Port& port) {
     constexpr std::size_t kSegmentsMax = 128;
     std::array<rte_mbuf*, 32> frames;
     for (std::uint16_t queue = 0; queue < port.rx_queues(); ++queue) {
-        // Further frames may come meanwhile. A slot of af_packet may hold a train.
+        // Bounded, since more frames may arrive meanwhile. An af_packet slot may hold a GSO batch.
         const std::size_t most =
             port.rx_ring_frames() * (port.sockets().empty() ? 1 : kSegmentsMax);
         std::uint16_t count = 1;
@@ -58,8 +58,8 @@ Bond::Bond(const PortOptions& port, const BondOptions& options)
       preferred_(DeviceString(options.preferred).name()),
       mtu_(port.mtu),
       device_(options.settings) {
-    // In LACP mode the driver filters frames itself. At a failover it sets the mode of the new
-    // member, whose card may need it for a virtual MAC address.
+    // In LACP mode the driver filters frames itself. At a failover it sets the promiscuous mode of
+    // the new member, whose NIC may need that mode for a virtual MAC address.
     options_.promiscuous = port.promiscuous || options.settings.lacp || !port.virtual_macs.empty();
     options_.mac = port.mac.has_value() ? port.mac : options.mac;
     options_.link_wait_ms = 0;
@@ -87,7 +87,7 @@ tl::expected<std::unique_ptr<Bond>, std::string> Bond::open(const PortOptions& p
     if (auto started = bond->start(); !started) {
         return tl::unexpected("port " + port.name + ": " + started.error());
     }
-    // LACP begins only when the workers run.
+    // Wait for a link, except with LACP, which starts only when the workers run.
     constexpr std::uint32_t kPauseMs = 5;
     for (std::uint32_t waited = 0;
          !options.settings.lacp && !bond->carries_frames() && waited < port.link_wait_ms;
@@ -180,7 +180,8 @@ Bond::Done Bond::start() {
 Bond::Done Bond::hand_to_driver(Member& member) {
     Port& port = *member.port;
     port.stop();
-    // A first member whose interface was made again has a new address.
+    // Sets the bond's MAC address on every member. Even the first member has a different one if its
+    // interface was recreated.
     rte_ether_addr address{};
     std::ranges::copy(options_.mac.value_or(port.mac()).bytes, std::begin(address.addr_bytes));
     (void)rte_eth_dev_default_mac_addr_set(port.ethdev(), &address);
@@ -199,7 +200,7 @@ Bond::Done Bond::take_from_driver(Member& member) const {
     if (device.name() == preferred_) {
         device_.prefer(member.port->ethdev());
     }
-    // The driver has set the MTU of a kernel interface to 1500 at most.
+    // The bonding driver has capped a kernel interface's MTU at 1500; restore it.
     return member.port->start().and_then([&] { return set_interface_mtu(device, options_.mtu); });
 }
 
@@ -229,7 +230,7 @@ void Bond::refresh() noexcept {
     mtu_ = mtu;
 }
 
-// A member on standby counts, since the driver may be about to change over to it.
+// A standby member counts, since the driver may be about to fail over to it.
 bool Bond::carries_frames() const noexcept {
     return std::ranges::any_of(
         members_, [](const auto& member) { return is_usable(member->shown.status.state); });
@@ -310,7 +311,7 @@ void Bond::set_excluded(std::size_t member, bool excluded) noexcept {
     members_[member]->shown.is_excluded = excluded;
 }
 
-// Leaving comes first, since frames are lost until then.
+// A `leave` step has priority, since frames are lost until the failed member has left.
 std::optional<MemberStep> Bond::next_step(std::uint64_t now_ms) const noexcept {
     std::optional<MemberStep> step;
     for (std::size_t i = 0; i < members_.size(); ++i) {

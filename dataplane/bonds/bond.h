@@ -24,27 +24,27 @@ namespace posthaste::dataplane {
 struct BondOptions {
     BondSettings settings;
     std::vector<std::string> members;  // device strings
-    std::string preferred;  // active-backup: the name of the member that is active whenever it can
-    std::optional<routing::Mac> mac;  // unless the port has one; not set: that of the first member
+    std::string preferred;             // active-backup: name of the member to use whenever it works
+    std::optional<routing::Mac> mac;   // used if the port has none; default: the first member's
 };
 
 struct BondMember {
-    std::string name;  // of its kernel interface, or else of its device
+    std::string name;  // kernel interface name, or else the device name
     std::string device;
     MemberStatus status{};
-    std::uint64_t failures = 0;  // times that it ceased to be usable
+    std::uint64_t failures = 0;  // transitions from usable to unusable
     bool is_excluded = false;    // see Bond::set_excluded()
-    bool is_abandoned = false;   // see DeviceState
+    bool is_abandoned = false;   // see DeviceState::abandoned
 };
 
 struct MemberStep {
     enum class Kind : std::uint8_t {
         leave,
-        // The others need a grace period before, in which lcores_may_poll_leavers() is false or the
-        // port is down.
+        // The steps below must follow an RCU grace period in which lcores_may_poll_leavers() is
+        // false or the port is down.
         restart,
         reset,
-        stop,  // an excluded member
+        stop,  // stops an excluded member
         join,
     };
 
@@ -56,10 +56,10 @@ class Bond {
   public:
     using Done = tl::expected<void, std::string>;
 
-    // Between the tries of a reset or a join that fails.
+    // Delay before a failed step is retried.
     static constexpr std::uint64_t kRetryMs = 2'000;
 
-    // `port` has the options of each member but its device.
+    // `port` holds the options of every member, except for the device string.
     [[nodiscard]] static tl::expected<std::unique_ptr<Bond>, std::string> open(
         const PortOptions& port, const BondOptions& options);
     ~Bond();
@@ -73,10 +73,10 @@ class Bond {
     // The first member as it was opened. It has the MAC address, driver and queues of the bond.
     [[nodiscard]] const std::shared_ptr<Port>& model() const noexcept { return model_; }
 
-    // Of all members. Empty if one of them must be polled.
+    // The kernel sockets of all members, for IdleWait. Empty if any member must be polled.
     [[nodiscard]] const std::vector<int>& sockets() const noexcept { return sockets_; }
 
-    // Reads the states of the members. The following functions tell what it has found.
+    // Reads the members' states. The accessors below return the result of the last call.
     void refresh() noexcept;
     [[nodiscard]] bool carries_frames() const noexcept;
 
@@ -88,15 +88,15 @@ class Bond {
         return members_[member]->shown;
     }
 
-    // By member. Null during a step of that member.
+    // The members' ports, by member index. An entry is null during a step of that member.
     [[nodiscard]] std::vector<const Port*> devices() const;
 
-    // During a step, those from before it.
+    // During a step of the member, these return the counters last read before the step.
     [[nodiscard]] PortStats stats(std::size_t member) noexcept;
     [[nodiscard]] const Xstats& xstats(std::size_t member);
     [[nodiscard]] PortStats stats() noexcept;
     [[nodiscard]] std::optional<std::uint32_t> link_mbps(std::size_t member) const noexcept;
-    // Of the active members together.
+    // Total speed of the active members. nullopt: unknown, or no member is active.
     [[nodiscard]] std::optional<std::uint32_t> link_mbps() const noexcept;
 
     void set_groups(std::vector<routing::Mac> groups);
@@ -108,7 +108,7 @@ class Bond {
     void set_excluded(std::size_t member, bool excluded) noexcept;
 
     [[nodiscard]] std::optional<MemberStep> next_step(std::uint64_t now_ms) const noexcept;
-    // An active-backup bond without members still polls its last one.
+    // True for an active-backup bond without members, whose driver still polls the last one.
     [[nodiscard]] bool lcores_may_poll_leavers() const noexcept;
     void begin(const MemberStep& step);
     [[nodiscard]] Done run(const MemberStep& step);
@@ -118,10 +118,10 @@ class Bond {
     struct Member {
         BondMember shown;
         std::shared_ptr<Port> port;
-        QueueHooks hooks;           // ends before the port
-        PortStats stats;            // the last that were read
-        Xstats xstats;              // likewise
-        bool on_interface = false;  // of the kernel, whose link the bonding driver cannot see
+        QueueHooks hooks;           // must be destroyed before `port`
+        PortStats stats;            // last values read from the driver
+        Xstats xstats;              // last values read from the driver
+        bool on_interface = false;  // uses a kernel interface, whose link the driver cannot see
         bool joined = false;
         bool busy = false;  // in a step: only run() uses `port` and `hooks`
         bool gone = false;
@@ -142,7 +142,7 @@ class Bond {
     std::vector<std::unique_ptr<Member>> members_;
     std::vector<int> sockets_;
     std::uint16_t mtu_;
-    BondDevice device_;  // last: it ends before the members
+    BondDevice device_;  // declared last, to be destroyed before the members
 };
 
 }  // namespace posthaste::dataplane

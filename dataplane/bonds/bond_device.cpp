@@ -70,7 +70,7 @@ BondDevice::~BondDevice() {
 BondDevice::Done BondDevice::create(const PortOptions& options, const Port& model) {
     static unsigned serial = 0;
     name_ = "net_bonding_ph" + std::to_string(serial++);
-    // The node of the frames has memory. The driver does not take "any".
+    // The driver rejects SOCKET_ID_ANY, so use the mbuf pool's NUMA node, which has memory.
     const int node = std::max(options.pool->socket_id, rte_socket_id_by_idx(0));
     const int made =
         rte_eth_bond_create(name_.c_str(),
@@ -85,8 +85,8 @@ BondDevice::Done BondDevice::create(const PortOptions& options, const Port& mode
     if (const int rc = rte_eth_bond_mac_address_set(ethdev_, &address); rc != 0) {
         return refused("set the MAC address", rc);
     }
-    // Without members, both succeed whatever the members can do. The driver copies them to a member
-    // that becomes active.
+    // While the bond has no members, both modes can be enabled whatever the members support. The
+    // driver copies them to a member that becomes active.
     if (rte_eth_allmulticast_get(model.ethdev()) == 1) {
         (void)rte_eth_allmulticast_enable(ethdev_);
     }
@@ -99,12 +99,13 @@ BondDevice::Done BondDevice::create(const PortOptions& options, const Port& mode
 BondDevice::Done BondDevice::set_up_lacp() const {
     rte_eth_bond_8023ad_conf conf{};
     int rc = rte_eth_bond_8023ad_conf_get(ethdev_, &conf);
-    // The default of 2 s lets further links choose an aggregator. The driver has only one.
+    // The default wait of 2 s lets more links choose an aggregator, but the driver has only one.
     conf.aggregate_wait_timeout_ms = 100;
-    conf.update_timeout_ms = 20;  // one step of the state machines
+    conf.update_timeout_ms = 20;  // period of the LACP state machines
     conf.tx_period_ms = 334;      // LACP allows three frames a second
     if (settings_.fast_rate) {
-        // The driver does not know that it asks for the fast rate, and uses its long timeout.
+        // The driver is unaware that QueueHooks requests the fast rate, so it uses its long
+        // timeout.
         constexpr std::uint32_t kThreeFramesMs = 3'000;
         conf.long_timeout_ms = kThreeFramesMs;
         conf.short_timeout_ms = kThreeFramesMs - 1;
@@ -162,8 +163,9 @@ void BondDevice::remove(std::uint16_t member) {
     const std::uint64_t bit = std::uint64_t{1} << member;
     const std::uint64_t others = members_.fetch_and(~bit, std::memory_order_release) & ~bit;
     if (!settings_.lacp && others != 0) {
-        // The driver changes the active member only after it has waited for the old one. And when
-        // all links are down it polls the preferred one, even if that was removed.
+        // Select the next active member first: the driver would switch only after waiting for the
+        // old one. Also, when all links are down, it polls the preferred member even after its
+        // removal.
         auto next = static_cast<std::uint16_t>(std::countr_zero(others));
         for (std::uint16_t other = 0; other < RTE_MAX_ETHPORTS; ++other) {
             const bool is_better = (others >> other & 1) != 0 && has_link(other) &&
@@ -172,8 +174,8 @@ void BondDevice::remove(std::uint16_t member) {
         }
         prefer(next);
     }
-    // The driver tries to free the member's queues. ethdev refuses that for a running device, as it
-    // must here, and would log an error.
+    // Silence the log: the driver tries to free the member's queues, which ethdev rightly refuses
+    // for a running device, with an error message.
     const int level = rte_log_get_level(static_cast<std::uint32_t>(rte_eth_dev_logtype));
     (void)rte_log_set_level(static_cast<std::uint32_t>(rte_eth_dev_logtype), RTE_LOG_CRIT);
     (void)kRemoveMember(ethdev_, member);

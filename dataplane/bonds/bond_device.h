@@ -16,7 +16,7 @@
 
 namespace posthaste::dataplane {
 
-// The headers that choose the member for a frame of an LACP bond.
+// The header fields that an LACP bond hashes to select a member for a frame.
 enum class BondHash : std::uint8_t { macs, macs_and_addresses, addresses_and_ports };
 
 struct BondSettings {
@@ -43,12 +43,12 @@ class BondDevice {
 
     // The member must be stopped. A running bond configures and starts it.
     [[nodiscard]] Done add(std::uint16_t member);
-    // The member goes on running, since lcores may use it until the next grace period.
+    // The member keeps running, since lcores may use it until the next RCU grace period.
     void remove(std::uint16_t member);
     // Active-backup: the member is active whenever it has a link.
     void prefer(std::uint16_t member) const;
 
-    // Of a member that was added.
+    // `member` must have been added.
     [[nodiscard]] MemberStatus status_of(std::uint16_t member) const noexcept;
 
     [[nodiscard]] std::uint16_t ethdev() const noexcept { return ethdev_; }
@@ -63,7 +63,7 @@ class BondDevice {
     const BondSettings settings_;
     std::string name_;
     std::uint16_t ethdev_ = kNoEthdev;
-    std::atomic<std::uint64_t> members_{0};  // a bit for each port number; lcores read it
+    std::atomic<std::uint64_t> members_{0};  // bitmask of ethdev port numbers; read by lcores
     QueueHooks hooks_;
 };
 

@@ -21,7 +21,7 @@ enum class MemberState : std::uint8_t {
     failed,
 };
 
-// In the order of the enum.
+// Name and description of each MemberState, in enum order.
 inline constexpr routing::Term kBondMemberStates[] = {
     {"active", "The member carries frames."},
     {"standby", "The member has a link, and takes over when the active one fails."},

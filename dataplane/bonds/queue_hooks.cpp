@@ -14,7 +14,8 @@ namespace {
 
 static_assert(RTE_MAX_ETHPORTS <= 64, "a bit for each port number");
 
-// The driver sends each LACP frame in a call of its own (tx_burst_8023ad).
+// Transmit callback that sets the short-timeout bit in LACP frames. The driver sends each of them
+// in a separate call (tx_burst_8023ad).
 std::uint16_t set_short_timeout(std::uint16_t /*member*/,
                                 std::uint16_t /*queue*/,
                                 rte_mbuf** frames,
@@ -30,7 +31,8 @@ std::uint16_t set_short_timeout(std::uint16_t /*member*/,
     return count;
 }
 
-// The lcore that polls a queue of the bond is the only one that polls this queue of the members.
+// Receive callback that drains the backup members. It needs no lock: only the lcore that polls a
+// queue of the bond polls that queue of the members.
 std::uint16_t discard_from_backups(std::uint16_t bond,
                                    std::uint16_t queue,
                                    rte_mbuf** /*frames*/,

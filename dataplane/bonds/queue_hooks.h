@@ -14,7 +14,8 @@ namespace posthaste::dataplane {
 
 class QueueHooks {
   public:
-    // For a member: its LACP frames ask the switch to send one each second. False: DPDK refuses.
+    // Makes a member's LACP frames request the fast rate of one per second. False: DPDK refused the
+    // callback.
     [[nodiscard]] bool ask_for_fast_rate(std::uint16_t member, std::uint16_t tx_queues);
     // For an active-backup bond: discards what its backup members receive. `members` has a bit for
     // the port number of each member, and outlives the hooks.
