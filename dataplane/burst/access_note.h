@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// AccessNote: what the access rules have said of a frame. A plain value.
+// AccessNote: the result of the access check for one frame. A plain value.
 #pragma once
 
 #include <cstdint>
@@ -7,16 +7,16 @@
 namespace posthaste::dataplane {
 
 enum class AccessOutcome : std::uint8_t {
-    none,  // not judged
+    none,  // not checked
     allowed,
     way_back,
-    counted,  // by a rule that is not enforced
+    counted,  // denied by a rule that is not enforced, so only counted
     refused,
-    redirected,  // by a policy, after the rules have allowed it
+    redirected,  // allowed by the rules, then redirected by a policy
 };
 
 struct AccessNote {
-    std::uint16_t from = 0;  // routing::TenantIndex
+    std::uint16_t from = 0;  // routing::TenantIndex of the sender; `to` is the receiver's
     std::uint16_t to = 0;
     AccessOutcome outcome = AccessOutcome::none;
 };

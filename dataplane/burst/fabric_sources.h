@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// FabricSources: the IP addresses from which fabric ports take frames. Any thread, without locks.
+// FabricSources: the source IP addresses from which fabric ports accept frames. Lock-free, for any
+// thread.
 //
-// Workers add an address when they verify a proof from it. So a router that has the reply to its
-// test can send at once. The control thread adds those that need no proof, and lets all expire.
+// A worker adds an address when it verifies a path proof from it, so a router can send as soon as
+// its path test is answered. The control thread adds addresses that need no proof, and expires all
+// entries.
 #pragma once
 
 #include <atomic>
@@ -27,7 +29,7 @@ class FabricSources {
           keys_((~std::uint64_t{0} >> shift_) + kWindow),
           ages_(keys_.size()) {}
 
-    // Both take the address as it lies in a frame.
+    // Both functions take the address in network byte order.
     [[nodiscard]] static Key key_of_ipv4(std::uint32_t address) noexcept {
         return Key{1} << 32 | address;
     }
@@ -47,7 +49,7 @@ class FabricSources {
 
     [[nodiscard]] bool has(Key key) const noexcept { return find(key) != kNowhere; }
 
-    // Without a free place near its own, the address stays out until one has expired.
+    // Adds the address, or resets its age. Does nothing if its probe window has no free slot.
     void add(Key key) noexcept {
         std::size_t place = find(key);
         for (std::size_t at = home_of(key); place == kNowhere && at < home_of(key) + kWindow;
@@ -73,7 +75,7 @@ class FabricSources {
     }
 
   private:
-    static constexpr std::size_t kWindow = 32;  // places in which a key may lie
+    static constexpr std::size_t kWindow = 32;  // slots probed for a key, starting at home_of()
     static constexpr std::size_t kNowhere = ~std::size_t{0};
 
     [[nodiscard]] std::size_t home_of(Key key) const noexcept {
@@ -91,7 +93,7 @@ class FabricSources {
 
     std::uint64_t seed_;
     int shift_;
-    std::vector<std::atomic<Key>> keys_;  // 0: free
+    std::vector<std::atomic<Key>> keys_;  // 0: free slot
     std::vector<std::atomic<std::uint16_t>> ages_;
 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PathReplies: the last reply that workers have received to the tests of each path.
+// PathReplies: the latest reply to the path tests of each path, written by workers.
 //
-// Replies go to the control thread in a punt ring, where they can wait or be lost. So workers also
-// note them here, and the control thread looks here before it takes a path for silent.
+// Replies reach the control thread through a punt ring, where they can be delayed or lost. So the
+// control thread checks this table before it considers a path silent.
 #pragma once
 
 #include <array>
@@ -14,8 +14,8 @@ namespace posthaste::dataplane {
 
 class PathReplies {
   public:
-    // The number of a test has the adjacency of its path in the upper bits, and a count in the
-    // lower ones. Numbers with one of the bits between them belong to other kinds of frames.
+    // A path test's message number has the path's adjacency in the upper bits and a counter in the
+    // lower bits. If a bit between them is set, the number belongs to another kind of frame.
     static constexpr unsigned kAdjacencyShift = 48;
     static constexpr unsigned kCountBits = 46;
 
@@ -26,7 +26,7 @@ class PathReplies {
 
     explicit PathReplies(std::uint64_t session) : session_(session) {}
 
-    // Any worker.
+    // Records a reply, unless it is for another session or kind of frame. Any worker.
     void note(std::uint64_t session, const Reply& reply) noexcept {
         const std::uint64_t count = reply.number & ((std::uint64_t{1} << kAdjacencyShift) - 1);
         if (session == session_ && count >> kCountBits == 0) {
@@ -35,7 +35,7 @@ class PathReplies {
         }
     }
 
-    // Control thread. nullopt: none has come since the last call.
+    // Returns and clears the path's latest reply; nullopt if there is none. Control thread.
     [[nodiscard]] std::optional<Reply> take(std::uint16_t adjacency) noexcept {
         const std::uint64_t noted = last_[adjacency].exchange(0, std::memory_order_relaxed);
         if (noted == 0) {
@@ -46,7 +46,7 @@ class PathReplies {
 
   private:
     std::uint64_t session_;
-    // By adjacency.
+    // Indexed by adjacency: the test's counter << 1 | knows_detours. 0: no reply.
     std::array<std::atomic<std::uint64_t>, std::size_t{1} << (64 - kAdjacencyShift)> last_{};
 };
 

@@ -29,13 +29,13 @@ struct SpreadPath {
           generation(since),
           adjacency(to) {}
 
-    std::uint64_t weight;      // the score is the product of this and the hash
-    std::uint32_t generation;  // in which it came into use
+    std::uint64_t weight;      // a conversation's score is its hash times this weight
+    std::uint32_t generation;  // the generation in which the path came into use
     std::uint16_t adjacency;
 };
 
-// Of sender and conversation id. The destination has no part, since a conversation goes to a
-// capability first, and then to its provider.
+// Hashes the sender and the conversation id. The destination is excluded, since a conversation is
+// addressed first to a capability and then to its provider.
 [[nodiscard]] inline std::uint64_t conversation_hash(const routing::WireHeader& header) noexcept {
     std::uint64_t source[2];
     std::uint64_t conversation;
@@ -47,7 +47,7 @@ struct SpreadPath {
 // The adjacency of the path with the highest score. `paths` must not be empty.
 [[nodiscard]] inline std::uint16_t best_path(std::span<const SpreadPath> paths,
                                              std::uint64_t hash) noexcept {
-    // The adjacency lies in the low bits of the score, so that no branch depends on the hash.
+    // The low 16 bits of the score carry the adjacency, so that no branch depends on the hash.
     std::uint64_t best = 0;
     for (const SpreadPath& path : paths) {
         const std::uint64_t score = (hash * path.weight & ~std::uint64_t{0xffff}) | path.adjacency;
@@ -68,12 +68,12 @@ class PathGenerations {
     [[nodiscard]] std::uint16_t choose(std::span<const SpreadPath> paths,
                                        std::uint64_t hash) noexcept;
 
-    // For the control thread: gives this generation to each bucket that has kept no conversation
+    // Control thread: raises each bucket to `generation`, unless it has held a conversation back
     // from a new path since the last call. Returns the number of buckets that are still behind.
     std::size_t advance(std::uint32_t generation) noexcept;
 
   private:
-    static constexpr std::uint32_t kHeldBack = 1;  // the other bits are the generation
+    static constexpr std::uint32_t kHeldBack = 1;  // bucket flag; the rest is the generation
 
     std::array<std::atomic<std::uint32_t>, kBuckets> buckets_{};
 };

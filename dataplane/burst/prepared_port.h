@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the fast path needs of ports and of paths to other routers, computed when they change. Part
-// of the ForwardingState.
+// Data about ports and paths to other routers that is precomputed for the fast path whenever they
+// change. Part of the ForwardingState.
 #pragma once
 
 #include <array>
@@ -18,21 +18,21 @@ namespace posthaste::dataplane {
 struct PreparedPort {
     explicit PreparedPort(const routing::PortRules& rules) noexcept;
 
-    // Of the Ethernet header with its tag.
+    // Length of the Ethernet header, including any VLAN tag.
     [[nodiscard]] std::uint32_t link_bytes() const noexcept {
         return routing::outer::kEthernetBytes + (vlan_tag != 0 ? routing::outer::kTagBytes : 0);
     }
 
-    // The port's own, and those of its shared IPv4 and IPv6 addresses, in memory order.
+    // The port's MAC address, then those of its IPv4 and IPv6 virtual IPs, in memory order.
     std::array<std::uint64_t, 3> accepted_macs;
-    std::uint32_t vlan_tag;  // as it lies in a frame; 0: none
+    std::uint32_t vlan_tag;  // in network byte order; 0: untagged
     bool has_ingress_policy = false;
 };
 
-// The Adjacency of another router.
+// The fast path's copy of the Adjacency of another router.
 struct PreparedPath {
     routing::Endpoint endpoint;   // its `source` is a result of source_for()
-    std::uint16_t bytes_max = 0;  // 0: only the stages use the path
+    std::uint16_t bytes_max = 0;  // message size limit; 0: only the stages use the path
     std::uint16_t detour = routing::kNoDetour;
     bool is_resolved = false;
     bool is_spread = false;  // ForwardingState::path_for() chooses among several paths
@@ -51,7 +51,7 @@ inline constexpr std::uint32_t kTemplatesOfPort = 2 * kTemplatesOfFamily;
            source;
 }
 
-// The source address in a template. Null: it has none.
+// Returns the source IP address of the template numbered `source`; null if it has none.
 [[nodiscard]] const routing::IpAddress* address_of_source(const routing::PortRules& rules,
                                                           routing::Family family,
                                                           std::uint8_t source) noexcept;
@@ -61,8 +61,8 @@ inline constexpr std::uint32_t kTemplatesOfPort = 2 * kTemplatesOfFamily;
                                       const routing::IpAddress& to,
                                       std::uint8_t source) noexcept;
 
-// The place of the first address in `own` that has the longest prefix in common with `to` (RFC
-// 6724, rule 8). There must be one.
+// Returns the index of the first address in `own` with the longest common prefix with `to` (RFC
+// 6724, rule 8). `own` must not be empty.
 [[nodiscard]] std::size_t nearest_address(std::span<const routing::IpAddress> own,
                                           const routing::IpAddress& to) noexcept;
 

@@ -29,7 +29,7 @@ enum class SlowReason : std::uint8_t {
 
 inline constexpr unsigned kSlowReasonCount = static_cast<unsigned>(SlowReason::count);
 
-// In the order of the enum.
+// Name and description of each SlowReason, in enum order.
 inline constexpr routing::Term kSlowReasons[] = {
     {"control", "Registrations, queries, ARP, VRRP, BGP and path probes."},
     {"invalid", "Frames that are malformed, or not for this port."},
@@ -63,8 +63,8 @@ inline constexpr routing::Term kSlowReasons[] = {
 inline constexpr std::array<std::string_view, kSlowReasonCount> kSlowReasonNames =
     routing::term_names(kSlowReasons);
 
-// Whether frames with this reason count for the fast path's share, which is that of the messages
-// and heartbeats.
+// Whether frames with this reason are included when computing the fraction of messages and
+// heartbeats that took the fast path.
 [[nodiscard]] constexpr bool counts_for_share(SlowReason reason) noexcept {
     return reason != SlowReason::control && reason != SlowReason::invalid &&
            reason != SlowReason::over_limit;

@@ -7,8 +7,8 @@
 namespace posthaste::dataplane {
 
 [[gnu::weak]] std::uint64_t read_tsc() noexcept {
-    constexpr std::uint64_t kSkewMax = 1 << 21;  // between CPUs: about a millisecond
-    // The first thread that sees a reset makes up for it, for all.
+    constexpr std::uint64_t kSkewMax = 1 << 21;  // cycles of skew between CPUs: about 1 ms
+    // Cycles lost to counter resets. The first thread to see a reset adds them for all threads.
     static std::atomic<std::uint64_t> lost{0};
     thread_local std::uint64_t last = 0;
     std::uint64_t offset = lost.load(std::memory_order_relaxed);

@@ -7,8 +7,8 @@
 
 namespace posthaste::dataplane {
 
-// It never goes back within a thread, though the counter may begin anew when the machine has slept.
-// A weak symbol, so that a program with virtual time can define its own.
+// Returns the TSC, monotonic within a thread even if the counter restarts after a system suspend. A
+// weak symbol, so that a program with virtual time can define its own.
 [[nodiscard]] std::uint64_t read_tsc() noexcept;
 
 }  // namespace posthaste::dataplane
