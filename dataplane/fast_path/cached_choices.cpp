@@ -88,7 +88,8 @@ POSTHASTE_AVX2_AES void CachedChoices::choose() noexcept {
     }
 }
 
-// A provider with the sender's fingerprint counts as unavailable, so the stage decides.
+// A provider with the sender's fingerprint may be the sender itself. It counts as unavailable, so
+// that the stage decides.
 bool CachedChoices::is_available(const ProviderRoute& route,
                                  const std::uint8_t* message) const noexcept {
     const auto& header = *reinterpret_cast<const routing::WireHeader*>(message);
@@ -119,8 +120,8 @@ POSTHASTE_AVX2_AES void CachedChoices::compare_loads() noexcept {
     }
 }
 
-// The lanes whose conversation may already have a provider, also from an earlier lane. Only the
-// sticky strategy does not ask for that.
+// Returns the lanes whose conversation may already have a provider, in the flow cache or from an
+// earlier lane of this burst. Sticky lanes are excluded: that strategy does not depend on it.
 POSTHASTE_AVX2_AES LaneMask CachedChoices::continuing(LaneMask choosing) const noexcept {
     const routing::FlowCache& conversations = fast_.tables.conversations;
     LaneMask found;

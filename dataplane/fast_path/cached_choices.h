@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// CachedChoices: selects providers for the lanes of one burst whose set has a SelectionTable. It
-// takes the provider that the lane's strategy tries first, or none.
+// CachedChoices: selects providers from the selection cache, for those lanes of a burst whose
+// provider set has a SelectionTable. A lane gets its strategy's first choice, or no provider.
 #pragma once
 
 #include <array>
@@ -19,17 +19,17 @@ class CachedChoices {
         return table_[lane];
     }
 
-    // In this order. Each prefetches what the next one reads. begin() returns the lanes whose set
-    // has a table.
+    // Call begin(), choose() and take_routes() in this order; each prefetches what the next reads.
+    // begin() returns the lanes whose provider set has a table.
     [[nodiscard]] POSTHASTE_AVX2_AES LaneMask begin(LaneMask lanes,
                                                     const Column& sets,
                                                     routing::SelectionCache::View tables) noexcept;
     POSTHASTE_AVX2_AES void choose() noexcept;
-    // Makes the providers the destinations of their lanes, and returns these. `choosing`: all lanes
-    // that get a provider in this burst, by any means.
+    // Sets each lane's destination to its provider, and returns the lanes that got one. `choosing`:
+    // all lanes that get a provider in this burst, by any means.
     [[nodiscard]] POSTHASTE_AVX2_AES LaneMask take_routes(LaneMask choosing) noexcept;
 
-    // Of a lane that take_routes() has returned.
+    // The selected provider's route. Valid only for lanes that take_routes() returned.
     [[nodiscard]] const routing::ProviderRoute& route(std::size_t lane) const noexcept {
         return *route_[lane];
     }
@@ -46,15 +46,15 @@ class CachedChoices {
     FastBurst& fast_;
     const BurstFlows& flows_;
     LaneMask lanes_;
-    LaneMask sole_;    // sticky, with one provider
-    LaneMask unsure_;  // sticky, and one cell was not enough
+    LaneMask sole_;    // sticky lanes whose set has one provider
+    LaneMask unsure_;  // sticky lanes that one ring cell did not decide
     LaneMask by_load_;
 
-    // By lane.
+    // Indexed by lane.
     std::array<routing::SelectionTable, kBurstMax> table_;
     std::array<const routing::RingCell*, kBurstMax> cell_;
     std::array<const routing::ProviderRoute*, kBurstMax> route_;
-    std::array<const routing::ProviderRoute*, kBurstMax> second_;  // of by_load_
+    std::array<const routing::ProviderRoute*, kBurstMax> second_;  // by_load_'s other candidate
 };
 
 }  // namespace posthaste::dataplane

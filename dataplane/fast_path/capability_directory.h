@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// CapabilityDirectory: a worker's dense cache of the provider set numbers of capabilities. In the
-// route table, each capability lies in another page of memory, among all the agents.
+// CapabilityDirectory: a worker's compact cache from capability id to provider set number. In the
+// route table, capabilities are scattered among the agents, each on a different memory page.
 //
-// It is indexed by the keyed hash of the capability's id. An entry is valid while
+// The cache is indexed by the keyed hash of the id. An entry is valid while
 // Fib::version_of_capability() is unchanged.
 #pragma once
 
@@ -16,7 +16,7 @@ namespace posthaste::dataplane {
 
 class CapabilityDirectory {
   public:
-    // False: not cached.
+    // Writes the provider set number to `set`. False: not cached, or cached for another version.
     [[nodiscard, gnu::always_inline]] POSTHASTE_AVX2 inline bool find(
         const routing::AgentId& capability,
         std::uint64_t hash,
@@ -28,7 +28,8 @@ class CapabilityDirectory {
             _mm256_movemask_pd(__m256d(_mm256_cmpeq_epi64(routing::load_256(&line.id), wanted))));
         const std::size_t slot = halves >> 3;
         set = line.set[slot];
-        // Bits 3 and 12: both halves of one slot match. An empty slot matches the nil id.
+        // `halves` is 3 or 12 if both halves of one slot's id match. An empty slot (set 0) matches
+        // the nil id.
         return (0x1008U >> halves & 1) != 0 && line.version[slot] == version && set != 0;
     }
 

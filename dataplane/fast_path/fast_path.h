@@ -30,14 +30,14 @@ struct FastBurst;
 // Whether this CPU has the instructions that the fast path uses.
 [[nodiscard]] bool has_fast_path() noexcept;
 
-// The frames in a vector of this CPU: 16 with AVX-512, 8 with AVX2, 0 without a fast path.
+// Frames per SIMD vector on this CPU: 16 with AVX-512, 8 with AVX2, 0 without a fast path.
 [[nodiscard]] unsigned widest_vector_lanes() noexcept;
 
 class FastPath {
   public:
-    // `lanes`: 8 or 16, which the CPU must have; 0: it leaves all frames to the stages.
-    // `only_avx2`: as in WorkerOptions. `tx` is indexed by port. `selections` may be null. All
-    // arguments outlive this.
+    // `lanes`: the vector width, 8 or 16, which the CPU must support; 0 leaves all frames to the
+    // stages. `only_avx2`: as in WorkerOptions. `tx` is indexed by port. `selections` may be null.
+    // All arguments must outlive this object.
     FastPath(unsigned lanes,
              bool only_avx2,
              routing::Fib& fib,
@@ -47,8 +47,9 @@ class FastPath {
              std::span<TxBacklog> tx);
     ~FastPath();
 
-    // For a burst that was just received. The lanes that it takes are `fast` and `finished`; the
-    // others have a slow_reason. If there are others, it reserves the slots of its own in `tx`.
+    // Processes a newly received burst. Handled lanes are marked `fast` and `finished`; the others
+    // get a slow_reason. If any are left to the stages, it reserves `tx` slots for the handled
+    // ones.
     void run(Burst& burst, const CapabilityTables& tables) noexcept;
 
   private:

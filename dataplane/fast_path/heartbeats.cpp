@@ -32,7 +32,8 @@ std::uint64_t add_headers(const std::uint8_t* message, std::uint64_t sum) noexce
     return sum;
 }
 
-// Swaps the IP addresses. Returns their sum, but for the last eight bytes.
+// Swaps the IP addresses. Returns their ones' complement sum without the last eight bytes, which
+// add_headers() covers.
 std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6, std::uint16_t udp_bytes) noexcept {
     namespace outer = routing::outer;
     std::uint8_t* const udp = message - outer::kUdpBytes;
@@ -52,8 +53,8 @@ std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6, std::uint16_t udp
     return outer::halves(outer::add_words(outer::add_words(words[0], words[1]), words[2]));
 }
 
-// Writes the same bytes as answer_in_place(). `told` may be null. Returns the length of the
-// message.
+// Writes the same bytes as answer_in_place(). `told`: the heartbeat interval TLV to append, or
+// null. Returns the length of the message.
 std::uint32_t write_ack(std::uint8_t* frame,
                         std::uint8_t* message,
                         bool ipv6,
@@ -73,7 +74,7 @@ std::uint32_t write_ack(std::uint8_t* frame,
                           outer::load<std::uint16_t>(told->data() + 4);
     }
 
-    // From the magic to the hop limit.
+    // The first eight bytes of the ack's header, from the magic number to the hop limit.
     constexpr std::uint64_t kStart = __builtin_bswap64(
         std::uint64_t{routing::kMagic} << 48 |
         std::uint64_t{routing::kVersion << 4 | routing::kHeaderBytesMin / 16} << 40 |
@@ -83,7 +84,7 @@ std::uint32_t write_ack(std::uint8_t* frame,
         routing::priority_of_ack(*reinterpret_cast<const WireHeader*>(message));
     outer::store(message, kStart | priority << 8 * offsetof(WireHeader, priority));
     outer::store(message + offsetof(WireHeader, flags),
-                 std::uint64_t{__builtin_bswap16(payload)} << 16);  // and payload length, lifetime
+                 std::uint64_t{__builtin_bswap16(payload)} << 16);  // flags, length, lifetime
     outer::store(message + offsetof(WireHeader, destination),
                  routing::load_128(message + offsetof(WireHeader, source)));
     outer::store(message + offsetof(WireHeader, source), routing::kRouterId);
@@ -97,7 +98,7 @@ std::uint32_t write_ack(std::uint8_t* frame,
     return routing::kHeaderBytesMin + payload;
 }
 
-// Their acks have Tlv::drained.
+// Returns the heartbeats of draining agents, whose acks need Tlv::drained.
 LaneMask from_draining_agents(const FastBurst& fast, LaneMask lanes) noexcept {
     LaneMask draining;
     for (const unsigned lane : lanes) {
@@ -114,7 +115,7 @@ LaneMask from_draining_agents(const FastBurst& fast, LaneMask lanes) noexcept {
 LaneMask answer_heartbeats(FastBurst& fast, LaneMask lanes, routing::Fib& fib) noexcept {
     const bool has_room = (fast.ports_with_room >> fast.burst.ingress & 1) != 0;
     if (!has_room || fast.forwarding.has_news_for_heartbeats())
-        [[unlikely]] {  // acks have TLVs then
+        [[unlikely]] {  // the acks would need more TLVs
         fast.leave(lanes, has_room ? SlowReason::unavailable : SlowReason::egress);
         return {};
     }
@@ -123,7 +124,8 @@ LaneMask answer_heartbeats(FastBurst& fast, LaneMask lanes, routing::Fib& fib) n
         lanes = lanes & fast.open;
     }
     Burst& burst = fast.burst;
-    // In a loop of its own: its locked instruction would wait for the stores of each ack.
+    // Leases are renewed in a separate loop: the locked instruction would otherwise wait for the
+    // stores of each ack.
     for (const unsigned lane : lanes) {
         const routing::WireHeader& header = fast.header(lane);
         const std::span payload(burst.message[lane] + header.header_bytes(),

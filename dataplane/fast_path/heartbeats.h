@@ -6,8 +6,8 @@
 
 namespace posthaste::dataplane {
 
-// For lanes that have passed verify_tags(). Renews their leases and turns them into acks, in place.
-// Returns those lanes, and leaves the others to the stages.
+// Renews the leases of heartbeats that passed verify_tags(), and turns them into acks in place.
+// Returns the answered lanes, and leaves the others to the stages.
 [[nodiscard]] LaneMask answer_heartbeats(FastBurst& fast,
                                          LaneMask lanes,
                                          routing::Fib& fib) noexcept;

@@ -9,7 +9,8 @@ namespace {
 
 using routing::PolicyDirection;
 
-// Returns the lanes whose matches remain to be counted.
+// Scans the lanes, and leaves to the stages those that a policy must act on. Returns the lanes
+// whose matches remain to be counted.
 template <typename PortOf>
 LaneMask scan_lanes(FastBurst& fast,
                     LaneMask lanes,
@@ -50,7 +51,8 @@ void scan_egress(FastBurst& fast, LaneMask lanes, const Column& ports) noexcept 
     });
 }
 
-// A lane that is no longer live has passed the place of policy_in(), even if it was dropped.
+// Ingress matches count for every lane that is no longer live, even a dropped one, since it will
+// not reach policy_in().
 void count_policy_matches(FastBurst& fast) noexcept {
     Burst& burst = fast.burst;
     BurstScans ingress(burst, *fast.forwarding.policies, PolicyDirection::in);

@@ -23,7 +23,7 @@ class PrefetchQueue {
     PrefetchQueue(const PrefetchQueue&) = delete;
     PrefetchQueue& operator=(const PrefetchQueue&) = delete;
 
-    // It has room for the senders and destinations of one burst.
+    // Queues `count` lines. The queue holds the senders and destinations of one burst.
     [[gnu::always_inline]] void push(const routing::RouteLine* const* lines,
                                      unsigned count) noexcept {
         DCHECK(count % kLinesPerStep == 0 && count <= lines_.end() - end_);

@@ -12,7 +12,7 @@ void cap_sender_priorities(const FastBurst& fast, LaneMask lanes) noexcept {
     }
     const std::uint16_t* const tenants = fast.tables.fib.tenants();
     std::array<std::uint16_t, kBurstMax> tenant;
-    for (const unsigned lane : lanes) {  // a short loop, so that many loads wait together
+    for (const unsigned lane : lanes) {  // a short loop, so that its cache misses overlap
         tenant[lane] = tenants[fast.senders.entry[lane]];
     }
     for (const unsigned lane : lanes) {

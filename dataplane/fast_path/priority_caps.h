@@ -6,7 +6,7 @@
 
 namespace posthaste::dataplane {
 
-// For messages that the stage will not see.
+// Lowers each message's priority to its tenant's cap. For lanes that the stage will not see.
 void cap_sender_priorities(const FastBurst& fast, LaneMask lanes) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -52,7 +52,7 @@ POSTHASTE_AVX2_AES void charge_senders(FastBurst& fast,
     LaneMask refused;
     for (const unsigned lane : lanes) {
         meters.advance();
-        if (fast.destinations.found.has(lane)) {  // for credit_receivers()
+        if (fast.destinations.found.has(lane)) {  // prefetch for credit_receivers()
             routing::prefetch_line(&fib.slot_of_entry(fast.destinations.entry[lane]));
         }
         const routing::RateSender sender{fast.sender_slot[lane], fast.sender_tenant[lane]};
@@ -83,7 +83,7 @@ POSTHASTE_AVX2_AES void credit_receivers(FastBurst& fast,
         asking |= (std::uint64_t{asks} & limits.limited_ports >> burst.egress[lane]) << lane;
     }
     Column slots;
-    for (const unsigned lane : LaneMask(asking)) {  // a short loop: many loads wait together
+    for (const unsigned lane : LaneMask(asking)) {  // a short loop: its cache misses overlap
         slots[lane] = fast.tables.fib.slot_of_entry(fast.destinations.entry[lane]);
     }
     Column earned;
@@ -97,7 +97,7 @@ POSTHASTE_AVX2_AES void credit_receivers(FastBurst& fast,
     MeterPrefetcher meters(limits, undeferred, slots);
     for (const unsigned lane : undeferred) {
         meters.advance();
-        // An earlier frame of this burst may have found the credit ample.
+        // Try again: an earlier frame of this burst may have found that the credit is ample.
         if (!deferred.defer(slots[lane], earned[lane], burst.now_ms)) {
             deferred.add(limits, slots[lane], earned[lane], burst.now_ms);
         }

@@ -8,11 +8,11 @@
 
 namespace posthaste::dataplane {
 
-// Charges the open messages, whose senders are checked. It drops those that are over a limit, or
-// leaves them to the stages if their senders get an error.
+// Charges the open messages to their senders, which must have been checked. A message over a limit
+// is dropped, or left to the stages if its sender must get an error.
 POSTHASTE_AVX2_AES void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept;
 
-// Lets the receivers of these forwarded messages report them.
+// Gives the receivers of these forwarded messages credit to send ACKs.
 POSTHASTE_AVX2_AES void credit_receivers(FastBurst& fast,
                                          LaneMask messages,
                                          const routing::RateLimits& limits,

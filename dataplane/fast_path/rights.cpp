@@ -13,7 +13,7 @@ namespace {
 using routing::AccessTable;
 using routing::WaysBack;
 
-// Returns the lanes that may not take the way back.
+// Checks reply permissions. Returns the lanes that have none.
 POSTHASTE_IN_LOOP LaneMask take_ways_back(const FastBurst& fast, LaneMask lanes) noexcept {
     const WaysBack& ways = fast.forwarding.access->ways();
     const WaysBack::Namer namer = ways.namer();
@@ -43,7 +43,7 @@ POSTHASTE_IN_LOOP LaneMask take_ways_back(const FastBurst& fast, LaneMask lanes)
     return closed;
 }
 
-// As open_way_back(), for lanes that need one.
+// Grants reply permissions, as open_way_back() does. Every lane in `lanes` must need one.
 POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noexcept {
     const AccessTable& access = *fast.forwarding.access;
     WaysBack& ways = access.ways();
@@ -89,8 +89,8 @@ POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noe
     }
 }
 
-// The next router chooses among its providers, whose tenants may be any. Returns the lanes that
-// need a way back for that.
+// Returns the lanes to another router whose sender's tenant has `accept_from`. They always need a
+// reply permission, since that router may select a provider of any tenant.
 POSTHASTE_IN_LOOP LaneMask guarded_for_far_providers(const FastBurst& fast,
                                                      LaneMask lanes) noexcept {
     const AccessTable& access = *fast.forwarding.access;
@@ -159,7 +159,7 @@ POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexce
     const AccessTable& access = *fast.forwarding.access;
     const std::uint16_t* const tenants = fast.tables.fib.tenants();
     std::array<std::uint16_t, kBurstMax> to;
-    for (const unsigned lane : lanes) {  // a short loop, so that many loads wait together
+    for (const unsigned lane : lanes) {  // a short loop, so that its cache misses overlap
         to[lane] = tenants[fast.destinations.entry[lane]];
     }
     std::uint64_t may_send = 0;
@@ -179,7 +179,7 @@ POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexce
     LaneMask one_way = allowed - LaneMask(may_answer);
     for (const unsigned lane : (one_way & fast.to_agents)) {
         if (routing::way_back::serves_request(fast.header(lane))) [[unlikely]] {
-            left.set(lane);  // its caller is no longer accepted
+            left.set(lane);  // a reply to a caller that is no longer authorized
         }
     }
     one_way = one_way - left;

@@ -1,28 +1,28 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rights: the step of the fast path for access rules. It serves one burst.
+// The fast path's access checks (rights), for one burst.
 //
-// It passes messages that a rule allows, and answers on an open way back. It leaves all others to
-// the stages, which refuse or count them.
+// They pass messages that a rule allows, and replies that have a reply permission (way back). All
+// others are left to the stages, which deny or count them.
 #pragma once
 
 #include "dataplane/fast_path/fast_burst.h"
 
 namespace posthaste::dataplane {
 
-// Finds the tenants of the senders, and prefetches those of the destinations. Where check_senders()
-// has not looked, it leaves messages from unknown senders, and from those that cannot be behind
-// this kind of port.
+// Sets sender_tenant, and prefetches the destinations' tenants. Leaves messages to the stages if
+// the sender is unknown, or cannot be behind this kind of port (unless check_senders() checked).
 POSTHASTE_AVX2_AES void find_tenants(FastBurst& fast) noexcept;
 
-// For lanes whose destination was found. Leaves those that go to a foreign provider of an exclusive
-// capability, and returns the others.
+// Enforces exclusive capabilities for lanes whose destination was found. Leaves to the stages those
+// whose provider is not in the owning tenant, and returns the others.
 [[nodiscard]] POSTHASTE_AVX2_AES LaneMask check_owners(FastBurst& fast, LaneMask lanes) noexcept;
 
-// For lanes whose destination was found. Returns those that pass, and opens their ways back.
+// Applies the access rules to lanes whose destination was found. Returns the lanes that pass, and
+// grants the reply permissions that they need.
 [[nodiscard]] POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexcept;
 
-// For requests that have no provider yet. On a port with ingress policies, check_access() rejects
-// those that no provider accepts before a policy sees them. Returns the other lanes.
+// Leaves to the stages the requests that no provider accepts, if the port has ingress policies:
+// check_access() must reject them before a policy sees them. Returns the other lanes.
 [[nodiscard]] LaneMask leave_unwanted(FastBurst& fast, LaneMask lanes) noexcept;
 
 }  // namespace posthaste::dataplane

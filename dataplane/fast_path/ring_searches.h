@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// RingSearches: sticky choices in the rings of provider sets without a layer, one in each lane.
+// RingSearches: the inputs and results of a vectorized search for sticky selections, one per lane.
+// Only for provider sets that do not differ from their base ring.
 #pragma once
 
 #include <array>
@@ -10,14 +11,14 @@
 namespace posthaste::dataplane {
 
 struct RingSearches {
-    // Of the RingKey, and ProviderRing::bits().
+    // The RingKey's position and salt, and ProviderRing::bits().
     Column position;
     Column salt;
     Column bits;
-    std::array<const std::uint32_t*, kBurstMax> starts;  // of the key's bucket and the next ones
-    std::array<const std::uint32_t*, kBurstMax> points;  // from the first of that bucket on
+    std::array<const std::uint32_t*, kBurstMax> starts;  // bucket starts, from the key's bucket on
+    std::array<const std::uint32_t*, kBurstMax> points;  // ring points, from that bucket on
 
-    // The result. RingPoint::kEnd: the points in the window are not enough to be sure.
+    // Result: the provider's row. RingPoint::kEnd: the window has too few points to decide.
     Column row;
     unsigned count = 0;
 };

@@ -11,23 +11,23 @@
 
 namespace posthaste::dataplane {
 
-// One word of each lane.
+// One 32-bit word per lane.
 struct alignas(64) Column : std::array<std::uint32_t, kBurstMax> {};
 
 struct Routes {
-    // A search reads whole groups, so these are set for the other lanes of a group, too.
+    // Inputs. A search reads whole groups, so they must be set for a group's inactive lanes too.
     alignas(64) std::array<const routing::AgentId*, kBurstMax> id;
     std::array<std::uint64_t, kBurstMax> hash;
     std::array<const routing::RouteLine*, kBurstMax> line;
 
-    // Of the lanes that are `found`: the NextHop, and the number of the Fib entry.
+    // Results, for the `found` lanes: the NextHop (`hop`, `where`) and the Fib entry number.
     std::array<Column, routing::NextHop::kWords> hop;
     Column where;
     Column entry;
 
     LaneMask found;
-    LaneMask away;    // not in their home line; the line beside it is prefetched
-    LaneMask unread;  // rte_hash has given their entry, which is prefetched
+    LaneMask away;    // ids not in their home line; the adjacent line is prefetched
+    LaneMask unread;  // ids found in rte_hash; their Fib entry is prefetched but not yet read
 
     [[nodiscard]] routing::NextHop next_hop(std::size_t lane) const noexcept {
         return routing::NextHop::of({hop[0][lane], hop[1][lane], hop[2][lane]}, where[lane]);
@@ -64,7 +64,8 @@ struct HomeLines {
 
 struct FastBurst;
 
-// For lanes whose id is not in its home line. The first prefetches what the second reads.
+// Look up the ids that are not in their home line. ask_for_missing() prefetches what take_missing()
+// reads.
 POSTHASTE_AVX2_AES void ask_for_missing(FastBurst& fast, Routes& routes, LaneMask lanes) noexcept;
 POSTHASTE_AVX2_AES void take_missing(FastBurst& fast, Routes& routes) noexcept;
 

@@ -19,7 +19,8 @@ POSTHASTE_AVX2_AES void prefetch_keys(FastBurst& fast, LaneMask lanes) noexcept 
     for (const unsigned lane : lanes) {
         fib.session_keys().prefetch(fast.sender_slot[lane]);
     }
-    // The leases of a few heartbeats wait together with their keys; verify_tags() asks for all.
+    // With few lanes, prefetch the heartbeats' leases along with the keys. verify_tags() prefetches
+    // all of them in any case.
     for (const unsigned lane : lanes.count() <= 8 ? lanes & fast.heartbeats : LaneMask()) {
         fib.prefetch_lease(fast.sender_slot[lane]);
     }
@@ -32,7 +33,7 @@ POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
     const routing::Fib& fib = fast.tables.fib;
     LaneMask untagged;
     LaneMask tagged;
-    LaneMask ahead = lanes - LaneMask::first(16);  // a CPU drops some of many prefetches in a row
+    LaneMask ahead = lanes - LaneMask::first(16);  // repeated: a CPU drops some prefetches
     for (const unsigned lane : lanes) {
         if (ahead.any()) {
             fib.session_keys().prefetch(fast.sender_slot[*ahead.begin()]);

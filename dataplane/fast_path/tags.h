@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The steps of the fast path for tags. They accept what check_tags() accepts. Their lanes are
-// heartbeats, or come from a port that wants tags. Each step prefetches what the next one reads.
+// The steps of the fast path for authentication tags. They accept what check_tags() accepts. Their
+// lanes are heartbeats, or come from a port that requires tags. Each step prefetches what the next
+// one reads.
 #pragma once
 
 #include "dataplane/fast_path/fast_burst.h"
@@ -8,7 +9,7 @@
 
 namespace posthaste::dataplane {
 
-// For lanes whose sender was found.
+// Call in this order, for lanes whose sender was found.
 POSTHASTE_AVX2_AES void prefetch_slots(const FastBurst& fast, LaneMask lanes) noexcept;
 POSTHASTE_AVX2_AES void prefetch_keys(FastBurst& fast, LaneMask lanes) noexcept;
 POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,

@@ -95,7 +95,7 @@ class Egress {
         }
     }
 
-    // For next hops that name a host or a router.
+    // Reads the addresses of next hops that refer to a host or router instead of containing them.
     POSTHASTE_VECTOR void read_endpoints() noexcept {
         LaneMask hosts;
         for (const Group group : Groups(with_endpoint_)) {
@@ -120,7 +120,7 @@ class Egress {
             group[source_] = is_ipv6 ? to.source + kTemplatesOfFamily : to.source;
             ipv6_ |= group.lanes(is_ipv6);
             with_adjacency |= group.lanes(to.adjacency != std::uint32_t{routing::kNoAdjacency});
-            // IPv6 needs a checksum, which the stage computes.
+            // IPv6 requires a UDP checksum. If the frame has none, the stage computes it.
             fast_.leave(group.lanes(is_ipv6 & (group[fast_.udp_length_checksum] >> 16 == 0)),
                         SlowReason::headers);
         }
@@ -139,7 +139,7 @@ class Egress {
     POSTHASTE_VECTOR_INLINE void choose_templates() noexcept {
         std::uint64_t ports = forwarding_.up_ports & fast_.ports_with_room;
         if (fast_.port.role == Role::fabric) {
-            ports &= forwarding_.edge_ports;  // templates add the flag `relayed`, which these have
+            ports &= forwarding_.edge_ports;  // fabric templates would add `relayed` a second time
         }
         const PreparedPort& ingress = forwarding_.prepared[burst_.ingress];
         LaneMask usable;
@@ -172,7 +172,8 @@ class Egress {
         }
     }
 
-    // For a message that is too long for some host of its port, or whose template is empty.
+    // Selects the template and size limit by destination address. For a message that exceeds the
+    // smallest limit on its port, or whose template is empty.
     void choose_by_address(unsigned lane) noexcept {
         routing::IpAddress ip{.family = Family::ipv4};
         outer::store(ip.bytes.data(), ipv4_[lane]);
@@ -206,7 +207,7 @@ class Egress {
 
     template <Family kFamily>
     POSTHASTE_VECTOR void write(LaneMask lanes) noexcept {
-        std::array<std::uint8_t, 80> spare;  // is written in place of the frames of other lanes
+        std::array<std::uint8_t, 80> spare;  // dummy write target for a group's inactive lanes
         alignas(64) std::array<std::uint8_t*, kBurstMax> some_starts;
         alignas(64) std::array<std::uint8_t*, kBurstMax> some_messages;
         const auto nowhere = reinterpret_cast<std::uintptr_t>(spare.data());
@@ -227,7 +228,8 @@ class Egress {
         }
     }
 
-    // The UDP checksum is updated by RFC 1624, equation 3. Some writes overlap earlier ones.
+    // Writes the outer headers of one group; some writes overlap earlier ones. The UDP checksum is
+    // updated incrementally (RFC 1624, equation 3).
     template <Family kFamily>
     POSTHASTE_VECTOR_INLINE void write_group(Group group,
                                              Places<std::uint8_t> start,
@@ -245,7 +247,7 @@ class Egress {
                     halves(old_ports) + halves(~ports);
         const Words type =
             each(__builtin_bswap32(kIpv4 ? outer::kEthertypeIpv4 : outer::kEthertypeIpv6));
-        Words first;  // word of the IP header
+        Words first;  // first word of the IP header
         if constexpr (kIpv4) {
             const Words to = group[ipv4_];
             first = 0x45 | group[fast_.traffic_class] << 8 |
@@ -268,7 +270,7 @@ class Egress {
         scatter(message - kUdpLengthBefore,
                 {udp >> 16 == 0 ? udp : (udp & 0xffff) | fold(sum) << 16,
                  header.b,
-                 header.c - 0x1000000,  // the hop limit
+                 header.c - 0x1000000,  // decrements the hop limit
                  header.d | (flags_change & 0xffff)});
         scatter(start,
                 {group[mac_],
@@ -283,19 +285,19 @@ class Egress {
     const Routes& routes_;
     const std::uint8_t* templates_;
     const LaneMask lanes_;
-    LaneMask with_endpoint_;  // their next hop has no addresses
+    LaneMask with_endpoint_;  // lanes whose NextHop does not contain the addresses
     LaneMask remote_;
     LaneMask detours_;
-    LaneMask other_template_;  // than that of the first lane
-    LaneMask ipv6_;            // leave over IPv6
+    LaneMask other_template_;  // lanes whose template differs from the first lane's
+    LaneMask ipv6_;            // lanes that leave over IPv6
 
-    // Where the frames go, in memory order.
+    // Each lane's destination addresses, in memory order, and egress port.
     Column ipv4_;
     Column mac_;
     Column mac_end_udp_port_;
     Column port_;
     Column source_;       // number of the template within its port
-    Column template_at_;  // bytes from the first template
+    Column template_at_;  // byte offset of the template from templates_
     Endpoints endpoints_;
     std::array<std::uint16_t, kBurstMax> detour_;
 };

@@ -33,7 +33,7 @@
 namespace posthaste::dataplane::POSTHASTE_WIDTH {
 
 inline constexpr unsigned kLanes = POSTHASTE_LANES;
-// A register has parts of 16 bytes. Most instructions work on each part by itself.
+// A register consists of 16-byte parts. Most instructions work on each part separately.
 inline constexpr unsigned kParts = kLanes == 16 ? 4 : 2;
 
 using Register = long long __attribute__((vector_size(16 * kParts)));
@@ -42,7 +42,7 @@ using RegisterLongs = std::uint64_t __attribute__((vector_size(16 * kParts)));
 
 #if POSTHASTE_LANES == 16
 
-// A register of part(0), part(1) and so on.
+// Builds a register from part(0), part(1) and so on.
 template <typename Part>
 POSTHASTE_VECTOR_INLINE Register join(const Part& part) noexcept {
     Register all = _mm512_maskz_broadcast_i32x4(0xffff, part(0));
@@ -64,7 +64,7 @@ POSTHASTE_VECTOR_INLINE std::uint32_t sign_bits(Register words) noexcept {
     return _mm512_movepi32_mask(words);
 }
 
-// Part n begins with the hash of id(n).
+// Hashes one id per part: part n of the result begins with the hash of id(n).
 template <typename Id>
 POSTHASTE_VECTOR_INLINE Register hash_parts(const Id& id, const routing::AesKeys& keys) noexcept {
     Register state = join(id) ^ _mm512_maskz_broadcast_i32x4(0xffff, keys.round[0]);
@@ -91,7 +91,7 @@ POSTHASTE_VECTOR_INLINE std::uint32_t sign_bits(Register words) noexcept {
     return static_cast<std::uint32_t>(_mm256_movemask_ps(_mm256_castsi256_ps(words)));
 }
 
-// Many CPUs with AVX2 lack VAES.
+// Hashes each part separately, since many CPUs with AVX2 lack VAES.
 template <typename Id>
 POSTHASTE_VECTOR_INLINE Register hash_parts(const Id& id, const routing::AesKeys& keys) noexcept {
     return join([&](unsigned part)

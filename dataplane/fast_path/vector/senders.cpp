@@ -7,7 +7,7 @@ namespace posthaste::dataplane::POSTHASTE_WIDTH {
 
 namespace {
 
-// What agrees between a frame and the registration of its sender.
+// The lanes whose ingress port, and whose source addresses, match the sender's registration.
 struct Agreement {
     LaneMask port;
     LaneMask addresses;
@@ -25,7 +25,8 @@ POSTHASTE_VECTOR_INLINE LaneMask with_reserved_id(const FastBurst& fast, LaneMas
     return reserved;
 }
 
-// The open lanes that come from no router. Most bursts have frames of few routers.
+// Returns the open lanes whose source IP address is not a known router's. Equal addresses are
+// looked up once, since most bursts come from few routers.
 POSTHASTE_VECTOR LaneMask from_strangers(const FastBurst& fast,
                                          const FabricSources& routers) noexcept {
     LaneMask strangers;
@@ -53,7 +54,7 @@ POSTHASTE_VECTOR LaneMask from_strangers(const FastBurst& fast,
     return strangers;
 }
 
-// For senders whose addresses do not fit into a next hop.
+// Compares frames with their senders' host records, for addresses that do not fit into a NextHop.
 POSTHASTE_VECTOR Agreement compare_hosts(const FastBurst& fast, LaneMask lanes) noexcept {
     Endpoints hosts;
     find_hosts(fast.tables.fib, fast.senders, lanes, lanes, hosts);
@@ -91,7 +92,7 @@ POSTHASTE_VECTOR Agreement compare_hosts(const FastBurst& fast, LaneMask lanes) 
 
 }  // namespace
 
-// Heartbeats are checked strictly on every port.
+// Heartbeats are checked strictly, whatever the port's source_check setting.
 POSTHASTE_VECTOR void check_senders(FastBurst& fast) noexcept {
     using routing::NextHop;
     if (fast.port.role == Role::fabric && fast.forwarding.fabric_sources != nullptr) {

@@ -26,7 +26,7 @@ using Pointers = RegisterLongs;
 
 inline constexpr unsigned kPointers = sizeof(Pointers) / sizeof(void*);
 
-// kPointers pointers in a row, as numbers.
+// Loads kPointers consecutive pointers as integers.
 POSTHASTE_VECTOR_INLINE Pointers load_pointers(const void* first) noexcept {
     Pointers all;
     std::memcpy(&all, first, sizeof all);
@@ -37,7 +37,7 @@ POSTHASTE_VECTOR_INLINE void store_pointers(void* first, Pointers all) noexcept 
     std::memcpy(first, &all, sizeof all);
 }
 
-// `one` in the lanes that have a bit, and `other` in the others.
+// Returns `one` in the lanes whose bit is set in `bits`, and `other` in the rest.
 POSTHASTE_VECTOR_INLINE Pointers select(std::uint32_t bits,
                                         Pointers one,
                                         std::uintptr_t other) noexcept {
@@ -55,7 +55,7 @@ POSTHASTE_VECTOR_INLINE Words each(std::uint32_t value) noexcept {
     return Words{} + value;
 }
 
-// The same 16 bytes for each frame.
+// Loads 16 bytes, and repeats them for every frame of a group.
 POSTHASTE_VECTOR_INLINE FourWords broadcast(const std::uint8_t* bytes) noexcept {
     constexpr auto word_at = routing::outer::load<std::uint32_t>;
     return {each(word_at(bytes)),
@@ -76,7 +76,7 @@ POSTHASTE_VECTOR_INLINE void transpose(Register (&rows)[4]) noexcept {
     rows[3] = POSTHASTE_INTRINSIC(unpackhi_epi64)(high_01, high_23);
 }
 
-// Bytes that each frame of a group has a pointer to, or near to.
+// One address per frame of a group: the frame's pointer plus a common offset.
 template <typename T>
 struct Places {
     using Byte = std::conditional_t<std::is_const_v<T>, const std::uint8_t, std::uint8_t>;
@@ -97,7 +97,7 @@ struct Places {
     }
 };
 
-// The same bytes for each frame.
+// Like Places, but with one address for all frames.
 struct SamePlace {
     const std::uint8_t* bytes;
 
@@ -124,7 +124,7 @@ POSTHASTE_VECTOR_INLINE Flags are_equal(const One& one, const Other& other) noex
     return routing::same_128(routing::load_128(one(0)), routing::load_128(other(0)));
 }
 
-// A bit for each lane, and back.
+// bits_of() and flags_of() convert between Flags and a mask with one bit per lane.
 POSTHASTE_VECTOR_INLINE std::uint32_t bits_of(Flags flags) noexcept {
     return static_cast<std::uint32_t>(flags);
 }
@@ -133,7 +133,7 @@ POSTHASTE_VECTOR_INLINE Flags flags_of(std::uint32_t bits) noexcept {
     return static_cast<Flags>(bits & 1);
 }
 
-// Stores the lower halves of the words that have a flag.
+// Stores the low 16 bits of each word whose lane is set in `where`.
 POSTHASTE_VECTOR_INLINE void store_shorts(std::uint16_t* to, Words words, Flags where) noexcept {
     *to = where != 0 ? static_cast<std::uint16_t>(words) : *to;
 }
@@ -150,7 +150,7 @@ POSTHASTE_VECTOR_INLINE Words totals(const Of& of) noexcept {
 
 #else
 
-// The bytes of the lanes `row`, `row` + 4 and so on.
+// Loads 16 bytes from each of the lanes `row`, `row` + 4 and so on into one register.
 template <typename At>
 POSTHASTE_VECTOR_INLINE Register row_of(const At& at, unsigned row) noexcept {
     return join([&](unsigned part)
@@ -175,7 +175,8 @@ POSTHASTE_VECTOR_INLINE void scatter(const At& at, const FourWords& words) noexc
     }
 }
 
-// Packing saturates, so a difference stays one. It takes fewer instructions than a transposition.
+// Packing saturates, so a nonzero difference stays nonzero. It takes fewer instructions than a
+// transposition.
 template <typename One, typename Other>
 POSTHASTE_VECTOR_INLINE Flags are_equal(const One& one, const Other& other) noexcept {
     Register rows[4];
@@ -240,7 +241,7 @@ POSTHASTE_VECTOR_INLINE Words fold(Words sum) noexcept {
     return halves(halves(sum));
 }
 
-// The big-endian number in the first two bytes, and that in the last two.
+// Read the big-endian number in the first, or the last, two bytes of each word.
 POSTHASTE_VECTOR_INLINE Words first_be16(Words words) noexcept {
     return (words << 8 & 0xff00) | (words >> 8 & 0xff);
 }
@@ -249,12 +250,12 @@ POSTHASTE_VECTOR_INLINE Words last_be16(Words words) noexcept {
     return (words >> 8 & 0xff00) | words >> 24;
 }
 
-// For values below 2^31. AVX2 compares only signed numbers.
+// `one` > `other`, for values below 2^31 only: AVX2 has only signed comparisons.
 POSTHASTE_VECTOR_INLINE Flags is_above(Words one, Words other) noexcept {
     return Flags(one) > Flags(other);
 }
 
-// kLanes lanes in a row.
+// kLanes consecutive lanes, starting at `first`, that are processed as one vector.
 struct Group {
     static constexpr std::uint32_t kAll = (1U << kLanes) - 1;
 
@@ -273,7 +274,7 @@ struct Group {
         return {&pointers[first]};
     }
 
-    // A copy stays in registers across fences and stores.
+    // Copies the group's pointers, so that they can stay in registers across fences and stores.
     template <typename T>
     [[nodiscard]] POSTHASTE_VECTOR_INLINE std::array<T*, kLanes> copy(
         const std::array<T*, kBurstMax>& pointers) const noexcept {
@@ -298,7 +299,7 @@ struct Group {
     }
 };
 
-// The groups that have any of these lanes, for a loop.
+// A range of the groups that contain any of the given lanes.
 class Groups {
   public:
     explicit Groups(LaneMask lanes) noexcept : left_(lanes.bits() & kAllLanes) {}
@@ -316,13 +317,13 @@ class Groups {
     friend bool operator==(Groups, Groups) = default;
 
   private:
-    // The width 1 serves only bursts of one frame. So the compiler removes its loops.
+    // Width 1 is used only for single-frame bursts. This mask lets the compiler remove its loops.
     static constexpr std::uint64_t kAllLanes = kLanes == 1 ? 1 : ~std::uint64_t{0};
 
     std::uint64_t left_;
 };
 
-// The end of the last group that has any of these lanes. There must be one.
+// One past the last lane of the last group that contains any of `lanes`, which must not be empty.
 [[nodiscard]] inline unsigned end_of_groups(LaneMask lanes) noexcept {
     return kLanes == 1 ? 1
                        : (static_cast<unsigned>(std::bit_width(lanes.bits())) + kLanes - 1) /
