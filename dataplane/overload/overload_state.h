@@ -21,12 +21,13 @@ class OverloadState {
     // that filled the ring is halved after five rings.
     static constexpr std::uint64_t kSustainedRings = 8;
     // The lowest priority may be too rare to drain the backlog, or the ShedBudget may be used up.
-    // So a flush follows whenever this many rings were forwarded with little shedding.
+    // So a flush (see is_flushing()) starts whenever this many rings were forwarded with little
+    // shedding.
     static constexpr std::uint64_t kRingsBetweenFlushes = 64;
-    // The most that a flush sheds: the backlog, a full ring, and what arrives meanwhile.
+    // Most frames that a flush sheds, in rings: the backlog, a full ring, and new arrivals.
     static constexpr std::uint32_t kFlushedRingsMax = 4;
 
-    // `turn_frames`: the most that a worker takes from the queue in one turn.
+    // `turn_frames`: the most frames that a worker takes from the queue in one loop iteration.
     OverloadState(std::uint32_t ring_frames, std::uint32_t turn_frames) noexcept
         : ring_(ring_frames), turn_(turn_frames) {}
 
@@ -34,7 +35,7 @@ class OverloadState {
         return pressure_ > kSustainedRings * ring_;
     }
 
-    // Over a third of the frames have been shed for two rings.
+    // True once over a third of the frames have been shed for two rings of forwarded frames.
     [[nodiscard]] bool is_severe() const noexcept {
         return heavy_frames_ > std::uint64_t{2} * ring_;
     }
@@ -43,16 +44,17 @@ class OverloadState {
     // the overload resumes at once.
     [[nodiscard]] bool may_resume() const noexcept { return resumable_frames_ != 0; }
 
-    // Priorities up to the median one are drained too, whatever the ShedBudget says.
+    // During a flush, priorities up to the median are drained too, regardless of the ShedBudget.
     [[nodiscard]] bool is_flushing() const noexcept { return to_flush_ != 0; }
 
-    // Of a drained backlog. One frame stays after a turn, since an empty backlog is given up.
+    // Frames in a backlog that counts as drained. One frame remains after an iteration, since an
+    // empty backlog ends the overload.
     [[nodiscard]] std::uint32_t drained_size() const noexcept {
         return std::min(ring_ / 2, turn_ + 1);
     }
 
-    // Frames in a long backlog leave the CPU's cache and TLB, which can cost a quarter of the
-    // throughput. A backlog of this size costs little.
+    // Backlog limit in a severe overload. Frames in a long backlog leave the CPU's cache and TLB,
+    // which can cost a quarter of the throughput. A backlog of this size costs little.
     [[nodiscard]] std::uint32_t short_size() const noexcept {
         return std::min(ring_ / 2, turn_ + 3 * kBurstMax);
     }
@@ -62,10 +64,10 @@ class OverloadState {
         resumable_frames_ = 0;
     }
 
-    // Before frames are taken from it.
+    // The backlog's state before the forwarded frames are taken from it.
     struct Backlog {
-        std::uint32_t waiting;  // frames, without spared ones
-        bool is_full;           // with spared ones, it holds a whole ring
+        std::uint32_t waiting;  // queued frames, excluding spared (exempt) ones
+        bool is_full;           // holds a whole ring of frames, including spared ones
         bool is_ring_empty;
     };
 
@@ -85,7 +87,7 @@ class OverloadState {
         to_flush_ -= std::min(to_flush_, frames);
     }
 
-    // Call it when no frame waits, or mostly spared ones.
+    // Call when the backlog is empty, or holds mostly spared frames.
     void reset() noexcept { *this = OverloadState(ring_, turn_); }
 
   private:
@@ -105,13 +107,13 @@ class OverloadState {
 
     std::uint32_t ring_;
     std::uint32_t turn_;
-    std::uint64_t pressure_ = 0;  // in frames; see kSustainedRings
+    std::uint64_t pressure_ = 0;  // weighted count of frames forwarded; see kSustainedRings
     // Twice the frames shed, less those forwarded. It stays above 0 while over a third are shed.
     std::uint32_t heavy_ = 0;
-    std::uint64_t heavy_frames_ = 0;  // forwarded since it was last 0
-    std::uint32_t light_frames_ = 0;  // forwarded while it was 0, since the last flush
+    std::uint64_t heavy_frames_ = 0;  // frames forwarded since heavy_ was last 0
+    std::uint32_t light_frames_ = 0;  // frames forwarded while heavy_ was 0, since the last flush
     std::uint32_t to_flush_ = 0;
-    std::uint64_t resumable_frames_ = 0;  // to be forwarded while may_resume()
+    std::uint64_t resumable_frames_ = 0;  // frames to forward until may_resume() ends
 };
 
 }  // namespace posthaste::dataplane

@@ -18,10 +18,10 @@ constexpr std::array kCountedClasses = {
     ShedClass::low, ShedClass::normal, ShedClass::high, ShedClass::spared};
 constexpr auto kClassesToShed = static_cast<std::size_t>(ShedClass::kept);
 
-constexpr std::uint32_t kArrivalBursts = 16;  // over which arrivals are averaged
+constexpr std::uint32_t kArrivalBursts = 16;  // length of the moving average in arrivals_
 
-// As a loop over `lanes`, but by TZCNT: the compiler's BSF takes several cycles on AMD's Zen 1
-// to 3. CPUs without TZCNT run this encoding as BSF.
+// Calls visit(lane) for each lane, using TZCNT: the compiler's BSF takes several cycles on AMD's
+// Zen 1 to 3. CPUs without TZCNT run this encoding as BSF.
 template <typename Visit>
 void visit_lanes_by_tzcnt(LaneMask lanes, Visit visit) noexcept {
     for (std::uint64_t bits = lanes.bits(); bits != 0; bits &= bits - 1) {
@@ -31,7 +31,7 @@ void visit_lanes_by_tzcnt(LaneMask lanes, Visit visit) noexcept {
     }
 }
 
-// The last `most` of the lanes, by a binary search without branches.
+// Returns the highest `most` of the lanes, using a branch-free binary search.
 LaneMask last_lanes(LaneMask lanes, unsigned most) noexcept {
     if (lanes.count() <= most) {
         return lanes;
@@ -44,8 +44,9 @@ LaneMask last_lanes(LaneMask lanes, unsigned most) noexcept {
     return lanes - LaneMask::first(last_left_out + 1);
 }
 
-// A driver refills up to two bursts of descriptors late, and reports the one before them as free
-// even in a full ring. So the watched descriptor keeps its distance from the end.
+// Returns the offset of the descriptor whose status shows that the ring has room; 0 if the ring is
+// too small. A driver refills up to two bursts of descriptors late, and reports the one before them
+// as free even in a full ring, so the offset keeps a margin from the end.
 std::uint16_t watched_offset_in(std::uint32_t ring_frames) noexcept {
     const std::uint32_t margin = std::max(ring_frames / 4, 4 * kBurstMax);
     return ring_frames < 2 * margin ? 0 : static_cast<std::uint16_t>(ring_frames - margin);
@@ -53,7 +54,7 @@ std::uint16_t watched_offset_in(std::uint32_t ring_frames) noexcept {
 
 }  // namespace
 
-// The slots hold the most frames twice, so that they are seldom moved to the front.
+// The arrays hold twice the largest backlog, so that frames rarely need moving to the front.
 RxBacklog::RxBacklog(std::uint32_t ring_frames,
                      std::uint32_t turn_frames,
                      bool has_descriptor_status)
@@ -88,7 +89,7 @@ std::uint32_t RxBacklog::limit() const noexcept {
     if (!is_overloaded()) {
         return ring_;
     }
-    // The first frames of a spared sender are classified before it is known.
+    // A higher limit: a spared sender's first frames are classified before it is recognised.
     if (spared() != 0) {
         return ring_ / 2;
     }
@@ -99,8 +100,8 @@ std::uint32_t RxBacklog::limit() const noexcept {
 }
 
 void RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
-    // It goes on reading when the limit falls, so that a higher priority is still noticed.
-    // If frames of a higher priority exceed the limit, the ring must not overflow behind them.
+    // Keep reading when the limit falls, so that a higher priority is still noticed. If frames of a
+    // higher priority exceed the limit, the ring must not overflow behind them.
     const std::uint32_t usual = limit() + spared();
     const bool is_piled_up =
         size() > usual + kBurstMax && classifier_.lowest() != classifier_.highest();
@@ -125,7 +126,7 @@ void RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_
         }
         const unsigned count = receive_frames(ethdev, queue, &frames_[tail_], kBurstMax);
         tail_ += count;
-        // In a flood a frame arrives during each poll, so no poll is ever empty.
+        // A short poll also counts as empty: in a flood, a frame arrives during every poll.
         if (count == 0 || (count < full_poll_ && size() > std::min(most, state_.drained_size()))) {
             is_ring_empty_ = true;
             return;

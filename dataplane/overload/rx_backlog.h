@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// RxBacklog: the frames that wait at one receive queue, and which of them are too many.
+// RxBacklog: the frames that wait at one receive queue, and which of them must be shed.
 //
 // Frames wait in the ring while its driver reports that it has room. Most drivers cannot, and a
 // full burst says nothing about it. So a worker also counts for itself: when a queue has not been
@@ -7,8 +7,8 @@
 // nearly empty, so that no frame of a higher priority is lost in it.
 //
 // Frames beyond a limit, which depends on their class and the OverloadState, are the surplus, which
-// is shed. A burst that fits the ring loses nothing, and is not even classified. Spared frames do
-// not count. Frames beyond the size of the ring wait in the ring.
+// is shed. A burst that fits the ring loses nothing, and is not even classified. Spared (exempt)
+// frames do not count. Frames beyond the size of the ring wait in the ring.
 //
 // One lcore owns it. Memory is allocated in the constructor only.
 #pragma once
@@ -25,11 +25,11 @@ namespace posthaste::dataplane {
 
 class alignas(64) RxBacklog {
   public:
-    // `ring_frames`: what the queue holds. 0: it is never read ahead. `turn_frames`: as for
+    // `ring_frames`: capacity of the receive queue; 0 disables reading ahead. `turn_frames`: as for
     // OverloadState.
     RxBacklog(std::uint32_t ring_frames, std::uint32_t turn_frames, bool has_descriptor_status);
 
-    // Whether the next burst comes from here, and not from the queue itself.
+    // Whether the next burst must come from this backlog instead of the receive queue.
     [[nodiscard]] bool is_in_use() const noexcept { return since_empty_ > look_after_; }
 
     // Call it after each poll of the queue itself.
@@ -42,21 +42,21 @@ class alignas(64) RxBacklog {
 
     [[nodiscard]] std::uint32_t size() const noexcept { return tail_ - head_; }
 
-    // Polls the queue until it is empty or has room, or a whole burst is surplus. The memory plan
-    // has no buffers for this, since most drivers leave some of theirs unused. So while
-    // `pool_is_short`, it stops at one burst.
+    // Moves frames from the queue to the backlog, until the queue is empty or has room, or a whole
+    // burst is surplus. The memory plan reserves no mbufs for this, since most drivers leave some
+    // of theirs unused. So while `pool_is_short`, it stops at one burst.
     void read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept;
 
     // Takes the oldest frames, at most kBurstMax. They are valid until the next read_ahead().
     [[nodiscard]] std::span<rte_mbuf* const> take_oldest(unsigned most) noexcept;
 
     struct Surplus {
-        unsigned count = 0;        // 0: there is none, or all frames are to be kept
-        bool has_highest = false;  // some are of the highest class that has arrived lately
+        unsigned count = 0;        // frames taken; 0: no surplus, or none may be shed
+        bool has_highest = false;  // some are in the highest class seen recently
     };
 
-    // Takes messages of the surplus: the newest ones of the lowest classes. Those of the highest
-    // class that has arrived lately are taken only `with_highest`, under sustained overload.
+    // Removes surplus messages into `taken`, lowest class and newest first. The highest class seen
+    // recently is taken only if `with_highest` is set, and only under sustained overload.
     [[nodiscard]] Surplus take_surplus(std::span<rte_mbuf*, kBurstMax> taken,
                                        bool with_highest,
                                        const SenderCaps& caps,
@@ -73,25 +73,25 @@ class alignas(64) RxBacklog {
     [[nodiscard]] bool ring_has_room(std::uint16_t ethdev, std::uint16_t queue) const noexcept;
     [[nodiscard]] bool may_leave_in_ring() const noexcept;
 
-    // If so many frames wait here and the ring has no room, the ring alone would have overflowed.
+    // Backlog size at which, if the ring has no room, the ring alone would have overflowed.
     [[nodiscard]] std::uint32_t overflow_size() const noexcept {
         return ring_ - watched_offset_ + 2 * kBurstMax;
     }
 
-    // The frames that may wait here before a class is shed: in general, and for this class.
+    // Backlog size in frames above which shedding starts: in general, and for the ShedClass `of`.
     [[nodiscard]] std::uint32_t limit() const noexcept;
     [[nodiscard]] std::uint32_t limit_for(std::size_t of) const noexcept;
     void classify(const SenderCaps& caps, std::uint32_t now_ms) noexcept;
     void take_newest(ByClass quota, unsigned count, rte_mbuf** taken) noexcept;
 
-    // Among the frames that have a class.
+    // Number of spared frames among the classified ones.
     [[nodiscard]] std::uint32_t spared() const noexcept {
         return of_class_[static_cast<std::size_t>(ShedClass::spared)];
     }
 
-    std::uint32_t ring_;            // frames
+    std::uint32_t ring_;            // capacity of the receive ring, in frames
     std::uint16_t watched_offset_;  // the ring has room while this descriptor is free; 0: unknown
-    std::uint64_t look_after_;      // frames without an empty poll
+    std::uint64_t look_after_;  // reading ahead starts after this many frames without an empty poll
     std::uint64_t since_empty_ = 0;
     OverloadState state_;
     // Lower-priority frames shed, less frames forwarded. While this is high, the highest priority
@@ -99,16 +99,16 @@ class alignas(64) RxBacklog {
     std::uint32_t lower_shed_ = 0;
     std::uint32_t slots_;
     unsigned full_poll_ = 0;      // a poll with fewer frames has emptied the queue
-    bool is_ring_empty_ = false;  // after the last read_ahead()
+    bool is_ring_empty_ = false;  // as of the last read_ahead()
     std::uint32_t head_ = kFront;
     std::uint32_t classified_ = kFront;  // frames from head_ up to here have a class
     std::uint32_t tail_ = kFront;
-    ByClass of_class_{};  // `kept` is not counted
-    ByClass arrivals_{};  // in proportion to the recent arrivals
+    ByClass of_class_{};  // queued frames per class; `kept` is not counted
+    ByClass arrivals_{};  // scaled moving average of arrivals per class
     ShedClassifier classifier_;
     std::unique_ptr<rte_mbuf*[]> frames_;
     std::unique_ptr<ShedMark[]> marks_;
-    std::unique_ptr<LaneMask[]> chosen_;  // within take_newest(): by block, the newest first
+    std::unique_ptr<LaneMask[]> chosen_;  // take_newest() scratch: per block, newest first
 };
 
 }  // namespace posthaste::dataplane

@@ -15,7 +15,7 @@ bool shed_in_bulk(std::span<rte_mbuf* const> frames,
     rte_mempool* const pool = frames.front()->pool;
     std::uint32_t bytes = 0;
     unsigned asking = 0;
-    bool all_plain = true;  // single segments with their own buffers, of one pool
+    bool all_plain = true;  // all are direct, single-segment mbufs from one pool
     for (const rte_mbuf* const frame : frames) {
         DCHECK(rte_mbuf_refcnt_read(frame) == 1);
         bytes += frame->pkt_len;
@@ -51,7 +51,7 @@ void shed(Burst& burst, const PortView& port, routing::FairRate& errors) noexcep
         view = {};
         burst.reason[lane] = routing::Drop::shed;
         burst.slow_reason[lane] = SlowReason::shed;
-        // A peer that shares the buffer may have changed it.
+        // Check the frame again: a peer that shares the buffer may have changed it.
         const routing::WireHeader* const header = apparent_message(*frame);
         if (header == nullptr || !wants_error(*header)) {
             continue;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// shed: drops messages that a receive queue has too many of. Runs on the lcore.
+// shed: drops the surplus messages of an overloaded receive queue. Runs on the lcore.
 #pragma once
 
 #include <cstdint>
@@ -20,8 +20,8 @@ namespace posthaste::dataplane {
                                 bool may_answer,
                                 WorkerCounters& worker) noexcept;
 
-// Drops all live lanes, which must not be `kept`. Parses only those that answer() can answer with
-// the tokens in `errors`.
+// Drops all live lanes, none of which may be ShedClass::kept. Parses only as many frames as
+// `errors` has tokens for, so that answer() can send their error frames.
 void shed(Burst& burst, const PortView& port, routing::FairRate& errors) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // ShedBudget: limits the share of a worker's time for shedding the highest priority that arrives.
-// That saves no message, so it must not lower the rate much. Beyond the limit, frames are lost in
-// the full ring. Times are TSC cycles. Owned by one worker.
+// Such shedding saves no message, so it must not cost much throughput. Beyond the limit, frames are
+// lost in the full ring. Times are TSC cycles. Owned by one worker.
 #pragma once
 
 #include <algorithm>
@@ -11,12 +11,12 @@ namespace posthaste::dataplane {
 
 class ShedBudget {
   public:
-    static constexpr std::int64_t kShare = 16;    // one part in so many
-    static constexpr std::int64_t kSavedMs = 20;  // of shedding, for short floods
-    // Once a flood has used up the saved time, the ring overflows anyway. Shedding then only serves
-    // to send error frames.
+    static constexpr std::int64_t kShare = 16;    // shedding may use 1/kShare of the time
+    static constexpr std::int64_t kSavedMs = 20;  // allowance of shedding time for short floods
+    // Replaces kShare once a flood has used up the allowance. The ring then overflows anyway, and
+    // shedding only serves to send error frames.
     static constexpr std::int64_t kShareInLongFlood = 256;
-    static constexpr unsigned kErrorsPerPeriod = 32;  // the burst that exceeds it is completed
+    static constexpr unsigned kErrorsPerPeriod = 32;  // error frames; the last burst may exceed it
     static constexpr std::uint32_t kErrorPeriodMs = 4;
 
     explicit ShedBudget(std::uint64_t cycles_per_ms, std::int64_t saved_ms = kSavedMs) noexcept
@@ -30,15 +30,15 @@ class ShedBudget {
         return left_ > 0;
     }
 
-    // Shedding has gone on from the last call of allows() until now.
+    // Charges the time since the last call of allows() as shedding.
     void spend(std::uint64_t tsc) noexcept {
         const std::int64_t share = in_long_flood_ ? kShareInLongFlood : kShare;
-        // A worker that lost its CPU meanwhile has not spent that time.
+        // The charge is capped, since the worker may have been preempted meanwhile.
         left_ -= std::min(static_cast<std::int64_t>(tsc - last_tsc_) * share, most_ / 64);
     }
 
-    // An error frame costs as much as several forwarded frames, and `error_rate` alone would allow
-    // a second's worth at the start of an overload.
+    // Limits error frames to kErrorsPerPeriod. One costs as much as several forwarded frames, and
+    // `error_rate` alone would allow a second's worth at the start of an overload.
     [[nodiscard]] bool allows_errors(std::uint32_t now_ms) const noexcept {
         return now_ms / kErrorPeriodMs != period_ || errors_ < kErrorsPerPeriod;
     }
@@ -49,12 +49,12 @@ class ShedBudget {
     }
 
   private:
-    // Both in cycles of the worker's whole time.
+    // Size and level of the token bucket, in elapsed cycles. A cycle of shedding costs kShare.
     std::int64_t most_;
     std::int64_t left_ = 0;
     std::uint64_t last_tsc_ = 0;
     bool in_long_flood_ = false;
-    std::uint32_t errors_ = 0;  // sent in that period
+    std::uint32_t errors_ = 0;  // error frames sent in period_
     std::uint32_t period_ = 0;
 };
 

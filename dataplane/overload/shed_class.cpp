@@ -19,10 +19,10 @@ namespace {
 struct alignas(64) UdpPattern {
     std::array<std::uint8_t, 16> bytes{};
     std::array<std::uint8_t, 16> mask{};
-    std::array<std::uint8_t, 16> ip_words{};  // the bits with the length of an IPv4 header
+    std::array<std::uint8_t, 16> ip_words{};  // mask of the IPv4 header length (IHL)
     std::uint8_t ip_at = 0;
-    std::uint8_t ip_words_mask = 0;  // the same bits, within the first byte of the IP header
-    std::uint8_t payload_at = 0;     // without that length
+    std::uint8_t ip_words_mask = 0;  // mask of the IHL within the IP header's first byte
+    std::uint8_t payload_at = 0;     // UDP payload offset, excluding the IPv4 header
 };
 
 // Three bits of the two Ethertypes choose the only pattern that a frame can match. So mixed
@@ -72,10 +72,10 @@ constexpr std::array<std::uint8_t, 256> kClassBitByPriority = [] {
     return bits;
 }();
 
-// Where a frame has its UDP payload, and the bits of its outer headers that say so.
+// The offset of a frame's UDP payload, and the outer header bits that determine it.
 class UdpLayout {
   public:
-    // The only layout that can fit the frame.
+    // Derives the only layout that can fit the frame; fits() tells whether it does.
     explicit UdpLayout(const std::uint8_t* frame) noexcept {
         const std::uint8_t* const types = frame + routing::outer::kEthertype;
         const UdpPattern& pattern =
@@ -92,7 +92,7 @@ class UdpLayout {
 
     [[nodiscard]] std::size_t payload_at() const noexcept { return payload_at_; }
 
-    // Of a frame with a message.
+    // Length of the shortest frame with this layout that holds a message.
     [[nodiscard]] std::size_t bytes_min() const noexcept {
         return payload_at_ + routing::kHeaderBytesMin;
     }
@@ -131,7 +131,7 @@ class UdpLayout {
     return is(routing::Type::detour_message);
 }
 
-// Also notes the flags for asks_for_error().
+// Returns the frame's ShedMark, and stores its flags in the mbuf for asks_for_error().
 [[gnu::always_inline]] inline ShedMark mark_payload(const std::uint8_t* payload,
                                                     rte_mbuf& frame) noexcept {
     constexpr unsigned kMarkedFlags = routing::flag::acknowledge | routing::flag::report;
@@ -146,7 +146,7 @@ class UdpLayout {
     return static_cast<ShedMark>(mark);
 }
 
-// The messages of a higher class.
+// Returns the lanes whose class is higher than `of`.
 LaneMask lanes_above(const ShedMark* marks, ShedClass of) noexcept {
     LaneMask higher;
     for (unsigned bit = 2 * bit_of(of); bit <= bit_of(ShedClass::kept); bit *= 2) {
@@ -157,7 +157,8 @@ LaneMask lanes_above(const ShedMark* marks, ShedClass of) noexcept {
 
 constexpr unsigned kClassBits = bit_of(ShedClass::spared) - 1;
 
-// The frames stay unchanged, because their tags are not verified yet.
+// Applies priority caps to the marks only. The frames must not change, because their authentication
+// tags are not verified yet.
 void cap_marks(LaneMask all,
                ShedMark* marks,
                const std::array<const routing::WireHeader*, kBurstMax>& headers,
@@ -203,7 +204,7 @@ void ShedClassifier::classify(std::span<rte_mbuf* const> frames,
         ol_flags |= frame->ol_flags;
         shortest = std::min<unsigned>(shortest, frame->data_len);
     }
-    // Most frames have the layout of the first. Then no read has to wait for another.
+    // Most frames have the same layout as the first. Assuming so avoids dependent loads.
     Headers headers;
     std::size_t alike = 0;
     if (!frames.empty() && shortest >= routing::kHeaderBytesMin) [[likely]] {
@@ -258,8 +259,9 @@ void ShedClassifier::restart() noexcept {
     outranked_ = 0;
 }
 
-// The majority vote of Boyer and Moore, with a bounded lead. The bound lets the next agent take
-// over before half a ring of its frames waits, as when a long answer follows a long request.
+// Returns the lanes of the dominant agent, by the Boyer-Moore majority vote, with a bounded lead.
+// The bound lets the next agent take over before half a ring of its frames waits, as when a long
+// reply follows a long request.
 //
 // Among many agents the lead changes hands all the time. So it must be clear before it counts, and
 // the remaining lanes are not read when it has been lost twice.

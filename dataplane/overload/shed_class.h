@@ -20,7 +20,7 @@ namespace posthaste::dataplane {
 // them.
 enum class ShedClass : std::uint8_t { low, normal, high, kept, spared };
 
-// By the frame's priority alone; never `spared`.
+// Classifies by the frame's priority alone; never returns `spared`.
 [[nodiscard]] ShedClass shed_class_of(const rte_mbuf& frame) noexcept;
 
 // The header of a frame that looks like a message; null for all others.
@@ -45,22 +45,24 @@ enum class ShedMark : std::uint8_t {};
     return LaneMask(lanes);
 }
 
-// For a classified message. The classifier notes its flags in the mbuf, in place of the RSS hash.
+// Whether a classified message wants an error frame. The classifier stores the message's flags in
+// the mbuf, in place of the RSS hash.
 [[nodiscard]] inline bool asks_for_error(const rte_mbuf& frame) noexcept {
     return (frame.hash.usr & routing::flag::want_error) != 0;
 }
 
-// Classifies the frames of one queue in their order, and spares those that are no sign of overload.
+// Classifies the frames of one queue in order, and spares (exempts) those that are no sign of
+// overload.
 //
-// A sender that waits for reports keeps a window of frames on their way, which may exceed any ring.
-// Shedding them would gain nothing, since the sender slows down by itself when frames wait. Many
-// such senders can still overload a queue, so only the one with most frames is spared. So is the
-// receiver with most reports, which answer such a window.
+// A sender that waits for ACKs keeps a window of frames in flight, which may exceed any ring.
+// Shedding them would gain nothing, since the sender slows down by itself when frames are queued.
+// Many such senders can still overload a queue, so only the one with the most frames is spared. So
+// is the receiver that sends the most ACKs, since they answer such a window.
 class ShedClassifier {
   public:
     static constexpr std::uint32_t kRememberedMs = 5'000;
 
-    // A message of a higher priority ends the sparing of the sender for `ring_frames` frames.
+    // Another sender's higher-priority message suspends the exemption for `ring_frames` frames.
     explicit ShedClassifier(std::uint32_t ring_frames) noexcept : ring_frames_(ring_frames) {}
 
     // Marks at most kBurstMax frames. `marks` must have room for kBurstMax. A message above the cap
@@ -75,18 +77,18 @@ class ShedClassifier {
         return static_cast<ShedClass>(std::bit_width(recent_ >> 1));
     }
 
-    // The lowest such class; `kept` if there is none.
+    // The lowest class of a message in the same period as for highest(); `kept` if there is none.
     [[nodiscard]] ShedClass lowest() const noexcept {
         return static_cast<ShedClass>(std::countr_zero(recent_ | bit_of(ShedClass::kept)));
     }
 
-    // Call it when no frame waits. It ends all sparing; highest() stays.
+    // Call when the backlog is empty. Ends all exemptions, but does not change highest().
     void restart() noexcept;
 
   private:
     struct Vote {
         routing::AgentId leader{};
-        std::uint32_t lead = 0;  // of its frames over those of all others
+        std::uint32_t lead = 0;  // the leader's frames minus those of all other agents
     };
 
     using Headers = std::array<const routing::WireHeader*, kBurstMax>;
@@ -102,10 +104,11 @@ class ShedClassifier {
     std::uint32_t ring_frames_;
     Vote senders_;
     Vote receivers_;
-    ShedClass of_sender_ = ShedClass::kept;  // of the leading sender's last message
-    std::uint32_t outranked_ = 0;            // for so many more frames
-    unsigned recent_ = 0;                    // the bits of the remembered classes
-    std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::spared)> seen_ms_{};  // by class
+    ShedClass of_sender_ = ShedClass::kept;  // class of the leading sender's last message
+    std::uint32_t outranked_ = 0;            // frames until the sender is spared again
+    unsigned recent_ = 0;                    // bit_of() each class seen in kRememberedMs
+    // When each class was last seen.
+    std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::spared)> seen_ms_{};
 };
 
 }  // namespace posthaste::dataplane
