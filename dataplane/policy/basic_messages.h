@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// BasicMessages: what a worker remembers of recent messages of basic senders, which say too little
-// in their frames. It outlasts reloads. A message may displace another, so no guarantee rests on
-// it.
+// BasicMessages: a worker's cache of facts about recent messages from basic clients, whose frames
+// lack some of the information that policies need. It survives reloads. Entries can be evicted, so
+// no guarantee depends on it.
 #pragma once
 
 #include <array>
@@ -17,12 +17,12 @@ class BasicMessages {
   public:
     struct Note {
         std::uint64_t hash = 0;
-        routing::AgentId capability;  // of a long message; its later fragments do not name it
+        routing::AgentId capability;  // target of a fragmented message; later fragments omit it
         bool has_capability = false;
-        std::uint8_t copies = 0;  // of a message in one frame, that were redirected
+        std::uint8_t copies = 0;  // redirected copies of a single-frame message
     };
 
-    // Null: nothing is known of it.
+    // Returns the message's note; null if it has none.
     [[nodiscard]] const Note* find(const routing::WireHeader& header) const noexcept {
         const std::uint64_t hash = hash_of(header);
         return notes_[hash % kNotes].hash == hash ? &notes_[hash % kNotes] : nullptr;

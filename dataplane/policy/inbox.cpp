@@ -31,7 +31,7 @@ struct PolicyInbox::Head {
     Revisit revisit = Revisit::none;
 };
 
-// Not initialised, so that a router without policies never touches it.
+// Scratch buffers. Left uninitialised, so that a router without policies never touches them.
 struct PolicyInbox::Memory {  // NOLINT(*-member-init)
     using Frame = std::array<std::uint8_t, routing::WholeFrame::kMax>;
 
@@ -139,7 +139,7 @@ rte_mbuf* mbuf_of(const routing::WholeFrame& frame, rte_mempool* pool) noexcept 
         if (first == nullptr) {
             first = segment;
         } else {
-            static_cast<void>(rte_pktmbuf_chain(first, segment));  // far below the limit
+            static_cast<void>(rte_pktmbuf_chain(first, segment));  // far below the segment limit
         }
     }
     if (first != nullptr) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PolicyInbox: frames that policies give to a worker's pipeline. Any worker adds to it, and its own
-// worker takes from it. It holds bytes, not mbufs, so nothing is owed to a pool when a worker
-// stops.
+// PolicyInbox: a queue of frames that policies submit to a worker's pipeline. Any worker enqueues,
+// and only the owning worker dequeues. It holds bytes, not mbufs, so nothing is owed to a pool when
+// a worker stops.
 #pragma once
 
 #include <cstdint>
@@ -18,19 +18,19 @@ namespace posthaste::dataplane {
 
 class PolicyInbox {
   public:
-    // wake(worker) wakes its worker, which may sleep.
+    // `wake(worker)` is called to wake the owning worker, which may be asleep.
     PolicyInbox(void (*wake)(void*), void* worker);
     ~PolicyInbox();
     PolicyInbox(const PolicyInbox&) = delete;
     PolicyInbox& operator=(const PolicyInbox&) = delete;
 
-    // --- its own worker ---
-    // Adds a frame to `to`, which may be this inbox, and wakes its worker. False: it is full.
+    // --- owning worker ---
+    // Copies a frame to `to`, which may be this inbox, and wakes its worker. False: `to` is full.
     [[nodiscard]] bool send(PolicyInbox& to,
                             const routing::WholeFrame& frame,
                             Revisit revisit) noexcept;
 
-    // Whether so many frames with so many bytes in all would fit now.
+    // Whether `frames` frames with a total of `bytes` bytes would fit now.
     [[nodiscard]] bool has_room(std::size_t frames, std::size_t bytes) const noexcept;
 
     [[nodiscard]] bool empty() const noexcept;
@@ -39,7 +39,8 @@ class PolicyInbox {
     // or the pool has no mbuf.
     [[nodiscard]] bool fill(Burst& burst, rte_mempool* pool, std::uint32_t now_ms) noexcept;
 
-    // Memory for the stages: two frames of routing::WholeFrame::kMax bytes, and places of records.
+    // Scratch memory for the stages: two buffers of routing::WholeFrame::kMax bytes, and an array
+    // for the positions of a batch's records.
     [[nodiscard]] std::uint8_t* frame_buffer(unsigned which) noexcept;
     [[nodiscard]] std::span<std::uint16_t> places() noexcept;
 

@@ -18,7 +18,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-constexpr std::size_t kErrorTlvsMax = 128;  // what ErrorText takes
+constexpr std::size_t kErrorTlvsMax = 128;  // size of ErrorText's buffer
 constexpr std::size_t kAgeTlvBytes = routing::kTlvHeadBytes + sizeof(std::uint32_t);
 
 }  // namespace
@@ -70,7 +70,7 @@ LaneActions::LaneActions(Burst& burst,
     }
 }
 
-// The frame is dropped, so its own bytes can hold them.
+// Returns space for the error's TLVs within the frame itself, which is being dropped.
 std::span<std::uint8_t> LaneActions::room_for_error_tlvs() const noexcept {
     const std::span first = first_segment(burst_.frame[lane_]);
     const std::size_t begin = view().message + routing::kHeaderBytesMin;
@@ -100,8 +100,9 @@ void LaneActions::refuse(routing::Drop why, std::span<const std::uint16_t> struc
         }
         tlvs.put(routing::Tlv::struck, std::span(list).first(2 * count));
     }
-    // The age says that an earlier copy has met the same policies. Behind the sender's own port,
-    // that holds only for a message to an id: another provider may have got that copy.
+    // The policy age tells the sender that an earlier copy met the same policies. Past the sender's
+    // own port, that holds only for a message to an id: otherwise another provider may have
+    // received that copy.
     const bool is_first_hop = direction_ == routing::PolicyDirection::in &&
                               tables_.forwarding.ports[burst_.ingress].role == Role::edge;
     if (is_first_hop || !burst_.to_capability.has(lane_)) {
@@ -163,7 +164,7 @@ bool LaneActions::replace(const std::uint8_t* frame, std::uint16_t payload_bytes
         return false;
     }
     shorten(burst_, lane_, 1);
-    shorten(burst_, lane_, bytes);  // of one segment now, which may grow
+    shorten(burst_, lane_, bytes);  // now a single segment, so this can also grow it
     std::memcpy(bytes_of(first), frame, bytes);
     burst_.view[lane_].payload_bytes = payload_bytes;
     return true;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// LaneActions: what policies can do with the frame of one lane. It lies on the lcore's stack.
+// LaneActions: the actions that policies can apply to one lane's frame. Lives on the lcore's stack.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,8 @@
 
 namespace posthaste::dataplane {
 
-// Sends a frame on the mirror port of this policy, and counts it if it is lost. False: it was.
+// Sends a copy of the frame on the mirror port of the policy at `rank`. False: the copy was lost,
+// and counted as such.
 bool send_to_mirror(const PolicyTables& tables,
                     const routing::WholeFrame& frame,
                     unsigned rank,
@@ -20,7 +21,7 @@ bool send_to_mirror(const PolicyTables& tables,
 
 class LaneActions {
   public:
-    // The lane is live, and has a message.
+    // The lane must be live and hold a message.
     LaneActions(Burst& burst,
                 unsigned lane,
                 const PolicyTables& tables,
@@ -40,7 +41,7 @@ class LaneActions {
 
     [[nodiscard]] PolicyInbox& inbox() const noexcept { return tables_.inbox; }
 
-    // In one piece, as it came.
+    // The frame as it arrived, in one contiguous buffer.
     [[nodiscard]] const routing::WholeFrame& frame() const noexcept { return frame_; }
 
     // The result of an earlier scan of the payload for these policies; null: there is none.
@@ -64,25 +65,26 @@ class LaneActions {
 
     void drop(routing::Drop why) noexcept { burst_.drop(lane_, why); }
 
-    // Drops the frame by a verdict. An extended sender learns the age of the policies, and the
-    // values of `struck`.
+    // Drops the frame by a policy's verdict. The error to an extended client carries the age of the
+    // policies and `struck`, the positions of a batch's rejected records.
     void refuse(routing::Drop why, std::span<const std::uint16_t> struck = {}) noexcept;
     void refuse_after_failed_scan() noexcept;
     void tell_to_begin_again() noexcept;
-    // Drops the frame, which goes to an id, and answers its basic sender in that agent's name.
+    // Drops a frame addressed to an agent id, and answers its sender, a basic client, on behalf of
+    // that agent.
     void report(routing::Drop why, const routing::BasicReport& report) noexcept;
-    // The sender gets an error for the dropped frame, though it has not asked for one.
+    // Makes the sender get an error for the dropped frame, even if it did not ask for one.
     void demand_error() noexcept;
 
-    // `message` is the frame, or a record of it. False: the copy is lost.
+    // Mirrors `message`, which is the frame or one of its records. False: the copy was lost.
     bool mirror(const routing::WholeFrame& message, unsigned rank) noexcept {
         return send_to_mirror(tables_, message, rank, burst_.frame[lane_]->pool);
     }
 
     void redirect(unsigned rank) noexcept;
 
-    // Makes the frame a fragment of one zero, of a message with one more fragment. `count_at`: the
-    // offset of the count in the frame.
+    // Replaces the payload by one zero byte, and raises the message's fragment count by one.
+    // `count_at`: the offset of that count in the frame.
     void replace_by_stand_in(std::size_t count_at) noexcept;
 
     // Replaces the frame by one with the same headers and another payload. False: it does not fit.

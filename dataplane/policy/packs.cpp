@@ -20,7 +20,7 @@ class PackVerdicts {
           among_(among),
           places_(lane.inbox().places()) {}
 
-    // Searches all records, and counts nothing.
+    // Scans all records, without updating the policies' counters.
     void search() noexcept {
         routing::PackReader pack(lane_.frame().payload());
         while (pack.next()) {
@@ -55,7 +55,7 @@ class PackVerdicts {
   private:
     static constexpr std::uint16_t kSendAlone = 0x8000;
 
-    // The policy that decides, or null. Sets rank_.
+    // Scans one record. Returns the deciding policy, or null, and sets rank_.
     const routing::Policy* search(const routing::PackReader& record) noexcept {
         scanner_.begin();
         scanner_.search(among_, record.data());
@@ -63,8 +63,8 @@ class PackVerdicts {
         return set_.decisive(scanner_.matched() & among_, rank_);
     }
 
-    // Searches the matching records again, and calls use(record, action). Returns the values that
-    // it gives.
+    // Scans the matching records again, and calls use(record, action) for each. Returns the values
+    // that `use` returned, without the nullopts.
     template <typename Use>
     std::span<const std::uint16_t> for_each_match(const Use& use) noexcept {
         std::size_t read = 0;
@@ -75,7 +75,7 @@ class PackVerdicts {
             }
             ++read;
             const routing::Policy* const policy = search(pack);
-            if (written == 0) {  // so it is the rule of the first stopped record, if there is one
+            if (written == 0) {  // so the trace shows the first rejected record's rule, if any
                 lane_.note_rule(scanner_.first_rule(
                     policy == nullptr ? among_ : routing::PolicyMask{1} << rank_));
             }
@@ -93,7 +93,8 @@ class PackVerdicts {
         scanner_.counters(rank_).acted.add(1);
     }
 
-    // The other records will come again, and are counted then.
+    // Refuses the batch and lists its rejected records. The sender retransmits the others, which
+    // are counted then.
     void return_to_sender() noexcept {
         const auto list =
             for_each_match([this](const routing::PackReader& record,
@@ -120,8 +121,8 @@ class PackVerdicts {
         return frame;
     }
 
-    // The record may have the ids of the pack. If that goes on, no answer about the record must
-    // end it at its sender.
+    // Builds a single message from a redirected record. The record may share the batch's ids, so it
+    // must not ask for errors if the batch is forwarded: the sender would end the whole batch.
     [[nodiscard]] routing::WholeFrame alone_for_redirect(
         const routing::PackReader& record) noexcept {
         const routing::WholeFrame frame = alone(record);
@@ -135,7 +136,7 @@ class PackVerdicts {
         return frame;
     }
 
-    // Returns the place of a record that must leave the pack.
+    // Applies the action. Returns the record's position if it must be removed from the batch.
     std::optional<unsigned> act_on(const routing::PackReader& record,
                                    routing::PolicyAction action) noexcept {
         PolicyInbox& inbox = lane_.inbox();
@@ -151,7 +152,7 @@ class PackVerdicts {
                 count_action();
                 break;
             case routing::PolicyAction::redirect:
-                // It is counted and redirected when it comes through the pipeline alone.
+                // The record is counted and redirected when it re-enters the pipeline on its own.
                 if (!inbox.send(inbox, alone_for_redirect(record), Revisit::ingress)) {
                     scanner_.counters(rank_).lost.add(1);
                 }
@@ -191,10 +192,10 @@ class PackVerdicts {
     const routing::PolicySet& set_;
     routing::RuleScanner& scanner_;
     routing::PolicyMask among_;
-    std::span<std::uint16_t> places_;  // of the records that match
+    std::span<std::uint16_t> places_;  // positions of the matching records
     std::size_t matching_ = 0;
     std::size_t stopped_ = 0;
-    std::size_t redirected_ = 0;  // of those
+    std::size_t redirected_ = 0;  // subset of stopped_
     std::size_t passing_ = 0;
     unsigned rank_ = 0;
     bool has_failed_ = false;
