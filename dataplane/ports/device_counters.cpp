@@ -89,7 +89,8 @@ void DeviceCounters::update(std::uint16_t ethdev,
                             const Habits& habits,
                             const PortStats& beside,
                             ReadXstats extended) {
-    // Where every reading takes a thread, a request may always find one running, so it is kept.
+    // If every read runs in the background, one may be running at each request for xstats. So the
+    // request stays pending until it is served.
     xstats_due_ = extended != ReadXstats::no || (xstats_due_ && habits.waits_for_counters);
     // Drivers do not lock their counters, so readings must not overlap.
     if (reading_ != nullptr && !reading_->done) {
@@ -106,7 +107,7 @@ void DeviceCounters::update(std::uint16_t ethdev,
         add(*next);
         return;
     }
-    // Without a thread, the next call tries again.
+    // If the thread cannot be created, the next call retries.
     if (pthread_create(&next->thread, nullptr, Reading::run, next.get()) == 0) {
         reading_ = std::move(next);
     }

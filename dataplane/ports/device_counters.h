@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// DeviceCounters: the counters of one device, as totals that never go back.
+// DeviceCounters: the counters of one device, as totals that never decrease.
 //
-// A driver's counters begin at 0 after a reset, and some drivers cannot tell them for a while. A
-// total that followed them would count all earlier losses again. For the thread that owns the Port.
+// A driver's counters restart at 0 after a reset, and some drivers cannot report them for a while.
+// A total that followed them would count all earlier losses again. Used by the thread that owns the
+// Port.
 #pragma once
 
 #include <cstdint>
@@ -23,9 +24,8 @@ struct PortStats {
     std::uint64_t tx_frames = 0;
     std::uint64_t tx_bytes = 0;
     std::uint64_t tx_errors = 0;
-    std::uint64_t tx_stuck =
-        0;  // of these, on a socket port: their host has too much in the kernel
-    routing::IpAddress stuck_host{};  // of the last such frame
+    std::uint64_t tx_stuck = 0;       // socket port: tx_errors to hosts with too much in the kernel
+    routing::IpAddress stuck_host{};  // destination of the last tx_stuck frame
 };
 
 enum class ReadXstats : std::uint8_t { no, now, in_background };
@@ -37,16 +37,16 @@ class DeviceCounters {
     DeviceCounters(const DeviceCounters&) = delete;
     DeviceCounters& operator=(const DeviceCounters&) = delete;
 
-    // Reads the device, and never waits for its host. If the driver would wait, another thread
-    // reads, and the next call adds the result. `beside` has the frames received and missed that
-    // the driver does not count.
+    // Reads the device's counters without waiting for its host. If the driver would block, a
+    // background thread reads them, and the next call adds the result. `beside`: received and
+    // missed frames that the driver does not count.
     void update(std::uint16_t ethdev,
                 const Habits& habits,
                 const PortStats& beside,
                 ReadXstats extended);
-    // Waits until no other thread reads. Call it before the device is stopped, reset or closed.
+    // Waits for any background read. Call it before the device is stopped, reset or closed.
     void finish_reading();
-    // Goes on from the totals of `earlier`, which keeps them but no longer reads.
+    // Continues from the totals of `earlier`, which keeps its totals but no longer reads.
     void take_over(DeviceCounters& earlier);
 
     [[nodiscard]] const PortStats& totals() const noexcept { return totals_; }
@@ -59,8 +59,8 @@ class DeviceCounters {
     void add(const Reading& reading);
 
     PortStats totals_;
-    PortStats last_;                    // as the driver told them
-    std::unique_ptr<Reading> reading_;  // null: no other thread reads
+    PortStats last_;                    // the driver's values at the last read
+    std::unique_ptr<Reading> reading_;  // the background read; null: none
     Xstats xstats_;
     Xstats last_xstats_;
     bool xstats_due_ = false;

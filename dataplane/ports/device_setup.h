@@ -20,7 +20,7 @@ struct DeviceSetup {
     std::uint16_t rx_descriptors = 0;
     std::uint16_t tx_descriptors = 0;
     rte_mempool* pool = nullptr;
-    std::uint64_t members = 0;  // of a bond: a bit for each port number
+    std::uint64_t members = 0;  // for a bond: bitmask of its members' port numbers
 };
 
 // The device must be stopped. Adjusts the descriptor counts in `setup` to the device's limits.

@@ -17,9 +17,9 @@ enum class DeviceState : std::uint8_t {
     needs_restart,  // a queue hangs; no traffic until the device is stopped and started
     recovering,     // the driver repairs the device itself; no traffic or calls to the driver
     needs_reset,    // no traffic until rte_eth_dev_reset()
-    replaced,   // its kernel interface was deleted and made again; no traffic until it is reopened
-    gone,       // removed, or beyond repair
-    abandoned,  // a reset failed, and any further call to the driver could crash the process
+    replaced,       // its kernel interface was recreated; no traffic until it is reopened
+    gone,           // removed, or beyond repair
+    abandoned,      // a reset failed, and any further call to the driver could crash the process
 };
 
 // What the operator is told about an abandoned device.

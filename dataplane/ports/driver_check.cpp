@@ -22,7 +22,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// The drivers register with their bus when they are loaded. EAL finds them loaded.
+// Loads DPDK's drivers once; each registers with its bus. EAL later finds them already loaded.
 void load_drivers() {
     static const bool loaded = [] {
         std::error_code error;
@@ -36,7 +36,7 @@ void load_drivers() {
     static_cast<void>(loaded);
 }
 
-// Whether a driver that is loaded takes devices of this name.
+// Whether a loaded driver accepts devices of this name.
 bool has_driver(const std::string& name) {
     const std::uint32_t level = rte_log_get_global_level();
     rte_log_set_global_level(0);  // an unknown name is no error here
@@ -47,14 +47,14 @@ bool has_driver(const std::string& name) {
     return found;
 }
 
-// 0 if the file is absent.
+// Reads a hexadecimal id from a sysfs file; 0 if the file is absent.
 unsigned pci_id(const fs::path& file) {
     unsigned id = 0;
     std::ifstream(file) >> std::hex >> id;
     return id;
 }
 
-// The kernel modules through which this release of DPDK can use the card, the best first.
+// The kernel modules through which this release of DPDK can use the NIC, the best first.
 std::vector<std::string> usable_modules(const fs::path& card) {
     const DriverTraits* const row =
         driver_of_card(pci_id(card / "vendor"), pci_id(card / "device"));

@@ -10,13 +10,14 @@
 
 namespace posthaste::dataplane {
 
-// An error if no driver has this name, or if the card does not exist or is bound to a module that
-// DPDK cannot use for it. Loads DPDK's drivers, as EAL does. `pci_devices` is a parameter for
+// Returns an error if no driver has this name, or if the NIC does not exist or is bound to a module
+// that DPDK cannot use for it. Loads DPDK's drivers, as EAL does. `pci_devices` is a parameter for
 // tests.
 [[nodiscard]] tl::expected<void, std::string> check_driver(
     const DeviceString& device, const std::filesystem::path& pci_devices = "/sys/bus/pci/devices");
 
-// An error if the driver of a software device would refuse this many queues, or crash on them.
+// Returns an error if the driver of a software device would refuse this many queues, or crash on
+// them.
 [[nodiscard]] tl::expected<void, std::string> check_queue_count(const DeviceString& device,
                                                                 unsigned queues);
 

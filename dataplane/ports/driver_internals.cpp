@@ -25,7 +25,7 @@ struct MemifQueueLayout {
     std::array<std::uint8_t, 22> before_port;
     std::uint16_t ethdev;
     std::array<std::uint8_t, 32> after_port;
-    // One of them is the interrupt handle. DPDK 26.07 has an error counter before it.
+    // One of these two words is the interrupt handle: DPDK 26.07 has an error counter before it.
     std::array<const void*, 2> handle;
 };
 
@@ -68,7 +68,7 @@ bool force_tap_mtu(std::uint16_t ethdev, std::uint16_t mtu) noexcept {
 std::optional<std::uint16_t> connected_memif_queues(std::uint16_t ethdev,
                                                     std::uint16_t queues,
                                                     bool receive) noexcept {
-    // Experimental in DPDK 22.11.
+    // Resolved at run time, since rte_intr_fd_get() is experimental in DPDK 22.11.
     static const auto descriptor_of =
         reinterpret_cast<int (*)(const void*)>(dpdk_function("librte_eal.so", "rte_intr_fd_get"));
     const auto& device = rte_eth_fp_ops[ethdev];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the ethdev API does not offer. Only this file knows private structures of drivers. It
-// validates them before use, and reports failure if a DPDK release has changed them.
+// Driver operations that the ethdev API does not offer. Only this file knows private structures of
+// drivers. It validates them before use, and reports failure if a DPDK release has changed them.
 #pragma once
 
 #include <cstdint>

@@ -16,7 +16,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// The pcap driver makes a receive queue of each.
+// Counts the inputs in the device string. The pcap driver makes a receive queue of each.
 unsigned pcap_inputs(const DeviceString& device) {
     unsigned inputs = 0;
     std::istringstream items(device.arguments());
@@ -48,7 +48,8 @@ bool is_af_xdp(const DeviceString& device) noexcept {
 }
 
 unsigned default_xdp_queues(const DeviceString& device, InterfaceQueues has) {
-    // With these, the operator chooses the queues, or brings a map of sockets of its own size.
+    // With these arguments, the operator selects the queues or supplies a socket map of its own
+    // size.
     for (const char* key :
          {"start_queue", "queue_count", "xdp_prog", "use_cni", "use_pinned_map"}) {
         if (device.value(key)) {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Devices whose frames come from more queues than a port may read: af_xdp and pcap. Needs no DPDK.
+// Queue checks for devices that can have more receive queues than their port reads: af_xdp and
+// pcap. Needs no DPDK.
 //
 // An AF_XDP socket gets the frames of one queue of its interface. DPDK 22.11 and 24.11 open at most
 // as many sockets as the interface has combined queues, or one if it has none
@@ -13,9 +14,9 @@
 
 namespace posthaste::dataplane {
 
-inline constexpr unsigned kPortQueuesMax = 128;  // of the key `queues`
+inline constexpr unsigned kPortQueuesMax = 128;  // upper limit of the `queues` key
 
-// As in `ethtool -l`.
+// An interface's queue counts, as `ethtool -l` shows them.
 struct InterfaceQueues {
     unsigned combined = 0;
     unsigned receive_only = 0;
@@ -23,23 +24,24 @@ struct InterfaceQueues {
     [[nodiscard]] unsigned all() const noexcept { return combined + receive_only; }
 };
 
-// Both are 0 if there is no such interface, or if it does not tell. May wait for the kernel.
+// Both counts are 0 if the interface is missing or does not report them. May block in the kernel.
 [[nodiscard]] InterfaceQueues queues_of_interface(const std::string& interface);
 
 [[nodiscard]] bool is_af_xdp(const DeviceString& device) noexcept;
 
-// The queues of an af_xdp port without the key `queues`.
+// The queue count of an af_xdp port whose configuration lacks the `queues` key.
 [[nodiscard]] unsigned default_xdp_queues(const DeviceString& device, InterfaceQueues has);
 
-// The command that leaves an interface with so many receive queues.
+// Returns the ethtool command that gives the interface `queues` receive queues.
 [[nodiscard]] std::string ethtool_command(const std::string& interface,
                                           InterfaceQueues has,
                                           unsigned queues);
 
-// Cause and cure if a port with so many queues leaves frames unread; otherwise empty.
+// Returns a warning with cause and fix if a port with `queues` queues would leave frames unread;
+// otherwise an empty string.
 [[nodiscard]] std::string unread_queues_warning(const DeviceString& device, unsigned queues);
 
-// Cause and cure if the driver would refuse so many queues; otherwise empty.
+// Returns an error with cause and fix if af_xdp would refuse `queues` queues; otherwise empty.
 [[nodiscard]] std::string too_many_xdp_queues(const DeviceString& device, unsigned queues);
 
 // The number of queues or pcap inputs in the device string, if it has any.

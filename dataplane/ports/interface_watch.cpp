@@ -22,8 +22,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// All interfaces are read this often even without a report, since the kernel drops reports when
-// they come too fast.
+// Polling interval for all interfaces. The kernel drops notifications that come too fast.
 constexpr int kLookMs = 1'000;
 
 using Packed = std::atomic<std::uint64_t>;
@@ -77,8 +76,8 @@ Found read_link(const nlmsghdr& head) noexcept {
     return found;
 }
 
-// Asks for one interface by its name. nullopt: no answer. An ioctl would make the kernel look for a
-// module of that name whenever the interface is missing.
+// Queries one interface by name; nullopt if there is no usable response. Uses netlink, since an
+// ioctl would make the kernel look for a module of that name whenever the interface is missing.
 std::optional<Found> find_interface(int fd, const std::string& name) noexcept {
     struct Request {
         nlmsghdr head;
@@ -87,7 +86,7 @@ std::optional<Found> find_interface(int fd, const std::string& name) noexcept {
         std::array<char, IFNAMSIZ> name;
     };
 
-    static std::uint32_t serial = 0;  // under the lock of Watcher
+    static std::uint32_t serial = 0;  // guarded by Watcher::mutex_
     Request request{};
     request.head.nlmsg_len = sizeof request;
     request.head.nlmsg_type = RTM_GETLINK;
@@ -110,7 +109,7 @@ std::optional<Found> find_interface(int fd, const std::string& name) noexcept {
             return std::nullopt;
         }
         if (head->nlmsg_seq != serial) {
-            continue;  // an answer that an earlier call did not wait for
+            continue;  // a late response to an earlier call
         }
         if (head->nlmsg_type == RTM_NEWLINK) {
             return read_link(*head);
@@ -166,7 +165,7 @@ class Watcher {
         for (;;) {
             pollfd reports{.fd = reports_, .events = POLLIN, .revents = 0};
             poll(&reports, 1, kLookMs);
-            // The text of a report is not needed: it may be out of date.
+            // Discard the notifications: their content may be out of date.
             std::array<char, 1> ignored;
             while (recv(reports_, ignored.data(), ignored.size(), MSG_DONTWAIT | MSG_TRUNC) > 0) {
             }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// InterfaceWatch: follows a network interface of the kernel by its name.
+// InterfaceWatch: tracks a kernel network interface by name.
 //
-// One thread of the process reads the interfaces when the kernel reports a change: a question to
-// the kernel waits while another process changes interfaces. state() only reads memory.
+// One background thread reads the interfaces when the kernel reports a change, because a query
+// blocks while another process changes interfaces. state() only reads memory.
 #pragma once
 
 #include <atomic>
@@ -14,20 +14,19 @@ namespace posthaste::dataplane {
 
 struct InterfaceState {
     std::uint32_t mtu = 0;
-    // Another number each time the name is found on another interface, or again after it was gone.
+    // Generation: increases when the name moves to another interface, or reappears after deletion.
     std::uint32_t life = 0;
     bool exists = false;
-    bool link = false;  // it is up and has carrier
+    bool link = false;  // the interface is up and has carrier
 
     bool operator==(const InterfaceState&) const = default;
 };
 
 class InterfaceWatch {
   public:
-    // Reads the interface, and may wait for the kernel.
+    // Queries the interface once, which may block in the kernel.
     explicit InterfaceWatch(const std::string& interface);
-    // Not inline: this folder is compiled without RTTI, and its shared pointers end where they
-    // began.
+    // Not inline: this folder is compiled without RTTI, so its shared_ptrs must be destroyed here.
     ~InterfaceWatch();
     InterfaceWatch(InterfaceWatch&& other) noexcept;
     InterfaceWatch& operator=(InterfaceWatch&& other) noexcept;
@@ -35,7 +34,7 @@ class InterfaceWatch {
     [[nodiscard]] InterfaceState state() const noexcept;
 
   private:
-    std::shared_ptr<std::atomic<std::uint64_t>> packed_;  // shared with the thread that writes it
+    std::shared_ptr<std::atomic<std::uint64_t>> packed_;  // written by the background thread
 };
 
 }  // namespace posthaste::dataplane

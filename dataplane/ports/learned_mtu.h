@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // LearnedMtu: the MTU of the other end of a link, guessed from frames that were refused.
 //
-// Nothing tells the exact value, so the next lower one of a table is tried, and after some time the
-// link's own MTU again, as for the MTU of a path in RFC 1191 (sections 6.3 and 7.1).
+// The exact value is unknown, so the next lower MTU from a table is used, and after kValidMs the
+// link's own MTU again, as in path MTU discovery: RFC 1191 (sections 6.3 and 7.1).
 #pragma once
 
 #include <array>
@@ -18,8 +18,8 @@ class LearnedMtu {
 
     // An IP packet of this length was refused.
     constexpr void note_refused(std::uint32_t ip_bytes, std::uint64_t now_ms) noexcept {
-        // Jumbo frames, Ethernet, then with the headers of PPPoE, IPIP, VXLAN and WireGuard, some
-        // steps for others, and the least for IPv6 and for IPv4.
+        // Common MTUs: jumbo frames; Ethernet, also less the headers of PPPoE, IPIP, VXLAN and
+        // WireGuard; steps for other tunnels; the minimums for IPv6 and IPv4.
         constexpr std::array<std::uint32_t, 15> kUsual = {9'000,
                                                           4'352,
                                                           1'500,
@@ -45,7 +45,7 @@ class LearnedMtu {
         until_ms_ = now_ms + kValidMs;
     }
 
-    // kNone: nothing was refused of late.
+    // Returns the MTU in bytes; kNone if nothing was refused in the last kValidMs.
     [[nodiscard]] constexpr std::uint32_t value(std::uint64_t now_ms) const noexcept {
         return now_ms < until_ms_ ? mtu_ : kNone;
     }

@@ -41,7 +41,7 @@ inline constexpr std::array<std::string_view, 5> kFecNames = {
 // mode (ice_phy_conf_link).
 [[nodiscard]] int set_fec(std::uint16_t ethdev, Fec fec);
 
-// Aligned, since clang otherwise needs libatomic for an atomic of it.
+// Aligned, since clang would otherwise need libatomic for std::atomic<LinkStatus>.
 struct alignas(8) LinkStatus {
     std::uint32_t mbps = 0;  // 0: unknown
     bool up = false;
@@ -54,7 +54,7 @@ struct alignas(8) LinkStatus {
 
 class Port;
 
-// nullopt: the device has no link, or does not tell its speed.
+// Link speed in Mbit/s. nullopt: the device has no link, or does not report its speed.
 [[nodiscard]] std::optional<std::uint32_t> link_mbps_of(const Port& device) noexcept;
 
 // Describes how the link differs from these settings. Empty if no difference is known.

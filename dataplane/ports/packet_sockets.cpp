@@ -79,7 +79,7 @@ std::span<std::uint8_t> mapped_rings(int fd) {
     if (fstat(fd, &socket) != 0) {
         return {};
     }
-    // BEGIN-END PERMISSIONS OFFSET DEVICE INODE PATH
+    // Each line has the format: BEGIN-END PERMISSIONS OFFSET DEVICE INODE PATH
     const std::string path = "socket:[" + std::to_string(socket.st_ino) + "]";
     std::ifstream maps("/proc/self/maps");
     std::vector<std::span<std::uint8_t>> found;
@@ -96,7 +96,8 @@ std::span<std::uint8_t> mapped_rings(int fd) {
     return found.size() == 1 ? found.front() : std::span<std::uint8_t>();
 }
 
-// Maps the receive ring anew, and leaves zero pages to the driver. Empty: errno has the reason.
+// Maps the receive ring a second time, and replaces the driver's mapping with zero pages. Returns
+// the new mapping; if it is empty, errno has the reason.
 std::span<std::uint8_t> take_receive_ring(int fd, std::span<std::uint8_t> rings) noexcept {
     const std::size_t half = rings.size() / 2;
     // The kernel maps only both rings together.
@@ -115,7 +116,7 @@ std::span<std::uint8_t> take_receive_ring(int fd, std::span<std::uint8_t> rings)
 }
 
 // Makes the kernel queue frames that are longer than a slot. The kernel doubles the size that it is
-// asked for, so there is room for about one train of 64 KiB for each slot.
+// asked for, so there is room for about one GSO batch of 64 KiB for each slot.
 void keep_long_frames(int fd, std::size_t slots) noexcept {
     constexpr std::size_t kBytesPerSlot = 32 << 10;
     constexpr std::size_t kSlotsMax = 1'024;
@@ -128,7 +129,7 @@ void keep_long_frames(int fd, std::size_t slots) noexcept {
     setsockopt(fd, SOL_PACKET, PACKET_COPY_THRESH, &on, sizeof on);
 }
 
-// The driver has found no frame.
+// Receive callback that reads the PacketRing. The driver itself always finds its ring empty.
 std::uint16_t receive_from_ring(std::uint16_t /*ethdev*/,
                                 std::uint16_t /*queue*/,
                                 rte_mbuf** frames,
@@ -156,7 +157,7 @@ struct PacketSockets::Queue {
 
     PacketRing receiving;
     PacketRing::Options of;
-    std::unique_ptr<TransmitRing> transmitting;  // may be null
+    std::unique_ptr<TransmitRing> transmitting;  // null: the ring is not watched
     QueueCallbacks callback;
 };
 
@@ -186,7 +187,7 @@ tl::expected<void, std::string> PacketSockets::open(std::uint16_t ethdev,
     if (!traits_of(device.name()).has_packet_sockets) {
         return {};
     }
-    std::uint32_t slot_bytes = 2'048;  // of the driver, unless `framesz` is given
+    std::uint32_t slot_bytes = 2'048;  // the driver's default, unless `framesz` is given
     const std::string given = device.value("framesz").value_or("");
     std::from_chars(given.data(), given.data() + given.size(), slot_bytes);
     for (const int fd : sockets_bound_to(device.value("iface").value_or(""))) {

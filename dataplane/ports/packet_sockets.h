@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PacketSockets: the sockets of an af_packet port, which DPDK's driver keeps to itself. Idle
-// workers wait at them. A PacketRing receives from each in the place of the driver; see
+// PacketSockets: the sockets of an af_packet port, which DPDK's driver does not expose. Idle
+// workers sleep on them. A PacketRing receives from each instead of the driver; see
 // dataplane/trains/README.md. The class also counts frames that the kernel dropped because a ring
 // was full; the driver does not (eth_stats_get in rte_eth_af_packet.c). One thread at a time.
 //
-// Workers get duplicates, whose numbers stay the same when the port is opened again.
+// Workers get duplicate descriptors, whose numbers stay the same when the port is opened again.
 //
 // The .cpp file also changes how the driver spreads frames over its sockets; see setsockopt()
 // there.
@@ -38,14 +38,14 @@ class PacketSockets {
     // Call it before the driver closes its sockets.
     void close() noexcept;
 
-    // Between these calls, descriptors() become readable when frames arrive.
+    // Between attach() and detach(), descriptors() become readable when frames arrive.
     void attach();
     void detach() noexcept;
 
     [[nodiscard]] const std::vector<int>& descriptors() const noexcept { return sockets_; }
 
-    // Frames received and missed, which the driver does not count. The kernel resets its counter on
-    // each read, so nothing else may read it.
+    // Returns the received and missed frames, which the driver does not count. The kernel resets
+    // its drop counter on each read, so nothing else may read that.
     [[nodiscard]] PortStats counted() noexcept;
     // Forgets the frames received since open(). No lcore may poll meanwhile.
     void forget_received() noexcept;
@@ -58,7 +58,7 @@ class PacketSockets {
 
     std::vector<int> sockets_;
     std::vector<std::unique_ptr<Queue>> queues_;
-    PortStats counted_;  // by the kernel, and by queues that are closed
+    PortStats counted_;  // the kernel's drops, plus the counts of closed queues
 };
 
 }  // namespace posthaste::dataplane

@@ -14,7 +14,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// As rte_eth_vhost_queue_event, whose header exists only if DPDK was built with the driver.
+// A copy of rte_eth_vhost_queue_event, whose header exists only if DPDK was built with the driver.
 struct VhostQueueEvent {
     std::uint16_t queue;
     bool receive;
@@ -23,8 +23,8 @@ struct VhostQueueEvent {
 
 // Written by DPDK's vhost thread.
 struct alignas(64) GuestQueues {
-    std::atomic<std::uint16_t> rx{0};  // up to the last enabled one
-    std::atomic<std::uint16_t> tx{0};  // up to the first disabled one
+    std::atomic<std::uint16_t> rx{0};  // queue count, up to the last enabled queue
+    std::atomic<std::uint16_t> tx{0};  // queue count, up to the first disabled queue
     std::array<bool, VhostQueues::kMax> rx_enabled{};
     std::array<bool, VhostQueues::kMax> tx_enabled{};
 

@@ -9,7 +9,7 @@
 
 namespace posthaste::dataplane {
 
-// Directions are those of the router.
+// Queue counts. Receive and transmit are from the router's point of view.
 struct PeerQueues {
     std::uint16_t rx = 0;
     std::uint16_t tx = 0;
@@ -30,12 +30,12 @@ class VhostQueues {
     VhostQueues(const VhostQueues&) = delete;
     VhostQueues& operator=(const VhostQueues&) = delete;
 
-    // Call it after the queues are set up. False: DPDK refuses.
+    // Installs the receive callbacks, after the queues are set up. False: DPDK refused one.
     [[nodiscard]] bool attach();
     [[nodiscard]] PeerQueues enabled() const noexcept;
 
   private:
-    // Runs on lcores.
+    // Receive callback that also polls the spare queues. Runs on lcores.
     static std::uint16_t read_spares(std::uint16_t ethdev,
                                      std::uint16_t queue,
                                      rte_mbuf** frames,

@@ -18,7 +18,7 @@ DeviceState Port::state() const noexcept {
     }
     const InterfaceState interface = interface_ ? interface_->state() : InterfaceState{};
     if (interface.exists && interface.life != interface_life_) {
-        // A driver that loses its buffers when it closes a device would empty the pool in time.
+        // Never reopen a device whose driver leaks mbufs on close: that would drain the pool.
         return traits_->keeps_buffers ? DeviceState::gone : DeviceState::replaced;
     }
     return device_state(ethdev_);
@@ -55,7 +55,7 @@ tl::expected<void, std::string> Port::reset() {
     if (state() == DeviceState::recovering) {  // reported after a restart was requested
         return tl::unexpected(named("the driver is recovering the device"));
     }
-    // Changed before the reset, so that a report during the reset leads to another reset.
+    // Clear the state before the reset, so that a fault reported during it leads to another reset.
     const bool only_restart =
         change_device_state(ethdev_, DeviceState::needs_restart, DeviceState::works);
     if (!only_restart) {

@@ -31,7 +31,7 @@ void QueueCallbacks::clear() noexcept {
     for (const Added& one : added_) {
         const auto remove = one.receives ? rte_eth_remove_rx_callback : rte_eth_remove_tx_callback;
         if (remove(one.ethdev, one.queue, one.callback) == 0) {
-            // DPDK leaves that to the caller, who knows when no lcore reads it.
+            // DPDK does not free a removed callback: only the caller knows when no lcore reads it.
             rte_free(const_cast<rte_eth_rxtx_callback*>(one.callback));
         }
     }

@@ -27,7 +27,7 @@ class QueueCallbacks {
     QueueCallbacks(const QueueCallbacks&) = delete;
     QueueCallbacks& operator=(const QueueCallbacks&) = delete;
 
-    // False: DPDK refuses.
+    // Both return false if DPDK refuses the callback.
     [[nodiscard]] bool on_receive(std::uint16_t ethdev,
                                   std::uint16_t queue,
                                   OnReceive call,

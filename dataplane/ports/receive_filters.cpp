@@ -23,7 +23,7 @@ rte_ether_addr filter_address(const routing::Mac& mac) {
     return address;
 }
 
-// Of all ports on the device. 0 stands for untagged frames.
+// Returns the VLAN ids of all ports on the device. 0 stands for untagged frames.
 std::set<std::uint16_t> vlans_of(const PortOptions& options) {
     std::set<std::uint16_t> vlans(options.other_vlans.begin(), options.other_vlans.end());
     vlans.insert(options.vlan);
@@ -37,7 +37,7 @@ DpdkRelease dpdk_release() noexcept {
 }
 
 // A device that can filter VLANs may drop tags that it was not given: virtio under QEMU, and
-// virtual functions. Other cards pass all tags while their filter is off or empty.
+// virtual functions. Other NICs pass all tags while their filter is off or empty.
 bool ReceiveFilters::can_filter_vlans(const rte_eth_dev_info& info) const {
     const std::set<std::uint16_t> vlans = vlans_of(options_);
     return (info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0 && *vlans.rbegin() != 0 &&
@@ -55,9 +55,9 @@ tl::expected<void, std::string> ReceiveFilters::set() const {
     return done ? add_virtual_macs() : done;
 }
 
-// Port::set_addresses() asks for all multicast frames. For an untrusted virtual function, the host
-// accepts that but ignores it. It does accept single multicast addresses. Software devices have no
-// filter and lack the operation.
+// Port::set_addresses() enables all-multicast mode, but the host silently ignores that for an
+// untrusted virtual function. The host does honour single multicast addresses. Software devices
+// have no filter and lack the operation.
 void ReceiveFilters::join_groups() const {
     if (habits_.list_ends_all_multicast) {
         return;
@@ -94,7 +94,7 @@ tl::expected<void, std::string> ReceiveFilters::add_vlans() const {
 }
 
 // Promiscuous mode replaces a filter that the device refuses or lacks. It also replaces one that
-// would drop the advertisements of the other routers, whose source is the virtual MAC address.
+// would drop the VRRP advertisements of the other routers, whose source is the virtual MAC address.
 tl::expected<void, std::string> ReceiveFilters::add_virtual_macs() const {
     const bool prunes = dpdk_release() < habits_.prunes_sources_until;
     for (const routing::Mac& mac : options_.virtual_macs) {

@@ -23,7 +23,7 @@ struct PortOptions;
 
 class ReceiveFilters {
   public:
-    // `takes_all`: the device has no filter for destination addresses.
+    // `habits`: the driver's quirks. `takes_all`: the device has no destination address filter.
     ReceiveFilters(std::uint16_t ethdev,
                    const PortOptions& options,
                    const Habits& habits,

@@ -64,7 +64,8 @@ tl::expected<void, std::string> SocketDevice::open_sockets(const Options& option
     parts_->by_queue.resize(options.rx_queues);
     const bool is_shared = options.rx_queues > 1;
     for (const routing::IpAddress& address : options.addresses) {
-        // SO_REUSEPORT would also let the sockets join those of another router of this user.
+        // First check that the address is free: with SO_REUSEPORT, the sockets would silently join
+        // those of another router run by the same user.
         if (is_shared) {
             if (auto alone = UdpSocket::open(address, options.udp_port, false); !alone) {
                 return tl::unexpected(std::move(alone).error());

@@ -25,7 +25,7 @@ class SocketDevice {
     struct Options {
         std::span<const routing::IpAddress> addresses;
         std::uint16_t udp_port = 0;
-        std::uint16_t ethdev = 0;  // configured, with these queues
+        std::uint16_t ethdev = 0;  // must already be configured with these queue counts
         std::uint16_t rx_queues = 1;
         std::uint16_t tx_queues = 1;
         rte_mempool* pool = nullptr;
@@ -40,7 +40,7 @@ class SocketDevice {
     SocketDevice(const SocketDevice&) = delete;
     SocketDevice& operator=(const SocketDevice&) = delete;
 
-    // By receive queue: the sockets that become readable when it has frames.
+    // Returns, for each receive queue, the sockets that become readable when it has frames.
     [[nodiscard]] std::vector<std::vector<int>> descriptors() const;
 
     [[nodiscard]] PortStats stats() const noexcept;

@@ -13,11 +13,11 @@ namespace posthaste::dataplane {
 
 namespace {
 
-constexpr std::uint32_t kShortBytes = 60;   // a frame that any interface takes
+constexpr std::uint32_t kShortBytes = 60;   // a length that any interface accepts
 constexpr std::uint32_t kRefusedMin = 590;  // IPv4 needs an MTU of 576; shorter frames are not cut
-constexpr int kRefusalsMax = 3;             // a full queue of the receiver has room again by then
+constexpr int kRefusalsMax = 3;             // retries, in case the receiver's queue was only full
 
-// By file descriptor. Sockets with higher ones are not looked after.
+// Watched rings, indexed by file descriptor. Higher descriptors are not watched.
 std::array<std::atomic<TransmitRing*>, 4'096> rings;
 
 long start_transmission(int fd, int flags) noexcept {
@@ -33,7 +33,7 @@ TransmitRing* ring_of(int fd) noexcept {
 long send_rest(int fd, int flags) noexcept {
     TransmitRing* const ring = ring_of(fd);
     const tpacket2_hdr* last = nullptr;
-    int refusals = 0;  // of the same frame
+    int refusals = 0;  // consecutive refusals of the same frame
     while (tpacket2_hdr* const frame = ring == nullptr ? nullptr : ring->next()) {
         refusals = frame == last ? refusals + 1 : 1;
         last = frame;
@@ -56,7 +56,7 @@ tpacket2_hdr* TransmitRing::at(std::uint32_t slot) const noexcept {
     return reinterpret_cast<tpacket2_hdr*>(frames_ + std::size_t{slot} * slot_bytes_);
 }
 
-// It waits, and the one before it does not.
+// The next frame is the pending one whose predecessor in the ring is not pending.
 tpacket2_hdr* TransmitRing::next() const noexcept {
     bool before = at(count_ - 1)->tp_status == TP_STATUS_SEND_REQUEST;
     for (std::uint32_t slot = 0; slot < count_; ++slot) {
@@ -101,7 +101,7 @@ void forget_transmit_ring(int fd) noexcept {
 
 }  // namespace posthaste::dataplane
 
-// Without data, it starts the transmission of a ring.
+// Replaces the C library's sendto(). A call without data starts the transmission of a ring.
 extern "C" ssize_t sendto(
     int fd, const void* data, size_t bytes, int flags, const sockaddr* to, socklen_t to_bytes) {
     long sent = syscall(SYS_sendto, fd, data, bytes, flags, to, to_bytes);

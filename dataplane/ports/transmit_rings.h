@@ -27,9 +27,10 @@ class TransmitRing {
     TransmitRing(std::uint8_t* frames, std::uint32_t slot_bytes, std::uint32_t count) noexcept
         : frames_(frames), slot_bytes_(slot_bytes), count_(count) {}
 
-    // The frame that the kernel sends next; null: none waits.
+    // Returns the frame that the kernel sends next; null if none is pending.
     [[nodiscard]] tpacket2_hdr* next() const noexcept;
-    // Shortens the frame, so that any interface takes it. False: it is short already.
+    // Truncates the frame, so that any interface accepts it. False: it is too short to exceed an
+    // MTU.
     [[nodiscard]] bool shorten(tpacket2_hdr& frame) noexcept;
 
     // Length of the shortest frame that was shortened since the last call; 0: none.
@@ -46,8 +47,8 @@ class TransmitRing {
     std::atomic<std::uint32_t> refused_{0};
 };
 
-// Looks after the transmit ring of a packet socket from now on. Null: the socket's number is too
-// high. Forget it before the driver closes the socket, when no lcore sends.
+// Starts watching a packet socket's transmit ring. Null: `fd` is too high. Call
+// forget_transmit_ring() before the driver closes the socket, while no lcore sends.
 [[nodiscard]] std::unique_ptr<TransmitRing> watch_transmit_ring(int fd,
                                                                 std::span<std::uint8_t> slots,
                                                                 std::uint32_t slot_bytes);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// VlanHandoff: the handoff rings of the ports that are further VLANs. They use the transmit queues
-// of their parent. With its rings, too, their frames would be counted for the wrong port.
+// VlanHandoff: the handoff rings of ports that are additional VLANs on a parent's device. They
+// share the parent's transmit queues. If they shared its rings too, their frames would be counted
+// for the wrong port.
 #pragma once
 
 #include <span>
