@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// LinkSpeed: tells whether the way to a host is so fast that system calls cost more than padding.
-// Only a sender that pads can reach such a rate, so a busy one tries it twice a second.
-// A nearby peer gets padding at any rate, unless the socket has a standing queue.
+// LinkSpeed: decides whether the path to a host is so fast that padding datagrams into a GSO batch
+// costs less than extra system calls.
+//
+// Only a sender that pads can reach such a throughput, so a busy sender tries padding twice a
+// second. A nearby peer gets padding at any throughput, unless the socket has a standing queue.
 #pragma once
 
 #include <algorithm>
@@ -15,7 +17,7 @@ class LinkSpeed {
         return now_ms < pads_until_ms_ || (is_nearby && now_ms >= congested_until_ms_);
     }
 
-    // Before the bytes are sent. `unsent()` returns those that wait in the socket for the link.
+    // Call before sending `bytes`. `unsent()` must return the bytes queued in the send buffer.
     template <typename Unsent>
     void count(std::uint32_t bytes, std::uint64_t now_ms, const Unsent& unsent) noexcept {
         unsampled_ += bytes;
@@ -43,14 +45,14 @@ class LinkSpeed {
 
   private:
     static constexpr std::uint64_t kPeriodMs = 10;
-    static constexpr std::uint64_t kBusyBytes = 312'500;    // in a period: 250 Mbit/s
-    static constexpr std::uint64_t kFastBytes = 1'875'000;  // 1.5 Gbit/s
+    static constexpr std::uint64_t kBusyBytes = 312'500;    // per period: 250 Mbit/s
+    static constexpr std::uint64_t kFastBytes = 1'875'000;  // per period: 1.5 Gbit/s
     static constexpr std::uint32_t kQueueBytes = 32 << 10;
     static constexpr std::uint64_t kFastForMs = 50;
     static constexpr std::uint64_t kTrialMs = 20;
     static constexpr std::uint64_t kBetweenTrialsMs = 500;
     static constexpr std::uint32_t kSampleBytes = 128 << 10;
-    static constexpr std::uint32_t kStandingSamples = 4;  // consecutive; fewer are a burst
+    static constexpr std::uint32_t kStandingSamples = 4;  // in a row; fewer are just a burst
     static constexpr std::uint64_t kCongestedMs = 3'000;
 
     std::uint64_t sent_ = 0;
@@ -58,7 +60,7 @@ class LinkSpeed {
     std::uint64_t pads_until_ms_ = 0;
     std::uint64_t trial_at_ms_ = 0;
     std::uint64_t congested_until_ms_ = 0;
-    std::uint32_t unsampled_ = 0;  // bytes
+    std::uint32_t unsampled_ = 0;  // bytes since the last sample of the send queue
     std::uint32_t queued_samples_ = 0;
 };
 

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// LocalAddresses: lets a socket on all addresses answer from the one that its peer has sent to.
+// LocalAddresses: lets a socket that is bound to the wildcard address reply from the local address
+// to which its peer sent.
 //
-// A socket gives no MAC address of the sender, but the router keeps one with each agent and puts it
-// into all frames to that agent. So the made-up MAC address stands for the local address. An IPv4
-// address fits into it. For an IPv6 address it has a hash, and this table has the address.
+// A socket reports no sender MAC address, but the router stores one for each agent and writes it
+// into all frames to that agent. So the synthetic MAC address encodes the local address: an IPv4
+// address directly, and an IPv6 address as a hash that this table resolves.
 //
-// Any worker may use it, without a lock. An entry counts only if it gives its own hash, so a reader
-// sees whether a write is under way.
+// Lock-free, for any worker. An entry is valid only if its content matches the hash, so a reader
+// detects a write in progress.
 #pragma once
 
 #include <array>
@@ -25,12 +26,12 @@ struct LocalAddress {
 
 class LocalAddresses {
   public:
-    // Beyond so many IPv6 addresses in use, the kernel chooses the source for some agents.
+    // With more local IPv6 addresses in use, the kernel chooses the source address for some agents.
     static constexpr unsigned kSlots = 256;
 
     [[nodiscard]] routing::Mac mac_for(const LocalAddress& local) noexcept;
 
-    // nullopt: the MAC address stands for none, and the kernel chooses.
+    // Decodes the result of mac_for(). nullopt: no address is known, so the kernel chooses one.
     [[nodiscard]] std::optional<LocalAddress> address_of(const routing::Mac& mac) const noexcept;
 
   private:

@@ -12,7 +12,7 @@ namespace outer = routing::outer;
 
 namespace {
 
-// Writes the Ethernet and IP headers. Returns the place of the IP payload.
+// Writes the Ethernet and IP headers. Returns a pointer to the IP payload.
 std::uint8_t* write_link_and_ip(std::uint8_t* frame,
                                 const Arrival& arrival,
                                 const routing::IpAddress& source,
@@ -88,7 +88,7 @@ std::size_t write_refusal_frame(std::uint8_t* frame,
     }
     outer::store_be16(icmp + 6, refusal.mtu);
 
-    // The socket does not tell the length of the datagram. One that was too big exceeded the MTU.
+    // The socket does not report the datagram's length, so quote a length just above the MTU.
     const std::uint32_t udp_bytes =
         std::max<std::uint32_t>(refusal.mtu, ip_udp_bytes) + 1 - ip_udp_bytes + outer::kUdpBytes;
     std::uint8_t* const quoted = icmp + outer::kIcmpBytesMin;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Writes the headers that a socket has taken away, so that workers get the same frames as from a
-// card. Pure functions over bytes.
+// Writes synthetic Ethernet, IP and UDP headers for datagrams from a socket, so that workers get
+// the same frames as from a NIC. Pure functions over bytes.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace posthaste::dataplane {
 
-// What a socket tells about a datagram or an error.
+// The addresses and IP header fields that a socket reports for a datagram or an error.
 struct Arrival {
     routing::Mac peer_mac;
     routing::Mac own_mac;
@@ -28,15 +28,15 @@ void write_datagram_headers(std::uint8_t* frame,
                             const Arrival& arrival,
                             std::uint32_t payload_bytes) noexcept;
 
-// A datagram to the peer that did not arrive.
+// An error about a datagram that could not be delivered to the peer.
 struct Refusal {
     routing::IpAddress reporter;
-    std::uint16_t mtu = 0;                  // 0: the peer is unreachable
-    std::span<const std::uint8_t> quote{};  // the start of its payload
-    bool has_no_host = false;               // else only its UDP port is closed
+    std::uint16_t mtu = 0;                  // the path MTU; 0: the peer is unreachable
+    std::span<const std::uint8_t> quote{};  // the start of the datagram's payload
+    bool has_no_host = false;               // host unreachable; false: only its UDP port is closed
 };
 
-// Writes the error in ICMP or ICMPv6. Returns the frame's length.
+// Writes the error as an ICMP or ICMPv6 frame. Returns the frame's length.
 [[nodiscard]] std::size_t write_refusal_frame(std::uint8_t* frame,
                                               const Arrival& arrival,
                                               const Refusal& refusal) noexcept;

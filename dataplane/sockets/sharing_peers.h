@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SharingPeers: the agents and routers that take shared datagrams from a socket port.
+// SharingPeers: the agents and routers that accept shared datagrams (several frames in one UDP
+// datagram) from a socket port.
 //
-// The writers learn it from the answers that they send, so only a request that the router has
-// accepted counts. Any worker may use the table, without a lock. A peer that loses its slot to
-// another one gets single frames until its next heartbeat or path test.
+// The writers learn this from the acks and path replies that they send, so only a request that the
+// router has accepted counts. Lock-free, for any worker. A peer whose slot is taken by another gets
+// one frame per datagram until its next heartbeat or path test.
 #pragma once
 
 #include <array>
@@ -17,7 +18,7 @@ namespace posthaste::dataplane {
 
 class SharingPeers {
   public:
-    // Longer than the interval between the heartbeats of an idle agent.
+    // Lifetime of an entry. Longer than the heartbeat interval of an idle agent.
     static constexpr std::uint64_t kValidMs = 20'000;
 
     class Key {
@@ -63,7 +64,7 @@ class SharingPeers {
 
   private:
     static constexpr unsigned kSlotBits = 15;
-    // A slot has the rest of the hash, kNearby, and the second in which it ends.
+    // A slot holds the rest of the hash, the kNearby flag, and the expiry time in seconds.
     static constexpr std::uint64_t kTimeMask = (1U << 24) - 1;
     static constexpr std::uint64_t kNearby = kTimeMask + 1;
     static constexpr std::uint64_t kTagMask = ~(kNearby | kTimeMask);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The made-up MAC addresses of the peers of a socket port. local_addresses.h has further ones.
+// The synthetic MAC addresses of a socket port's peers. local_addresses.h generates others.
 #pragma once
 
 #include "routing/base/address.h"
@@ -8,7 +8,7 @@ namespace posthaste::dataplane {
 
 inline constexpr routing::Mac kSocketPeerMac{{0x02, 0, 0, 0, 0, 0x01}};
 
-// Of a router that loses a train which reaches it in one piece, as over a veth. It gets single
+// Marks a router that would lose a GSO batch arriving in one piece, as over a veth. It gets single
 // datagrams.
 inline constexpr routing::Mac kSocketPeerWithoutGsoMac{{0x02, 0, 0, 0, 0, 0x02}};
 

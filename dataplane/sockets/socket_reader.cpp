@@ -24,8 +24,8 @@ using routing::IpAddress;
 
 namespace {
 
-// A send on another worker, or the worker's own sleep, may take the socket's error code. The errors
-// stay in their queue, so it is read this often, too.
+// A send on another worker, or this worker's own sleep, may consume the socket's error code. The
+// errors stay in the error queue, so that queue is also polled at this frequency.
 constexpr std::uint64_t kErrorReadsPerSecond = 4'000;
 
 template <typename T>
@@ -79,7 +79,7 @@ unsigned SocketReader::receive(std::span<rte_mbuf*> frames) noexcept {
             count += read_errors(*socket, frames.subspan(count));
         }
     }
-    // A batch that was not full has emptied its socket.
+    // A read that returned fewer messages than requested has emptied its socket.
     const bool may_have_more = current_ == filled_ || filled_ == asked_;
     count += cut(frames.subspan(count));
     if (count < frames.size() && may_have_more && read_batch()) {
@@ -113,7 +113,7 @@ bool SocketReader::read_batch() noexcept {
     return filled_ > 0;
 }
 
-// Takes it out of the current datagram or train.
+// Returns the next frame of the current datagram or GSO batch, and advances past it.
 inline std::span<const std::uint8_t> SocketReader::next_frame(
     std::uint32_t segment_bytes) noexcept {
     std::uint8_t* const at = &slots_[current_ * kSlotBytes + offset_];
@@ -136,7 +136,7 @@ unsigned SocketReader::cut(std::span<rte_mbuf*> frames) noexcept {
         const std::uint32_t segment = details.segment_bytes != 0 ? details.segment_bytes : total;
         const auto headers =
             static_cast<std::uint32_t>(routing::outer_bytes(details.arrival.peer.family, false));
-        std::array<std::uint8_t, 64> head{};  // the same for frames of one length
+        std::array<std::uint8_t, 64> head{};  // outer headers, reused for frames of equal length
         std::uint32_t head_is_for = UINT32_MAX;
         do {
             const std::span next = next_frame(segment);
@@ -145,7 +145,8 @@ unsigned SocketReader::cut(std::span<rte_mbuf*> frames) noexcept {
                 write_datagram_headers(head.data(), details.arrival, bytes);
             }
             if (rte_mbuf* const frame = rte_pktmbuf_alloc(pool_)) [[likely]] {
-                // A datagram that does not fit is cut short. Its sender then gets too-large.
+                // A datagram that does not fit is truncated. Its sender then gets the error
+                // too-large.
                 const std::uint32_t kept = std::min(bytes, rte_pktmbuf_tailroom(frame) - headers);
                 auto* const start = rte_pktmbuf_mtod(frame, std::uint8_t*);
                 routing::outer::store(start, head);
@@ -177,7 +178,7 @@ SocketReader::Details SocketReader::details_of(const UdpSocket& socket, msghdr& 
                      .peer_port = from.port(),
                      .own_port = socket.port()}};
     Arrival& arrival = details.arrival;
-    // A datagram to a broadcast or multicast address keeps it, so that the worker drops it.
+    // A broadcast or multicast destination stays in the frame, so that the worker drops it.
     const auto note_destination = [&](const LocalAddress& local, bool is_unicast) {
         if (is_unicast) {
             arrival.peer_mac = locals_.mac_for(local);
@@ -250,7 +251,8 @@ unsigned SocketReader::read_errors(UdpSocket& socket, std::span<rte_mbuf*> frame
     return count;
 }
 
-// Null for errors that the router does not use. ip(7) and ipv6(7) describe the message.
+// Converts a socket error into an ICMP frame; null for errors that the router does not use. ip(7)
+// and ipv6(7) describe the message.
 rte_mbuf* SocketReader::frame_of_error(UdpSocket& socket,
                                        msghdr& message,
                                        std::span<const std::uint8_t> quote) noexcept {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SocketReader: one receive queue of a socket port. It reads datagrams in batches, cuts trains and
-// shared datagrams apart, and makes a frame of each error. One worker owns it.
+// SocketReader: one receive queue of a socket port. It reads datagrams with recvmmsg(), splits GSO
+// batches (trains) and shared datagrams into frames, and turns socket errors into ICMP frames.
+// Owned by one worker.
 #pragma once
 
 #include <sys/socket.h>
@@ -28,25 +29,26 @@ class SocketReader {
         routing::Counter no_mbuf;
     };
 
-    // `sockets` has one for each address of the port. All arguments outlive the reader.
-    // `needs_checksums`: frames may leave by a port that is no socket.
+    // `sockets`: one for each address of the port. `needs_checksums`: frames may leave through a
+    // port that is not a socket. All arguments must outlive the reader.
     SocketReader(std::span<UdpSocket* const> sockets,
                  LocalAddresses& locals,
                  rte_mempool* pool,
                  const routing::Mac& own_mac,
                  bool needs_checksums);
 
-    // Returns the number of frames.
+    // Fills `frames` with new mbufs, and returns their number.
     [[nodiscard]] unsigned receive(std::span<rte_mbuf*> frames) noexcept;
 
-    // Any thread may read them.
+    // Any thread may read the counters.
     [[nodiscard]] const Counters& counters() const noexcept { return counters_; }
 
   private:
     static constexpr unsigned kBatch = 32;
-    // A batch of long trains is smaller, so that it stays in the processor's cache.
+    // Target size of one read. Fewer large GSO batches are read at once, to fit the CPU's cache.
     static constexpr std::uint32_t kBatchBytes = 192 * 1'024;
-    // More than the longest train. Slots of a power of two would share their cache sets.
+    // Larger than any GSO batch, and not a power of two, which would map all slots to the same
+    // cache sets.
     static constexpr std::size_t kSlotBytes = 65'536 + 320;
 
     struct Envelope {
@@ -55,10 +57,10 @@ class SocketReader {
         alignas(cmsghdr) std::array<std::uint8_t, 192> control;
     };
 
-    // What the control messages of a datagram or an error say.
+    // The contents of the control messages (cmsg) of a datagram or an error.
     struct Details {
         Arrival arrival;
-        std::uint32_t segment_bytes = 0;  // 0: it is no train
+        std::uint32_t segment_bytes = 0;  // GRO segment size; 0: not a GSO batch
         const cmsghdr* error = nullptr;
     };
 
@@ -76,17 +78,17 @@ class SocketReader {
     rte_mempool* pool_;
     routing::Mac own_mac_;
     std::uint64_t checksum_flags_;
-    std::unique_ptr<std::uint8_t[]> slots_;  // resident only where datagrams have been
+    std::unique_ptr<std::uint8_t[]> slots_;  // receive buffers; resident only once written
     std::array<mmsghdr, kBatch> messages_{};
     std::array<Envelope, kBatch> envelopes_{};
-    std::size_t turn_ = 0;  // the socket of the batch
+    std::size_t turn_ = 0;  // index of the socket that was read last
     unsigned asked_ = kBatch;
-    unsigned filled_ = 0;       // messages in the batch
-    unsigned current_ = 0;      // the next one to cut
-    std::uint32_t offset_ = 0;  // in that one
+    unsigned filled_ = 0;       // messages that the last recvmmsg() returned
+    unsigned current_ = 0;      // index of the message being split
+    std::uint32_t offset_ = 0;  // read position in that message, in bytes
     std::uint32_t datagram_end_ = 0;
-    bool is_shared_ = false;   // that datagram
-    std::uint64_t flags_ = 0;  // for the frames of the batch
+    bool is_shared_ = false;   // the current datagram is a shared datagram
+    std::uint64_t flags_ = 0;  // ol_flags for the frames of the last read
     std::uint64_t errors_due_tsc_ = 0;
     std::uint64_t error_interval_tsc_;
     Counters counters_;

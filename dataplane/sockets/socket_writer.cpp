@@ -26,18 +26,19 @@ namespace outer = routing::outer;
 
 namespace {
 
-constexpr std::uint64_t kCareMs = 10'000;  // after the last trouble with a host
+constexpr std::uint64_t kCareMs = 10'000;  // how long takes_care() lasts after trouble with a host
 
-// No datagram is longer.
+// Source of padding bytes. No datagram is longer than this.
 constinit std::array<std::uint8_t, SocketWriter::kPayloadBytesMax> zeros{};
 
-// Null: the payload is too short.
+// Returns the Posthaste header; null if the payload is too short for one.
 WireHeader* header_of(const iovec& payload) noexcept {
     return payload.iov_len >= sizeof(WireHeader) ? static_cast<WireHeader*>(payload.iov_base)
                                                  : nullptr;
 }
 
-// The link finds a narrow path by short packets that arrive beside long ones that do not.
+// Whether the frame is a packet of posthaste-link. These never share a datagram: the link detects a
+// small path MTU when its short packets arrive and its long ones do not.
 bool is_of_link(const WireHeader& header) noexcept {
     constexpr std::uint8_t kProxy = 0x0e;
     return (header.performative == kProxy || header.performative == routing::kInform) &&
@@ -59,7 +60,8 @@ unsigned size_kind_of(const WireHeader* header, std::uint32_t bytes) noexcept {
     return is_reliable ? 0 : kUnreliableStandard;
 }
 
-// Probes and path tests try the size of a path, and a frame on a detour does not tell its length.
+// Whether the frame may go into a shared datagram. Probes and path tests may not, since they test a
+// path's MTU. Nor may a frame on a detour, whose header does not give its length.
 bool may_share(const WireHeader* header) noexcept {
     return header != nullptr && static_cast<Type>(header->type) == Type::message &&
            (header->flags & routing::flag::probe) == 0 && !is_of_link(*header);
@@ -80,7 +82,7 @@ void add_control(msghdr& message, int level, int type, const T& value) noexcept 
 // only if it recurs.
 int send_messages(int fd, std::span<mmsghdr> messages) noexcept {
     constexpr unsigned kTries = 2;
-    constexpr unsigned kTriesAfterRefusal = 16;  // never the fault of this datagram
+    constexpr unsigned kTriesAfterRefusal = 16;  // ECONNREFUSED is never about this datagram
     for (unsigned tries = 1;; ++tries) {
         const int sent = sendmmsg(fd, messages.data(), static_cast<unsigned>(messages.size()), 0);
         if (sent >= 0 || errno == EAGAIN ||
@@ -131,7 +133,7 @@ inline bool SocketWriter::needs_spare(const Way& way) noexcept {
 }
 
 unsigned SocketWriter::send(std::span<rte_mbuf*> frames) noexcept {
-    // A chain of mbufs goes alone, since it needs `joined_`.
+    // An mbuf chain is sent alone, since there is only one `joined_` buffer.
     frames = frames.first(std::min<std::size_t>(frames.size(), kFramesMax));
     const auto chain =
         std::ranges::find_if(frames, [](const rte_mbuf* frame) { return frame->nb_segs > 1; });
@@ -152,7 +154,7 @@ unsigned SocketWriter::send(std::span<rte_mbuf*> frames) noexcept {
     return done;
 }
 
-// The router has written these headers: they have no tag, no option and no extension.
+// The router wrote these headers, so they have no VLAN tag, IP option or extension header.
 SocketWriter::Way SocketWriter::way_of(const rte_mbuf& frame) const noexcept {
     const auto* const bytes = rte_pktmbuf_mtod(&frame, const std::uint8_t*);
     const std::uint8_t* const ip = bytes + outer::kEthernetBytes;
@@ -189,7 +191,8 @@ LinkSpeed& SocketWriter::speed_to(const routing::IpAddress& ip) noexcept {
     return host.speed;
 }
 
-// Only here is it known that a frame leaves by a socket, whose reader takes shared datagrams.
+// Negotiates shared datagrams in outgoing path tests, acks and path replies. Only the writer knows
+// that a frame leaves through a socket port, whose reader accepts shared datagrams.
 void SocketWriter::agree_on_sharing(const Way& way, WireHeader& header) noexcept {
     const auto type = static_cast<Type>(header.type);
     if (type == Type::path_test) {
@@ -204,7 +207,7 @@ void SocketWriter::agree_on_sharing(const Way& way, WireHeader& header) noexcept
     }
 }
 
-// A frame joins only the newest train to its peer, so it overtakes none.
+// Adds the frame to its peer's newest train, or starts a new one, so that it overtakes no frame.
 void SocketWriter::join_train(const Way& way, Payload& payload) noexcept {
     using Sharing = TrainLayout::Sharing;
     const auto bytes = static_cast<std::uint32_t>(payload.bytes.iov_len);
@@ -251,7 +254,7 @@ std::span<iovec> SocketWriter::lay_out(const TrainLayout& layout,
                                        std::span<iovec> room) noexcept {
     const bool is_shared = layout.shares() && payloads.size() > 1;
     std::size_t parts = 0;
-    std::size_t left = 0;  // in the datagram
+    std::size_t left = 0;  // bytes left in the current datagram
     for (const Payload* const payload : payloads) {
         if (payload->begins_datagram) {
             if (left != 0) {
@@ -275,7 +278,7 @@ void SocketWriter::form_trains(std::span<rte_mbuf* const> frames) noexcept {
         Way way = way_of(*frames[i]);
         payloads[i].bytes = {};
         if (way.socket != nullptr) [[likely]] {
-            // By the UDP header, since a short frame may be padded.
+            // Take the length from the UDP header, since a short frame may be padded.
             const auto at =
                 static_cast<std::uint32_t>(routing::outer_bytes(way.peer.family, false));
             const auto* const udp =
@@ -357,7 +360,7 @@ void SocketWriter::address(Train& train,
 
 unsigned SocketWriter::send_trains() noexcept {
     unsigned done = 0;
-    unsigned end = 0;  // of the trains that can go in one call
+    unsigned end = 0;  // end of the trains that one system call can send
     while (done < train_count_) {
         Train& train = trains_[done];
         const std::uint32_t frames = train.layout.frames();
@@ -387,8 +390,9 @@ unsigned SocketWriter::send_trains() noexcept {
         if (error == EAGAIN) {
             break;
         }
-        // udp_send_skb() refuses a train whose segments exceed the route's MTU. It gives EIO if the
-        // route cannot have trains: with IPsec, or before Linux 6.11 without checksum offload.
+        // udp_send_skb() refuses a GSO batch whose segments exceed the route's MTU. It gives EIO if
+        // the route does not support GSO: with IPsec, or before Linux 6.11 without checksum
+        // offload.
         if (frames > 1 && (error == EINVAL || error == EMSGSIZE || error == EIO)) {
             if (error == EIO) {
                 begin_care();
@@ -408,13 +412,14 @@ int SocketWriter::send_by_spare(Train& train, std::span<iovec> parts) noexcept {
     mmsghdr message{};
     address(train, parts, message.msg_hdr, true);
     const int error = spares_of(*train.way.socket).send(message, now_ms_);
-    // The reader learns the MTU from the port's own socket, which tells it also while it is full.
+    // Retry on the port's main socket, so that the reader learns the MTU from its error. That
+    // socket reports it even while it is full.
     const bool is_too_long = error == EMSGSIZE && parts.size() == 1;
     return is_too_long && send_messages(train.way.socket->fd(), {&message, 1}) > 0 ? 0 : error;
 }
 
-// After a failure of the port's own socket. Other hosts may have filled it, or have caused a run of
-// ICMP errors.
+// Retries on a spare socket after the port's main socket failed. Other hosts may have filled the
+// main socket, or caused a run of ICMP errors on it.
 int SocketWriter::recover(Train& train, std::span<iovec> parts, int error) noexcept {
     const bool may_be_of_others = error == EAGAIN || error == EHOSTUNREACH ||
                                   error == ENETUNREACH || error == ECONNREFUSED || error == EACCES;
@@ -444,7 +449,7 @@ void SocketWriter::send_singly(Train& train) noexcept {
 void SocketWriter::count_refused(const Way& way, int error, unsigned frames) noexcept {
     refused_ += frames;
     counters_.errors.add(frames);
-    if (error == ENOBUFS) {  // also if the queue of the host's link is full
+    if (error == ENOBUFS) {  // also returned if the queue of the host's link is full
         counters_.stuck_host[0].set(outer::load<std::uint64_t>(way.peer.bytes.data()));
         counters_.stuck_host[1].set(outer::load<std::uint64_t>(&way.peer.bytes[8]));
         counters_.stuck_family.set(static_cast<std::uint64_t>(way.peer.family));

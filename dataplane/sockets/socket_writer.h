@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SocketWriter: one transmit queue of a socket port. It takes the outer headers off the frames,
-// joins those for one peer into shared datagrams and trains (GSO), and sends all in one call. One
-// worker owns it.
+// SocketWriter: one transmit queue of a socket port. It strips the frames' outer headers, combines
+// the frames for each peer into shared datagrams and GSO batches (trains), and sends them with
+// sendmmsg(). Owned by one worker.
 #pragma once
 
 #include <sys/socket.h>
@@ -25,34 +25,35 @@ namespace posthaste::dataplane {
 
 class SocketWriter {
   public:
-    static constexpr unsigned kFramesMax = 256;  // in one call
+    static constexpr unsigned kFramesMax = 256;  // per call of send()
     static constexpr unsigned kPayloadBytesMax = 9'000;
 
     struct Counters {
         routing::Counter frames;
         routing::Counter bytes;
-        routing::Counter errors;       // frames that were not sent
-        routing::Counter stuck;        // of these: their host has too much in the kernel
-        routing::Counter stuck_at_ms;  // the last of these
-        std::array<routing::Counter, 2> stuck_host;  // its bytes
+        routing::Counter errors;  // frames that were not sent
+        routing::Counter stuck;   // subset of errors: the host has too much queued in the kernel
+        routing::Counter stuck_at_ms;                // time of the last stuck frame
+        std::array<routing::Counter, 2> stuck_host;  // IP address of that frame's host
         routing::Counter stuck_family;
     };
 
-    // `sockets` has one for each address of the port. All arguments outlive the writer.
+    // `sockets`: one for each address of the port. All arguments must outlive the writer.
     SocketWriter(std::span<UdpSocket* const> sockets,
                  const LocalAddresses& locals,
                  SharingPeers& sharing);
 
-    // Returns how many frames are done with; the caller frees them. These are all, unless the send
-    // buffer is full and there are no spares. The others are then moved behind them. Frames to one
-    // peer keep their order.
+    // Returns the number of frames that were sent or dropped, which the caller frees. Reorders
+    // `frames` so that these come first; frames to one peer keep their order. Frames remain if the
+    // send buffer is full and there are no spare sockets, beyond kFramesMax, and around mbuf
+    // chains.
     [[nodiscard]] unsigned send(std::span<rte_mbuf*> frames) noexcept;
 
-    // Any thread may read them.
+    // Any thread may read the counters.
     [[nodiscard]] const Counters& counters() const noexcept { return counters_; }
 
   private:
-    // What all datagrams of a train have in common.
+    // The destination and socket that all datagrams of a GSO batch have in common.
     struct Way {
         routing::IpAddress peer;
         routing::Mac peer_mac;
@@ -63,13 +64,13 @@ class SocketWriter {
         friend bool operator==(const Way&, const Way&) = default;
     };
 
-    // Datagrams of one size; only the last one may be shorter. It may have just one.
+    // A GSO batch: one or more datagrams of equal size, of which only the last may be shorter.
     struct Train {
         Way way;
         bool peer_shares = false;
-        unsigned size_kinds = 0;  // of its frames; see size_kind_of()
+        unsigned size_kinds = 0;  // size_kind_of() of all its frames, ORed
         TrainLayout layout;
-        std::uint16_t first = 0;  // in ordered_
+        std::uint16_t first = 0;  // index of its first frame in ordered_
         std::span<iovec> parts;   // frames and padding
         SocketName to;
         alignas(cmsghdr) std::array<std::uint8_t, 96> control;
@@ -89,13 +90,13 @@ class SocketWriter {
     struct Payload {
         iovec bytes;
         std::uint16_t train;
-        std::uint16_t place;  // in that train
+        std::uint16_t place;  // index of the frame within that train
         bool begins_datagram;
     };
 
     void begin_care() noexcept;
 
-    // Whether some host may need a spare, or single datagrams.
+    // Whether recent trouble means that some host may need a spare socket or single datagrams.
     [[nodiscard]] bool takes_care() const noexcept { return now_ms_ < care_until_ms_; }
 
     [[nodiscard]] SpareSockets& spares_of(const UdpSocket& socket) noexcept;
@@ -114,9 +115,9 @@ class SocketWriter {
                  std::span<iovec> parts,
                  msghdr& message,
                  bool by_spare = false) const noexcept;
-    // Returns the number of trains that are done with.
+    // Returns the number of trains that were sent or dropped.
     [[nodiscard]] unsigned send_trains() noexcept;
-    // These two return 0 or an errno.
+    // send_by_spare() and recover() return 0 or an errno.
     [[nodiscard]] int send_by_spare(Train& train, std::span<iovec> parts) noexcept;
     [[nodiscard]] int recover(Train& train, std::span<iovec> parts, int error) noexcept;
     void send_singly(Train& train) noexcept;
@@ -129,16 +130,16 @@ class SocketWriter {
     std::uint64_t now_ms_ = 0;
     std::uint64_t care_until_ms_ = 0;
     unsigned train_count_ = 0;
-    std::uint64_t refused_ = 0;  // frames of this call
+    std::uint64_t refused_ = 0;  // frames dropped in the current send()
     std::array<Train, kFramesMax> trains_{};
-    std::array<mmsghdr, kFramesMax> messages_{};              // by train
-    std::array<iovec, 2 * kFramesMax> parts_{};               // train by train
-    std::array<rte_mbuf*, kFramesMax> ordered_{};             // the same
-    std::array<std::uint16_t, 2 * kFramesMax> last_train_{};  // by a hash of the peer
-    std::array<std::uint8_t, kPayloadBytesMax> joined_{};     // the payload of a chain
-    std::array<SpareSockets, 2> spares_;                      // IPv4, IPv6
-    std::array<HostWithoutGso, 61> without_gso_{};            // by a hash of the host
-    std::array<HostSpeed, 251> speeds_{};                     // the same
+    std::array<mmsghdr, kFramesMax> messages_{};              // one per train
+    std::array<iovec, 2 * kFramesMax> parts_{};               // grouped by train
+    std::array<rte_mbuf*, kFramesMax> ordered_{};             // the frames, grouped by train
+    std::array<std::uint16_t, 2 * kFramesMax> last_train_{};  // newest train, by hash of the peer
+    std::array<std::uint8_t, kPayloadBytesMax> joined_{};  // contiguous copy of a chain's payload
+    std::array<SpareSockets, 2> spares_;                   // IPv4, IPv6
+    std::array<HostWithoutGso, 61> without_gso_{};         // indexed by hash of the host
+    std::array<HostSpeed, 251> speeds_{};                  // indexed by hash of the host
     Counters counters_;
 };
 

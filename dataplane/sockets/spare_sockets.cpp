@@ -17,19 +17,22 @@ namespace {
 
 constexpr std::size_t kHostsInSet = 8;
 
-// A host with so many bytes, of which none has left for this time, gets no more.
+// A host is stuck, and its datagrams are dropped, if it has kStuckBytes queued and none have left
+// for kStuckMs.
 constexpr std::uint32_t kStuckBytes = 16 * 1'024;
 constexpr std::uint64_t kStuckMs = 100;
-// Longer than the 3 s after which Linux gives up on a neighbour and frees its datagrams.
+// How long a host stays off the main socket after a drop. Longer than the 3 s after which Linux
+// gives up on a neighbour and frees its datagrams.
 constexpr std::uint64_t kKeptAfterLossMs = 5'000;
-// A queue that has not been empty for longer is no burst, and gets no further spare.
+// A host whose queue has not been empty for longer than this is not just sending a burst, and gets
+// no further spare.
 constexpr std::uint64_t kLongestBurstMs = 100;
 constexpr unsigned kMovesInBurstMax = 15;
 
 }  // namespace
 
 void SpareSockets::open(const UdpSocket& beside) {
-    // They leave half of the descriptors to the rest of the router.
+    // Leave half of the file descriptors to the rest of the router, raising the limit if needed.
     rlimit files{};
     getrlimit(RLIMIT_NOFILE, &files);
     while (spares_.size() < kCount) {
@@ -110,7 +113,8 @@ void SpareSockets::move_to_emptiest(Host& host, std::uint64_t now_ms) noexcept {
     host.drained = emptiest->drained;
 }
 
-// From a full spare: if other hosts have filled it, or for a burst to many agents of the host.
+// Whether the host may move from its full spare to another: if other hosts filled it, or during a
+// burst to several agents on the host.
 bool SpareSockets::may_move(const Host& host, std::uint64_t now_ms) const noexcept {
     if (now_ms - host.empty_at_ms > kLongestBurstMs || host.moves >= kMovesInBurstMax) {
         return false;

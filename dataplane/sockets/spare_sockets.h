@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SpareSockets: further send buffers of one transmit queue, for one version of IP. They keep hosts
-// whose datagrams stay in the kernel apart from the others; README.md has the rules. The control
-// thread opens them, and one worker uses them.
+// SpareSockets: additional send buffers for one transmit queue and IP version. They isolate hosts
+// whose datagrams stay queued in the kernel, to avoid head-of-line blocking; README.md has the
+// rules. The control thread opens them, and one worker uses them.
 #pragma once
 
 #include <array>
@@ -21,41 +21,42 @@ class SpareSockets {
     SpareSockets(const SpareSockets&) = delete;
     SpareSockets& operator=(const SpareSockets&) = delete;
 
-    // Opens as many as the system allows. `beside` has their UDP port.
+    // Opens up to kCount sockets, as the system allows, with the same UDP port as `beside`.
     void open(const UdpSocket& beside);
 
     [[nodiscard]] bool empty() const noexcept { return spares_.empty(); }
 
-    // Whether the host must stay off the port's own socket.
+    // Whether the host must use a spare instead of the port's main socket.
     [[nodiscard]] bool keeps(const routing::IpAddress& ip, std::uint64_t now_ms) noexcept;
 
-    // Returns 0 or an errno. ENOBUFS: the host has too much in the kernel. Needs a spare.
+    // Sends on the host's spare; requires !empty(). Returns 0 or an errno. ENOBUFS: the host has
+    // too much queued in the kernel.
     [[nodiscard]] int send(mmsghdr& message, std::uint64_t now_ms) noexcept;
 
   private:
-    // Bytes are as the kernel counts them: with its overhead.
+    // Byte counts are the kernel's, and include its per-datagram overhead.
     struct Spare {
         std::unique_ptr<UdpSocket> socket;
-        std::uint32_t bytes = 0;    // at the last measurement
-        std::uint64_t drained = 0;  // the sum of all decreases
+        std::uint32_t bytes = 0;    // queued at the last measurement
+        std::uint64_t drained = 0;  // total bytes seen to leave
 
-        std::uint32_t measure() noexcept;  // returns the increase
+        std::uint32_t measure() noexcept;  // updates both; returns the increase of `bytes`
     };
 
     struct Host {
         routing::IpAddress ip;
         std::uint8_t spare = 0;
-        std::uint8_t moves = 0;  // to another spare, since `empty_at_ms`
+        std::uint8_t moves = 0;  // moves to another spare since `empty_at_ms`
         std::uint16_t last_port = 0;
-        bool to_several = false;    // UDP ports, since it has got its spare
-        std::uint32_t bytes = 0;    // it has at least these in its spare
-        std::uint64_t drained = 0;  // of its spare, when `bytes` was computed
+        bool to_several = false;    // has used several UDP ports on its current spare
+        std::uint32_t bytes = 0;    // lower bound on its bytes queued in the spare
+        std::uint64_t drained = 0;  // Spare::drained when `bytes` was computed
         std::uint64_t empty_at_ms = 0;
         std::uint64_t progress_at_ms = 0;
         std::uint64_t kept_until_ms = 0;
     };
 
-    // The host's entry, or else the one that it may replace.
+    // Returns the host's entry, or else the entry to evict for it.
     [[nodiscard]] Host& place_of(const routing::IpAddress& ip) noexcept;
     void update(Host& host, std::uint64_t now_ms) noexcept;
     void move_to_emptiest(Host& host, std::uint64_t now_ms) noexcept;
@@ -63,7 +64,7 @@ class SpareSockets {
     [[nodiscard]] int send_for(Host& host, mmsghdr& message) noexcept;
 
     std::array<Spare, kCount> places_;
-    std::span<Spare> spares_;  // the open ones
+    std::span<Spare> spares_;  // the open sockets in places_
     std::array<Host, 1'024> hosts_;
     std::uint64_t all_measured_at_ms_ = 0;
 };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// TrainLayout: puts the frames for one peer into the datagrams of a train. All datagrams but the
-// last need one length, so shorter ones are padded. routing/wire-format.md has the rules.
+// TrainLayout: arranges the frames for one peer into the datagrams of a GSO batch (train). All
+// datagrams but the last must have the same length, so shorter ones are padded.
+// routing/wire-format.md has the rules.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +18,7 @@ class TrainLayout {
 
     TrainLayout() = default;
 
-    // Begins with one frame. Without GSO there is only one datagram.
+    // Starts with one frame of `bytes` bytes. Without GSO, there is only one datagram.
     TrainLayout(std::uint32_t bytes, Sharing sharing, bool has_gso) noexcept
         : sharing_(sharing),
           has_gso_(has_gso),
@@ -49,16 +50,16 @@ class TrainLayout {
 
     [[nodiscard]] std::uint32_t segment_bytes() const noexcept { return segment_; }
 
-    // With the padding.
+    // Total length of the datagrams, including padding.
     [[nodiscard]] std::uint32_t bytes() const noexcept {
         return (datagrams_ - 1) * segment_ + last_;
     }
 
   private:
     static constexpr std::uint32_t kFitsAnyPath = 548;
-    static constexpr std::uint32_t kBytesMax = 65'507;  // of any UDP payload
+    static constexpr std::uint32_t kBytesMax = 65'507;  // the largest UDP payload
     static constexpr std::uint32_t kDatagramsMax = 64;  // UDP_MAX_SEGMENTS before Linux 6.9
-    static constexpr std::uint32_t kOuterBytes = 42;    // that a frame saves by sharing
+    static constexpr std::uint32_t kOuterBytes = 42;  // header bytes that a frame saves by sharing
     static constexpr std::uint32_t kPaddingShare = 16;
     // The padding that one frame may add to a batch of jumbo datagrams.
     static constexpr std::uint32_t kJumboPaddingMax = 4'096;
@@ -77,10 +78,10 @@ class TrainLayout {
 
     Sharing sharing_ = Sharing::none;
     bool has_gso_ = false;
-    // A datagram is no longer than the longest frame, so sharing needs no MTU of its own.
+    // Size limit of a datagram: the longest frame, or kFitsAnyPath. So sharing needs no path MTU.
     std::uint32_t room_ = 0;
-    std::uint32_t segment_ = 0;      // the longest datagram
-    std::uint32_t before_last_ = 0;  // bytes of the frames in the other datagrams
+    std::uint32_t segment_ = 0;      // length of the longest datagram
+    std::uint32_t before_last_ = 0;  // frame bytes in all datagrams but the last
     std::uint32_t last_ = 0;
     std::uint32_t datagrams_ = 1;
     std::uint32_t frames_ = 1;

@@ -77,7 +77,7 @@ SocketName SocketName::of(const IpAddress& ip,
     return name;
 }
 
-// Both structures begin with the family and the port.
+// sockaddr_in and sockaddr_in6 both begin with the family and the port.
 IpAddress SocketName::ip() const noexcept {
     IpAddress address;
     if (six.sin6_family == AF_INET) {
@@ -121,8 +121,8 @@ IpAddress UdpSocket::spare_address(Family family) noexcept {
                : IpAddress{{0xff, 0x15, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x47, 0x47}, family};
 }
 
-// With this socket's address, spares would get some of its datagrams and ICMP errors, and lengthen
-// the kernel's search for each datagram.
+// Spares are bound to spare_address(). With this socket's address, they would get some of its
+// datagrams and ICMP errors, and slow the kernel's socket lookup for each datagram.
 std::unique_ptr<UdpSocket> UdpSocket::open_spare() const {
     constexpr int kLinuxBufferBytes = 212'992;
     const IpAddress group = spare_address(address_.family);
@@ -135,8 +135,9 @@ std::unique_ptr<UdpSocket> UdpSocket::open_spare() const {
     spare->set_options(true);
     spare->set(SOL_SOCKET, SO_SNDBUF, kLinuxBufferBytes);
     spare->set(SOL_SOCKET, SO_RCVBUF, 0);
-    spare->set(SOL_SOCKET, SO_REUSEADDR, 1);  // beside other spares, also of other routers
-    // A socket on all addresses must admit it. SO_REUSEPORT admits no other user meanwhile.
+    spare->set(SOL_SOCKET, SO_REUSEADDR, 1);  // coexists with all routers' spares
+    // A socket on the wildcard address must briefly allow the spare to bind. SO_REUSEPORT does so
+    // without admitting other users.
     set(SOL_SOCKET, SO_REUSEPORT, 1);
     const bool is_bound = ::bind(fd, reinterpret_cast<const sockaddr*>(&name), name.size()) == 0;
     set(SOL_SOCKET, SO_REUSEPORT, is_shared_ ? 1 : 0);
@@ -152,7 +153,7 @@ bool UdpSocket::set(int level, int option, int value) const noexcept {
     return setsockopt(fd_, level, option, &value, sizeof value) == 0;
 }
 
-// The port works without each of these, as it must in sandboxes that lack some.
+// Errors are ignored: the port works without each option, as it must in sandboxes that lack some.
 void UdpSocket::set_options(bool is_shared) noexcept {
     is_shared_ = is_shared;
     set(SOL_SOCKET, SO_RCVBUF, wanted_buffer_bytes());

@@ -16,7 +16,7 @@
 
 namespace posthaste::dataplane {
 
-// An address as the kernel takes and gives it.
+// An IPv4 or IPv6 socket address, in the kernel's format.
 union SocketName {
     sockaddr_in6 six;
     sockaddr_in four;
@@ -24,21 +24,22 @@ union SocketName {
     [[nodiscard]] static SocketName of(const routing::IpAddress& ip,
                                        std::uint16_t port,
                                        std::uint32_t interface = 0) noexcept;
-    [[nodiscard]] routing::IpAddress ip() const noexcept;  // none: of another family
+    [[nodiscard]] routing::IpAddress ip() const noexcept;  // is_none() for any other address family
     [[nodiscard]] std::uint16_t port() const noexcept;
     [[nodiscard]] socklen_t size() const noexcept;
 };
 
 class UdpSocket {
   public:
-    // Asked for in each direction. The kernel grants at most net.core.rmem_max and wmem_max.
+    // Requested size of each socket buffer. The kernel grants at most net.core.rmem_max and
+    // wmem_max.
     static constexpr int kBufferBytes = 4 << 20;
 
-    // `is_shared`: further sockets of this process will have the address, one for each queue.
+    // `is_shared`: this process binds several sockets to the address, one for each queue.
     [[nodiscard]] static tl::expected<std::unique_ptr<UdpSocket>, std::string> open(
         const routing::IpAddress& address, std::uint16_t port, bool is_shared);
 
-    // A socket that sends from the same UDP port, and receives nothing. Null: the system refuses.
+    // Opens a send-only socket with the same UDP port. Null: the system refused.
     [[nodiscard]] std::unique_ptr<UdpSocket> open_spare() const;
 
     // Spares are bound to this multicast group, which they do not join.
@@ -54,19 +55,22 @@ class UdpSocket {
 
     [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
 
-    // Whether the kernel knows UDP_SEGMENT. One that does not would send a train as one datagram.
+    // Whether the kernel supports UDP_SEGMENT. Without it, a GSO batch would leave as one datagram.
     [[nodiscard]] bool has_gso() const noexcept { return has_gso_; }
 
-    // Call it after each read. Returns whether the receive buffer stays half full.
+    // Call after each read; `is_empty`: the read emptied the socket. Returns whether the receive
+    // buffer stays half full, which indicates overload.
     [[nodiscard]] bool note_batch(std::span<const mmsghdr> batch, bool is_empty) noexcept;
 
     [[nodiscard]] std::uint32_t unsent_bytes() const noexcept;  // in the send buffer
 
-    // What the kernel has dropped since the receive buffer was full. A train counts once.
+    // Datagrams that the kernel dropped because the receive buffer was full. A GSO batch counts
+    // once.
     [[nodiscard]] std::uint32_t dropped() const noexcept;
 
-    // The kernel's own report of a datagram that is too long for its route lacks the destination's
-    // UDP port (ip_local_error()). So the sender leaves it here, with the MAC address of the frame.
+    // The peer's MAC address (low 48 bits) and UDP port for the last datagram that was too long for
+    // its route. Writers store them for the reader, since the kernel's own error lacks the UDP port
+    // (ip_local_error()).
     std::atomic<std::uint64_t> last_refused{0};
 
   private:
@@ -80,7 +84,7 @@ class UdpSocket {
     routing::IpAddress address_;
     std::uint16_t port_;
     bool has_gso_ = false;
-    std::uint64_t read_since_empty_ = 0;  // bytes of the receive buffer
+    std::uint64_t read_since_empty_ = 0;  // receive buffer bytes read since it was empty
     bool is_shared_ = false;
 };
 
