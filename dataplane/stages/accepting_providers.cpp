@@ -15,7 +15,7 @@ using routing::FibEntry;
 using routing::Provider;
 using routing::Strategy;
 
-// Keeps these choices apart from those of the set in the flow cache, and tenants from each other.
+// Salt for flow cache keys. Separates these selections from the set's own, and from other tenants'.
 constexpr std::uint64_t kOfTenant = 0x2545f4914f6cdd1d;
 
 bool takes_sender(routing::TenantSlot provider,
@@ -45,7 +45,7 @@ void search_providers(const AcceptingAsk& ask, const Visit& visit) noexcept {
 
 struct AcceptingCandidate {
     const FibEntry* route = nullptr;
-    std::uint32_t rank = 0;  // a higher one wins, whatever the draw
+    std::uint32_t rank = 0;  // a higher rank wins; `draw` breaks ties
     double draw = 0;
 
     [[nodiscard]] bool beats(const AcceptingCandidate& other) const noexcept {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The choice among the providers that accept a sender. Runs on the lcore.
+// Load balancing among the providers whose access rules accept the sender. Runs on the lcore.
 //
-// Provider sets know nothing of access rules. So these functions search a set, and are used only
+// Provider sets are unaware of access rules. So these functions search a set, and are used only
 // where its own choice is a provider that refuses the sender.
 #pragma once
 
@@ -13,7 +13,7 @@
 
 namespace posthaste::dataplane {
 
-// Of a larger set, a conversation sees so many providers in a row.
+// Most providers searched. In a larger set, the conversation id selects a run of this length.
 inline constexpr std::uint32_t kAcceptingSearchMax = 4'096;
 
 struct AcceptingAsk {
@@ -23,8 +23,8 @@ struct AcceptingAsk {
     bool relayed;
 };
 
-// A provider that refuses the sender, if all that are searched do, whatever their states. Else
-// null. The sender itself is left out.
+// If every searched provider refuses the sender, whatever its state, returns one of them; otherwise
+// null. The sender itself is skipped.
 [[nodiscard]] const routing::Provider* refusing_provider(
     const AcceptingAsk& ask, const routing::AccessTable& access) noexcept;
 

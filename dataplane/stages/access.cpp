@@ -29,7 +29,8 @@ bool comes_over_fabric(const Burst& burst, const ForwardingState& forwarding) no
     return forwarding.ports[burst.ingress].role == Role::fabric;
 }
 
-// Also true of a local agent that runs at another router while it drains here.
+// Whether the agent is at another router. Includes a local agent that is draining here while it
+// runs there.
 bool is_at_router(const FibEntry& agent) noexcept {
     return agent.kind == routing::RouteKind::remote || agent.router != routing::kNoRouter;
 }
@@ -56,7 +57,8 @@ void find_senders(Burst& burst, LaneMask lanes, const CapabilityTables& tables) 
     burst.judged |= lanes;
 }
 
-// The claim of an agent that has just registered may be slower than its first message.
+// Whether to hold a relayed message while other routers are asked about its unknown sender. The
+// claim of a newly registered agent may arrive after its first message.
 bool may_ask_for_sender(const Burst& burst,
                         unsigned lane,
                         const ForwardingState& forwarding,
@@ -90,8 +92,8 @@ bool lacks_right_to_call(const Burst& burst, unsigned lane, const AccessTable& a
            !ways.is_open(ways.namer().redirect(header.source, header.destination), burst.now_ms);
 }
 
-// Whether the frame goes on with a call that the rules no longer allow. A failure passes, since it
-// tells the caller. Only the provider's router knows all redirects, so only it decides.
+// Whether the frame continues a call that the rules no longer allow. A failure passes, since it
+// informs the caller. Only the provider's router knows all redirects, so only it decides.
 bool is_revoked(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
     const WireHeader& header = header_in(burst, lane);
     const bool is_part =
@@ -124,8 +126,9 @@ bool is_on_way_back(const Burst& burst, unsigned lane, const ForwardingState& fo
     return takes(ways.namer().from_agent(header.source, header.destination));
 }
 
-// Without claims, the caller's router does not learn that a provider has moved here. So no ping
-// comes that would open the way. That router still has its own way, and judges the answer by it.
+// Whether a reply is forwarded unchecked, for the caller's router to authorize. While that router
+// is silent on the management network, it does not learn that a provider has moved here, so no ping
+// arrives to grant a reply permission. It still has its own permission to check.
 bool is_left_to_callers_router(const Burst& burst,
                                unsigned lane,
                                const ForwardingState& forwarding) noexcept {
@@ -140,17 +143,19 @@ bool is_left_to_callers_router(const Burst& burst,
            !lacks_right_to_call(burst, lane, *forwarding.access);
 }
 
-// For a lane whose receiver's rule does not accept the sender.
+// Handles a lane whose receiver does not accept the sender: counts it, and drops it if the rule is
+// enforced.
 void disallow(Burst& burst, unsigned lane, Drop why, const ForwardingState& forwarding) noexcept {
     const AccessTable& access = *forwarding.access;
-    // The claim of the sender may still come, and name a tenant that the rule accepts.
+    // The sender's claim may still arrive with an accepted tenant, so use a retryable error.
     if (why == Drop::access && burst.src_route[lane] == nullptr && forwarding.asks_routers &&
         comes_over_fabric(burst, forwarding)) {
         why = Drop::no_way_back;
     }
     AccessNote& note = burst.access[lane];
     const AccessVerdict verdict = access.rules().judge(note.from, note.to);
-    // A policy runs some frames through the stages again. Those to agents were counted before it.
+    // A policy runs some frames through the stages again. Do not count those twice: frames to
+    // agents were counted before policy_in(), and frames to capabilities before policy_out().
     const bool is_again = burst.to_capability.has(lane) ? burst.revisit == Revisit::egress
                                                         : burst.revisit != Revisit::none;
     if (verdict == AccessVerdict::refused || !is_again) {
@@ -164,7 +169,8 @@ void disallow(Burst& burst, unsigned lane, Drop why, const ForwardingState& forw
     }
 }
 
-// It counts as a refusal of the caller. An extended provider then sends a failure instead.
+// Drops a reply to a caller that is no longer authorized, and counts it as a refusal of the caller.
+// An extended provider then sends a failure instead.
 void refuse_answer(Burst& burst, unsigned lane, const AccessTable& access) noexcept {
     AccessNote& note = burst.access[lane];
     note = {.from = note.to, .to = note.from, .outcome = AccessOutcome::refused};
@@ -187,14 +193,16 @@ void judge_for_agent(Burst& burst, unsigned lane, const ForwardingState& forward
                is_left_to_callers_router(burst, lane, forwarding)) {
         note.outcome = AccessOutcome::way_back;
     } else {
-        // After a move or a restart, the next frame of the caller opens the way again.
+        // A reply gets a retryable error: after a move or a restart, the caller's next frame grants
+        // the permission again.
         const bool may_open =
             routing::way_back::is_answer(header) && !routing::way_back::is_ping_of_caller(header);
         disallow(burst, lane, may_open ? Drop::no_way_back : Drop::access, forwarding);
     }
 }
 
-// The error makes a library send the message, and its conversation, to the capability again.
+// Drops messages that name an exclusive capability but go to an agent outside the owning tenant.
+// The error makes the client library redirect the message, and its conversation, to the capability.
 void refuse_foreign_providers(Burst& burst, const routing::NameOwners& owners) noexcept {
     for (const unsigned lane : burst.live - burst.to_capability) {
         const WireHeader& header = header_in(burst, lane);
@@ -232,7 +240,7 @@ AcceptingAsk accepting_ask(const Burst& burst,
         set, header_in(burst, lane), burst.access[lane].from, comes_over_fabric(burst, forwarding)};
 }
 
-// Whether a message to all may have a recipient that the first search has not seen.
+// Whether a pub/sub message may have a subscriber that refusing_provider() did not search.
 bool may_have_other_listener(const Burst& burst,
                              unsigned lane,
                              const CapabilityTables& tables) noexcept {
@@ -250,7 +258,8 @@ bool may_have_other_listener(const Burst& burst,
     });
 }
 
-// True: it has dropped the lane. The error is final only if no provider can have been overlooked.
+// Denies the lane if no provider accepts its sender, and returns true if so. The error is final
+// only if no provider can have been overlooked.
 bool refuse_if_unwanted(Burst& burst, unsigned lane, const CapabilityTables& tables) noexcept {
     const ForwardingState& forwarding = tables.forwarding;
     const routing::ProviderSet* const set = providers_for(header_in(burst, lane), tables);
@@ -285,7 +294,8 @@ void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tab
         if (other == nullptr && burst.revisit == Revisit::egress && set != nullptr &&
             refusing_provider(accepting_ask(burst, lane, *set, tables.forwarding), access) !=
                 nullptr) {
-            // It has passed here before, so it was redirected. A policy's copy has no mark.
+            // The frame has passed this check before, so it must have been redirected. A policy's
+            // copy lacks the redirect mark.
             note.outcome = AccessOutcome::redirected;
             return;
         }
@@ -306,7 +316,8 @@ void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tab
     }
 }
 
-// The redirect's target may not accept the sender, whose reports must reach it all the same.
+// Grants reply permissions for a redirected message. The redirect's target may not accept the
+// sender, but the sender's ACKs must still reach it.
 void open_way_to_target(const Burst& burst,
                         unsigned lane,
                         const ForwardingState& forwarding) noexcept {
@@ -330,7 +341,8 @@ void open_way_to_target(const Burst& burst,
     }
 }
 
-// A policy makes a message anycast, but leaves it out of Burst::anycast.
+// Marks the lanes that a policy redirected: their header is anycast, but they are not in
+// Burst::anycast.
 void mark_redirected(Burst& burst) noexcept {
     constexpr auto kAny = static_cast<std::uint8_t>(routing::Addressing::capability_any);
     const LaneMask waiting = burst.live | burst.punted;
@@ -445,7 +457,7 @@ void open_way_back(const Burst& burst,
     const FibEntry* const sender = burst.src_route[lane];
     const TenantIndex from = burst.access[lane].from;
     const bool is_far = comes_over_fabric(burst, forwarding);
-    // The next router chooses among its providers, whose tenants may be any.
+    // The next router selects among its providers, which may belong to any tenant.
     const bool may_be_any = burst.to_capability.has(lane) && is_at_router(recipient);
     const bool is_needed = may_be_any
                                ? access.rules().is_guarded(from)

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// access: enforces who may send to whom (tools/docs/security.md). Runs on the lcore. Without
-// rules a burst pays three branches.
+// access: enforces authorization between tenants (tools/docs/security.md). Runs on the lcore.
+// Without rules, it costs three branches per burst.
 //
-// Each router on a frame's way judges it by its own rules, and keeps its own ways back.
+// Each router on a frame's path applies its own rules, and keeps its own reply permissions (ways
+// back).
 #pragma once
 
 #include "dataplane/burst/burst.h"
@@ -12,24 +13,25 @@
 
 namespace posthaste::dataplane {
 
-// Judges messages to agents, also by the exclusive capabilities that they name. If the port has
-// ingress policies, it also refuses messages that no provider accepts, so that no policy sees them.
-// Runs before policy_in().
+// Checks messages addressed to agents, including any exclusive capability that they name. If the
+// port has ingress policies, it also refuses messages that no provider accepts, so that no policy
+// sees them. Runs before policy_in().
 void check_access(Burst& burst,
                   const CapabilityTables& tables,
                   routing::NegativeCache& negatives) noexcept;
 
-// Gives a message another provider if the chosen one refuses its sender, and opens the ways back.
-// Punts relayed messages whose sender's tenant is not known yet. Runs after capability().
+// Gives a message another provider if the chosen one refuses its sender, and grants reply
+// permissions. Punts relayed messages whose sender's tenant is not known yet. Runs after
+// capability().
 void guide_access(Burst& burst, const CapabilityTables& tables) noexcept;
 
-// Whether a local provider gets its copy of a multicast lane.
+// Whether the rules allow a local subscriber to get its copy of a pub/sub message. Counts denials.
 [[nodiscard]] bool may_get_copy(const Burst& burst,
                                 unsigned lane,
                                 const routing::FibEntry& recipient,
                                 const ForwardingState& forwarding) noexcept;
 
-// For a lane that goes to this agent or router: lets the answers come back.
+// Grants `recipient`, an agent or a router, a reply permission for the lane's message, if needed.
 void open_way_back(const Burst& burst,
                    unsigned lane,
                    const routing::FibEntry& recipient,

@@ -3,8 +3,8 @@
 // lcore.
 //
 // resolve() and capability() mark the lanes in Burst::unrouted. The ids go to the control thread
-// over a ring, which sends the question. The NegativeCache keeps the same id from being asked for
-// again within its TTL, however many frames are for it.
+// over a ring, and it sends the query. The NegativeCache keeps the same id from being queried again
+// within its TTL, however many frames are for it.
 #pragma once
 
 #include "dataplane/burst/burst.h"
@@ -14,7 +14,7 @@
 
 namespace posthaste::dataplane {
 
-// Lookups that found a stale route count as found.
+// Counts a NegativeCache hit, unless the lookup found a stale route and so counts as found.
 inline void count_negative_hit(const Burst& burst,
                                unsigned lane,
                                routing::LookupCounters& counters) noexcept {
@@ -23,7 +23,7 @@ inline void count_negative_hit(const Burst& burst,
     }
 }
 
-// Run it before the marked lanes are rewritten or answered. A full ring loses the question.
+// Run it before the marked lanes are rewritten or answered. A full ring loses the query.
 void ask_routers(const Burst& burst,
                  routing::NegativeCache& negatives,
                  SpscRing<routing::AgentId>& discovery_ring,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // BurstScans: scans the messages of a burst for the content policies of one direction, and keeps
-// the results in the burst. Whoever needs a result later finds it there: the policy stages, and the
-// copies of a pub/sub message. It lies on the lcore's stack.
+// the results in the burst. The policy stages and the copies of a pub/sub message reuse them. Lives
+// on the lcore's stack.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace posthaste::dataplane {
 
-// What the policies of a port do with a message, in rising order.
+// What a port's policies do with a message, in order of increasing severity.
 enum class ScanVerdict : std::uint8_t {
     clean,    // no rule matches
     counted,  // it passes unchanged, and its matches remain to be counted
@@ -30,8 +30,8 @@ class BurstScans {
           scanned_(burst.scanned[static_cast<std::size_t>(direction)]),
           results_(burst.scan[static_cast<std::size_t>(direction)]) {}
 
-    // `message` is that of the lane or a copy of it, with TLVs and payload in one piece. Scans it,
-    // unless an earlier scan has covered the policies of this port.
+    // Scans the lane's message, unless an earlier scan covered this port's policies. `message` is
+    // that message or a copy of it, with contiguous TLVs and payload.
     [[nodiscard]] ScanVerdict verdict(unsigned lane,
                                       std::uint16_t port,
                                       const routing::WireHeader& message) noexcept {
@@ -59,7 +59,7 @@ class BurstScans {
         return matched == 0 ? ScanVerdict::clean : ScanVerdict::counted;
     }
 
-    // For a lane whose verdict is `counted`, and that the stage will not see.
+    // Counts the matches of a lane whose verdict is `counted` and that the stage will not see.
     void count(unsigned lane, std::uint16_t port, const routing::WireHeader& message) noexcept {
         routing::count_matches(
             scanner_, set_.about_message(set_.at(direction_, port), message), results_[lane]);

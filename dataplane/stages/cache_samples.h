@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Samples of ids for a partial route table (routing/lookup/cache_admission.h), and their way from a
-// worker to the control thread.
+// Samples ids for a route cache that holds only some routes (routing/lookup/cache_admission.h), and
+// passes them from a worker to the control thread.
 //
-// In each period a worker reports the ids of its first frames, and the first ids that the table
-// lacked. So slow traffic is seen in full, and fast traffic costs the control thread no more. The
+// In each period, a worker reports the ids of its first frames, and the first ids that missed the
+// cache. So light traffic is seen in full, and heavy traffic costs the control thread no more. The
 // samples share the ring of route_use.h, and leave about half of it free.
 #pragma once
 
@@ -48,7 +48,7 @@ class CacheSampler {
     unsigned frames_left_ = 0;
 };
 
-// Control thread. Gives `admission` those of `uses` that a CacheSampler has reported.
+// Control thread: passes the CacheSampler reports among `uses` to `admission`.
 void pass_cache_samples(std::span<const RouteUse> uses,
                         routing::CacheAdmission& admission,
                         std::uint64_t now_ms);

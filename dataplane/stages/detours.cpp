@@ -62,7 +62,7 @@ void pass_detours(Burst& burst,
         return;
     }
     const LaneMask others = burst.live - burst.detours;
-    const LaneMask admitted = burst.live & burst.detours;  // by check_routers()
+    const LaneMask admitted = burst.live & burst.detours;  // not dropped by check_routers()
     burst.live = admitted;
     for (const unsigned lane : admitted) {
         if (const Drop why = aim_at_router(burst, lane, forwarding, routers, tx);
@@ -99,7 +99,7 @@ void return_by_detour(Burst& burst,
         return router.ip.family == view.family &&
                std::memcmp(to, router.ip.bytes.data(), router.ip.size()) == 0;
     };
-    // The frame may have come from any address of the router in between.
+    // The frame may have come from any address of the intermediate router.
     const auto is_by = [&](const SpreadPath& path) {
         return is_at(forwarding.adjacencies[path.adjacency]);
     };

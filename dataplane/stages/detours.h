@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The stages' part in detours (routing/frame/detour.h). The router at the start of a detour needs
-// no stage of its own: the adjacency of the far router leads to the one in between, and has the
-// label.
+// The pipeline stages for detours (routing/frame/detour.h).
+//
+// The router at the start of a detour needs no stage: its adjacency for the destination router
+// points to the intermediate router, and carries the label.
 #pragma once
 
 #include <span>
@@ -13,17 +14,17 @@
 
 namespace posthaste::dataplane {
 
-// At the router in between: sends marked frames on to the router that their label names. It looks
-// nothing up and applies no policy, so a message has the same fate as on the direct path. `tx` by
-// port.
+// At the intermediate router: forwards marked frames to the router that their label names. It does
+// no lookup and applies no policy, so the outcome is the same as on the direct path. `tx` is
+// indexed by port.
 void pass_detours(Burst& burst,
                   const ForwardingState& forwarding,
                   const routing::RouterMask& routers,
                   std::span<TxBacklog> tx) noexcept;
 
-// At the far router: marks an error that goes back to the router in between, if that is also this
-// router's way to the agent. The router in between then needs no route to the agent. The lane's
-// frame is the error, and its view that of the dropped frame.
+// At the destination router: marks an error that returns to the intermediate router, if this router
+// also reaches the agent through it. The intermediate router then needs no route to the agent. The
+// lane's frame is the error, but its view still describes the dropped frame.
 void return_by_detour(Burst& burst,
                       unsigned lane,
                       const ForwardingState& forwarding,

@@ -29,8 +29,9 @@ bool is_registered(const FibEntry* entry) noexcept {
     return entry != nullptr && entry->kind != RouteKind::capability && !entry->has_left();
 }
 
-// For a message that found no provider: whether another router has one. The router of a running
-// provider may be in use again by now, so only for the others does the mask decide.
+// For a message that found no provider: whether another router has one. A running provider always
+// counts, since its router may be back in service by now. Others count only if their router is out
+// of service.
 bool has_provider_elsewhere(const routing::WireHeader& header,
                             const CapabilityTables& tables) noexcept {
     const FibEntry* const entry = entry_in(tables.fib, routing::capability_key(header.destination));
@@ -56,7 +57,8 @@ bool is_unreachable(const Burst& burst, unsigned lane, const CapabilityTables* t
         case Drop::not_here:
             return true;
         case Drop::unknown_agent:
-            // A message to a capability: the router of the chosen provider has just gone out.
+            // For a capability, this means that the selected provider's router just went out of
+            // service.
             return burst.unchecked.has(lane) || burst.to_capability.has(lane) ||
                    (tables != nullptr && is_registered(entry_in(tables->fib, header.destination)));
         case Drop::no_provider:

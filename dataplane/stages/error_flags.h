@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The flags of an error frame that tell its receiver whether to try again. Runs on the lcore, only
-// for errors that the rate limit lets pass.
+// The flags of an error frame that tell its receiver whether to retry. Runs on the lcore, only for
+// errors that pass the error rate limit.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace posthaste::dataplane {
 
-// The flags unreachable, unsettled and final of a dropped lane that will be answered. 0 unless the
+// Returns the unreachable, unsettled and final flags for the error to a dropped lane; 0 unless the
 // frame is extended. `tables` may be null if no destination of the burst was looked up.
 [[nodiscard]] std::uint16_t error_flags(const Burst& burst,
                                         unsigned lane,

@@ -53,7 +53,7 @@ std::string_view limit_text(std::uint32_t bytes, std::array<char, kLimitTextMax>
 
 ErrorText::ErrorText(const Burst& burst, unsigned lane) noexcept {
     const routing::FrameView& view = burst.view[lane];
-    // TLV 5 holds the error code and a text. The answer may not be larger than the frame was.
+    // TLV 5 holds the error code and a text. The error must not be larger than the dropped frame.
     constexpr std::size_t kBefore = routing::kTlvHeadBytes + 1;
     const std::size_t room = std::min<std::size_t>(
         view.header_bytes + std::size_t{view.payload_bytes} - routing::kHeaderBytesMin,

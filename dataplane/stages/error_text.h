@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// ErrorText: a short text for the sender of a dropped frame that says how to correct it. It is the
-// payload of the error frame. At most 128 bytes.
+// ErrorText: the payload of an error frame, a short text that tells the sender how to correct the
+// dropped frame. At most 128 bytes.
 #pragma once
 
 #include <array>
@@ -17,12 +17,12 @@ class ErrorText {
     // than the frame was.
     ErrorText(const Burst& burst, unsigned lane) noexcept;
 
-    // The text, and for too-large the limit as a number. Nothing if the error code is enough.
+    // TLVs with the text and, for too-large, the size limit. Empty if the error code is enough.
     [[nodiscard]] std::span<const std::uint8_t> tlvs() const noexcept {
         return std::span(bytes_).first(size_);
     }
 
-    // Whether the id is registered by another sender.
+    // Whether the error says that the source id is registered by another sender.
     [[nodiscard]] bool says_taken() const noexcept { return says_taken_; }
 
   private:

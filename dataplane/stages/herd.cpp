@@ -38,14 +38,16 @@ bool asks_for_cookie(const Burst& burst, unsigned lane) noexcept {
     return has_key;
 }
 
-// The heartbeat comes from the agent's own addresses, where its ack would go as well.
+// Whether a heartbeat was dropped because its session key has ended (SessionKey::kLost). The
+// heartbeat came from the agent's own addresses, where its ack would have gone as well.
 bool has_ended_key(const Burst& burst, unsigned lane, const routing::SessionKeys& keys) noexcept {
     return burst.reason[lane] == routing::Drop::bad_tag && burst.heartbeats.has(lane) &&
            keys.get(burst.src_route[lane]->agent_slot).rules_version == routing::SessionKey::kLost;
 }
 
-// A slow router's schedule has fewer times than a large herd needs. The others return at random in
-// its second half, because a client without an answer would retry four times per second.
+// Returns the wait in ms before a retry; nullopt: send no response. A slow router's schedule has
+// fewer slots than a large herd needs. The other agents get a random time in its second half,
+// because a client without a response would retry four times per second.
 std::optional<std::uint32_t> take_retry_time(const Burst& burst,
                                              unsigned lane,
                                              const ForwardingState& forwarding,

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The stages for a herd: more agents must register at once than the control thread can serve.
+// Admission control for a thundering herd, when more agents register at once than the control
+// thread can serve.
 //
-// Their answers do not count against the port's error rate. That is far too low for a herd, and a
-// client without an answer repeats its request every few hundred milliseconds.
+// These responses do not count against the port's error rate. That limit is far too low for a herd,
+// and a client without a response retries every few hundred milliseconds.
 #pragma once
 
 #include "dataplane/burst/burst.h"
@@ -15,20 +16,22 @@
 
 namespace posthaste::dataplane {
 
-// The herd of one port. All workers share it.
+// The retry schedule of one port. All workers share it.
 struct Herd {
     routing::RetrySchedule schedule;
-    routing::RetrySchedule overflow;  // limits the answers once `schedule` is full
-    // For the control thread: when the last who was turned away may come back, modulo 2^32.
+    routing::RetrySchedule overflow;  // limits the responses once `schedule` is full
+    // When the last rejected agent may retry, in ms modulo 2^32. Workers write it, and the control
+    // thread reads it.
     routing::Counter back_at_ms;
 };
 
-// Runs before punt(). While half of the ring is in use, a register that only asks for a cookie is
-// dropped as punt_full. The other half is for those that have one, so that begun work is finished.
+// Runs before punt(). Once the ring is half full and the port has used its part of the reserve,
+// drops registrations that only ask for a cookie, as punt_full. The other half is for those that
+// have a cookie, so that handshakes in progress can finish.
 void turn_away_newcomers(Burst& burst, const PuntRing& registrations) noexcept;
 
-// Runs before answer(), and sets `answered`. A register or deregister that found no room is told
-// when to come back. A heartbeat whose session key has ended is told to register again.
+// Runs before answer(), and sets `answered`. A register or deregister frame that found the ring
+// full is told when to retry. A heartbeat whose session key has ended is told to register again.
 void answer_herd(Burst& burst,
                  const ForwardingState& forwarding,
                  const routing::SessionKeys& keys,

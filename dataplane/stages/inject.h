@@ -12,14 +12,14 @@
 
 namespace posthaste::dataplane {
 
-// Puts a frame of the kind `transmit` into the backlog of its port. False: that was full, and the
-// frame is freed.
+// Queues a `transmit` frame in its port's backlog. False: the backlog was full, and the frame was
+// freed.
 bool transmit_injected(const Injected& item,
                        std::span<TxBacklog> tx,
                        WorkerCounters& counters) noexcept;
 
-// Makes a burst of those frames among `left` that came by the same port as the first one, in their
-// order. They leave `left`, which must not be empty.
+// Builds a burst, in order, from the `items` in `left` that have the same ingress port as the
+// first, and removes them from `left`, which must not be empty.
 void take_resubmitted(Burst& burst,
                       std::span<const Injected> items,
                       LaneMask& left,

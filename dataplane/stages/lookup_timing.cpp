@@ -12,7 +12,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Without the fences the CPU would read the counter while the lookup still waits for memory.
+// Reads the TSC between fences, or the CPU would read it while the lookup still waits for memory.
 std::uint64_t ordered_tsc() noexcept {
     _mm_lfence();
     const std::uint64_t tsc = rte_rdtsc();
@@ -53,7 +53,7 @@ void time_steps(const routing::AgentId& id,
         needed_ns += is_needed ? ns : 0;
         start = ordered_tsc();
     };
-    const std::uint64_t hash = index.key_hash().hash(id);  // counts for the first step
+    const std::uint64_t hash = index.key_hash().hash(id);  // timed as part of the first step
     std::uint32_t number = index.lookup_cached(id, hash);
     if (index.table() != nullptr) {
         end_step(LookupStep::route_cache, true);

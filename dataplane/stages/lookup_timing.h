@@ -12,9 +12,9 @@
 
 namespace posthaste::dataplane {
 
-// Looks up the destination of the burst's first frame. False: that is no message. Call it before
-// the the pipeline brings the id's table line into the CPU cache. Now and then it also times the
-// steps that the id does not need, so that each step has times.
+// Times the lookup of the destination of the burst's first frame. False: that frame is not a
+// message. Call it before the pipeline brings the id's table line into the CPU cache. One call in
+// 16 also times the steps that the id does not need, so that every step has samples.
 [[nodiscard]] bool time_lookup(const Burst& burst,
                                const PortView& port,
                                const routing::Fib& fib,

@@ -11,7 +11,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// The router that the frame's proof must name; 0: it needs no proof.
+// Returns the id of the router that the frame's proof must name; 0: the frame needs no proof.
 std::uint64_t router_to_prove(const routing::WireHeader& header,
                               std::span<const std::uint8_t> payload,
                               const ForwardingState& forwarding) noexcept {
@@ -29,7 +29,8 @@ std::uint64_t router_to_prove(const routing::WireHeader& header,
                : 0;
 }
 
-// False: the frame must be dropped.
+// Checks the frame's proof or source address, and answers a proven path test. False: the frame must
+// be dropped.
 bool admit_router(Burst& burst,
                   unsigned lane,
                   const ForwardingState& forwarding,
@@ -52,7 +53,7 @@ bool admit_router(Burst& burst,
     }
     const auto key = forwarding.path_proofs->verify(payload, subject, hash);
     if (!key) {
-        burst.path_tests.clear(lane);  // it is no sign that a cluster misses this router
+        burst.path_tests.clear(lane);  // must not count as a test from a real router
         return false;
     }
     sources.add(source);

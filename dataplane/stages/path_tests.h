@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// check_routers: on a fabric port, verifies the proofs of path tests and replies, and drops the
-// frames of other senders than routers. It answers the tests that have a proof.
+// The stages for path tests. They run on the lcore without the control thread, so a test shows
+// whether workers receive and send.
 //
-// answer_path_tests: answers the frames with which other routers test the path to this one. Runs on
-// the lcore, so a test finds out whether workers receive and send. The control thread has no part
-// in it.
-//
-// note_path_replies: notes the replies to this router's own tests, before they are punted.
+// check_routers: on a fabric port, verifies the proofs in path tests and replies, answers the tests
+// that have one, and drops frames that do not come from a router.
+// answer_path_tests: answers the remaining path tests from other routers.
+// note_path_replies: records the replies to this router's own tests, before they are punted.
 #pragma once
 
 #include <span>
@@ -18,7 +17,7 @@
 
 namespace posthaste::dataplane {
 
-// `tx` by port.
+// `tx` is indexed by port.
 void check_routers(Burst& burst,
                    const ForwardingState& forwarding,
                    routing::TagHash& hash,

@@ -15,7 +15,7 @@ void set_priority_level(std::uint8_t* message, std::uint8_t level) noexcept {
     *priority = static_cast<std::uint8_t>(level << 4 | (*priority & 0x0f));
     std::uint8_t* const field = message - routing::outer::kUdpBytes + routing::outer::kUdpChecksum;
     if (const std::uint64_t checksum = load<std::uint16_t>(field); checksum != 0) {
-        // RFC 1624, equation 3.
+        // Incremental checksum update: RFC 1624, equation 3.
         const std::uint64_t sum =
             (checksum ^ 0xffff) + (before ^ 0xffff) + load<std::uint16_t>(priority);
         routing::outer::store(field, routing::outer::udp_checksum_of(sum));

@@ -10,14 +10,14 @@
 
 namespace posthaste::dataplane {
 
-// The caps of this router's own agents. Other senders were capped by their routers.
+// The priority caps of this router's own agents. Other senders were capped by their routers.
 struct SenderCaps {
     struct Exceeded {
         LaneMask lanes;
-        std::array<std::uint8_t, kBurstMax> cap{};  // by lane
+        std::array<std::uint8_t, kBurstMax> cap{};  // valid for `lanes`
     };
 
-    // The lanes whose priority is above the cap. It trusts the source id.
+    // Returns the lanes whose priority is above their sender's cap. Trusts the source id.
     [[nodiscard]] Exceeded exceeded_by(
         LaneMask lanes,
         const std::array<const routing::WireHeader*, kBurstMax>& headers) const noexcept;
@@ -31,16 +31,16 @@ struct SenderCaps {
     return forwarding.priority_caps.any() && forwarding.ports[ingress].role == Role::edge;
 }
 
-// The message follows its UDP header, whose checksum is updated. An authentication tag covers the
-// priority, so it cannot be verified afterwards.
+// Sets the priority, and updates the checksum in the UDP header that precedes `message`. An
+// authentication tag covers the priority, so the tag cannot be verified afterwards.
 void set_priority_level(std::uint8_t* message, std::uint8_t level) noexcept;
 
-// The same for the messages that are above their cap.
+// Calls set_priority_level() for the messages that are above their cap.
 void lower_priorities(LaneMask lanes,
                       const std::array<std::uint8_t*, kBurstMax>& messages,
                       const SenderCaps& senders) noexcept;
 
-// The stage. It follows check_tags().
+// The pipeline stage. Runs after check_tags().
 void cap_priorities(Burst& burst, const SenderCaps& senders) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PuntRing: an SpscRing of punted frames, which the ports share.
+// PuntRing: an SpscRing of punted frames from one worker to the control thread, shared fairly by
+// the ports.
 //
-// An eighth of the ring is a reserve, in which all ports have equal parts. So a port that sends
-// more than the control thread can serve does not keep out the frames of another port. Likewise
-// an agent with many frames in the ring leaves the last sixteenth to other agents.
+// An eighth of the ring is a reserve, divided equally among the ports. So a port that sends more
+// than the control thread can serve does not keep out the frames of another port. Likewise, an
+// agent with many frames in the ring leaves the last sixteenth to other agents.
 #pragma once
 
 #include <algorithm>
@@ -41,7 +42,7 @@ class PuntRing {
           reserve_(ports > 1 ? ring_.capacity() / kReservePart : 0),
           part_(std::max<std::uint64_t>(reserve_ / std::max<std::size_t>(ports, 1), 1)) {}
 
-    // Producer only. False: full, or the free places are for other ports.
+    // Producer only. False: the ring is full, or its free slots are reserved for other ports.
     [[nodiscard]] bool push(const Punted& item) noexcept {
         const std::size_t port = item.ingress;
         const unsigned free = ring_.capacity() - ring_.size();
@@ -58,14 +59,15 @@ class PuntRing {
         return true;
     }
 
-    // Producer only. `places`: how much of the ring its kind of frame may fill.
+    // Producer only. Whether the sender is over its quota in a nearly full ring. `places`: the
+    // number of slots that this kind of frame may fill.
     [[nodiscard]] bool has_used_its_share(std::uint8_t sender, unsigned places) const noexcept {
         return size() + capacity() / 16 >= std::min(places, capacity() - reserve_) &&
                pushed_by_[sender] - popped_by_[sender].read() >=
                    std::max(kBurstMax, capacity() / 16);
     }
 
-    // Producer only: of the reserve.
+    // Producer only. Whether the port has at least its part of the reserve queued.
     [[nodiscard]] bool has_used_its_part(std::size_t port) const noexcept {
         return port < pushed_.size() && pushed_[port].read() - popped_[port].read() >= part_;
     }
@@ -88,15 +90,15 @@ class PuntRing {
 
   private:
     static constexpr unsigned kReservePart = 8;
-    static constexpr std::size_t kPortsMax = 32;  // further ones have no part of the reserve
+    static constexpr std::size_t kPortsMax = 32;  // further ports have no part of the reserve
 
     SpscRing<Punted> ring_;
     unsigned reserve_;
-    std::uint64_t part_;  // of the reserve, for each port
-    // By port. The first belongs to the producer, the second to the consumer.
+    std::uint64_t part_;  // reserved slots per port
+    // Frames per port. The producer writes pushed_, and the consumer popped_.
     std::array<routing::Counter, kPortsMax> pushed_{};
     std::array<routing::Counter, kPortsMax> popped_{};
-    // The same by Punted::sender.
+    // Frames per Punted::sender. The producer writes pushed_by_, and the consumer popped_by_.
     std::array<std::uint64_t, 256> pushed_by_{};
     std::array<routing::Counter, 256> popped_by_{};
 };

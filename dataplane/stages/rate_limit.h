@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The stages of the rate limits (routing/limits). Without limits, each costs a burst one branch.
+// The stages for rate limits (routing/limits). Without limits, each costs one branch per burst.
 #pragma once
 
 #include <span>
@@ -15,24 +15,24 @@ namespace posthaste::dataplane {
 // over a limit.
 void limit_rates(Burst& burst, const ForwardingState& forwarding, const routing::Fib& fib) noexcept;
 
-// A frame to all counts once for each 64 recipients, so that a limit also bounds its copies.
+// Charges a pub/sub frame once per 64 recipients, so that a limit also bounds its copies.
 void charge_copies(const Burst& burst,
                    unsigned lane,
                    std::size_t recipients,
                    const ForwardingState& forwarding,
                    const routing::Fib& fib) noexcept;
 
-// For a lane that is dropped as rate_limited. These errors have a budget for each agent, so that a
-// flood does not use up the errors of the port.
+// Sends the error for a lane that was dropped as rate_limited. These errors have a budget per
+// agent, so that a flood does not use up the port's error rate.
 void answer_over_limit(Burst& burst,
                        unsigned lane,
                        const ForwardingState& forwarding,
                        TxBacklog& tx) noexcept;
 
-// After `resolve`: lets the receivers of the live lanes report them.
+// Gives the rate-limited receivers of the live lanes credit to send ACKs. Runs after `resolve`.
 void allow_reports(const Burst& burst, const ForwardingState& forwarding) noexcept;
 
-// The same for the recipients of the copies of one lane.
+// Gives ACK credit to the rate-limited recipients of one lane's copies.
 void allow_reports(const Burst& burst,
                    unsigned lane,
                    std::span<const routing::FibEntry* const> recipients,

@@ -31,7 +31,8 @@ bool has_router(const ProviderSet* set, std::uint16_t router) noexcept {
     return set != nullptr && std::ranges::binary_search(set->routers(), router);
 }
 
-// The recipient that a returned frame is marked for. Null if the set has it no longer.
+// Returns the route to the recipient that a resubmitted copy is marked for; null if that is no
+// longer a usable member of the set.
 const FibEntry* route_of_mark(std::uint32_t mark,
                               const ProviderSet* set,
                               const CapabilityTables& tables,
@@ -96,7 +97,8 @@ bool Recipients::add_local(const Burst& burst,
     return has_read_all;
 }
 
-// Keeps the first candidates of each tenant, so that the same listeners get all frames.
+// Reduces the candidates to `places` by max-min fairness. Keeps the first ones of each tenant, so
+// that the same subscribers get all frames.
 void Recipients::share_out(unsigned places) noexcept {
     const auto taken_with = [this](unsigned each) {
         unsigned sum = 0;

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Recipients: finds the agents and routers that get a multicast frame. Owned by one lcore;
-// allocates in the constructor only.
+// Recipients: finds the agents and routers that get a pub/sub (multicast) frame. Owned by one
+// lcore; allocates in the constructor only.
 //
-// They are the running local listeners except the sender, and each router that has running
-// listeners. A frame from another router goes to local listeners only. If there are more of those
-// than ForwardingState::fan_out_max, their tenants share that number by max-min fairness.
-// Silent listeners count too, since nobody can take their copies; they get the places that are
-// left.
+// They are the running local subscribers (listeners) except the sender, and each router that has
+// running subscribers. A frame from another router goes to local subscribers only. If those exceed
+// ForwardingState::fan_out_max, their tenants share that number by max-min fairness. Silent
+// subscribers get any remaining slots, since no other agent can take their copies.
 #pragma once
 
 #include <array>
@@ -24,7 +23,7 @@ class Recipients {
   public:
     struct Found {
         std::span<const routing::FibEntry* const> routes;  // valid until the next find()
-        bool is_partial = false;                           // a limit has left listeners out
+        bool is_partial = false;                           // a limit has excluded subscribers
     };
 
     [[nodiscard]] Found find(const Burst& burst,
@@ -32,14 +31,14 @@ class Recipients {
                              const CapabilityTables& tables) noexcept;
 
   private:
-    static constexpr unsigned kRowsMax = 65'536;        // that are read of one set
-    static constexpr unsigned kCandidatesMax = 16'384;  // local ones, before they are shared out
-    static constexpr unsigned kShares = 1'024;          // further tenants double up
+    static constexpr unsigned kRowsMax = 65'536;        // providers read from one set
+    static constexpr unsigned kCandidatesMax = 16'384;  // local subscribers before share_out()
+    static constexpr unsigned kShares = 1'024;          // tenant buckets; further tenants share
 
     using Routes =
         std::array<const routing::FibEntry*, kCandidatesMax + routing::RouterMask::kRoutersMax>;
 
-    // False: some are left out.
+    // Adds the running local subscribers. False: a limit has excluded some.
     [[nodiscard]] bool add_local(const Burst& burst,
                                  unsigned lane,
                                  const routing::Listeners& listeners,
@@ -53,7 +52,7 @@ class Recipients {
 
     std::unique_ptr<Routes> routes_ = std::make_unique_for_overwrite<Routes>();
     unsigned count_ = 0;
-    std::array<std::uint16_t, kShares> of_tenant_{};  // candidates, if there may be too many
+    std::array<std::uint16_t, kShares> of_tenant_{};  // candidates per tenant, if over the limit
 };
 
 }  // namespace posthaste::dataplane

@@ -41,7 +41,7 @@ void check_tags(Burst& burst,
                 const routing::SessionKeys& keys,
                 routing::TagHash& hash) noexcept {
     const PortView& port = forwarding.ports[burst.ingress];
-    // A resubmitted frame was checked when it came, and has a shorter lifetime now.
+    // A resubmitted frame was verified on arrival, and its lifetime field has changed since.
     const bool all = port.wants_tags() && burst.origin == Origin::received;
     const LaneMask lanes = (all ? burst.live : burst.live & burst.heartbeats) - burst.verified;
     for (const unsigned lane : lanes) {

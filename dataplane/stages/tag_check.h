@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// check_tags: drops heartbeats and messages that lack the tag of their sender's session key.
+// check_tags: drops heartbeats and messages that lack a valid authentication tag.
 #pragma once
 
 #include "dataplane/burst/burst.h"
@@ -12,8 +12,9 @@ namespace posthaste::dataplane {
 
 enum class TagDemand : std::uint8_t { none, verify, refused };
 
-// What becomes of a heartbeat, or of a message from a port that wants tags. `key` is that of the
-// sender. The header's TLVs must lie behind it.
+// Decides whether a tag is unnecessary, must be verified, or is missing or unusable. For a
+// heartbeat, or a message from a port that requires tags. `key` is the sender's. The TLVs must
+// follow `header` in memory.
 [[nodiscard]] inline TagDemand tag_demand(const routing::WireHeader& header,
                                           const routing::SessionKey& key,
                                           bool port_wants_keys) noexcept {
@@ -32,7 +33,8 @@ enum class TagDemand : std::uint8_t { none, verify, refused };
     return usable && has_tag ? TagDemand::verify : TagDemand::refused;
 }
 
-// For a heartbeat, whose header is at `message`. Its agent gets no messages at the new port yet.
+// Whether the heartbeat at `message` comes from a different UDP port than its agent registered. The
+// agent gets no messages at the new port yet.
 [[nodiscard]] inline bool has_new_udp_port(const std::uint8_t* message,
                                            const routing::SessionKey& key) noexcept {
     namespace outer = routing::outer;
@@ -42,9 +44,9 @@ enum class TagDemand : std::uint8_t { none, verify, refused };
 }
 
 // Heartbeats need a tag if the agent has a key or the port demands one. Messages need it on ports
-// with SourceCheck::tag. Call it after source_check(), which leaves only senders that are here.
-// A heartbeat from a new UDP port is refused if its tag is valid, so that the agent registers from
-// there. Otherwise it may be of another process, and is punted.
+// with SourceCheck::tag. Call it after source_check(), which leaves only local senders. A heartbeat
+// from a new UDP port is refused if its tag is valid, so that the agent registers from there.
+// Otherwise it may come from another process, and is punted.
 void check_tags(Burst& burst,
                 const ForwardingState& forwarding,
                 const routing::SessionKeys& keys,

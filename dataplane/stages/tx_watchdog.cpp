@@ -10,7 +10,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// The rest of a longer interval between ticks is a pause of this worker, not of the queue.
+// Most time that one tick counts. Any excess is a pause of this worker, not of the queue.
 constexpr std::uint32_t kTickMsMax = 50;
 
 // Offers frames one by one, and returns how many it dropped. After two refusals in a row it offers
@@ -37,7 +37,7 @@ std::uint32_t send_past_refused(TxBacklog& backlog,
             ++skipped;
             continue;
         }
-        // The skipped frames may be good, or a full ring may just have gained room.
+        // Retry the skipped frames: they may be valid, and the ring may just have gained room.
         for (std::uint32_t i = 0; i < skipped; ++i) {
             if (!offer(backlog.at(i))) {
                 rte_pktmbuf_free(backlog.at(i));

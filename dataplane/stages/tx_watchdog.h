@@ -26,10 +26,10 @@ class alignas(64) TxWatchdog {
               std::uint32_t now_ms) noexcept;
 
   private:
-    std::uint64_t transmitted_ = 0;  // at the last tick
+    std::uint64_t transmitted_ = 0;  // the port's counter at the last tick
     std::uint32_t ticked_ms_ = 0;
     std::uint32_t blocked_ms_ = 0;
-    // After a refused frame, more are likely. For this long, each tick looks for them.
+    // Time left in which every tick probes for refused frames. After one, more are likely.
     std::uint32_t eager_ms_ = 0;
 };
 
