@@ -83,7 +83,8 @@ void BurstTracer::after(Stage stage) noexcept {
     }
 }
 
-// Reads no mbuf: it may be free by now, or belong to the control thread.
+// Fills in the verdict. The mbuf may be free by now or belong to the control thread, so it is read
+// only if it holds an error frame that is still in the backlog.
 void BurstTracer::complete(FrameRecord& record, unsigned lane) const noexcept {
     record.cycles = age_of(record);
     for (unsigned stage = 0; stage < kStageCount; ++stage) {
@@ -105,7 +106,7 @@ void BurstTracer::complete(FrameRecord& record, unsigned lane) const noexcept {
     }
     record.error_sent = burst_.answered.has(lane);
     if (record.error_sent) {
-        // The answer has replaced the frame, and has no IP options.
+        // The error frame has replaced the original, and has no IP options.
         const routing::FrameView& view = burst_.view[lane];
         const auto& answer = *rte_pktmbuf_mtod_offset(
             burst_.frame[lane], const routing::WireHeader*, view.l3 + ip_udp_bytes(view.family));

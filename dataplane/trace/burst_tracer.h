@@ -28,7 +28,7 @@ class BurstTracer final : public StageObserver {
     void finish() noexcept;
 
   private:
-    // The records of one recording.
+    // The records that this burst has added to one recording, by lane.
     struct Taken {
         LaneMask lanes;
         std::array<FrameRecord*, kBurstMax> record;
@@ -41,9 +41,9 @@ class BurstTracer final : public StageObserver {
     const ForwardingState& forwarding_;
     const unsigned worker_;
     LaneMask followed_;  // lanes that are recorded, or will be if they are dropped
-    LaneMask dropped_;   // after the last stage
+    LaneMask dropped_;   // Burst::dropped as of the previous stage
     LaneMask undecided_;
-    std::array<LaneMask, kStageCount> entered_;  // by stage
+    std::array<LaneMask, kStageCount> entered_;  // the lanes that entered each stage
     std::array<const routing::FibEntry*, kBurstMax> looked_up_;
     std::array<Taken, kRecordingsMax> taken_;
 };
@@ -53,7 +53,7 @@ void record_copies(const Burst& copies,
                    const ForwardingState& forwarding,
                    unsigned worker) noexcept;
 
-// Records and commits a frame that is in no burst.
+// Records and commits a frame that is not part of a burst.
 void record_frame(const ForwardingState& forwarding,
                   unsigned writer,
                   const FrameSegments& frame,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// FrameFilter: which frames a trace or a capture takes. It reads frames that nobody has checked.
+// FrameFilter: selects the frames for a trace or a capture. It must cope with unvalidated frames.
 #pragma once
 
 #include <array>
@@ -14,12 +14,12 @@
 
 namespace posthaste::dataplane {
 
-// The bytes of a frame from its Posthaste header on, 64 at least. Empty: it has no such header.
-// Checks no address and no checksum, so that frames with such faults are found by their agent.
+// Returns the frame from its Posthaste header on, at least 64 bytes; empty if it has no such
+// header. Checks no address or checksum, so that a filter by agent also finds faulty frames.
 [[nodiscard]] std::span<const std::uint8_t> find_message(
     std::span<const std::uint8_t> frame) noexcept;
 
-// The header's TLVs of a message that find_message() has found, as far as the frame has them.
+// Returns the TLVs in the header of a message from find_message(), cut off at the frame's end.
 [[nodiscard]] std::span<const std::uint8_t> header_tlvs(
     std::span<const std::uint8_t> message) noexcept;
 
@@ -27,11 +27,11 @@ namespace posthaste::dataplane {
 struct FrameFilter {
     std::optional<routing::AgentId> agent{};       // source or destination
     std::optional<routing::AgentId> capability{};  // destination
-    // The name of `capability`, with zeros behind it. Frames to a provider's id have it in a TLV.
+    // The name of `capability`, zero-terminated. Frames to a provider's id carry it in a TLV.
     std::array<char, routing::kCapabilityNameMax + 1> capability_name{};
     std::optional<std::uint16_t> port{};
     std::optional<routing::Drop> drop{};  // only dropped frames; Drop::none: for any reason
-    // With Drop::none: only the reasons for which the sender gets this error.
+    // If `drop` is Drop::none: only the drop reasons that produce this error code.
     routing::ErrorCode error = routing::ErrorCode::none;
     bool flagged = false;    // only frames with the trace flag
     bool path_tests = true;  // false: no path tests and path replies
@@ -43,7 +43,7 @@ struct FrameFilter {
         return !port || *port == index;
     }
 
-    // Drop::none: the frame was not dropped.
+    // `reason` is Drop::none for a frame that was not dropped.
     [[nodiscard]] bool matches_reason(routing::Drop reason) const noexcept {
         if (!drop || reason == routing::Drop::none) {
             return !drop;

@@ -27,29 +27,29 @@ struct RecordedRoute {
 
 struct FrameRecord {
     std::uint64_t tsc = 0;
-    std::uint64_t cycles = 0;  // that its burst took
-    std::uint32_t length = 0;  // of the whole frame
+    std::uint64_t cycles = 0;  // TSC cycles from recording to the end of its burst
+    std::uint32_t length = 0;  // bytes in the whole frame, even if fewer were copied
     std::uint16_t port = 0;
-    std::uint16_t egress = 0;  // if forwarded or answered
+    std::uint16_t egress = 0;  // egress port, if forwarded or answered
     Origin origin = Origin::received;
     FrameVerdict verdict = FrameVerdict::dropped;
     routing::Drop reason = routing::Drop::none;
     PuntClass punt_class = PuntClass::count;
     std::uint32_t stages = 0;         // one bit for each Stage that the frame has entered
-    Stage last_stage = Stage::count;  // it gave the verdict; count: the verdict is from elsewhere
+    Stage last_stage = Stage::count;  // the stage that gave the verdict; count: none did
     bool error_sent = false;
     bool error_suppressed = false;
     bool to_capability = false;
     bool multicast = false;
     bool from_flow_cache = false;
-    bool report_sent = false;                             // in place of the error
-    routing::ErrorCode error = routing::ErrorCode::none;  // that was sent, if not the reason's own
+    bool report_sent = false;                             // a BasicReport replaced the error
+    routing::ErrorCode error = routing::ErrorCode::none;  // the code sent; none: the reason's own
     AccessNote access{};
-    const void* policies = nullptr;  // the PolicySet that has `policy_rule`; only to be compared
+    const void* policies = nullptr;  // the PolicySet of `policy_rule`; never dereferenced
     std::uint16_t policy_rule = 0;
     std::optional<routing::RateVerdict> rate{};  // on a port with rate limits
-    RecordedRoute looked_up{};                   // after `lookup`
-    RecordedRoute route{};                       // at the end
+    RecordedRoute looked_up{};                   // destination route after `lookup`
+    RecordedRoute route{};                       // final destination route
 
     [[nodiscard]] bool has_entered(Stage stage) const noexcept {
         return (stages >> static_cast<unsigned>(stage) & 1) != 0;

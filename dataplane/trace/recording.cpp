@@ -26,7 +26,7 @@ FrameRecord* Recording::add(unsigned writer,
         return nullptr;
     }
     if (left_.fetch_sub(1, std::memory_order_relaxed) <= 0) {
-        return nullptr;  // another writer took the last one
+        return nullptr;  // another writer reached `count` first
     }
     const std::size_t slot = ring.added++ % options_.slots;
     FrameRecord& added = ring.records[slot] = record;

@@ -18,15 +18,15 @@
 
 namespace posthaste::dataplane {
 
-inline constexpr unsigned kRecordingsMax = 8;  // in one ForwardingState
+inline constexpr unsigned kRecordingsMax = 8;  // per ForwardingState
 
 struct RecordingOptions {
     FrameFilter filter{};
     unsigned workers = 1;
-    std::int64_t count = INT64_MAX;  // frames, of all writers together
-    std::uint32_t frame_bytes = 0;   // so many bytes of a frame are copied
-    std::uint32_t slots = 1'024;     // frames in each ring
-    std::uint32_t rate = 0;          // frames a second for each writer; 0: no limit
+    std::int64_t count = INT64_MAX;  // frames to record, over all writers
+    std::uint32_t frame_bytes = 0;   // most bytes copied from each frame
+    std::uint32_t slots = 1'024;     // capacity of each ring, in frames
+    std::uint32_t rate = 0;          // frames per second and writer; 0: no limit
     bool through_stages = false;     // the fast path leaves these frames to the stages
     bool sent = false;               // also records frames as they leave
 };
@@ -59,25 +59,25 @@ class Recording {
 
     [[nodiscard]] const RecordingOptions& options() const noexcept { return options_; }
 
-    // False: the count is reached. Any thread.
+    // False once `count` frames have been recorded. Any thread.
     [[nodiscard]] bool is_open() const noexcept {
         return left_.load(std::memory_order_relaxed) > 0;
     }
 
-    // Writers. add() copies the frame and `record`, and sets time and length. The writer may change
-    // the returned record until commit(), which shows it to the reader. Null: not recorded.
+    // For writers: copies the frame and `record`, and sets time and length. The writer may change
+    // the returned record until commit(), which publishes it to the reader. Null: not recorded.
     FrameRecord* add(unsigned writer,
                      const FrameSegments& frame,
                      const FrameRecord& record,
                      std::uint32_t now_ms) noexcept;
-    // The same for a frame whose verdict is known, if the filter takes it.
+    // Calls add() for a frame whose verdict is known, if it matches the filter.
     void add_if_matching(unsigned writer,
                          const FrameSegments& frame,
                          const FrameRecord& record,
                          std::uint32_t now_ms) noexcept;
     void commit(unsigned writer) noexcept;
 
-    // Reader. The oldest frame of all rings.
+    // For the reader: returns the oldest committed frame of all rings.
     [[nodiscard]] std::optional<RecordedFrame> front() const noexcept;
     void pop(const RecordedFrame& frame) noexcept;
     // Frames that matched, but found their ring full or exceeded the rate.
