@@ -35,7 +35,7 @@ std::uint16_t PacketRing::receive(std::span<rte_mbuf*> frames) noexcept {
         frame->data_len = static_cast<std::uint16_t>(bytes);
         frame->port = options_.ethdev;
         frame->ol_flags |= flags_;
-        if (vlan_tag_) {  // the kernel has taken it out of the frame
+        if (vlan_tag_) {  // the kernel has stripped the tag
             frame->vlan_tci = *vlan_tag_;
             static_cast<void>(rte_vlan_insert(&frame));
         }
@@ -62,8 +62,8 @@ std::uint32_t PacketRing::take_slot(tpacket2_hdr& slot, std::span<std::uint8_t> 
                          slot.tp_snaplen);
     vlan_tag_ =
         (status & TP_STATUS_VLAN_VALID) != 0 ? std::optional(slot.tp_vlan_tci) : std::nullopt;
-    // Segments get new checksums. That hides no damage, since the kernel has made the frame itself
-    // or has verified it.
+    // Segments get new checksums. That hides no corruption, since the kernel has built the frame
+    // itself or has verified it.
     if ((status & (TP_STATUS_CSUMNOTREADY | TP_STATUS_CSUM_VALID)) != 0) {
         train_ = Train::of(head, slot.tp_len);
     }
@@ -76,7 +76,7 @@ std::uint32_t PacketRing::take_slot(tpacket2_hdr& slot, std::span<std::uint8_t> 
         bytes = static_cast<std::uint32_t>(std::min(head.size(), out.size()));
         std::memcpy(out.data(), head.data(), bytes);
         if ((status & TP_STATUS_COPY) != 0) [[unlikely]] {
-            take_copy({}, slot.tp_len);  // `parse` drops and counts the truncated frame
+            take_copy({}, slot.tp_len);  // discards the copy; `parse` drops the truncated frame
         }
     }
     read_ = filled_slot(1) == nullptr ? Read{} : Read{read_.slots + 1, read_.bytes + slot.tp_len};

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PacketRing: reads the receive ring of a packet socket (TPACKET_V2), and cuts trains into frames.
+// PacketRing: reads the receive ring of a packet socket (TPACKET_V2), and splits GSO batches
+// (trains) into frames.
 //
 // The kernel truncates a frame at the size of a slot. With PACKET_COPY_THRESH it also queues the
 // whole frame on the socket, in the order of the slots, and marks the slot with TP_STATUS_COPY
@@ -28,21 +29,21 @@ class alignas(64) PacketRing {
         int socket = -1;
         std::span<std::uint8_t> slots;
         std::uint32_t slot_bytes = 0;
-        rte_mempool* pool = nullptr;  // an mbuf holds the frame of a slot
+        rte_mempool* pool = nullptr;  // each mbuf must be able to hold a slot's frame
         std::uint16_t ethdev = 0;
     };
 
-    // Each segment counts as a frame.
+    // Each segment of a GSO batch counts as a frame.
     struct Counters {
         routing::Counter frames;
         routing::Counter bytes;
-        routing::Counter missed;  // the socket's buffer was full
+        routing::Counter missed;  // segments lost because the socket's buffer was full
     };
 
     explicit PacketRing(const Options& options) noexcept
         : options_(options), count_(options.slots.size() / options.slot_bytes) {}
 
-    // Returns the number of frames. Without mbufs, frames stay in the ring.
+    // Fills `frames`, and returns their number. If mbufs run out, frames stay in the ring.
     [[nodiscard]] std::uint16_t receive(std::span<rte_mbuf*> frames) noexcept;
 
     [[nodiscard]] Counters& counters() noexcept { return counters_; }
@@ -53,26 +54,27 @@ class alignas(64) PacketRing {
         std::uint64_t bytes = 0;
     };
 
-    // Of the slot that lies `ahead` of the next one.
+    // Index of the slot that is `ahead` slots after the next one.
     [[nodiscard]] std::size_t index_of(std::size_t ahead) const noexcept {
         return next_ + ahead - (next_ + ahead < count_ ? 0 : count_);
     }
 
-    // Null: the kernel has not filled it.
+    // Returns the slot at index_of(ahead); null if the kernel has not filled it.
     [[nodiscard]] tpacket2_hdr* filled_slot(std::size_t ahead) const noexcept;
     // Both return the length of the frame in `out`; 0: none.
     [[nodiscard]] std::uint32_t take_slot(tpacket2_hdr& slot, std::span<std::uint8_t> out) noexcept;
     [[nodiscard]] std::uint32_t take_segment(std::span<std::uint8_t> out) noexcept;
     void load_train(const tpacket2_hdr& slot, std::span<const std::uint8_t> head) noexcept;
-    // Takes the oldest whole frame from the socket. False: it had none of `frame_bytes`.
+    // Reads the oldest untruncated frame from the socket. False: there was none, or its length is
+    // not `frame_bytes`.
     bool take_copy(std::span<std::uint8_t> out, std::uint32_t frame_bytes) const noexcept;
     [[nodiscard]] bool has_room() const noexcept;
 
     Options options_;
-    std::size_t count_;  // of slots
+    std::size_t count_;  // number of slots
     std::size_t next_ = 0;
-    Read read_;  // since the ring was last empty
-    // Of the frame or train that was taken last.
+    Read read_;  // amount read since the ring was last empty
+    // VLAN tag and ol_flags of the frame or GSO batch that was read last.
     std::optional<std::uint16_t> vlan_tag_;
     std::uint64_t flags_ = 0;
     Train train_;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A mark for frames that wait in great numbers although their queue has room.
+// An mbuf flag that exempts frames from load shedding while their kernel queue has room.
 #pragma once
 
 #include <rte_mbuf_core.h>

@@ -20,11 +20,11 @@ constexpr std::uint32_t kIpv6NextHeaderAt = 6;
 
 struct UdpPlace {
     routing::Family family = routing::Family::ipv4;
-    std::uint32_t begin = 0;  // offsets in the frame; 0: it has no whole UDP datagram
+    std::uint32_t begin = 0;  // offset of the UDP header; 0: not unfragmented UDP
     std::uint32_t end = 0;
 };
 
-// Reads the Ethernet header and the fixed part of the IP header.
+// Locates the UDP datagram. Reads only the Ethernet header and the fixed part of the IP header.
 UdpPlace find_udp(const std::uint8_t* frame) noexcept {
     namespace outer = routing::outer;
     const std::uint8_t* const ip = frame + outer::kEthernetBytes;
@@ -45,7 +45,7 @@ UdpPlace find_udp(const std::uint8_t* frame) noexcept {
     return {};
 }
 
-// Updates the checksum as in RFC 1624, so that a wrong one stays wrong.
+// Sets the total length. Updates the checksum incrementally (RFC 1624), so a wrong one stays wrong.
 void change_ipv4_length(std::uint8_t* ip, std::uint32_t bytes) noexcept {
     namespace outer = routing::outer;
     std::uint64_t sum = outer::load<std::uint16_t>(ip + kIpv4ChecksumAt) ^ 0xffffU;
@@ -82,8 +82,8 @@ Train Train::of(std::span<const std::uint8_t> head, std::uint32_t frame_bytes) n
     train.headers_ = train.next_ = headers;
     train.segment_ = segment;
     train.end_ = udp.end;
-    // One datagram with stray bytes behind its message is malformed, and must stay so. A frame
-    // that is longer than `head` is longer than any single datagram of the port.
+    // A single datagram with stray bytes after its message is malformed, and must stay so. A frame
+    // longer than `head` exceeds any single datagram of the port, so it is a GSO batch.
     return udp.end > head.size() || train.has_second_message(head) ? train : Train();
 }
 
