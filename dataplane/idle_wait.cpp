@@ -26,8 +26,8 @@ bool IdleWait::sleep() noexcept {
     for (const pollfd& source : std::span(sources_).first(sources_.size() - 1)) {
         came |= (source.revents & POLLIN) != 0;
         if ((source.revents & POLLERR) != 0) {
-            // An interface that went down leaves an error, with which poll() returns at once. To
-            // read it clears it.
+            // An interface that went down leaves a socket error, which makes every poll() return at
+            // once. Reading SO_ERROR clears it.
             int error = 0;
             socklen_t size = sizeof error;
             static_cast<void>(getsockopt(source.fd, SOL_SOCKET, SO_ERROR, &error, &size));

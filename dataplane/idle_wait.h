@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // IdleWait: blocks an idle worker in poll() until a frame arrives or the control thread calls
-// wake(). Owned by the worker. Works only if all of the worker's ports are kernel sockets; network
-// cards are polled.
+// wake(). Owned by the worker. Works only if all of the worker's ports are kernel sockets; NICs are
+// polled.
 #pragma once
 
 #include <poll.h>
@@ -22,8 +22,8 @@ class IdleWait {
 
     [[nodiscard]] bool possible() const noexcept { return !sources_.empty(); }
 
-    // Called by the worker. Returns at once if `work_left()` is true. Returns true if frames have
-    // arrived.
+    // Called by the worker. Sleeps, but returns at once if `work_left()` is true. Returns true if
+    // frames have arrived.
     template <typename WorkLeft>
     bool wait(const WorkLeft& work_left) noexcept {
         return event_.sleep_unless(work_left, [this] { return sleep(); });
@@ -36,7 +36,7 @@ class IdleWait {
     bool sleep() noexcept;
 
     WakeEvent event_;
-    std::vector<pollfd> sources_;  // the last one is event_.fd()
+    std::vector<pollfd> sources_;  // the sockets, then event_.fd()
 };
 
 }  // namespace posthaste::dataplane

@@ -18,10 +18,10 @@ class PollTime {
     explicit PollTime(std::uint64_t cycles_per_ms, bool shares_core = false) noexcept
         : ms_(cycles_per_ms), shares_core_(shares_core) {}
 
-    // Call it after each turn of the worker's loop that moved frames.
+    // Call after each iteration of the worker's loop that moved frames.
     void note_frames(std::uint64_t tsc) noexcept {
         const bool follows = tsc - last_tsc_ < ms_ / kSuccessionsPerMs;
-        // A single frame is probably a request if the one before was a reply.
+        // A frame after a pause is probably a request if the frame before it was a reply.
         expects_more_ = follows || (shares_core_ && followed_);
         followed_ = follows;
         last_tsc_ = tsc;
@@ -35,9 +35,9 @@ class PollTime {
         return shares_core_ && tsc >= paused_until_;
     }
 
-    // A busy program keeps the core for its whole time slice. A frame wakes a worker that sleeps,
-    // but not one that has yielded. So after a long yield the worker sleeps instead, for a time
-    // that grows if that recurs.
+    // Records the duration of a yield. A CPU-bound program keeps the core for its whole time slice,
+    // and a frame wakes a sleeping worker but not one that has yielded. So after a long yield the
+    // worker sleeps instead of yielding, for a period that grows if long yields recur.
     void note_yield(std::uint64_t from_tsc, std::uint64_t until_tsc) noexcept {
         if (until_tsc - from_tsc >= ms_) {
             const bool recurs = from_tsc - paused_until_ < kRecursMs * ms_;
@@ -47,8 +47,8 @@ class PollTime {
     }
 
   private:
-    static constexpr std::uint64_t kPollsPerMs = 20;       // 50 us
-    static constexpr std::uint64_t kSuccessionsPerMs = 5;  // 200 us
+    static constexpr std::uint64_t kPollsPerMs = 20;       // an idle worker polls for 50 us
+    static constexpr std::uint64_t kSuccessionsPerMs = 5;  // frames within 200 us follow closely
     static constexpr std::uint64_t kPauseMinMs = 4, kPauseMaxMs = 256, kRecursMs = 20;
 
     std::uint64_t ms_;
@@ -56,7 +56,7 @@ class PollTime {
     std::uint64_t paused_until_ = 0;
     std::uint64_t pause_ms_ = kPauseMinMs;
     bool shares_core_;
-    bool followed_ = false;  // the last frames came soon after those before
+    bool followed_ = false;  // the last frames closely followed the previous ones
     bool expects_more_ = false;
 };
 

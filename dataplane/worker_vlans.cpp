@@ -16,7 +16,7 @@ unsigned Worker::serve_vlans(const ForwardingState& forwarding, std::size_t queu
         if (backlog.is_in_use()) {
             shed_surplus(forwarding, queue);
             frames = backlog.take_oldest(options_.burst);
-            more = backlog.size() > options_.burst;  // an empty backlog would end the shedding
+            more = backlog.size() > options_.burst;  // an empty backlog would end load shedding
         } else {
             receive(burst_, port.ethdev, rx.queue, options_.burst);
             frames = std::span(burst_.frame).first(burst_.received.count());
@@ -26,7 +26,7 @@ unsigned Worker::serve_vlans(const ForwardingState& forwarding, std::size_t queu
         total += static_cast<unsigned>(frames.size());
         more = more && frames.size() == options_.burst && polls < kVlanPollsMax;
         while (total > 0 && forward_sorted(forwarding, queue, more ? options_.burst : 1)) {
-            if (backlog.size() > 0) {  // a flood fills the ring within a few bursts
+            if (backlog.size() > 0) {  // shed between bursts: a flood soon fills the ring
                 shed_surplus(forwarding, queue);
             }
         }
@@ -34,8 +34,8 @@ unsigned Worker::serve_vlans(const ForwardingState& forwarding, std::size_t queu
     return total;
 }
 
-// Forwards a burst of a port that has at least `least` frames. False: there is no such port. One
-// turn may have more frames than a transmit backlog holds, so they are sent at once.
+// Forwards one burst of a port that has at least `least` sorted frames; false if no port has. One
+// iteration can yield more frames than a transmit backlog holds, so they are sent at once.
 bool Worker::forward_sorted(const ForwardingState& forwarding,
                             std::size_t queue,
                             unsigned least) noexcept {

@@ -12,7 +12,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// 0: the frame has no tag. A frame that is too short may give any VLAN, and `parse` drops it there.
+// Returns the VLAN id; 0 if untagged. A runt frame may yield any id, and `parse` then drops it.
 unsigned vlan_of(const rte_mbuf& frame) noexcept {
     namespace outer = routing::outer;
     const std::uint32_t tag = __builtin_bswap32(outer::load<std::uint32_t>(

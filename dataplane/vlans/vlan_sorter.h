@@ -2,7 +2,7 @@
 // VlanSorter: sorts the frames of one receive queue by the ports that share its device.
 //
 // One lcore owns it. Memory is allocated in the constructor only. It holds frames only within one
-// turn of the worker's loop.
+// iteration of the worker's loop.
 #pragma once
 
 #include <array>
@@ -17,7 +17,7 @@ struct rte_mbuf;
 namespace posthaste::dataplane {
 
 struct VlanPort {
-    std::uint16_t port = 0;  // index
+    std::uint16_t port = 0;  // port index
     std::uint16_t vlan = 0;  // 0: untagged
 };
 
@@ -28,15 +28,15 @@ class alignas(64) VlanSorter {
         std::span<rte_mbuf* const> frames{};
     };
 
-    // `port` has the device, and gets all frames that are not for one of `others`.
+    // `port` owns the device, and gets all frames that are not for one of `others`.
     VlanSorter(std::uint16_t port, std::span<const VlanPort> others);
 
     // Takes at most kBurstMax frames. Before the next call, take() must have left fewer than
     // kBurstMax for each port.
     void add(std::span<rte_mbuf* const> frames) noexcept;
 
-    // The oldest frames of a port that has at least `least`, and at most `most` of them. Empty: no
-    // port has so many. They are valid until the next call.
+    // Removes up to `most` of the oldest frames of a port that has at least `least`. Empty: no port
+    // has that many. The span is valid until the next call.
     [[nodiscard]] Batch take(unsigned least, unsigned most) noexcept;
 
   private:
@@ -48,7 +48,7 @@ class alignas(64) VlanSorter {
         std::array<rte_mbuf*, 2 * std::size_t{kBurstMax}> frames{};
     };
 
-    std::array<std::uint8_t, kVlans> place_of_{};  // in waiting_, by VLAN
+    std::array<std::uint8_t, kVlans> place_of_{};  // index into waiting_, by VLAN id
     std::array<rte_mbuf*, kBurstMax> batch_{};
     std::vector<Waiting> waiting_;
 };
