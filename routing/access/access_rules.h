@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// AccessRules: which tenant may send to which, compiled. Immutable, so any thread may read it.
+// AccessRules: the compiled rules for which tenant may send to which. Immutable, so any thread may
+// read it.
 #pragma once
 
 #include <array>
@@ -15,23 +16,23 @@
 
 namespace posthaste::routing {
 
-// What stands for a tenant in Credentials, in the store and between routers: a hash of its name.
-// It is never 0, which stands for no tenant.
+// Returns the hash of a tenant's name, which identifies it in Credentials, in the store and between
+// routers. Never 0, which means no tenant.
 [[nodiscard]] std::uint64_t tenant_number(std::string_view name);
 
-// What stands for a tenant within one process.
+// A small number that identifies a tenant within one process.
 using TenantIndex = std::uint16_t;
 inline constexpr TenantIndex kNoTenant = 0;
-inline constexpr TenantIndex kUnknownTenant = 1;  // only another router, or an earlier file, has it
+inline constexpr TenantIndex kUnknownTenant = 1;  // only in another router's, or an older, config
 inline constexpr std::size_t kTenantIndexes = 512;
 
-// Items of `accept_from` beside names. No tenant can have such a name.
+// Keywords that `accept_from` allows besides tenant names. No tenant can have such a name.
 inline constexpr std::string_view kAllTenantsWord = "@tenants";
 inline constexpr std::string_view kNoTenantWord = "@anonymous";
 
 struct AccessRule {
     std::string tenant;
-    std::vector<std::string> accept_from{};  // empty: everyone
+    std::vector<std::string> accept_from{};  // empty: accepts everyone
     bool enforce = true;
     std::string place{};  // FILE:LINE of accept_from, or of the section if it lacks the key
 };
@@ -58,7 +59,7 @@ class AccessRules {
     // Whether the tenant has `accept_from`.
     [[nodiscard]] bool is_guarded(TenantIndex to) const noexcept { return has(guarded_, to); }
 
-    // Whether the rule of `to` names `from`, or there is none. It ignores `enforce`.
+    // Whether tenant `to` accepts `from`, or has no `accept_from`. Ignores `enforce`.
     [[nodiscard]] bool accepts(TenantIndex from, TenantIndex to) const noexcept {
         return !has(unwanted_[to], from);
     }
@@ -70,7 +71,8 @@ class AccessRules {
         return has(enforced_, to) ? AccessVerdict::refused : AccessVerdict::counted;
     }
 
-    // From a tenant_number(), or 0. Lcores may call it.
+    // Maps a tenant_number() to its index: kNoTenant for 0, kUnknownTenant if it has no rule here.
+    // Lcores may call it.
     [[nodiscard]] TenantIndex index_of(std::uint64_t number) const noexcept {
         if (number == 0) {
             return kNoTenant;
@@ -82,7 +84,7 @@ class AccessRules {
         return slots_[slot] == kNoTenant ? kUnknownTenant : slots_[slot];
     }
 
-    // 0: no tenant has the index.
+    // Returns the tenant_number() of an index; 0 if no tenant has it.
     [[nodiscard]] std::uint64_t number_of(TenantIndex index) const noexcept {
         return numbers_[index];
     }
@@ -103,7 +105,7 @@ class AccessRules {
         return (bits[index / 64] >> (index % 64) & 1) != 0;
     }
 
-    // The lowest bit of a number is always set.
+    // Skips the lowest bit, which is always set in a tenant_number().
     [[nodiscard]] static std::size_t first_slot(std::uint64_t number) noexcept {
         return (number >> 1) % (2 * kTenantIndexes);
     }
@@ -113,11 +115,11 @@ class AccessRules {
     void enter(std::size_t rule, std::uint64_t number, TenantIndex index);
     void compile(const AccessRule& rule);
 
-    alignas(64) std::array<Bits, kTenantIndexes> unwanted_{};  // by receiver: a bit for each sender
+    alignas(64) std::array<Bits, kTenantIndexes> unwanted_{};  // [to]: a bit per denied sender
     Bits guarded_{};
     Bits enforced_{};
     std::array<std::uint64_t, kTenantIndexes> numbers_{};
-    std::array<TenantIndex, 2 * kTenantIndexes> slots_{};  // by number, with linear probing
+    std::array<TenantIndex, 2 * kTenantIndexes> slots_{};  // hash table by number, linear probing
     std::array<std::uint16_t, kTenantIndexes> rule_at_{};
     std::vector<AccessRule> rules_;
     std::map<std::string, TenantIndex, std::less<>> index_by_name_;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // AccessTable: all that workers need to enforce access rules. Published with the ForwardingState.
 //
-// A reload makes a new table. The ways back and the counters outlast it.
+// A reload creates a new table, but keeps the reply permissions (ways back) and the counters.
 #pragma once
 
 #include <array>
@@ -16,13 +16,13 @@
 
 namespace posthaste::routing {
 
-// Frames that a rule does not allow, by TenantIndex. Each worker has its own counters.
+// Counts the frames that a rule denies, by TenantIndex. Each worker has its own counters.
 class AccessCounts {
   public:
     struct Totals {
         std::uint64_t refused_to = 0;
         std::uint64_t refused_from = 0;
-        std::uint64_t counted_to = 0;  // by a rule that is not enforced
+        std::uint64_t counted_to = 0;  // denied by a rule that is not enforced
         std::uint64_t counted_from = 0;
     };
 
@@ -30,7 +30,7 @@ class AccessCounts {
 
     void add(TenantIndex from, TenantIndex to, AccessVerdict verdict, unsigned worker) noexcept;
     [[nodiscard]] Totals of(TenantIndex tenant) const noexcept;
-    // For an index that another tenant gets.
+    // Zeroes the counters of an index that is reassigned to another tenant.
     void reset(TenantIndex tenant) noexcept;
 
   private:
@@ -43,7 +43,7 @@ class AccessCounts {
 
 class AccessTable {
   public:
-    // Gives each tenant of the rules its slot.
+    // Assigns a TenantSlot to each tenant in `rules`.
     AccessTable(AccessRules rules,
                 TenantSlots& slots,
                 std::shared_ptr<WaysBack> ways,
@@ -58,9 +58,9 @@ class AccessTable {
     [[nodiscard]] TenantIndex index_of(TenantSlot slot) const noexcept { return index_[slot]; }
 
     static constexpr unsigned kMaySend = 1;
-    static constexpr unsigned kMayAnswer = 2;  // the rule of the sender accepts the receiver
+    static constexpr unsigned kMayAnswer = 2;  // the sender's rule accepts the receiver
 
-    // Both bits with one load.
+    // Returns the kMaySend and kMayAnswer bits for a pair of tenants, with one load.
     [[nodiscard]] unsigned rights(TenantIndex from, TenantIndex to) const noexcept {
         return rights_[to / kPerWord][from] >> to % kPerWord * 2 & (kMaySend | kMayAnswer);
     }
@@ -72,7 +72,7 @@ class AccessTable {
     std::shared_ptr<WaysBack> ways_;
     std::shared_ptr<AccessCounts> counts_;
     std::array<TenantIndex, TenantSlots::kMax> index_{};
-    // In this order the words of the lowest indexes lie together.
+    // Two bits per pair, at [to / kPerWord][from]. This order keeps the lowest indexes together.
     std::array<std::array<std::uint64_t, kTenantIndexes>, kTenantIndexes / kPerWord> rights_{};
 };
 

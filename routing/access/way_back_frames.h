@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Which frames open a way back, and which may take it (routing/access/README.md). Pure
-// functions.
+// Which frames grant a reply permission (way back), and which may use one. Pure functions; see
+// routing/access/README.md.
 #pragma once
 
 #include <cstdint>
@@ -10,15 +10,16 @@
 
 namespace posthaste::routing::way_back {
 
-// One message to an agent's id: no pack, whose records may be anything, and no frame of a feed.
+// Whether the frame is a single message to an agent id: neither a batch, whose records may be
+// anything, nor a frame of a feed.
 [[nodiscard]] inline bool is_single(const WireHeader& header) noexcept {
     const std::uint16_t flags = header.flags;
     return header.addressing_strategy == 0 && (flags & flag::packed) == 0 &&
            (flags & (flag::part | flag::acknowledge)) != flag::part;
 }
 
-// A report, an answer, a part or a probe. A client library gives none of them to its program,
-// unless a request waits for it.
+// Whether the frame is an ACK, a reply, a stream part or a probe. A client library delivers none of
+// these to its application, unless a request is waiting for it.
 [[nodiscard]] inline bool is_answer(const WireHeader& header) noexcept {
     if ((header.flags & flag::report) != 0) {
         return header.addressing_strategy == 0;
@@ -26,8 +27,8 @@ namespace posthaste::routing::way_back {
     return (header.performative == kInform || header.performative == kFailure) && is_single(header);
 }
 
-// What a library sends only for a request of the receiver: an answer, a failure, a part, or a
-// provider's ping.
+// Whether a library sends this frame only to serve a request from the receiver: a reply, a failure,
+// a stream part, or a provider's ping.
 [[nodiscard]] inline bool serves_request(const WireHeader& header) noexcept {
     const std::uint16_t flags = header.flags;
     return (header.performative == kInform || header.performative == kFailure) &&
@@ -35,24 +36,26 @@ namespace posthaste::routing::way_back {
            (flags & (flag::probe | flag::part)) != flag::probe && header.addressing_strategy == 0;
 }
 
-// The probe with which a caller watches a provider, or prepares a request.
+// Whether the frame is the probe with which a caller monitors a provider, or prepares a request.
 [[nodiscard]] inline bool is_ping_of_caller(const WireHeader& header) noexcept {
     constexpr std::uint16_t kPing = flag::probe | flag::want_error;
     return (header.flags & (kPing | flag::part)) == kPing && header.payload_length == 0;
 }
 
-// What a client without a library may send as its answer.
+// Whether a basic client, which has no library, may send this frame as its reply.
 [[nodiscard]] inline bool may_continue_conversation(const WireHeader& header) noexcept {
     return header.performative != kRequest && is_single(header);
 }
 
-// Whether the frame lets all answers of its receiver come back. Only a library sets these flags.
+// Whether the frame grants its receiver permission for all is_answer() frames. Only a client
+// library sets these flags.
 [[nodiscard]] inline bool opens_for_answers(const WireHeader& header) noexcept {
     const std::uint16_t flags = header.flags;
     return (flags & (flag::acknowledge | flag::extended)) != 0 && (flags & flag::report) == 0;
 }
 
-// Whether it lets its receiver continue its conversation. A receiver with a tenant has a library.
+// Whether the frame grants its receiver permission to continue this conversation. A receiver with a
+// tenant has a client library.
 [[nodiscard]] inline bool opens_conversation(const WireHeader& header,
                                              bool receiver_has_tenant) noexcept {
     return (header.flags & (flag::acknowledge | flag::extended | flag::report)) == 0 ||

@@ -42,7 +42,7 @@ WaysBack::~WaysBack() {
     munmap(words_, capacity() * kEntryBytes);
 }
 
-// The entries of a line are `at ^ i`, so each way has an order of its own in them.
+// Searches the set's other seven entries. XOR with `i` gives each key its own probe order.
 bool WaysBack::is_open_beside(Way way, std::uint32_t now_ms) const noexcept {
     for (std::size_t i = 1; i < kLineEntries; ++i) {
         const std::uint64_t word = load((way & mask_) ^ i);
@@ -53,7 +53,8 @@ bool WaysBack::is_open_beside(Way way, std::uint32_t now_ms) const noexcept {
     return false;
 }
 
-// If other lcores win the line each time, the way stays closed until the sender's next frame.
+// Inserts or refreshes an entry. If other lcores win every attempt, the permission is not granted
+// until the sender's next frame.
 void WaysBack::put(Way way,
                    std::uint64_t wanted,
                    std::uint32_t now_ms,
@@ -100,8 +101,8 @@ void WaysBack::put(Way way,
     }
 }
 
-// `by`: the opener and the mark of the new entry. That counts for them, and they also lose if
-// shares are equal.
+// Returns the position in `line` of the entry to evict. `by`: the Opener and mark of the new entry,
+// which counts towards their quota use; they also lose ties.
 std::size_t WaysBack::victim(const std::array<std::uint64_t, kLineEntries>& line,
                              std::size_t home,
                              std::uint32_t by,

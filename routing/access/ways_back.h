@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// WaysBack: who has sent to whom, so that answers can pass an access rule. All lcores share one.
+// WaysBack: the table of reply permissions, shared lock-free by all lcores. As in a stateful
+// firewall, a message from A to B lets B reply even if the access rules deny traffic from B to A.
 //
-// An entry is one atomic word: a keyed hash of the way, the time at which it ends, and who has
-// opened it. Eight entries share a cache line. If all eight are in use, a new one replaces the
-// oldest of the port that has most of them, there of the tenant, and there of the sender that has
-// most. So a flood replaces its own entries.
+// The table is 8-way set-associative, with one cache line per set. An entry is one atomic word: 36
+// bits of keyed hash, a 12-bit expiry time and a 16-bit quota owner. A full set evicts from the
+// port with the most entries, then from its largest tenant, then from that tenant's largest sender,
+// earliest expiry first. A flooding sender therefore evicts its own entries.
 #pragma once
 
 #include <array>
@@ -23,45 +24,45 @@ namespace posthaste::routing {
 
 class WaysBack {
   public:
-    static constexpr std::uint32_t kLastsMs = 3'600'000;  // after the last frame that opened it
+    static constexpr std::uint32_t kLastsMs = 3'600'000;  // minimum lifetime after a refresh
     static constexpr std::size_t kEntriesMin = 8;
     static constexpr std::size_t kEntriesMax = std::size_t{1} << 26;
 
     using Way = std::uint64_t;
-    // Whose share an entry counts for.
+    // Quota owner of an entry, used for fair eviction. See opener().
     using Opener = std::uint16_t;
 
-    // Hashes ways. It is small, so that a loop can keep a copy in registers.
+    // Computes permission keys (Way). Small enough for a burst loop to keep a copy in registers.
     class Namer {
       public:
         explicit Namer(std::uint64_t secret) noexcept;
 
-        // The way from the agent `peer` to the agent that has begun.
+        // Key that lets `peer` reply to `beginner`, the agent that sent first.
         [[nodiscard]] Way from_agent(const AgentId& peer, const AgentId& beginner) const noexcept {
             return folded_product(of_id(beginner, keys_[0], keys_[1]),
                                   of_id(peer, keys_[2], keys_[3]));
         }
 
-        // The same from all agents of another router, which tells them apart itself.
+        // Key that lets any agent on `router` reply. That router does the per-agent check.
         [[nodiscard]] Way from_router(std::uint16_t router,
                                       const AgentId& beginner) const noexcept {
             return folded_product(of_id(beginner, keys_[0], keys_[1]), keys_[4] ^ router);
         }
 
-        // The same within one conversation. Without mix(), numbers in a row would share lines.
+        // Restricts `way` to one conversation. mix() spreads consecutive ids over the sets.
         [[nodiscard]] Way within(Way way, std::uint64_t conversation) const noexcept {
             return folded_product(way ^ keys_[4], mix(conversation ^ keys_[5]));
         }
 
-        // The same for reports only.
+        // Restricts `way` to end-to-end ACKs.
         [[nodiscard]] Way for_reports(Way way) const noexcept { return mix(way ^ keys_[2]); }
 
-        // Open while a policy redirects messages of the sender to the target.
+        // Key that records a policy redirect of messages from `sender` to `target`.
         [[nodiscard]] Way redirect(const AgentId& sender, const AgentId& target) const noexcept {
             return mix(from_agent(sender, target) ^ keys_[3]);
         }
 
-        // Tells the senders of one Opener apart.
+        // 8-bit hash by which eviction distinguishes senders with the same quota owner.
         [[nodiscard]] std::uint8_t mark_of(const AgentId& sender) const noexcept {
             return static_cast<std::uint8_t>(mix(of_id(sender, keys_[0], keys_[1])));
         }
@@ -78,23 +79,23 @@ class WaysBack {
         std::array<std::uint64_t, 6> keys_{};
     };
 
-    // The default for a router with room for so many agents. Load balancing pairs every caller with
-    // every provider, so even a small router needs millions.
+    // Returns the default table size: four entries per agent, and at least 2^21. Load balancing
+    // pairs every caller with every provider, so even a small router needs millions.
     [[nodiscard]] static std::size_t entries_for(std::uint32_t agents_max) noexcept;
 
-    // The memory of a full table.
+    // Returns the memory use of a full table, in bytes.
     [[nodiscard]] static std::size_t bytes_for(std::size_t entries) noexcept;
 
-    // `entries` is rounded up to a power of two. Pages take memory once they are written to. Null:
-    // there is no address space.
+    // `entries` is rounded up to a power of two. Pages are committed on first write. Returns null
+    // if mmap() fails.
     [[nodiscard]] static std::unique_ptr<WaysBack> create(std::size_t entries,
                                                           std::uint64_t secret);
     ~WaysBack();
     WaysBack(const WaysBack&) = delete;
     WaysBack& operator=(const WaysBack&) = delete;
 
-    // `place`: a port below 64, or 64 plus the number of a router. Ways within a conversation have
-    // a share of their own, since there may be many more of them.
+    // Builds a quota owner. `place`: a port below 64, or 64 plus the number of a router.
+    // Permissions for one conversation have their own quota, since there may be many more of them.
     [[nodiscard]] static Opener opener(unsigned place,
                                        unsigned tenant,
                                        bool within_conversation) noexcept {
@@ -119,7 +120,7 @@ class WaysBack {
         return (is_of(word, way) && ticks_left(word, now_ms) > 0) || is_open_beside(way, now_ms);
     }
 
-    // Writes at most once in a tick for a way that is open.
+    // Grants or refreshes a permission. An existing entry is written at most once per tick (16 s).
     void open(Way way,
               Opener by,
               std::uint32_t now_ms,
@@ -133,35 +134,35 @@ class WaysBack {
 
     [[nodiscard]] std::size_t capacity() const noexcept { return mask_ + 1; }
 
-    // With those that have ended since their last sweep().
+    // Entries in use, including expired ones that sweep() has not cleared yet.
     [[nodiscard]] std::uint64_t used() const noexcept;
 
-    // Ways that had to make room before their end.
+    // Permissions evicted before they expired.
     [[nodiscard]] std::uint64_t replaced() const noexcept {
         return inserts_.sum([](const Inserts& own) { return own.replaced.load(); });
     }
 
-    // Those of them that a frame had opened or renewed in this tick or the one before: less than
-    // 16 to 33 s ago. Their calls may still have been pending.
+    // Evicted permissions that were granted or refreshed in the same tick or the one before: less
+    // than 16 to 33 s earlier. Their calls may still have been pending.
     [[nodiscard]] std::uint64_t evicted_young() const noexcept {
         return inserts_.sum([](const Inserts& own) { return own.evicted_young.load(); });
     }
 
     // --- control thread ---
 
-    // Clears ended ways among the next `entries`. Times repeat, so each entry needs this within
-    // eight hours.
+    // Clears the expired permissions among the next `entries`. Expiry times wrap around, so each
+    // entry must be swept within eight hours.
     void sweep(std::size_t entries, std::uint32_t now_ms) noexcept;
 
   private:
     static constexpr std::size_t kLineEntries = 8;
-    static constexpr std::size_t kEntryBytes = 9;  // a word and a mark
+    static constexpr std::size_t kEntryBytes = 9;  // a word, and the sender's mark_of()
     static constexpr unsigned kMarkBits = 8;
-    static constexpr unsigned kPlaceShift = 9;  // within an Opener
+    static constexpr unsigned kPlaceShift = 9;  // position of `place` in an Opener
     static constexpr unsigned kEndShift = 16;
     static constexpr unsigned kEndBits = 12;
     static constexpr unsigned kHashShift = kEndShift + kEndBits;
-    static constexpr unsigned kTickShift = 14;  // a tick has 16 s
+    static constexpr unsigned kTickShift = 14;  // a tick is 2^14 ms, about 16 s
     static constexpr std::uint32_t kLastsTicks = (kLastsMs >> kTickShift) + 2;
     static_assert(kEntriesMax <= std::size_t{1} << kHashShift);
 
@@ -172,7 +173,7 @@ class WaysBack {
         return std::atomic_ref<std::uint64_t>(words_[at]).load(std::memory_order_relaxed);
     }
 
-    // The highest bit is set, so that no word in use is 0.
+    // Returns the hash bits that an entry stores. The top bit is set, so no entry in use is 0.
     [[nodiscard]] static std::uint64_t hash_part(Way way) noexcept {
         return (way | std::uint64_t{1} << 63) >> kHashShift;
     }
@@ -186,7 +187,7 @@ class WaysBack {
         return hash_part(way) << kHashShift | end << kEndShift | by;
     }
 
-    // For a word in use. Not above 0: it has ended.
+    // Ticks until an entry in use expires; 0 or less if it has expired.
     [[nodiscard]] static int ticks_left(std::uint64_t word, std::uint32_t now_ms) noexcept {
         const auto left = static_cast<std::uint32_t>(word >> kEndShift) - (now_ms >> kTickShift);
         return static_cast<std::int32_t>(left << (32 - kEndBits)) >> (32 - kEndBits);
@@ -203,7 +204,8 @@ class WaysBack {
                                      std::uint32_t by,
                                      std::uint32_t now_ms) const noexcept;
 
-    // The marks of the senders lie behind all words. Only a new way reads or writes them.
+    // One mark_of() byte per entry, stored after all words. Only the insertion of a new permission
+    // reads or writes them.
     [[nodiscard]] std::uint8_t* marks() const noexcept {
         return reinterpret_cast<std::uint8_t*>(words_ + capacity());
     }
