@@ -26,9 +26,10 @@ from testing.jobs import COMPILE_JOBS  # noqa: E402
 
 C = HERE.parent / "c"
 # wasm/ precedes the C library, since it replaces one of its headers.
-COMPILER = ["clang", "--target=wasm32-wasi", "--sysroot=/usr", "-Oz", "-mbulk-memory"]
-COMPILE = ["-std=c11", "-DNDEBUG", "-fvisibility=hidden", "-isystem", "/usr/include/wasm32-wasi",
-           f"-I{HERE}/wasm", f"-I{C}"]
+COMPILER = ["clang", "--target=wasm32-wasi", "--sysroot=/usr", "-mbulk-memory"]
+# With -O while linking, clang would run an installed wasm-opt without bulk memory, which fails.
+COMPILE = ["-Oz", "-std=c11", "-DNDEBUG", "-fvisibility=hidden", "-isystem",
+           "/usr/include/wasm32-wasi", f"-I{HERE}/wasm", f"-I{C}"]
 EXPORTS = ("malloc", "free", "pattern_matches", "ph_error_text", "ph_binding_call",
            "ph_binding_events", "ph_binding_next_result", "ph_binding_long_data", "ph_binding_hold",
            "ph_binding_is_cancelled")
