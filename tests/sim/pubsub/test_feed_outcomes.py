@@ -79,7 +79,7 @@ def test_a_registration_in_several_frames_keeps_the_subscription(world):
     subscriber = subscriber_at(world, 0, [*MANY_OFFERS, NAME])
     subscriber.down.delay = 0.1
     before = len(world.cluster.requests)
-    subscriber.later(0, subscriber.core.offer, "more", world.clock.now)
+    subscriber.later(0, subscriber.core.offer, f"{MANY_OFFERS[0]}@7", world.clock.now)
     world.clock.run(0.25)
     lose_published_frames(world)
     world.sender.send([8])
