@@ -1,30 +1,35 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* When an agent sends heartbeats, and when it repeats a request to its router.
+/* Schedules heartbeats, and the retransmissions of requests to the router. Times are in
+ * microseconds.
  *
- * A crowded router tells its agents a longer interval. An idle agent waits that long for its next
- * heartbeat, and as long at a silent router. Work ends such a wait at once. */
+ * A busy router advertises a longer heartbeat interval. An idle agent uses that interval between
+ * heartbeats, and also backs off up to it while its routers are silent. Activity ends such a wait
+ * at once. */
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
 enum { HELD_TRIES = 10, UPDATE_TRIES = 7 };
 
-static const uint64_t kHeartbeat = 1000 * MS; /* so that a restarted router is noticed soon */
-static const uint64_t kIdleMax = 15000 * MS;  /* between two heartbeats, whatever the router says */
-static const uint64_t kWork = 3000 * MS;      /* after its last work, an agent is idle */
-/* The wait doubles each time that all routers are silent. */
+static const uint64_t kHeartbeat = 1000 * MS; /* heartbeat interval; detects a restart soon */
+static const uint64_t kIdleMax = 15000 * MS;  /* cap on the interval that a router advertises */
+/* An agent becomes idle this long after its last activity. */
+static const uint64_t kWork = 3000 * MS;
+/* Initial and maximum wait for a response. The wait doubles each time all routers are silent. */
 static const uint64_t kTry = TRY_MS * MS, kTryMax = 1000 * MS;
-/* After a router has said that it shuts down, for so long it is asked more often. */
+/* For kRestart after a router has announced its shutdown, it is polled every kRestartTry, so that
+ * the agent reconnects soon after a restart. */
 static const uint64_t kRestart = 10000 * MS, kRestartTry = 100 * MS;
-/* At least, between two conflicts that get a heartbeat, and two that the program is told of. */
+/* Rate limits for `conflict` errors: the minimum interval between the heartbeats that they trigger,
+ * and between notifications of the application. */
 static const uint64_t kConflictHeartbeat = 100 * MS, kConflictNotice = 1000 * MS;
 static const uint64_t kQueueMemory = 5000 * MS;
-static const uint64_t kResponseSlack = 20 * MS; /* by which a busy host may delay an answer */
+static const uint64_t kResponseSlack = 20 * MS; /* by which a loaded host may delay a response */
 
 void schedule_open(struct heartbeat_schedule* schedule) {
     schedule->lease = schedule->busy_at = schedule->last_rtt = NEVER;
 }
 
-/* --- work --- */
+/* --- activity --- */
 
 /* Whether messages are coming in, or are being handled. */
 static bool has_work(const ph_core* core) {
@@ -74,7 +79,8 @@ void schedule_take_interval(struct heartbeat_schedule* schedule, const struct fr
     schedule->told = time_in(router_ack, TLV_HEARTBEAT, &told) ? min_u64(told, kIdleMax) : 0;
 }
 
-/* The id gives the phase, so that agents which have registered together do not stay together. */
+/* The last four bytes of the agent's id set its heartbeat phase, so that agents that registered
+ * together do not send their heartbeats together. */
 static uint64_t phase_of(const ph_core* core) {
     return read32(core->id.bytes + 12);
 }
@@ -86,8 +92,8 @@ uint64_t schedule_plan_beat(ph_core* core, bool may_idle, uint64_t now) {
     return may_idle ? schedule_next_beat(core, now) : schedule->beat_at;
 }
 
-/* The times of an idle agent follow from each other, and not from the acks. So a router that
- * answers many agents at once after a pause does not bring them into step. */
+/* An idle agent's heartbeats follow a fixed grid instead of the `ack` frames. A router that
+ * responds to many agents at once after a pause therefore does not synchronize them. */
 uint64_t schedule_next_beat(ph_core* core, uint64_t now) {
     struct heartbeat_schedule* const schedule = &core->registration.schedule;
     if (!waits_longer(schedule, now)) {
@@ -111,7 +117,7 @@ uint64_t schedule_plan_restart(ph_core* core, uint64_t now) {
     return schedule_next_beat(core, now);
 }
 
-/* --- repetitions --- */
+/* --- retransmissions --- */
 
 static uint64_t pause_of(const struct heartbeat_schedule* schedule, uint64_t pause, uint64_t now) {
     return now < schedule->restarts_until && !waits_longer(schedule, now) ? kRestartTry : pause;
@@ -121,9 +127,9 @@ static bool is_router_busy(const struct registration* r) {
     return r->schedule.told > kHeartbeat || r->retry_after.refusal != PH_OK;
 }
 
-/* They take 2.5 s. An update waits for no holder, and must detect a dead router as soon as
- * heartbeats would. Without a key, no cookie has shown that the router outlived the last heartbeat.
- */
+/* HELD_TRIES copies take 2.5 s. An update gets fewer: the router does not probe the id's holder for
+ * it, and it must detect a dead router as soon as heartbeats would. An update without a key gets
+ * only TRIES, because no cookie has shown that the router outlived the last heartbeat. */
 unsigned schedule_held_tries(const ph_core* core) {
     if (is_router_busy(&core->registration)) {
         return TRIES;
@@ -158,9 +164,8 @@ uint64_t schedule_plan_refused(ph_core* core, uint64_t now) {
     return now + jitter(core, pause_of(&core->registration.schedule, REFUSED_MS * MS, now));
 }
 
-/* A sample counts from the first copy, so it is an upper bound. If it includes an outage or a loss
- * and is taken for the RTT, it delays the retransmissions and the failover that follow. */
-/* The base drifts upwards, so that a longer route does not count as a queue for ever. */
+/* Marks the link as congested while the RTT is QUEUE_DELAY_MS above the base RTT. The base drifts
+ * upwards, so that a longer route does not count as queueing for ever. */
 static void detect_queue(struct heartbeat_schedule* schedule, uint64_t now) {
     const uint64_t base = schedule->base_rtt, rtt = max_u64(schedule->rtt, 1);
     schedule->base_rtt = base == 0 || rtt < base ? rtt : base + (rtt - base) / 128;

@@ -19,7 +19,7 @@ static void copy_offers(struct offer_list* to, const struct offer_list* from) {
     to->count = from->count;
 }
 
-/* Otherwise the pending changes succeed or fail together. */
+/* Whether the log has every pending change. If not, they succeed or fail together. */
 static bool has_complete_log(const struct offer_changes* changes) {
     return changes->logged == changes->made - changes->resolved;
 }

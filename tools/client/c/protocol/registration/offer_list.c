@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What an agent offers, how loaded it is, and for which of its offers a message is. */
+/* Maintains the lists of offers, writes the TLVs of registers and heartbeats, and finds the offer
+ * that a received frame is for. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -8,7 +9,9 @@
 
 enum { TLV_AGENT_NAME = 32, TLV_LOAD = 35, TLV_OFFER, TLV_PATTERN, TLV_SESSION = 41, GLOB = 0 };
 
-enum { ASKED_NAMES = 1024 }; /* a name that has lost its place is asked for again */
+/* Slots in the cache that maps capability ids to names, for patterns. After an eviction, the sender
+ * is asked for the name again. */
+enum { ASKED_NAMES = 1024 };
 
 enum { TLV_ANNOUNCED = 71, ANNOUNCED_MAX = 63 };
 
@@ -225,7 +228,8 @@ uint8_t* write_load(const ph_core* core, uint8_t* at) {
     if (offers->load_set) {
         return write32(write16(at, offers->load), offers->queued);
     }
-    /* Handlers that fail at once are always idle, and would attract the requests of all others. */
+    /* Report a higher load while handlers fail at once. They are always idle, and would attract the
+     * requests of all other providers. */
     const unsigned penalty = core->now < core->health.penalty_until ? LOAD_MAX / 2 : 0;
     return write32(write16(at, (uint16_t)min_u64(requests + penalty, LOAD_MAX)), requests);
 }
@@ -247,7 +251,8 @@ bool offers_withdrawn(const struct offers* offers, const char* name) {
              (offers_cover(&offers->accepted, name) || offers_cover(&offers->sent, name)));
 }
 
-/* The name that a frame to the agent's id has, if the agent offers it. */
+/* The capability that a frame to the agent's id names. Returns "" if it names none, and NULL if the
+ * name is malformed or not offered. */
 static const char* name_said(struct offers* offers, const struct frame* frame) {
     size_t length = 0;
     const char* const said =
@@ -276,7 +281,7 @@ const char* offers_name_of(ph_core* core, const struct frame* frame) {
         return frame->tlv_bytes != 0 ? name_said(&core->offers, frame) : "";
     }
     const char* name = offered_name(&offers->wanted, &frame->to);
-    if (name == NULL) { /* it may just have been withdrawn */
+    if (name == NULL) { /* the offer may just have been withdrawn */
         name = offered_name(&offers->withdrawn, &frame->to);
     }
     if (name != NULL || offers->asked == NULL) {
@@ -288,7 +293,8 @@ const char* offers_name_of(ph_core* core, const struct frame* frame) {
     const char* const said =
         (const char*)tlv_find(frame->tlvs, frame->tlv_bytes, TLV_NAME, &length);
     if (!same_id(&asked->id, &frame->to) && said != NULL && is_name(said, length)) {
-        /* Routers apply the policies of the id, so a name counts only if it belongs to that. */
+        /* Routers apply policies by destination id, so the name counts only if it yields that
+         * id. */
         *write_bytes(asked->name, said, length) = 0;
         asked->id = ph_to_all(asked->name).id;
     }

@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Begins the queries to the router. calls/query.c takes their replies. */
+/* Creates and sends queries to the router. calls/query.c handles the responses. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
 enum {
-    PAGE_BYTES = 1024,                        /* a reply is never longer than its query */
-    SMALL_PAGE_BYTES = DATAGRAM_MIN - HEADER, /* once a page was lost, or too large */
-    CANDIDATES_MAX = 16,                      /* they fit a small page with the longest name */
+    PAGE_BYTES = 1024,                        /* padded query payload; limits the response */
+    SMALL_PAGE_BYTES = DATAGRAM_MIN - HEADER, /* after a query was lost or too large */
+    /* Searches per query. Their candidates fit a small page even with the longest name. */
+    CANDIDATES_MAX = 16,
 };
 
-/* Names the providers that have responded with "not seen". The router lists all providers if it
- * would have selected others. */
+/* Writes each search's candidate: the provider that has responded with "not seen". The router lists
+ * all providers if it would have selected another one. */
 static uint8_t* write_formers_tlv(const struct query* query, uint8_t* tlv) {
     uint8_t value[CANDIDATES_MAX * 12];
     uint8_t* end = value;
@@ -28,7 +29,8 @@ static uint8_t* write_formers_tlv(const struct query* query, uint8_t* tlv) {
     return write_bytes(begin_tlv(tlv, TLV_FORMERS, bytes), value, bytes);
 }
 
-/* Most topics have few subscribers or none, so their queries start short. */
+/* The padded payload length of a query. Most feeds have few subscribers or none, so their first
+ * page is short. */
 static size_t page_bytes(const struct query* query) {
     const size_t most = query->small ? SMALL_PAGE_BYTES : PAGE_BYTES;
     return query->first_page_bytes != 0 && query_message_id(query) == 0

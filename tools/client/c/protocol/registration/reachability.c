@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Outage notices. A publisher cannot tell an unreachable subscriber from a dead one, and may close
- * before it returns. So the subscriber reports each outage that was long enough for that.
- * The limits here must not exceed the waits in feeds/feed_list.c. */
+/* Tells a subscriber that it may have missed pub/sub messages. A publisher cannot tell an
+ * unreachable subscriber from a dead one, and may close before it returns. The subscriber therefore
+ * notifies its application of each outage that was long enough for that. The limits here must not
+ * exceed the waits in feeds/feed_list.c. */
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
 static const uint64_t kHeartbeatGap = 3000 * MS;
-static const uint64_t kRegisterGap = 2500 * MS; /* then a restarted router's lists are settled */
-static const uint64_t kNoticeDelay = 1000 * MS; /* until all routers list the agent again */
+static const uint64_t kRegisterGap = 2500 * MS;      /* a restarted router has settled by then */
+static const uint64_t kNoticeDelay = 1000 * MS;      /* until all routers list the agent again */
 static const uint64_t kNoticeDuplicates = 2250 * MS; /* a router sends its notice several times */
 
 static void note_outage(ph_core* core, uint64_t now) {
@@ -19,7 +20,7 @@ static void note_outage(ph_core* core, uint64_t now) {
     }
 }
 
-/* The time without an ACK after which a publisher may have presumed the agent dead. */
+/* The time without an `ack` frame after which a publisher may have presumed the agent dead. */
 static uint64_t gap_limit(const struct registration* r,
                           const struct frame* router_ack,
                           uint8_t asked) {
@@ -33,7 +34,8 @@ static uint64_t gap_limit(const struct registration* r,
     return is_busy ? NEVER : kHeartbeatGap;
 }
 
-/* The time since the previous ACK that the core's clock has not counted. */
+/* How long the machine was suspended since the previous `ack` frame. The core's clock does not
+ * count that time. */
 static uint64_t take_suspended_time(struct reachability* state) {
     const int64_t before = state->suspended_at_router_ack;
     state->suspended_at_router_ack = state->suspended_us != NULL ? state->suspended_us() : 0;
@@ -42,8 +44,8 @@ static uint64_t take_suspended_time(struct reachability* state) {
                : 0;
 }
 
-/* Whether a router has lost the agent without a restart, after which publishers would have waited.
- * Each ACK of a session repeats the value, because the first one may be lost. */
+/* Whether the router has lost the agent without restarting; after a restart, publishers would have
+ * waited. Each `ack` frame of a session carries the same TLV_OUTAGES, in case the first is lost. */
 static bool take_removal(struct reachability* state, const struct frame* router_ack, uint64_t gap) {
     const uint8_t* const uptime = payload_tlv(router_ack, TLV_OUTAGES, 4);
     if (uptime == NULL || read32(uptime) == state->unknown_until_ms) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads what a router answers to a register or a heartbeat. */
+/* Interprets a router's error response to a register or heartbeat. */
 #include "protocol/registration/registration.h"
 
 static bool begins(const uint8_t* text, size_t bytes, const char* with) {
@@ -17,7 +17,7 @@ void tell_reason(ph_core* core, ph_error what, const struct frame* frame) {
     }
 }
 
-/* Routers without the flag EXTENDED say it only in their reason. */
+/* Routers that do not set EXTENDED have no ID_TAKEN flag, so their error text is matched. */
 bool is_taken(const struct frame* frame) {
     size_t bytes = 0;
     const uint8_t* const text = tlv_find(frame->data, frame->bytes, TLV_ERROR, &bytes);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* An agent's registration: made, kept while the agent lives, and made again after a loss. */
+/* The registration state machine: register, heartbeats, failover and deregistration. One request to
+ * a router is outstanding at a time. Times are in microseconds. */
 #include "protocol/registration/registration.h"
 
 #include "protocol/common/common.h"
@@ -7,27 +8,35 @@
 
 enum {
     TLV_AGE = 52,
-    COOKIES_MAX = 12, /* for one request; each repetition may get one */
-    DELAYS_MAX = 4,   /* refusals for a while in a row; then the next router is asked */
-    NARROW_BYTES = DATAGRAM_MIN - HEADER, /* of a payload that fits any path */
+    COOKIES_MAX = 12, /* cookies returned per request; each retransmission may fetch one */
+    DELAYS_MAX = 4,   /* consecutive temporary refusals before the next router is tried */
+    NARROW_BYTES = DATAGRAM_MIN - HEADER, /* largest payload that fits any path */
 };
 
-/* Until the next round, after all routers have refused a running agent. */
+/* The pause before a running agent tries its routers again, after all of them have refused it. */
 static const uint64_t kAllRefused = 2000 * MS;
-static const uint64_t kSettle = 2500 * MS; /* after a router's start, until its agents are back */
-static const uint64_t kOthersBack = 2000 * MS; /* after the first agent: a retry and a handshake */
+/* How long a restarted router is unsettled, while its agents register again. */
+static const uint64_t kSettle = 2500 * MS;
+/* How much later than this agent the others may return from an outage: one retransmission interval
+ * and a handshake. */
+static const uint64_t kOthersBack = 2000 * MS;
 
-static const uint64_t kLeaving = 4000 * MS;   /* for a provider to find a router to deregister at */
-static const uint64_t kLastSession = 50 * MS; /* until other routers know of a new session */
-static const uint64_t kOldSession = 2500 * MS; /* until the previous router has closed its own */
+/* How long a closing provider looks for a router to deregister at. */
+static const uint64_t kLeaving = 4000 * MS;
+/* The wait between a new session and its deregistration, so that other routers learn of it. */
+static const uint64_t kLastSession = 50 * MS;
+/* How long after a move the previous router may still have the agent's old session. */
+static const uint64_t kOldSession = 2500 * MS;
 
-/* Callers wait for a provider that no router has seen leave. So it fails over even now, registers
- * without offers, and deregisters there. */
+/* Whether this is a closing provider whose deregistration must reach a router, because callers wait
+ * for a provider that no router has seen leave. If necessary it fails over, registers without
+ * offers, and deregisters there. */
 static bool must_reach_router(const struct registration* r) {
     return r->leave_by != 0 && r->leave_by != NEVER;
 }
 
-/* Its router may have restarted and settled while no agent could reach it. */
+/* Whether the routers have been silent for so long that one may have restarted and settled while no
+ * agent could reach it. */
 static bool is_long_lost(const struct registration* r, uint64_t now) {
     return r->state == PH_LOST && r->refusal == PH_OK &&
            now >= add_saturating(r->schedule.renewed_at, kSettle);
@@ -41,7 +50,8 @@ static bool may_be_held(const ph_core* core) {
                                      : r->schedule.silent < r->routers);
 }
 
-/* Without a key, an agent cannot be sure that another router takes it. */
+/* Whether router checks are enabled. They need a key: without one, an agent cannot be sure that
+ * another router accepts it. */
 static bool may_try_others(const ph_core* core) {
     return core->registration.may_try && has_key(&core->identity);
 }
@@ -60,13 +70,15 @@ static bool may_beat(const struct registration* r) {
     return r->state == PH_REGISTERED && !(r->retry_after.waits && r->returning);
 }
 
-/* Whether another router would serve an agent better than the wait for this one. */
+/* Whether the agent should try its other routers rather than wait for a full router's retry
+ * time. */
 static bool needs_router(const struct registration* r, uint64_t now) {
     return r->routers > 1 && !may_beat(r) &&
            (r->state != PH_REGISTERED || !schedule_is_idle(&r->schedule, now));
 }
 
-/* A longer wait does not keep the agent from its other routers for long. */
+/* How many copies of the outstanding request are sent to one router. The number is halved once all
+ * routers have been silent, so that the longer waits do not keep the agent from the others. */
 static unsigned tries_max(const ph_core* core) {
     const struct registration* const r = &core->registration;
     if (r->is_checking) {
@@ -95,7 +107,7 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
         return;
     }
     r->state = state;
-    if (ends) { /* the core ends all calls first, and then tells the program */
+    if (ends) { /* the core ends all calls before it notifies the application */
         r->end_error = error;
         if (r->is_deregister_postponed) {
             identity_notify(&core->identity,
@@ -136,15 +148,15 @@ static uint8_t* write_age(struct registration* r, uint64_t now) {
     return write32(begin_tlv(r->tlvs, TLV_AGE, 4), (uint32_t)min_u64(age_ms, UINT32_MAX));
 }
 
-/* Whether the id's holder has only taken it back, as it does after its router was silent. The
- * margin is for rounding, and for clocks that run at different rates. */
+/* Whether the process that now holds the id started before this one. It has then only taken the id
+ * back, as it does after its router was silent. The margin allows for rounding and clock drift. */
 static bool is_holder_older(const struct registration* r, const struct frame* error, uint64_t now) {
     const uint64_t own = now - r->opened_at;
     uint64_t other;
     return time_in(error, TLV_AGE, &other) && other > own + own / 1024 + 10 * MS;
 }
 
-/* Makes the payload of the request, for a new message id. */
+/* Encodes the payload of the outstanding request under a new message id. */
 static void encode_request(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     r->schedule.asked_at = now;
@@ -180,7 +192,8 @@ static void ask(ph_core* core, uint8_t type, uint64_t now) {
     try_again(core, now);
 }
 
-/* Adds as many capabilities as fit. A frame that replaces earlier offers announces the rest. */
+/* Appends as many offers as fit the register. With `announces`, it also announces the rest, so that
+ * the router keeps them until later frames add them. */
 static void write_offers(ph_core* core, uint8_t* at, bool announces) {
     struct registration* const r = &core->registration;
     const struct offer_list* const list = &core->offers.sent;
@@ -201,7 +214,7 @@ static void end_router_check(struct registration* r) {
     if (r->is_checking) {
         r->is_checking = r->moving = false;
         r->router = r->joined;
-        r->epoch += r->returning; /* the other router may have taken a register */
+        r->epoch += r->returning; /* the checked router may have accepted a register */
     }
 }
 
@@ -209,9 +222,10 @@ static bool may_have_old_session(const struct registration* r, uint64_t now) {
     return r->joined_at != 0 && now < r->joined_at + kOldSession;
 }
 
-/* A running session at the previous router would outrank a draining one until its lease expires.
- * A closing agent refuses new work by itself, so it avoids that risk. Any other agent defers its
- * drain only once it has had to register again. */
+/* Decides whether a register says that the agent is draining. A running session at the previous
+ * router would outrank a draining one until its lease expires. A closing agent refuses new work by
+ * itself, so it defers the notice after a move. Any other agent defers it only if it has had to
+ * register again since the move. */
 static enum drain_notice choose_drain_notice(const ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
     if (!core->offers.draining || r->leave_by != 0) {
@@ -253,12 +267,12 @@ static void send_register(ph_core* core, uint64_t now) {
 }
 
 void registration_start(ph_core* core, uint64_t now) {
-    core->registration.slow_link.heartbeat = 0; /* no ACK makes this register needless */
+    core->registration.slow_link.heartbeat = 0; /* a late heartbeat `ack` must not cancel this */
     send_register(core, now);
 }
 
-/* Sends the pending changes. Additions cost the same however many offers the agent has. Whatever
- * interrupts them is followed by a whole registration. */
+/* Registers the pending offer changes. If they only add offers, only those are sent, so the cost
+ * does not grow with the number of offers. If that is interrupted, a full registration follows. */
 static void register_changes(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     if (!changes_only_add(&core->offers) || r->retry_after.waits || r->is_checking ||
@@ -286,7 +300,8 @@ void registration_check(ph_core* core, uint64_t now) {
     }
 }
 
-/* The router lacks routes. The ack of a heartbeat tells whether it is cut off. */
+/* Called after an UNSETTLED error, as the router may lack routes. Sends a heartbeat, whose `ack`
+ * frame says whether the router is cut off. */
 void registration_check_routes(ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
     if (r->routers > 1 && r->asked == 0 &&
@@ -329,7 +344,7 @@ void registration_end(ph_core* core, uint64_t now) {
     r->leave_by = is_provider && is_awaited ? now + kLeaving : NEVER;
     if (must_reach_router(r) && r->returning && r->asked == TYPE_REGISTER &&
         r->schedule.silent < r->routers) {
-        return; /* its move ends first */
+        return; /* finish the failover first */
     }
     end_router_check(r);
     if (must_reach_router(r) && !r->returning && r->joined_at != 0 &&
@@ -357,7 +372,7 @@ static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
         return;
     }
     if (r->state == PH_REGISTERED || r->state == PH_LOST || must_reach_router(r)) {
-        r->epoch += r->routers > 1; /* a session at another router outranks the one left behind */
+        r->epoch += r->routers > 1; /* the new session must outrank the old one */
         r->moving = r->returning = true;
     }
     r->delays = r->retry_after.times = 0;
@@ -375,7 +390,8 @@ static void next_router(ph_core* core, bool may_be_slow, uint64_t now) {
     ++r->schedule.silent;
     retry_after_cancel(&r->retry_after, r->router);
     r->refusals = 0;
-    /* After a lost update, the next router shows whether its size was the cause. */
+    /* Split registers from now on if a large one was lost. But if a large one has passed before, an
+     * update is first tried whole at the next router. */
     r->narrow |=
         r->request_bytes > NARROW_BYTES && !(r->has_wide_path && has_session(r) && r->routers > 1);
     if (r->state == PH_REGISTERED && !(may_be_slow && slow_link_suspect(core, now))) {
@@ -399,11 +415,11 @@ static void give_up_router_check(ph_core* core, uint64_t retry_at, uint64_t now)
     struct registration* const r = &core->registration;
     if (retry_at != 0) {
         router_check_postpone(&r->router_checks, r->router, retry_at);
-    } else if (r->returning) { /* it has sent a register */
+    } else if (r->returning) { /* the check had already sent a register */
         router_check_failed(&r->router_checks, now);
     }
     if (r->returning && (retry_at == 0 || r->tries > 1)) {
-        registration_start(core, now); /* the other router may have taken a copy */
+        registration_start(core, now); /* the checked router may have accepted a copy */
         return;
     }
     r->epoch -= r->returning;
@@ -436,7 +452,8 @@ static void take_hello_response(ph_core* core, const struct frame* frame, uint64
     r->is_checking = true;
 }
 
-/* The router shuts down. It forwards messages until another one has taken the agent. */
+/* Handles a router's announcement of its shutdown. The router forwards the agent's messages until
+ * another one has accepted the agent. */
 static void leave_router(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     r->next_at = schedule_plan_restart(core, now);
@@ -460,14 +477,14 @@ static void handle_timer(ph_core* core, uint64_t now) {
             registration_start(core, now);
         }
     } else if (r->tries == 0 && register_lacks_changes(core)) {
-        registration_start(core, now); /* the offer that the router had no room for may be gone */
+        registration_start(core, now); /* the offer that was refused may have been withdrawn */
     } else if (r->tries < tries_max(core)) {
         try_again(core, now);
     } else if (r->is_checking) {
         give_up_router_check(core, 0, now);
     } else {
         if (slow_link_copy_at(r, now) != NEVER) {
-            send_request(core); /* its ACK cancels the failover */
+            send_request(core); /* a last heartbeat, whose `ack` would cancel the failover */
         }
         next_router(core, r->leave_by == 0, now);
     }
@@ -491,7 +508,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         send_request(core);
         r->schedule.retransmitted_at = now;
     }
-    /* A change never replaces an open request, whose timer detects a dead router. */
+    /* An offer change never replaces an outstanding request, whose timer detects a dead router. */
     if (has_pending_changes(&core->offers) && r->asked == 0 && has_session(r) && r->leave_by == 0 &&
         now < r->next_at) {
         register_changes(core, now);
@@ -499,7 +516,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
     return min_u64(next_due(r), slow_link_copy_at(r, now));
 }
 
-/* Another endpoint claims the id. A new heartbeat shows that this agent lives. */
+/* The heartbeat shows the router that this agent, which holds the id, is alive. */
 void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->state != PH_REGISTERED) {
@@ -514,8 +531,8 @@ void registration_conflict(ph_core* core, const struct frame* frame, uint64_t no
     }
 }
 
-/* Repeats the request with the cookie. Only the first one restarts the wait, so a router that sends
- * nothing but cookies is left like a silent one. */
+/* Resends the request with the router's cookie. Only the first cookie restarts the timer, so a
+ * router that sends nothing but cookies is abandoned like a silent one. */
 static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->asked == TYPE_HEARTBEAT || r->cookies == COOKIES_MAX ||
@@ -534,8 +551,8 @@ static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now
     }
 }
 
-/* Tells the program that no router has the agent, and each new cause of that. Without a frame, it
- * has got the cause already. */
+/* Notifies the application that no router has the agent registered, once for each new cause.
+ * `frame` is NULL if the application already has the error text. */
 static void tell_lost(ph_core* core, const struct frame* frame, ph_error error) {
     struct registration* const r = &core->registration;
     if (r->refusal != error && r->leave_by == 0) {
@@ -555,7 +572,8 @@ static void retransmit_at(struct registration* r, uint8_t asked, uint64_t at) {
     r->next_at = at;
 }
 
-/* Closing follows the retry times of a full router for as long as a provider may look for one. */
+/* Handles the response to a deregister. A full router's retry times are followed for up to kLeaving
+ * after closing began. */
 static void deregistered(ph_core* core,
                          const struct frame* frame,
                          uint64_t retry_at,
@@ -564,10 +582,10 @@ static void deregistered(ph_core* core,
     r->is_deregister_postponed = frame->type == TYPE_ERROR && is_for_a_while(frame->performative);
     if (frame->type == TYPE_ERROR && frame->performative == PH_UNKNOWN_AGENT &&
         must_reach_router(r)) {
-        heartbeat(core, now); /* its error tells whether another process has the id */
+        heartbeat(core, now); /* the response shows whether another process has the id */
     } else if (frame->type == TYPE_ACK && must_reach_router(r) && r->routers > 1 &&
                has_key(&core->identity)) {
-        /* A response shows that the router has lived long enough to tell the others. */
+        /* A response to this hello shows that the router lived long enough to tell the others. */
         r->schedule.busy_at = NEVER;
         retransmit_at(r, TYPE_HELLO, now + kLastSession / 2);
         encode_request(core, now);
@@ -578,8 +596,8 @@ static void deregistered(ph_core* core,
     }
 }
 
-/* The router is full, and has named a time for the register. That is no failure, unless it stays
- * full and does not have the agent. */
+/* Handles a full router's refusal of a register, with the retry time `at`. That counts as a failure
+ * only after DELAYS_MAX refusals, and only if the agent is not registered there. */
 static void told_to_wait(ph_core* core, const struct frame* frame, uint64_t at, uint64_t now) {
     struct registration* const r = &core->registration;
     r->refusals = 0;
@@ -591,7 +609,7 @@ static void told_to_wait(ph_core* core, const struct frame* frame, uint64_t at, 
     if (!stays) {
         ask_next(core, 0, now);
     } else if (may_beat(r) && is_long_wait(at, now) && !continues_offers(r)) {
-        heartbeat(core, now); /* the router has the agent, so heartbeats go on meanwhile */
+        heartbeat(core, now); /* the agent is still registered, so keep its lease alive */
     } else {
         retransmit_at(r, TYPE_REGISTER, at);
     }
@@ -605,7 +623,7 @@ static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uin
         asked == TYPE_REGISTER && has_session(r) && !schedule_may_have_lapsed(&r->schedule, now);
     ++r->delays;
     if (drains && ++r->refusals % r->routers != 0) {
-        ask_next(core, 0, now); /* until all have refused: then a pause */
+        ask_next(core, 0, now); /* pause only once all routers have refused */
     } else if (r->delays >= DELAYS_MAX && !has_agent && !drains) {
         tell_lost(core, frame, frame->performative);
         ask_next(core, r->routers == 1 ? REFUSED_MS * MS : 0, now);
@@ -614,7 +632,8 @@ static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uin
     }
 }
 
-/* Another router may have other rules, and those of this one may change. */
+/* Handles a lasting refusal by trying the next router, which may have other rules. A running agent
+ * keeps trying after all have refused, because rules may change. */
 static void turned_away(ph_core* core, const struct frame* frame, ph_error error, uint64_t now) {
     struct registration* const r = &core->registration;
     const bool all_refused = ++r->refusals % r->routers == 0;
@@ -635,7 +654,7 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
         tell_reason(core, PH_CLOSED, frame);
         changed(core, PH_TAKEN, PH_CLOSED);
     } else if (asked == TYPE_HEARTBEAT) {
-        r->returning = true; /* the router has forgotten the agent, or its way has changed */
+        r->returning = true; /* the router has lost the agent, or its endpoint has changed */
         registration_start(core, now);
     } else if (error == PH_TOO_LARGE && !r->narrow) {
         r->narrow = true;
@@ -651,13 +670,13 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
     }
 }
 
-/* An update postpones no heartbeat, because only heartbeats report the load, fetch the router's
- * condition and measure loss. */
+/* When the next heartbeat is due after an update of the offers. An update never postpones it,
+ * because only heartbeats report the load, fetch the router's condition and measure loss. */
 static uint64_t beat_after_update(const struct registration* r, uint64_t now) {
     return router_check_next_sample(&r->router_checks, now) != NEVER ? now : r->schedule.beat_at;
 }
 
-/* Returns whether the token has changed, as it does with the router's process. */
+/* Returns whether the stats token has changed, which means that this is another router process. */
 static bool take_stats_token(ph_core* core, const struct frame* router_ack) {
     const uint32_t before = core->stats.token;
     if (!adds_offers(&core->registration) || has_tlv(router_ack, TLV_STATS_TOKEN)) {
@@ -739,7 +758,7 @@ void registration_take_response(ph_core* core, const struct frame* frame, uint64
     if (slow_link_take_router_ack(r, frame)) {
         r->slow_link.since = 0;
     } else if (frame->number != r->number || r->asked == 0) {
-        return; /* to a request that was repeated */
+        return; /* a stale or duplicate response */
     } else if (slow_link_is_silent(r) && r->asked == TYPE_REGISTER) {
         changed(core, PH_LOST, PH_NO_ANSWER);
     }
@@ -824,7 +843,7 @@ bool may_lack_agents(const ph_core* core, const struct frame* response) {
     if ((response->flags & (UNREACHABLE | UNSETTLED)) != 0) {
         return true;
     }
-    if ((response->flags & EXTENDED) == 0) { /* such a router sets neither flag */
+    if ((response->flags & EXTENDED) == 0) { /* an older router, which sets neither flag */
         return r->returning || (r->joined_at != 0 && now < r->joined_at + kSettle);
     }
     return is_long_lost(r, now) || now < r->others_back_at;

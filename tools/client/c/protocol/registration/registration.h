@@ -4,7 +4,8 @@
 
 #include "protocol/state/core.h"
 
-/* Whether the agent is registered at the router that it asks, so a register is only an update. */
+/* Whether the agent is registered at the router that it addresses, so that a register is only an
+ * update. */
 static inline bool has_session(const struct registration* registration) {
     return registration->state == PH_REGISTERED && !registration->returning;
 }
@@ -14,49 +15,50 @@ static inline bool has_pending_changes(const struct offers* offers) {
 }
 
 /* --- refusals.c --- */
-/* Gives the text of a router's error to the program. */
+/* Passes the text of a router's error to the application. */
 void tell_reason(ph_core* core, ph_error what, const struct frame* frame);
 bool is_taken(const struct frame* frame);       /* another process holds the id */
-bool is_holder_down(const struct frame* frame); /* at a router that is down, so it may be dead */
-bool is_for_a_while(ph_error refusal);          /* it ends by itself */
+bool is_holder_down(const struct frame* frame); /* the id's holder is at a router that is down */
+bool is_for_a_while(ph_error refusal);          /* the refusal is temporary */
 
 /* --- offer_list.c --- */
 enum { LOAD_MAX = 1000 };
 
-/* False: one is malformed, or there is no memory. */
+/* Parses the initial offers. Returns false if one is malformed, or if memory runs out. */
 bool offers_open(struct offers* offers, const char* const* capabilities);
 void offers_close(struct offers* offers);
 struct offer* offers_find(const struct offer_list* list, const char* name);
 bool offer_covers(const struct offer* offer, const char* name);
-/* Whether one of them is the name, or a pattern that matches it. */
+/* Whether an offer in the list has this name, or is a pattern that matches it. */
 bool offers_cover(const struct offer_list* list, const char* name);
 /* Does nothing if the list has no offer with this name. */
 void offers_remove(struct offer_list* list, const char* name);
-/* Moves a wanted offer to the withdrawn ones. False: no memory. */
+/* Moves an offer from offers->wanted to offers->withdrawn. Returns false if memory runs out. */
 bool offers_withdraw(struct offers* offers, const struct offer* offer);
 bool offers_reserve(struct offer_list* list, size_t capacity);
-/* Adds the offer, or replaces the one with its name. False: no memory. */
+/* Adds the offer, or replaces the one with its name. Returns false if memory runs out. */
 bool offers_insert(struct offer_list* list, const struct offer* offer);
-/* The same for the wanted offers. */
+/* Like offers_insert() on offers->wanted. The first pattern also allocates the name cache. */
 bool offers_put(struct offers* offers, const struct offer* offer);
 size_t offer_tlv_bytes(const struct offer* offer);
 uint8_t* write_offer(const struct offer* offer, uint8_t* at);
-/* The TLVs of a register before its offers: name, lease, state and session. */
+/* Writes the TLVs that precede the offers in a register, such as name, lease, state and epoch. */
 uint8_t* write_settings(const ph_core* core, uint8_t* at);
 /* Writes the load as a TLV, if the agent has offers. */
 uint8_t* write_load(const ph_core* core, uint8_t* at);
-/* For how long the router has had the agent's offers without a change. */
+/* Microseconds since the router last acknowledged a register; 0 while the registration changes. */
 uint64_t offered_time(const ph_core* core, uint64_t now);
-/* For how long the agent has subscribed to a name, at whichever routers. */
+/* Microseconds since any router first accepted an offer that covers `name`; 0 if none has. */
 uint64_t offers_age(const struct offers* offers, const char* name, uint64_t now);
-/* A router has acknowledged the first `count` offers that were sent. */
+/* Records that a router has acknowledged the first `count` entries of offers->sent. */
 void offers_accepted(struct offers* offers, size_t count, uint64_t now);
 /* The length of a TLV that announces the offers from `first` on, so that a router keeps them. */
 size_t announcement_bytes(const struct offer_list* list, size_t first);
-/* Announces as many of them as fit. */
+/* Writes that TLV with as many offers as fit in `room` bytes. Returns its end. */
 uint8_t* write_announcement(const struct offer_list* list, size_t first, uint8_t* at, size_t room);
-/* The name of the capability that a frame is for; empty if there is none. NULL: only a pattern can
- * cover it, and the sender must say the name; or it names one that the agent does not offer. */
+/* The name of the capability that a frame is for, or "" if there is none. Returns NULL if only a
+ * pattern can cover it and the sender must add the name, or if the frame names a capability that
+ * the agent does not offer. */
 const char* offers_name_of(ph_core* core, const struct frame* frame);
 /* Whether the router has acknowledged that the capability with this name is withdrawn. */
 bool offers_withdrawn(const struct offers* offers, const char* name);
@@ -64,20 +66,21 @@ ph_id offers_id_of(const ph_core* core, const char* name);
 
 /* --- offer_changes.c --- */
 
-/* Call it before changing the wanted offers. It reserves memory, so that no later step can fail. */
+/* Call this before changing offers->wanted. It reserves memory, so that no later step can fail. */
 bool changes_prepare(struct offers* offers);
 void changes_add(struct offer_changes* changes, const struct offer_change* change);
 /* Makes a withdrawal final: no refusal restores the offer. */
 void changes_forget_offer(ph_core* core, const char* name);
 /* Withdraws the offers that cover the name, but still accepts messages for them that are addressed
- * to the agent's id. False: there was none. */
+ * to the agent's id. Returns false if no offer was withdrawn. */
 bool changes_hand_over(ph_core* core, const char* name);
 /* Whether the pending changes only append offers to those that the router has. */
 bool changes_only_add(const struct offers* offers);
-/* Sets the offers that a registration sends. */
+/* Fills offers->sent with the offers for the next registration. */
 void changes_select(struct offers* offers);
 void changes_accepted(ph_core* core);
-/* False: the registration had no changes, so the router refuses the agent itself. */
+/* Handles a refused register. Returns false if it carried no changes, which means that the router
+ * refuses the agent itself. */
 bool changes_refused(ph_core* core, const struct frame* error, uint64_t now);
 /* Undoes all pending changes, and reports the error. */
 void changes_fail(ph_core* core, ph_error error);
@@ -85,70 +88,83 @@ void changes_fail(ph_core* core, ph_error error);
 /* --- heartbeat_schedule.c --- */
 
 void schedule_open(struct heartbeat_schedule* schedule);
-/* Returns when the next request leaves at the latest. */
+/* Marks the agent as active. Returns when its next request is then due, or NEVER if no request was
+ * postponed for idleness. */
 uint64_t schedule_note_work(struct heartbeat_schedule* schedule, uint64_t now);
 bool schedule_is_idle(const struct heartbeat_schedule* schedule, uint64_t now);
 
 void schedule_renewed(struct heartbeat_schedule* schedule, uint64_t now);
 bool schedule_may_have_lapsed(const struct heartbeat_schedule* schedule, uint64_t now);
-/* From the ack of a register, and from that of a heartbeat. */
+/* Read the lease from the `ack` frame of a register, and the advertised interval from that of a
+ * heartbeat. */
 void schedule_take_lease(struct heartbeat_schedule* schedule, const struct frame* router_ack);
 void schedule_take_interval(struct heartbeat_schedule* schedule, const struct frame* router_ack);
-/* After an ack. These three return the time of the next heartbeat. */
+/* Both return when the next heartbeat is due. Call schedule_plan_beat() after an `ack` frame. */
 uint64_t schedule_plan_beat(ph_core* core, bool may_idle, uint64_t now);
 uint64_t schedule_next_beat(ph_core* core, uint64_t now);
-/* The router has said that it shuts down. */
+/* Starts fast polling of a router that has announced its shutdown. Returns the next poll's time. */
 uint64_t schedule_plan_restart(ph_core* core, uint64_t now);
 
-/* Of a register that the router may hold for 1.5 s, while it asks the id's holder. */
+/* How many copies to send of a register that the router may hold for 1.5 s, while it probes the
+ * id's holder. */
 unsigned schedule_held_tries(const ph_core* core);
-/* A request leaves for the `tries`-th time. Returns when its answer is overdue. */
+/* Call this when a request is sent for the `tries`-th time. Returns when its response is
+ * overdue. */
 uint64_t schedule_plan_try(ph_core* core, unsigned tries, bool held, uint64_t now);
-/* After a refusal that ends by itself, and names no time. */
+/* When to retry a request after a temporary refusal that gives no retry time. */
 uint64_t schedule_plan_refused(ph_core* core, uint64_t now);
-/* `held`: the router may have kept the request for a while. Returns whether the answer seems to
- * be for a retransmission, so that the earlier copies were lost. */
+/* Updates the RTT from a response. `held`: the router may have delayed it on purpose. Returns
+ * whether it seems to respond to a retransmission, so that the earlier copies were lost.
+ *
+ * A sample counts from the first copy, so it is an upper bound. One that includes an outage or a
+ * loss must not raise the RTT, or it would delay later retransmissions and failovers. */
 bool schedule_take_response(struct heartbeat_schedule* schedule, bool held, uint64_t now);
 
-/* Whether this conflict gets a heartbeat, and whether the program is told of it. */
+/* Rate limits: whether a `conflict` error triggers a heartbeat, and whether it is passed to the
+ * application. */
 bool schedule_responds_to_conflict(struct heartbeat_schedule* schedule, uint64_t now);
 bool schedule_tells_conflict(struct heartbeat_schedule* schedule, uint64_t now);
 
 /* --- retry_after.c --- */
 
-/* A longer wait would delay the notice of a dead router. */
+/* Whether `at` is over 1 s away. Such a wait would delay the detection of a dead router. */
 bool is_long_wait(uint64_t at, uint64_t now);
 
-/* False: the wait is long, and another router has named an earlier time. */
+/* Records a router's retry time. Returns false, and keeps the old time, if the new wait is long and
+ * another router has given an earlier time. */
 bool retry_after_take(
     struct retry_after* retry_after, unsigned router, uint64_t at, ph_error refusal, uint64_t now);
 /* Whether a register to this router must wait. */
 bool retry_after_holds_back(struct retry_after* retry_after, unsigned router, uint64_t now);
 bool retry_after_asks_others(struct retry_after* retry_after, uint64_t now);
-/* This router is silent. If it starts anew, its time means nothing. */
+/* Forgets the retry time of a router that has gone silent, since a restart would void it. */
 void retry_after_cancel(struct retry_after* retry_after, unsigned router);
-/* When the router wants to be asked again. 0: its answer names no time. */
+/* The time at which a router's error asks for a retry, with jitter; 0 if it gives none. */
 uint64_t retry_at_of(ph_core* core, const struct frame* frame, uint64_t now);
 
 /* --- reachability.c --- */
-/* Call it before the ACK changes the registration. `asked`: the type that it acknowledges. */
+/* Detects outages. Call it before the `ack` frame changes the registration. `asked` is the type of
+ * the acknowledged request. */
 void reachability_take_router_ack(ph_core* core,
                                   const struct frame* router_ack,
                                   uint8_t asked,
                                   uint64_t now);
-/* False: the error is not an outage notice. */
+/* Handles a router's outage notice. Returns false if the error is something else. */
 bool reachability_take_notice(ph_core* core, const struct frame* error, uint64_t now);
 uint64_t reachability_due(ph_core* core, uint64_t now);
 
 /* --- slow_link.c --- */
 
-/* For the ACK of a heartbeat: whether the agent's own traffic overflows a queue on its way. */
+/* Call this on the response to a heartbeat. Returns whether the agent's own traffic overflows a
+ * queue on the path, which would explain lost heartbeats. */
 bool slow_link_explains_loss(struct registration* registration, uint64_t now);
-/* When the overdue heartbeat is sent again between its regular retries, or NEVER. */
+/* When to send an extra copy of the overdue heartbeat, between its regular retransmissions; NEVER
+ * if none is needed. */
 uint64_t slow_link_copy_at(const struct registration* registration, uint64_t now);
-/* A request of a registered agent is overdue. Returns whether its router may only be slow. */
+/* Call this when a registered agent starts a failover. Returns whether the cause may be just a slow
+ * link. */
 bool slow_link_suspect(ph_core* core, uint64_t now);
-/* Whether no message has come since that request. False if none is overdue. */
+/* Whether no message has arrived since the overdue request was sent. False if none is overdue. */
 bool slow_link_is_silent(const struct registration* registration);
 /* Whether a new source port would interrupt a transfer that is probably still running. */
 bool slow_link_needs_port(const struct registration* registration, uint64_t now);
@@ -160,25 +176,26 @@ bool slow_link_take_router_ack(struct registration* registration, const struct f
 
 enum { TLV_CONDITION = 49 };
 
-/* After the ack of a heartbeat. `urgent`: the router knows of a better one. Returns the router to
- * ask, or the agent's own one. */
+/* Call this after the `ack` frame of a heartbeat. Returns the index of the router to check next, or
+ * that of the agent's own router if no check is due. `urgent`: the router is shutting down, so a
+ * round starts at once. */
 unsigned router_check_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now);
-/* For the answer of the router that was asked. */
+/* Whether the `condition` that the checked router reports justifies a move there. */
 bool router_check_is_better(const struct router_checks* router_checks, enum condition condition);
-/* For the answer to a hello: whether a queue has drained since the first one. The loss at the
- * agent's router may then have come from congestion that is over. */
+/* Call this on the response to a hello. Returns whether the RTT has fallen since the first hello of
+ * the series. The loss at the agent's router may then have come from congestion that is over. */
 bool router_check_see_queue_drain(struct registration* registration, uint64_t now);
-/* Counts that answer. False: the router must answer another hello. */
+/* Counts a response to a hello. Returns false if the router must respond to another one. */
 bool router_check_take_hello(struct registration* registration, uint64_t now);
-/* A heartbeat was answered after `lost` of its copies were not. */
+/* Updates the loss score for a heartbeat that got a response after `lost` copies did not. */
 void router_check_note_heartbeat(struct registration* registration, unsigned lost, uint64_t now);
 /* When the loss measurement needs the next heartbeat; NEVER: none is running. */
 uint64_t router_check_next_sample(const struct router_checks* router_checks, uint64_t now);
-/* The agent has registered at another router. `returned`: at one before the last. */
+/* Records a move to another router. `returned`: a failback to one that is earlier in the list. */
 void router_check_moved(struct router_checks* router_checks, bool returned, uint64_t now);
-/* A router that seemed better has not taken the agent. */
+/* Delays the next round of checks, after a router that seemed better did not accept the agent. */
 void router_check_failed(struct router_checks* router_checks, uint64_t now);
-/* A router that was asked has named a time. The next round begins then. */
+/* Records the retry time `at` that a checked router has given. The next round begins then. */
 void router_check_postpone(struct router_checks* router_checks, unsigned router, uint64_t at);
 enum condition condition_in(const struct frame* frame, enum condition otherwise);
 
@@ -188,16 +205,19 @@ enum { TLV_PROVIDER = 38, TLV_CURSOR, TLV_FLAGS, PROVIDER_BYTES = 24, PROVIDERS_
 
 enum { TLV_ABOUT = 15, TLV_TENANT, TLV_SINCE = 48, TLV_DEPARTURE = 53, TLV_FORMERS };
 
-enum { QUERY_WAIT_FIRST = 250000, QUERY_WAIT_MAX = 1000000 }; /* microseconds, for a reply */
+/* The first and the longest wait for the response to a query, in microseconds. */
+enum { QUERY_WAIT_FIRST = 250000, QUERY_WAIT_MAX = 1000000 };
 
-/* Only the program's queries have tickets. They are of the first two kinds. */
+/* Why a query is made. Only the application's queries have tickets; they are FOR_PROVIDERS or
+ * FOR_TENANT. */
 enum purpose {
     FOR_PROVIDERS,
-    FOR_TENANT /* of the agent `to` */,
+    /* FOR_TENANT and FOR_DEPARTURE are about the agent in query->to, not about a capability. */
+    FOR_TENANT,
     FOR_SEARCHES,
     FOR_RECHECKS,
     FOR_NOTE,
-    FOR_DEPARTURE /* of the agent `to` */,
+    FOR_DEPARTURE,
     FOR_UNREACHABLE,
     FOR_HANDOVER,
     FOR_FEED
@@ -209,23 +229,23 @@ struct query {
     ph_address to;
     ph_id unreachable; /* the provider that FOR_UNREACHABLE is about */
     uint64_t ticket, conversation;
-    uint32_t cursor; /* also the message id, so that a page is taken once */
+    uint32_t cursor; /* page position; part of the message id, so that a page is accepted once */
     uint64_t deadline, again_at, wait;
     ph_provider* providers;
     size_t count;
     uint8_t flags;
-    uint64_t since;       /* providers whose router was out of use before are left out */
-    struct link searches; /* that wait for it */
-    unsigned candidates;  /* at most this many of them name their candidate in it */
+    uint64_t since;       /* omit providers whose router was out of service before this time */
+    struct link searches; /* list of the searches that wait for the result */
+    unsigned candidates;  /* upper bound on the searches that name a candidate */
     bool unsettled;       /* the list may be incomplete */
     bool incomplete;      /* an unsettled page lacked the flag COMPLETE */
-    bool lacks_departed;  /* as in struct listing */
-    bool is_narrowed;     /* as in struct listing */
-    bool asked_again;     /* after the router had no provider */
-    bool small;           /* its pages */
-    /* For a feed. Only routers of earlier releases use `cursor` for it. */
+    bool lacks_departed;  /* the router may not know all providers that have left */
+    bool is_narrowed;     /* lists only the router's possible choices for a conversation */
+    bool asked_again;     /* already sent again after the error unknown-capability */
+    bool small;           /* pages are limited to SMALL_PAGE_BYTES */
+    /* FOR_FEED only. Its pages continue from the id `after`; only older routers use `cursor`. */
     uint32_t feed_id, pages;
-    size_t first_page_bytes; /* 0: as many as the others */
+    size_t first_page_bytes; /* 0: the first page is as long as the others */
     ph_id after;
     struct subscriber* subscribers;
 };
@@ -234,36 +254,38 @@ static inline uint64_t query_message_id(const struct query* query) {
     return (uint64_t)query->pages << 32 | query->cursor;
 }
 
-/* It is sent by the next queries_due(). NULL: no memory. */
+/* Adds a query to core->queries; the next queries_due() sends it. NULL if memory runs out. */
 struct query* query_new(ph_core* core,
                         enum purpose purpose,
                         const ph_address* to,
                         uint64_t deadline);
-/* Asks for its next page, and repeats that after `wait`. */
+/* Requests the query's current page, and schedules a retransmission after `wait` and one RTT. */
 void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now);
-/* The list of the searches that wait for a query with these flags, which has not been sent yet.
- * It lists the providers that could be reached `since`. NULL: one is running, or there is no
- * memory. */
+/* Finds or creates an unsent query with these flags, and returns its list of waiting searches. The
+ * query covers the providers that were reachable at or after `since`. Returns NULL if such a query
+ * has already been sent, or if memory runs out. */
 struct link* query_for_searches(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline);
 
 /* --- registration.c --- */
 void registration_start(ph_core* core, uint64_t now);
-/* These two may end the registration. Their caller then ends all calls, and tells the program. */
+/* These two may end the registration. Their caller then ends all calls and notifies the
+ * application. */
 void registration_take_response(ph_core* core, const struct frame* frame, uint64_t now);
 uint64_t registration_due(ph_core* core, uint64_t now);
-/* Another endpoint claims the id. */
+/* Handles the error `conflict`: another endpoint claims this agent's id. */
 void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now);
-/* Sends a heartbeat now, if no other request is open. */
+/* Sends a heartbeat now, unless a request other than a hello is outstanding. */
 void registration_check(ph_core* core, uint64_t now);
 void registration_check_routes(ph_core* core, uint64_t now);
-/* The host has a new connection to the gate before this router. */
+/* Call this when the host has opened a new connection to this router's gate. */
 void registration_connected(ph_core* core, unsigned router, uint64_t now);
-/* It has got none. A refusal counts like that of a router. */
+/* Call this when the host has no connection to this router's gate. A refusal by the gate counts
+ * like one by the router. */
 void registration_no_connection(ph_core* core, unsigned router, bool is_refusal, uint64_t now);
-/* Deregisters. */
+/* Starts the deregistration. */
 void registration_end(ph_core* core, uint64_t now);
-/* Waits no longer for the router's answer to that. The caller tells the program. */
+/* Stops waiting for the response to the deregister. The caller notifies the application. */
 void registration_abort(ph_core* core);
 /* Whether a router's error or provider list may leave out agents that are alive. */
 bool may_lack_agents(const ph_core* core, const struct frame* response);

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The time that a full router has named for an agent's register.
+/* Tracks the retry time that a full router has given for a register.
  *
- * If the wait is long, an agent that needs a router may first ask its other ones. It does so once,
- * and keeps the earliest time. All of this ends when it is registered. */
+ * If the wait is long, an agent that needs a router first tries its other ones. It does so once,
+ * and keeps the earliest retry time. A successful registration resets this state. */
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
 static const uint64_t kRetryMin = 20 * MS, kRetryMax = 30000 * MS;
-static const uint64_t kRetryJitterMax = 250 * MS; /* is added to a wait, and at most an eighth */
+static const uint64_t kRetryJitterMax = 250 * MS; /* jitter is also at most 1/8 of the wait */
 
 bool is_long_wait(uint64_t at, uint64_t now) {
     return at > now + 1000 * MS;

@@ -1,35 +1,38 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* When a registered agent asks another router of its list whether it should move there.
+/* Router checks: when a registered agent sends a hello to another router in its list, to decide
+ * whether to move there.
  *
- * An agent at a router that is well asks those before it in the list. An agent at a router that is
- * cut off asks all others, and those last that it has lost on its way there. One is asked after
- * each heartbeat, until a round is over.
+ * While its router is healthy (WELL), the agent checks the routers that precede it in the list.
+ * While its router is cut off, it checks all others, starting with the next, so that those it has
+ * already left come last. One router is checked after each heartbeat until the round is over.
  *
- * After a lost heartbeat, an active agent measures the loss with further ones. If it is high, the
- * agent asks all other routers. The loss may be on its own link, so it moves only to a router that
- * answers a series of hellos without a loss. The same applies to its return.
+ * After a lost heartbeat, an active agent measures the loss with extra heartbeats. If it is high,
+ * the agent checks all other routers. The loss may be on its own link, so it moves only to a router
+ * that responds to a series of hellos without loss. The same applies to its failback.
  *
- * The more agents a router has, the longer is the interval that it tells them. Their rounds spread
- * by it, so that they do not all return to another router at once. */
+ * The more agents a router has, the longer the heartbeat interval that it advertises. Their rounds
+ * are spread in proportion, so that they do not all fail back at once. */
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
-/* Between two rounds. It doubles whenever a router is left soon after the return to it. */
+/* kPause separates two rounds of checks. It doubles whenever the agent leaves a router within kSoon
+ * of failing back to it. */
 static const uint64_t kPause = 3000 * MS, kSoon = 10000 * MS;
 static const unsigned kDoublingsMax = 2;
-/* After a router that was well has not taken the agent. */
+/* The pause in checks after a router that seemed better has not accepted the agent. */
 static const uint64_t kRefusedPause = 30000 * MS;
-/* A round may be later by so many times what the told interval exceeds a second by. */
+/* A round is delayed by a random time of up to kSpread * (advertised interval - kSecond). */
 static const uint64_t kSpread = 4, kSecond = 1000 * MS;
 
-/* An answer takes 1 off the score, so it rises if over a fifth of the round trips fail. One outage
- * must not reach the limit, so only some copies of each heartbeat count. */
+/* A lost heartbeat adds LOSS_WEIGHT to the loss score and a response subtracts 1, so the score
+ * rises if over a fifth of the round trips fail. A single outage must not reach LOSS_SCORE_MAX, so
+ * only LOST_COPIES_MAX copies of each heartbeat count. */
 enum { LOSS_WEIGHT = 4, LOST_COPIES_MAX = 2, LOSS_SCORE_MAX = 14 };
 
 enum { HELLOS_TO_LEAVE = 16, HELLOS_TO_RETURN = 8, HELLOS_AFTER_LOSS = 32 };
 
 static const uint64_t kSampleInterval = 10 * MS;
-static const uint64_t kQueueDrain = 10 * MS; /* more than the jitter of a busy host */
+static const uint64_t kQueueDrain = 10 * MS; /* a fall in RTT that exceeds host jitter */
 
 static bool measures_loss(const struct registration* r, uint64_t now) {
     return r->routers > 1 && r->schedule.told <= kSecond && !schedule_is_idle(&r->schedule, now);
@@ -111,7 +114,7 @@ bool router_check_see_queue_drain(struct registration* registration, uint64_t no
     return t->escapes_loss && t->condition != CUT_OFF && rtt + kQueueDrain < t->first_trip;
 }
 
-/* No heartbeat leaves during a series, so a slow series is cut short. */
+/* No heartbeat is sent during a series of hellos, so the series ends early when one is due. */
 bool router_check_take_hello(struct registration* registration, uint64_t now) {
     struct router_checks* const t = &registration->router_checks;
     return ++t->hellos >= hellos_needed(registration, now) || t->condition == CUT_OFF ||

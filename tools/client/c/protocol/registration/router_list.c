@@ -8,11 +8,12 @@
 
 enum { DEFAULT_PORT = 4747 };
 
-/* Between two lookups of a name; and until an agent begins with the addresses that it has. */
+/* kLookupPause is the minimum interval between two lookups of a name. After kSlowLookup, an agent
+ * starts with the addresses that it has so far. */
 static const uint64_t kLookupPause = 2000 * MS, kSlowLookup = 2000 * MS;
 static const char kSeparators[] = ", ";
 
-/* Cuts HOST:PORT or [IPv6]:PORT apart. A host alone gets `port`. Any other text stays whole. */
+/* Splits HOST:PORT or [IPv6]:PORT in place. A bare host gets `port`. Other text stays whole. */
 static struct router_name split_port(char* text, uint16_t port) {
     const bool bracketed = *text == '[';
     char* const end = text + strcspn(text, bracketed ? "]" : ":");
@@ -100,7 +101,7 @@ static bool is_among(const struct router_address* address,
     return false;
 }
 
-/* The entries that replace those of the list. */
+/* The new entries that router_list_update() builds. `routers` counts the distinct addresses. */
 struct merge {
     struct router_entry* entries;
     unsigned count, routers;
@@ -120,9 +121,9 @@ static void append(struct merge* merge, const struct router_address* address, un
     merge->routers += !duplicate;
 }
 
-/* The core goes on with its round. A known address keeps its place, since name servers rotate their
- * answers, and a round must reach each address. The index of an address that is gone passes to the
- * address before it. */
+/* The core's pass through its routers must survive an update. A known address therefore keeps its
+ * position, although name servers rotate their answers. If the core uses an address that is gone,
+ * it continues from the preceding one. */
 void router_list_update(struct router_list* list,
                         ph_core* core,
                         unsigned name,
@@ -137,7 +138,7 @@ void router_list_update(struct router_list* list,
     }
     struct registration* const r = &core->registration;
     const unsigned asked_at = entry_of(list, r->router), joined_at = entry_of(list, r->joined);
-    unsigned to_asked = 1, to_joined = 1; /* routers up to these two, and with them */
+    unsigned to_asked = 1, to_joined = 1; /* 1-based new positions of r->router and r->joined */
     for (unsigned at = 0, added = 0; at <= list->entry_count; ++at) {
         while (added < count && (at == list->entry_count || list->entries[at].name > name)) {
             append(&merge, &found[added++], name);
@@ -161,7 +162,7 @@ void router_list_update(struct router_list* list,
     }
 }
 
-/* --- when to look up, and when to begin --- */
+/* --- when to look up names, and when to start registering --- */
 
 void router_list_lookup_begun(struct router_list* list, unsigned name, uint64_t now) {
     assert(list->names[name].wanted && !list->names[name].running);
@@ -188,7 +189,7 @@ uint64_t router_list_start(struct router_list* list, ph_core* core, uint64_t now
     }
     if (list->entry_count != 0 && (!running || now >= list->start_at)) {
         core->registration.may_try = true;
-        core->registration.next_at = now + TRY_MS * MS; /* the first register leaves now */
+        core->registration.next_at = now + TRY_MS * MS; /* the first register is sent now */
         list->state = ROUTERS_READY;
     } else if (!running) {
         core_event(core, &(ph_event){.kind = PH_STATE, .state = PH_REFUSED, .error = PH_INVALID});

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The routers that a program has named, and their addresses. The core knows a router by its index
- * in this list. The host looks the names up, and only the host can read an address. */
+/* The routers that the application has named, and their addresses. The core knows a router only by
+ * its index in this list. The host resolves the names; addresses are opaque to the core. */
 #pragma once
 
 #include "protocol/registration/registration.h"
 
-/* Equal addresses have equal bytes. */
+/* An address in the host's own encoding. Equal addresses must have equal bytes. */
 struct router_address {
     uint8_t bytes[24];
 };
@@ -13,16 +13,16 @@ struct router_address {
 struct router_name {
     const char* host;
     uint16_t port;
-    bool numeric;       /* the host is an address, so it needs no lookup */
+    bool numeric;       /* `host` is an IP address, so it needs no lookup */
     bool wanted;        /* a lookup should begin */
-    bool running;       /* a lookup has begun */
-    uint64_t lookup_at; /* when the last one began */
+    bool running;       /* a lookup is in progress */
+    uint64_t lookup_at; /* when the last lookup began */
 };
 
 struct router_entry {
     struct router_address address;
     unsigned name;
-    bool duplicate; /* of an earlier entry; it has no index */
+    bool duplicate; /* an earlier entry has the same address, so this one has no router index */
 };
 
 enum router_list_state { ROUTERS_PENDING, ROUTERS_READY, ROUTERS_NONE };
@@ -33,20 +33,21 @@ struct router_list {
     struct router_name* names;
     struct router_entry* entries; /* in the order of the names */
     unsigned name_count, entry_count;
-    unsigned moves;    /* as last seen in the registration */
-    uint64_t start_at; /* from then on, slow lookups are not waited for */
+    unsigned moves;    /* registration.moves at the last router_list_follow() */
+    uint64_t start_at; /* when to stop waiting for slow lookups */
 };
 
-/* Reads a list like that of ph_open(). `port` 0: the default. False: no memory. */
+/* Parses a router list as for ph_open(). `port` 0 selects the default port. Returns false if memory
+ * runs out. */
 bool router_list_open(struct router_list* list, const char* text, uint16_t port, uint64_t now);
 void router_list_close(struct router_list* list);
 /* `index` is below the core's number of routers. */
 const struct router_address* router_list_address(const struct router_list* list, unsigned index);
 bool router_list_has_address(const struct router_list* list, unsigned name);
-/* The host has begun a lookup of this name. */
+/* Records that the host has begun a lookup of list->names[name]. */
 void router_list_lookup_begun(struct router_list* list, unsigned name, uint64_t now);
-/* Takes the result of a lookup. Without addresses, the name keeps those that it has. The core's
- * indexes may change, so the host must have sent the core's output before. */
+/* Stores the result of a lookup. If `count` is 0, the name keeps its old addresses. Router indexes
+ * may change, so the host must first send the core's pending output. */
 void router_list_update(struct router_list* list,
                         ph_core* core,
                         unsigned name,
@@ -54,6 +55,7 @@ void router_list_update(struct router_list* list,
                         unsigned count);
 /* Marks the names for a new lookup if the core has left a router. */
 void router_list_follow(struct router_list* list, const ph_core* core, uint64_t now);
-/* Ends the state ROUTERS_PENDING when all names are looked up, or when only some take long. With
- * ROUTERS_NONE the core gets the event PH_REFUSED. Returns when to call it again. */
+/* Leaves ROUTERS_PENDING once all lookups have ended, or at `start_at` if there is an address by
+ * then. Without any address, the state becomes ROUTERS_NONE and the application gets PH_REFUSED.
+ * Returns when to call it again, or NEVER. */
 uint64_t router_list_start(struct router_list* list, ph_core* core, uint64_t now);
