@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Decides whether a message is taken, and gives whole ones to the program in their order. */
+/* Decides whether to accept a received message, acknowledges it, and delivers complete messages to
+ * the application in order. */
 #include "protocol/arrivals/arrivals.h"
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
@@ -67,7 +68,8 @@ void ack_chosen_again(ph_core* core) {
     }
 }
 
-/* A basic sender gives up after any refusal, and tries again after silence. */
+/* A basic sender gives up after a refusal but retransmits after silence, so it is not told of
+ * temporary refusals. */
 void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code) {
     const uint8_t detail = (uint8_t)code;
     if ((frame->flags & EXTENDED) != 0) {
@@ -102,8 +104,8 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
     if (code == PH_OK && is_out_of_order(arrival) && !orders_have_room(core, arrival)) {
         code = OVERLOADED;
     }
-    /* After a withdrawal, and while this agent closes, the conversation stays as long as an earlier
-     * turn could still follow it. */
+    /* After a withdrawal or while closing, keep the conversation here as long as an earlier turn is
+     * queued, so that this turn cannot overtake it at another provider. */
     if ((code == PH_UNKNOWN_CAPABILITY || code == DRAINING) && arrival->order != NULL &&
         has_queued_ordered_job(core, arrival->order)) {
         code = OVERLOADED;
@@ -114,10 +116,11 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
     return code == PH_OK;
 }
 
-/* False: no memory. */
+/* Delivers the message unless it is a duplicate, and advances its sequence. Returns false if
+ * inbox_accept() fails. */
 static bool accept_in_order(ph_core* core, struct arrival* arrival) {
     if (arrival->order != NULL && arrival_is_known(core, &arrival->frame, arrival->hash)) {
-        ph_free(arrival->message); /* it has come in an earlier run */
+        ph_free(arrival->message); /* already delivered in an earlier sequence */
     } else if (inbox_accept(core, arrival)) {
         seen_add(core, arrival->hash);
         arrival->sender->last_seen[arrival->sender->seen_count++ % LAST_SEEN] = arrival->hash;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Sorts what arrives: answers and their parts go to their requests, the rest to the program. */
+/* Dispatches accepted messages: replies and their parts to their requests, the rest to the
+ * application. */
 #include "protocol/arrivals/arrivals.h"
 #include "protocol/common/common.h"
 #include "protocol/feedback/feedback.h"
@@ -12,7 +13,7 @@ static bool is_from(const struct delivery* request, const ph_id* agent) {
     return request->path != NULL && is_direct(request) && same_id(&request->path->id, agent);
 }
 
-/* The request that a message may answer. */
+/* The outstanding request with these ids to which `from` may reply, or NULL. */
 static struct delivery* request_for(ph_core* core,
                                     const ph_id* from,
                                     uint64_t conversation,
@@ -31,7 +32,7 @@ static struct delivery* request_for(ph_core* core,
     return at;
 }
 
-/* The request that a part belongs to. */
+/* The outstanding request to whose streamed reply this part belongs, or NULL. */
 static struct delivery* stream_for(ph_core* core, const struct arrival* part) {
     const struct frame* const frame = &part->frame;
     struct delivery* const request =
@@ -54,9 +55,10 @@ bool is_for_withdrawn_offer(ph_core* core, const struct frame* frame) {
     return name != NULL && offers_withdrawn(&core->offers, name);
 }
 
-/* A frame for a capability that the agent does not offer was meant for an earlier user of its port,
- * unless the agent is static: then the router's configuration has its offers. A basic sender cannot
- * act on a refusal, and a binding has no handler for the frame. */
+/* Whether to accept a frame for a capability that the agent does not offer. Such a frame was meant
+ * for an earlier user of the port, unless the agent is static and the router's configuration has
+ * its offers. A basic sender's frame is accepted too, as it cannot act on a refusal. A language
+ * binding accepts neither, because it has no handler for them. */
 static bool accepts_unoffered(const ph_core* core, const struct frame* frame) {
     const struct registration* const own = &core->registration;
     const bool is_static = own->state != PH_NEW && own->schedule.lease == NEVER;
@@ -67,7 +69,7 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
     struct frame* const frame = &arrival->frame;
     if (is_reply(frame->performative) && (frame->flags & PACKED) == 0) {
         if ((frame->flags & PART) == 0) {
-            return PH_OK; /* a request waits for it */
+            return PH_OK; /* a final reply is never refused */
         }
         const struct delivery* const request = stream_for(core, arrival);
         return request != NULL ? stream_refusal(request->stream, frame) : SUPERSEDED;
@@ -77,7 +79,7 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
         return DRAINING;
     }
     if (frame->addressing == TO_PROVIDER && arrival->order == NULL && core->offers.draining) {
-        return DRAINING; /* its messages are new conversations */
+        return DRAINING; /* the messages of an unordered batch are new conversations */
     }
     if (arrival->message == NULL && (arrival->name = offers_name_of(core, frame)) == NULL) {
         arrival->name = "";
@@ -112,7 +114,8 @@ bool arrival_keep(struct arrival* arrival) {
     return true;
 }
 
-/* Returns 1 if the message is for the program. It is then added to the list. */
+/* Passes a reply to its request, or drops it, and returns 0. A message for the application is
+ * appended to `list` instead, and 1 is returned. */
 static unsigned sort_message(ph_core* core, ph_message* message, struct stored_list* list) {
     struct delivery* const request =
         request_for(core, &message->from, message->conversation, message->number);
@@ -122,7 +125,7 @@ static unsigned sort_message(ph_core* core, ph_message* message, struct stored_l
         return 0;
     }
     if (is_reply(message->performative)) {
-        ph_free(message); /* the request waits no longer */
+        ph_free(message); /* no request waits for this reply */
         return 0;
     }
     struct stored* const stored = CONTAINER_OF(message, struct stored, message);
@@ -149,7 +152,8 @@ static void accept_part(ph_core* core, const struct arrival* part) {
     stream_add(core, request->stream, part->message);
 }
 
-/* The sender may cut a pack for a capability, and send its messages again in other frames. */
+/* Detects duplicates per record, because the sender may split a batch for a capability and resend
+ * its messages in other frames. */
 static bool is_new_record(ph_core* core, const ph_message* message) {
     const uint64_t hash = hash_key(core, &message->from, message->conversation, message->number);
     if (seen_before(core, hash)) {
@@ -225,8 +229,8 @@ static bool add_job(ph_core* core, struct arrival* request) {
     return job != NULL;
 }
 
-/* The request of a basic caller needs a job only for the queue timeout, or to pass its priority on
- * to the answer. A binding adds one in any case. Without memory, it has neither. */
+/* A basic caller's request needs a job only for the queue timeout, or to pass its priority on to
+ * the reply. A language binding adds its own job. If memory runs out, the request goes without. */
 static void add_basic_job(ph_core* core, const struct arrival* request) {
     const struct frame* const frame = &request->frame;
     const bool is_timed = core->queue_timeout.limit != 0;

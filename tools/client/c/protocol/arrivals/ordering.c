@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Messages that have come before their turn, and which one is next in each conversation. */
+/* Tracks the next sequence number of each incoming sequence, and buffers out-of-order messages. */
 #include <stdlib.h>
 
 #include "protocol/arrivals/arrivals.h"
 #include "protocol/common/common.h"
 
 enum {
-    ORDERS_MAX = 65536, /* then the one that has been idle for the longest time is forgotten */
+    ORDERS_MAX = 65536, /* sequences tracked; beyond that, the longest idle one is forgotten */
     OUT_OF_ORDER_BYTES_MAX = 32 << 20,
 };
 
@@ -14,7 +14,7 @@ struct out_of_order_message {
     struct entry entry;
     struct link link;
     struct arrival arrival;
-    size_t weight; /* with the messages that a pack will become */
+    size_t weight; /* bytes charged to the quota, including a batch's future messages */
 };
 
 static uint64_t hash_seq(const struct order* order, uint32_t seq) {

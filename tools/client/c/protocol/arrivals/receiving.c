@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The frames of other agents: probes are answered, and repetitions are left out. */
+/* The entry point for frames from other agents: responds to probes, and filters out duplicates. */
 #include <stdlib.h>
 
 #include "protocol/arrivals/arrivals.h"
@@ -9,7 +9,7 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kLate = 50 * MS; /* in the socket */
+static const uint64_t kLate = 50 * MS; /* a frame this old has been queued in the socket */
 
 void arrivals_open(struct arrivals* all) {
     list_clear(&all->transfers_by_age);
@@ -30,7 +30,8 @@ static bool was_returned(ph_core* core, const struct frame* request) {
     return job != NULL && job->returned;
 }
 
-/* A turn that was handed over has kept its ids, and a router may still select this agent for it. */
+/* Whether the request is a turn that was handed over to another provider. Such a turn keeps its
+ * ids, and a router may still select this agent for it. */
 static bool was_handed_over(ph_core* core, const struct frame* request) {
     const struct job* const job =
         core->handover.is_active
@@ -52,7 +53,7 @@ static void probe(ph_core* core, struct arrival* arrival) {
         arrival->sender->selected_at = core->now;
     }
     if (has_signal) {
-        if (signal.kind == RECALL_DONE) { /* its job no longer keeps out a late copy */
+        if (signal.kind == RECALL_DONE) { /* the job will no longer block a late copy */
             seen_add(core, hash_key(core, &frame->from, signal.conversation, signal.number));
         }
         backlog_probed(core, arrival->sender, frame, &signal);
@@ -64,7 +65,7 @@ static void probe(ph_core* core, struct arrival* arrival) {
         return;
     }
     if (frame->bytes < PROBE_BYTES) {
-        /* The sender looks for a provider, or wants to know whether this agent lives. */
+        /* An empty probe selects a provider, or is a ping. */
         if (((core->closing || core->leaving) && !same_id(&frame->to, &core->id)) ||
             is_for_withdrawn_offer(core, frame)) {
             arrival_refuse(core, frame, DRAINING);
@@ -105,7 +106,7 @@ static void probe(ph_core* core, struct arrival* arrival) {
 
 /* --- frames --- */
 
-/* False: the fragment is malformed, or empty. */
+/* Reads a fragment's index and count. Returns false if it is malformed or empty. */
 static bool read_position(struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     const uint8_t* const value = header_tlv(frame, TLV_FRAGMENT, FRAGMENT_BYTES);
@@ -116,7 +117,8 @@ static bool read_position(struct arrival* arrival) {
     return arrival->index < arrival->count && frame->bytes != 0;
 }
 
-/* Reads the TLVs of an extended sender. False: the frame needs nothing more. */
+/* Reads TLV_PART and TLV_ORDER. Returns false if the frame needs no further handling, for example
+ * as a duplicate or after a refusal. */
 static bool find_seq(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     const uint8_t* value = header_tlv(frame, TLV_PART, PART_BYTES);
@@ -160,7 +162,8 @@ static bool find_seq(ph_core* core, struct arrival* arrival) {
     return true;
 }
 
-/* A feed repeats a message that a policy redirects, since its providers lack it. */
+/* Accepts a frame that requests no ACK. Only pub/sub frames are checked for duplicates: a feed
+ * retransmits a message that a policy redirects, because its subscribers never get it. */
 static void take_unacknowledged(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     const bool of_feed = (frame->flags & PART) != 0;
@@ -185,7 +188,7 @@ void arrivals_frame(ph_core* core,
                     uint64_t came_at) {
     struct arrival arrival = {.frame = *frame, .sender = sender, .came_at = came_at, .name = ""};
     if ((frame->flags & EXTENDED) == 0) {
-        arrival.frame.flags %= EXTENDED; /* the higher flags need that one */
+        arrival.frame.flags %= EXTENDED; /* the higher flags are valid only with EXTENDED */
     }
     if ((frame->flags & (FRAGMENT | ACKNOWLEDGE)) == 0) {
         take_unacknowledged(core, &arrival);
@@ -195,8 +198,8 @@ void arrivals_frame(ph_core* core,
         (frame->flags & EXTENDED) != 0 && !is_reply(frame->performative) &&
         (frame->marks & FOLLOWS) == 0 &&
         schedule_may_have_lapsed(&core->registration.schedule, core->now)) {
-        /* Its sender may take this agent for gone, and give it to another one. One that follows a
-         * redirect could not send it to this agent's id. */
+        /* The lease may have expired, so the sender may have given the message to another agent.
+         * Redirected frames are exempt: their sender could not resend them to this agent's id. */
         arrival.frame.flags |= REPEATED;
     }
     arrival.hash = hash_key(core, &frame->from, frame->conversation, frame->number);
@@ -204,7 +207,7 @@ void arrivals_frame(ph_core* core,
         probe(core, &arrival);
         return;
     }
-    if (was_returned(core, frame)) { /* the first report is for a caller that has missed it */
+    if (was_returned(core, frame)) { /* resend RETURNED, in case the caller missed it */
         ack_enqueue(core, frame, RETURNED, NULL, 0, 0);
         arrival_refuse(core, frame, DRAINING);
         return;
@@ -223,12 +226,13 @@ void arrivals_frame(ph_core* core,
         if ((frame->flags & FRAGMENT) != 0) {
             take_fragment(core, &arrival);
         } else if (arrival_admit(core, &arrival)) {
-            if (core->arrivals.transfers.count != 0) { /* a failure takes the place of an answer */
+            /* A failure may replace a fragmented reply that is still being reassembled. */
+            if (core->arrivals.transfers.count != 0) {
                 transfer_end(core, transfer_find(core, frame, arrival.hash));
             }
             arrival_complete(core, &arrival);
         }
-    } else if (arrival.order != NULL) { /* in a new run; it only takes its turn */
+    } else if (arrival.order != NULL) { /* a duplicate in a new sequence: only advance it */
         arrival.frame.bytes = 0;
         arrival_complete(core, &arrival);
     } else {

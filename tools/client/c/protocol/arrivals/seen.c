@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The messages that have arrived lately, so that repetitions are left out. */
+/* The seen table: hashes of recently received messages, for detecting duplicates. */
 #include <stdlib.h>
 
 #include "protocol/arrivals/arrivals.h"
@@ -28,7 +28,8 @@ static void seen_put(struct seen* seen, uint64_t hash) {
     ++seen->count;
 }
 
-/* Two tables take turns, so that each message is remembered for a while. */
+/* Adds to seen[0]. When that is half full, it doubles; or, at the age kRemember or the size
+ * SEEN_MAX, it replaces seen[1], whose hashes are forgotten. */
 void seen_add(ph_core* core, uint64_t hash) {
     struct seen* const seen = core->arrivals.seen;
     if (seen[0].count * 2 >= seen[0].size) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Puts the fragments of long messages together. A message gets room for all its fragments or none,
- * so each one that was begun can be finished. */
+/* Reassembles fragmented messages; a transfer is one message in reassembly. Buffer space is
+ * reserved for a whole message at once, so partial messages cannot block each other. */
 #include <stdlib.h>
 
 #include "protocol/arrivals/arrivals.h"
@@ -10,23 +10,24 @@
 
 enum {
     PAYLOAD_MAX = MESSAGE_MAX + HEADERS_MAX + 2,
-    OPEN_BYTES_MAX = 64 << 20, /* of messages that are not complete */
-    SHORT_BYTES = 4 << 20,     /* beyond that, for messages that need no report to be finished */
+    OPEN_BYTES_MAX = 64 << 20, /* reassembly buffer for all incomplete messages */
+    SHORT_BYTES = 4 << 20,     /* extra buffer for messages of up to FIRST_FRAGMENTS */
     TRANSFERS_MAX = 1024,
-    BATCH_MAX = 64 << 10,  /* no datagram was longer, before its path became narrow */
-    FRAGMENTS_PER_ACK = 8, /* a report follows after so many, or after kFragmentsWait */
+    BATCH_MAX = 64 << 10,  /* a batch is built to fit one datagram, so it is never longer */
+    FRAGMENTS_PER_ACK = 8, /* an ACK is sent after this many, or after kFragmentsWait */
     /* For basic senders. */
-    GRANTED = 64,  /* fragments on their way at a time, of all messages */
-    GAP_AGE = 3,   /* later fragments that make a gap a loss */
-    GAPS_MAX = 32, /* in one report */
+    GRANTED = 64,  /* fragments granted beyond those received, over all messages */
+    GAP_AGE = 3,   /* later fragments after which a gap counts as a loss */
+    GAPS_MAX = 32, /* gaps listed in one ACK */
 };
 
 static const uint64_t kFragmentsWait = 1 * MS, kAskAgain = 10 * MS, kAskMax = 1000 * MS;
 
-/* A message trickles if its fragments still come after kTrickleAge, and the rest needs kTrickle. */
+/* A message trickles if its fragments still arrive kTrickleAge after the first, and the rest would
+ * take longer than kTrickle at that rate. */
 static const uint64_t kTrickleAge = 250 * MS, kTrickle = 10000 * MS;
 
-/* A short message counts for its place in the table. */
+/* The bytes charged to the sender's quota. The minimum pays for one of the TRANSFERS_MAX slots. */
 static size_t weight_of(size_t room) {
     return max_u64(room, OPEN_BYTES_MAX / TRANSFERS_MAX);
 }
@@ -60,7 +61,7 @@ void transfer_end(ph_core* core, struct transfer* transfer) {
     }
 }
 
-/* --- room --- */
+/* --- buffer space --- */
 
 static bool trickles(const struct transfer* transfer, uint64_t now) {
     const uint64_t age = now - min_u64(now, transfer->begun_at);
@@ -68,9 +69,9 @@ static bool trickles(const struct transfer* transfer, uint64_t now) {
            age * (transfer->count - transfer->held) > kTrickle * transfer->held;
 }
 
-/* The message that gives way to a new one, or NULL: a silent one; else the least complete one whose
- * sender would still hold more afterwards, or that trickles. Slow senders do not displace each
- * other, or none would finish. */
+/* The transfer to evict for a new message, or NULL. A stalled one goes first. Next is the one with
+ * the fewest fragments among those that trickle, or whose sender would still hold more than the new
+ * sender. Slow senders do not evict each other, or none would finish. */
 static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, size_t wanted) {
     const struct link* const all = &core->arrivals.transfers_by_age;
     const struct sender* const sender = arrival->sender;
@@ -101,7 +102,8 @@ static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, s
     return loser;
 }
 
-/* Messages that are early leave half of it to those that they wait for. */
+/* Makes room for `wanted` bytes, by eviction if necessary. Out-of-order messages may use only half
+ * the buffer, which leaves room for the messages that they wait for. */
 static bool find_room(ph_core* core, const struct arrival* arrival, size_t wanted) {
     struct arrivals* const all = &core->arrivals;
     const bool out_of_order = is_out_of_order(arrival),
@@ -124,15 +126,16 @@ static bool find_room(ph_core* core, const struct arrival* arrival, size_t wante
             return false;
         }
         loser->first.sender->slow_until = core->now + GIVE_UP_MS * MS;
-        transfer_end(core, loser); /* a sender that comes back sends everything again */
+        transfer_end(core, loser); /* its sender will have to resend all fragments */
     }
     return true;
 }
 
-/* Takes the first fragment that comes. NULL: the sender is told why not. */
+/* Starts a transfer for the first fragment to arrive. Returns NULL if memory runs out, or after
+ * refusing the fragment for lack of buffer space. */
 static struct transfer* begin(ph_core* core, struct arrival* arrival) {
     const unsigned index = arrival->index, count = arrival->count;
-    /* The last one does not tell how long the others are. */
+    /* The last fragment does not show how long the others are. */
     const size_t fragment_bytes = index + 1 < count || count == 1 ? arrival->frame.bytes : 0;
     const size_t bytes = fragment_bytes != 0 ? fragment_bytes * count : arrival->frame.bytes;
     if (!find_room(core, arrival, bytes)) {
@@ -149,7 +152,7 @@ static struct transfer* begin(ph_core* core, struct arrival* arrival) {
     transfer->first = *arrival;
     transfer->first.message = message;
     transfer->first.name = block_of(message)->capability;
-    transfer->first.frame.tlv_bytes = 0; /* they lie in the datagram */
+    transfer->first.frame.tlv_bytes = 0; /* the TLVs point into the datagram, which is not kept */
     transfer->count = transfer->gap = count;
     transfer->granted = (unsigned)min_u64(FIRST_FRAGMENTS, count);
     transfer->fragment_bytes = fragment_bytes;
@@ -186,7 +189,7 @@ static void keep(
     }
 }
 
-/* A transfer that has only the last fragment becomes one with room for all. */
+/* Replaces a transfer that has only the last fragment with one that has room for all fragments. */
 static struct transfer* widen(ph_core* core,
                               struct transfer* narrow,
                               const struct arrival* arrival) {
@@ -210,7 +213,7 @@ static struct transfer* widen(ph_core* core,
     return transfer;
 }
 
-/* --- reports --- */
+/* --- ACKs --- */
 
 static struct frame with_attempt(const struct transfer* transfer, struct frame frame) {
     frame.flags =
@@ -230,8 +233,7 @@ static void ack_partial(ph_core* core, struct transfer* transfer, bool urgent) {
     ack_enqueue(core, &frame, PARTIAL, details, 4 + bytes, urgent ? 0 : kFragmentsWait);
 }
 
-/* Tells a basic sender how far its message is, and which fragments from `at` to before `end` are
- * missing. */
+/* Sends a basic sender an ACK with its grant and the missing fragments in the range [at, end). */
 static void ask(ph_core* core, const struct transfer* transfer, unsigned at, unsigned end) {
     unsigned count = 0;
     uint8_t gaps[4 * GAPS_MAX];
@@ -248,7 +250,8 @@ static void ask(ph_core* core, const struct transfer* transfer, unsigned at, uns
     ack_enqueue_basic(core, &transfer->first.frame, &what, 0);
 }
 
-/* A basic sender waits for grants, and repeats only what it is asked for. */
+/* Extends a basic sender's grant, and reports gaps. Such a sender waits for grants, and retransmits
+ * only the fragments that it is asked for. */
 static void grant(ph_core* core, struct transfer* transfer) {
     const size_t quota = max_u64(8, GRANTED / core->arrivals.transfers.count);
     const unsigned granted = (unsigned)min_u64(transfer->received + quota, transfer->count);
@@ -267,8 +270,9 @@ static void grant(ph_core* core, struct transfer* transfer) {
 
 /* --- fragments --- */
 
-/* It is delivered even if the program has no room now. Here it would keep out the answers that the
- * program may need before it can take more. A pack is not, since it grows when it is unpacked. */
+/* Delivers a reassembled message, even if the inbox is full: in the reassembly buffer it could
+ * block replies that the application needs before it can accept more. A batch is refused instead,
+ * because it grows when it is split into messages. */
 static void join(ph_core* core, struct transfer* transfer, const struct arrival* last) {
     struct arrival whole = transfer->first;
     whole.frame = with_attempt(transfer, whole.frame);
@@ -292,8 +296,9 @@ static void join(ph_core* core, struct transfer* transfer, const struct arrival*
     }
 }
 
-/* Whether policies have searched both as one message. A fragment that a policy has redirected to
- * this agent must not complete the message for another capability. */
+/* Whether a fragment belongs with the first one, so that router policies have evaluated both as one
+ * message. A fragment that a policy has redirected to this agent must not complete a message for
+ * another capability. */
 static bool agrees(const ph_core* core, const struct frame* fragment, const struct arrival* first) {
     if (((fragment->flags ^ first->frame.flags) & (PACKED | HEADERS)) != 0) {
         return false;
@@ -308,7 +313,7 @@ static bool agrees(const ph_core* core, const struct frame* fragment, const stru
     return same_id(&fragment->to, &capability);
 }
 
-/* The message that a fragment belongs to, if it has room. */
+/* Finds or starts the transfer for a fragment. Returns NULL if the fragment is not accepted. */
 static struct transfer* transfer_for(ph_core* core, struct arrival* arrival) {
     const unsigned index = arrival->index, count = arrival->count;
     const struct frame* const frame = &arrival->frame;
@@ -317,7 +322,7 @@ static struct transfer* transfer_for(ph_core* core, struct arrival* arrival) {
         (transfer->count != count || transfer->first.incarnation != arrival->incarnation ||
          core->now >= transfer->progress_at + GIVE_UP_MS * MS ||
          !agrees(core, frame, &transfer->first))) {
-        transfer_end(core, transfer); /* the sender has divided it anew, or restarted */
+        transfer_end(core, transfer); /* expired, or the sender has refragmented or restarted */
         transfer = NULL;
     }
     if (frame->bytes * (count - 1) > ((frame->flags & PACKED) != 0 ? BATCH_MAX : PAYLOAD_MAX)) {
@@ -364,7 +369,8 @@ void transfer_fragment(ph_core* core, struct arrival* arrival) {
     }
 }
 
-/* When a basic sender is asked again. Its fragments queue behind those of the other senders. */
+/* When to ask a basic sender again for missing fragments. The wait grows with the number of active
+ * senders, because its fragments queue behind theirs. */
 static uint64_t ask_at(const struct transfer* transfer, size_t senders) {
     return max_u64(transfer->asked_at, transfer->progress_at) +
            min_u64(transfer->wait * senders, kAskMax);
