@@ -1,66 +1,72 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the core and its hosts need of the files that have the program's calls. */
+/* The internal interface of the files that implement the application's calls, for the core and its
+ * hosts. Times are in microseconds. */
 #pragma once
 
 #include "protocol/state/core.h"
 
 /* --- query.c --- */
-/* False: the frame answers no query. */
+/* Handles a router's response to a query. Returns false if the frame belongs to no query. */
 bool query_take_response(ph_core* core, const struct frame* frame);
-/* Returns a ticket, or 0 without memory. `flags` are those of the query. */
+/* Starts a query for the providers of `to`, with these query flags. Returns its ticket, or 0 if
+ * memory runs out. */
 uint64_t providers_start(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t timeout, uint64_t now);
-/* Asks for the tenants of the senders that compete for a limit. */
+/* Queries the router for the tenants of the senders that compete for a quota. */
 void tenants_due(ph_core* core);
 void query_forget(ph_core* core, uint64_t ticket);
-/* With the time NEVER it ends all, since the agent is closed. */
+/* Sends and expires queries, and returns when to call it next. `now` NEVER ends all queries with
+ * PH_CLOSED. */
 uint64_t queries_due(ph_core* core, uint64_t now);
 
 /* --- offers.c --- */
-/* As ph_core_withdraw(), but it holds at once, and also if the router refuses the register. */
+/* Like ph_core_withdraw(), but takes effect at once, and a router's refusal does not undo it. */
 ph_error core_withdraw_for_good(ph_core* core, const char* capability, uint64_t now);
 
 /* --- datagrams.c --- */
-/* False: the frame is no datagram, or the program takes none. */
+/* Passes a datagram to the application. Returns false if the frame is not a datagram, or the
+ * application accepts none. */
 bool datagrams_frame(ph_core* core, const struct frame* frame);
 void datagrams_error(ph_core* core, const struct frame* error);
 
 /* --- send.c --- */
-/* The caller sets the destination, the data and `acknowledge`. With a receipt in the call, the
- * message gets a ticket, unless it is sent once. */
+/* Sends a one-way message. The caller sets its destination, data and `acknowledge`. If `call` asks
+ * for a receipt, the message gets a ticket, unless it is sent only once. */
 ph_error send_start(ph_core* core, struct outgoing* message, const struct call* call, uint64_t now);
 
-/* Whether a message of this length may need several frames on a path of full size. */
+/* Whether a message of this length may need fragmentation even at the full datagram size. */
 static inline bool may_exceed_mtu(const ph_core* core, size_t bytes) {
     return HEADER + TAG_ROOM + TLVS_MAX + bytes > core->deliveries.datagram_bytes;
 }
 
-/* Whether the program may send more. */
+/* Backpressure: whether the application may send more to this destination. */
 bool has_room_for(ph_core* core, const ph_address* to);
-/* Sends the packs that are due; with the time NEVER all. */
+/* Sends the batches that are due by `until`; NEVER sends all. Returns when the next one is due. */
 uint64_t batches_due(ph_core* core, uint64_t until, uint64_t now);
-/* So that a message in a frame of its own does not overtake them. */
+/* Sends the pending batches for a destination, so that an unbatched message cannot overtake
+ * them. */
 void batches_send_to(ph_core* core, const ph_id* agent);
 
 /* --- request.c --- */
-/* What is wrong with a request before it is sent. */
+/* Validates a request before it is sent. Returns PH_OK or the error. */
 ph_error request_error(const ph_address* to, size_t bytes, const ph_context* context);
-/* Returns its ticket. 0: request_error() has the cause, or there is no memory. */
+/* Starts a request, and returns its ticket. Returns 0 if request_error() rejects the request, or if
+ * memory runs out. */
 uint64_t request_start(ph_core* core,
                        const ph_address* to,
                        const void* data,
                        size_t bytes,
                        const struct call* call,
                        uint64_t now);
-/* The next part, or the end. False: it has not come yet. */
+/* Takes the next part of a streamed reply, or its end. Returns false if neither has arrived yet. */
 bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t now);
 /* ph_core_forget() for a request, a stream or a query. */
 void request_forget(ph_core* core, uint64_t ticket);
-/* Ends all with PH_CLOSED, and tells their providers that nobody will wait for the answers. */
+/* Ends all requests with PH_CLOSED, and sends cancellations to their providers. */
 void requests_end(ph_core* core);
 
 /* --- replying.c --- */
-/* Only the ids of the request are read. */
+/* Sends the final reply or failure for a request. Only the ids of `request` are read. */
 ph_error reply_start(ph_core* core,
                      const ph_message* request,
                      const void* data,
@@ -75,8 +81,9 @@ ph_error part_start(ph_core* core,
                     const ph_header* headers,
                     uint64_t now);
 
-/* The agent closes, and its program will begin neither this request nor a later one. Only the ids
- * are read. `is_for_capability`: another provider may take it. */
+/* Gives an unstarted request back to its caller, because the agent closes and will start neither it
+ * nor a later one. Only the ids of `request` are read. `is_for_capability`: another provider may
+ * take it; otherwise it fails. */
 void request_return(ph_core* core, const ph_message* request, bool is_for_capability, uint64_t now);
 
 /* --- gather.c --- */
@@ -87,24 +94,24 @@ uint64_t gather_start(ph_core* core,
                       size_t bytes,
                       const struct call* call,
                       uint64_t now);
-/* Of the providers that were asked. */
+/* The number of providers that a gathering has asked; 0 for an unknown ticket. */
 size_t gather_count(const ph_core* core, uint64_t ticket);
-/* As ph_core_next_gathered(). The provider is in the key. */
+/* Like ph_core_next_gathered(). The provider's id is in result->detail.key.from. */
 bool gather_take(ph_core* core, uint64_t ticket, struct queued* result);
-/* Takes the answers that have come. Returns whether there were any. */
+/* Processes the replies that have arrived for gatherings. Returns whether there were any. */
 bool gatherings_due(ph_core* core);
 void gatherings_close(ph_core* core);
 
 /* --- closing.c --- */
-/* Whether all messages have arrived or failed, the socket has taken all, and no caller is about to
- * take a request from this draining or closing agent. */
+/* Whether all messages have arrived or failed, the socket has accepted all output, and no caller is
+ * about to move a request away from this draining or closing agent. */
 bool all_sent(const ph_core* core);
-/* From now on the agent takes only answers. */
+/* Starts closing: from now on, the agent accepts only replies. */
 void closing_begin(ph_core* core);
-/* The same; and closing_due() gives up when all is sent, or the wait is over. */
+/* Like closing_begin(), and closing_due() then deregisters once all is sent or the wait is over. */
 void closing_deliver(ph_core* core, uint64_t timeout, enum closing_wait wait, uint64_t now);
 /* Ends all calls, and deregisters. */
 void closing_give_up(ph_core* core, uint64_t now);
 uint64_t closing_due(ph_core* core);
-/* Nothing can be sent or answered any more. */
+/* Fails all outstanding messages, queries and offer changes, once nothing more can be sent. */
 void core_ended(ph_core* core);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How an agent ends: it takes no more messages, delivers those on their way, and deregisters. */
+/* Closing an agent: it stops accepting messages, delivers those in flight, and deregisters. */
 
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
@@ -10,12 +10,15 @@
 #include "protocol/stats/stats.h"
 #include "protocol/transport/transport.h"
 
-/* Then the agent's own requests end, and routers are told to choose other providers. */
+/* If closing takes this long, the agent ends its own requests and drains, so that routers select
+ * other providers. */
 static const uint64_t kSlow = 1000 * MS;
-static const uint64_t kNoProgress = 3000 * MS; /* a change of routers is shorter */
+static const uint64_t kNoProgress = 3000 * MS; /* idle timeout; longer than a router failover */
 static const uint64_t kLingerMax = 500 * MS;
-static const uint64_t kPingWait = 4000 * MS;   /* for a failover and the next retransmission */
-static const uint64_t kSearching = 15000 * MS; /* a search waits no longer for routers to settle */
+/* The wait for ACKs of closing pings. It covers a failover and the next retransmission. */
+static const uint64_t kPingWait = 4000 * MS;
+/* How long a caller may still be searching: a search waits no longer for routers to settle. */
+static const uint64_t kSearching = 15000 * MS;
 
 size_t ph_core_unreported(const ph_core* core) {
     return core->deliveries.bytes + core->deliveries.batched_bytes + core->feeds.queued +
@@ -28,7 +31,7 @@ bool all_sent(const ph_core* core) {
 
 void core_ended(ph_core* core) {
     core->ended = true;
-    batches_due(core, NEVER, core->now); /* so that packed messages fail like the others */
+    batches_due(core, NEVER, core->now); /* so that batched messages fail like the others */
     acks_flush(core, core->now);
     deliveries_end(core);
     feeds_end(core);
@@ -46,8 +49,9 @@ static bool may_send_ordered(const ph_core* core, const struct path* peer) {
     return core->offers.draining && peer->sender.has_conversation && !peer->gone;
 }
 
-/* Older routers report a deregistration like the end of a lease, after which a caller waits.
- * So would a caller that is searching for a lost message, or whose next turn is lost. */
+/* Announces the deregistration, with a RETURNED ACK, to callers that would otherwise wait. Older
+ * routers report a deregistration like a lease expiry, which does not show that the provider is
+ * gone. A caller also waits if it is searching for a lost message, or if its next turn is lost. */
 static void tell_waiting_callers(ph_core* core) {
     if (core->ended || !will_deregister(core)) {
         return;
@@ -58,7 +62,7 @@ static void tell_waiting_callers(ph_core* core) {
     for (struct link *at = paths->previous, *previous; at != paths; at = previous) {
         const struct path* const peer = CONTAINER_OF(at, struct path, by_age);
         const struct sender* const caller = &peer->sender;
-        previous = at->previous; /* a report moves the path to the end */
+        previous = at->previous; /* queueing an ACK moves the path to the end of the list */
         const struct frame nothing = {.from = peer->id, .flags = EXTENDED};
         const bool may_search = is_provider && caller->frame_at != 0 && !peer->gone &&
                                 peer->troubled_at != 0 &&
@@ -70,8 +74,9 @@ static void tell_waiting_callers(ph_core* core) {
     }
 }
 
-/* A turn may cross the notice that this agent closes. Only its refusal then proves that it has not
- * started, so a draining agent stays for a round trip after the notice. 0: that time is over. */
+/* A caller's next turn may cross the notice that this agent closes. Only a refusal then proves that
+ * the turn has not started, so a draining agent stays for one RTO after the notice, at most
+ * kLingerMax. Returns the end of that wait, or 0 once it is over. */
 static uint64_t linger_for_ordered(ph_core* core) {
     if (core->end.lingers_until == 0) {
         uint64_t longest = 0;
@@ -90,8 +95,8 @@ static uint64_t linger_for_ordered(ph_core* core) {
     return core->now < core->end.lingers_until ? core->end.lingers_until : 0;
 }
 
-/* The wait restarts while this agent has no router. Returns when to check again, or 0 at its end.
- */
+/* Sends a draining provider's closing pings and waits for their ACKs. The wait restarts while the
+ * agent has no router. Returns when to check again, or 0 once it is over. */
 static uint64_t await_closing_pings(ph_core* core) {
     struct ending* const end = &core->end;
     if (!core->offers.draining || core->ended || !will_deregister(core)) {
@@ -117,7 +122,8 @@ static uint64_t prepare_exit(ph_core* core) {
     return ordered_at != 0 ? ordered_at : stats_finish(core);
 }
 
-/* Their callers retry them once this agent has deregistered, so they must not start here. */
+/* Cancels the queued requests of extended callers. Those callers retry them once this agent has
+ * deregistered, so they must not start here. */
 static void drop_queued_requests(ph_core* core) {
     const struct link* const jobs = &core->arrivals.jobs_by_age;
     for (struct link *at = jobs->next, *next; at != jobs; at = next) {
@@ -163,10 +169,11 @@ void ph_core_finish(ph_core* core, uint64_t timeout, uint64_t now) {
     closing_deliver(core, timeout, UNTIL_DEADLINE, now);
 }
 
-/* Messages with receipts have been told of, and other short ones are expected to get lost. */
+/* Emits EVENT_UNSENT for each pub/sub message, reply or reply part that closing left undelivered.
+ * Messages with receipts were already reported, and other short ones are expected to get lost. */
 static void tell_unsent(ph_core* core) {
     struct link* const failed = &core->deliveries.failed;
-    while (!list_is_empty(failed)) { /* they have ended from the last to the first */
+    while (!list_is_empty(failed)) { /* backwards, since they failed newest first */
         struct delivery* const unsent = CONTAINER_OF(failed->previous, struct delivery, in_core);
         const bool is_pubsub = unsent->to.addressing == TO_PUBSUB;
         if (is_pubsub || unsent->role >= ROLE_REPLY) {
@@ -195,7 +202,7 @@ void closing_give_up(ph_core* core, uint64_t now) {
     ph_core_end(core, now);
 }
 
-/* When the agent gives up for lack of progress. */
+/* When closing gives up for lack of progress; NEVER if only its deadline applies. */
 static uint64_t idle_timeout_ends_at(const ph_core* core) {
     const bool is_owed = core->end.deadline != NEVER && core->feeds.queued + core->feeds.unsettled;
     return core->end.wait == UNTIL_DEADLINE || core->receipts.unawaited != 0 || is_owed

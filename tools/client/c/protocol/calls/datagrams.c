@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Single frames for programs that have a transport of their own. A datagram has the
- * performative proxy, or inform if it answers, and lacks the flag acknowledge. */
+/* Datagrams: single frames for applications that have their own transport protocol. A datagram has
+ * the performative PROXY, or INFORM if the responder sends it, and never requests an ACK. */
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kFullSocket = 1 * MS; /* until it is worth another try */
+static const uint64_t kFullSocket = 1 * MS; /* wait before trying a full socket again */
 
 static const unsigned kOfMessages = FRAGMENT | PACKED | ACKNOWLEDGE | PROBE | HEADERS | PART;
 
@@ -78,7 +78,7 @@ static ph_refusal_kind kind_of(const ph_core* core, const struct frame* error) {
     if (may_lack_agents(core, error)) {
         return PH_REFUSAL_AWAY;
     }
-    /* A router without that flag does not say why. */
+    /* A router that does not set EXTENDED does not say why the destination is missing. */
     return (error->flags & EXTENDED) != 0 ? PH_REFUSAL_GONE : PH_REFUSAL_OTHER;
 }
 

@@ -1,21 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Asks all providers of a capability: a query lists them, and each gets a request. */
+/* Scatter-gather. A gathering queries the providers of a capability, and sends each a request. */
 #include <stdlib.h>
 
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 
-/* The query or a request of a gathering, while it is open. */
+/* One call that a gathering makes: its provider query, or its request to one provider. */
 struct member_call {
     struct entry entry;
     struct gathering* gathering;
-    uint64_t ticket; /* 0: it has ended */
+    uint64_t ticket; /* 0 once the call has ended */
     ph_id provider;
-    struct queued* result; /* of a request that has ended, until the program takes it */
+    struct queued* result; /* a finished request's outcome, until the application takes it */
 };
 
 struct gathering {
-    struct entry entry; /* by its ticket, which is that of the query */
+    struct entry entry; /* in core->gatherings.all, keyed by the ticket of its query */
     struct link link;
     struct member_call query;
     struct member_call* requests; /* in the order of the router's list */
@@ -25,7 +25,7 @@ struct gathering {
     struct call call;
     const uint8_t* data;
     size_t bytes;
-    ph_header headers[]; /* then the data and the texts */
+    ph_header headers[]; /* followed by the request's data and the copied strings */
 };
 
 static const char* copy_text(char** at, const char* text) {
@@ -34,7 +34,8 @@ static const char* copy_text(char** at, const char* text) {
     return memcpy(*at - bytes, text, bytes);
 }
 
-/* With a copy of all that the caller has passed. NULL: no memory. */
+/* Allocates a gathering with a copy of the data, headers and traceparent. NULL if memory runs
+ * out. */
 static struct gathering* gathering_new(const void* data, size_t bytes, const struct call* call) {
     const ph_header* const headers = call->context.headers;
     const char* const trace = call->context.traceparent != NULL ? call->context.traceparent : "";
@@ -61,7 +62,8 @@ static struct gathering* gathering_new(const void* data, size_t bytes, const str
     return made;
 }
 
-/* Before the call is made, since it may end at once. */
+/* Files a call under the next ticket. This must precede the call's start, since it may end at
+ * once. */
 static void expect(ph_core* core, struct member_call* call, struct gathering* gathering) {
     call->gathering = gathering;
     call->ticket = core->coming_ticket;
@@ -142,7 +144,7 @@ uint64_t ph_core_gather_with_priority(ph_core* core,
                : 0;
 }
 
-/* False: no memory. */
+/* Sends the request to each listed provider except this agent. Returns false if memory runs out. */
 static bool ask_each(ph_core* core, struct gathering* gathering, const ph_message* list) {
     const size_t listed = list->bytes / sizeof(ph_provider);
     if ((gathering->requests = calloc(listed + 1, sizeof *gathering->requests)) == NULL) {
@@ -159,7 +161,7 @@ static bool ask_each(ph_core* core, struct gathering* gathering, const ph_messag
         const ph_address to =
             ph_with_priority(ph_to_provider(request->provider, gathering->to.capability),
                              priority_in(&gathering->to));
-        batches_send_to(core, &to.id); /* it takes tickets, too */
+        batches_send_to(core, &to.id); /* before expect(), since this may use up tickets */
         expect(core, request, gathering);
         ++gathering->count;
         ++gathering->open;
@@ -172,7 +174,8 @@ static bool ask_each(ph_core* core, struct gathering* gathering, const ph_messag
     return true;
 }
 
-/* Takes over the event. */
+/* Handles the result of a gathering's query or of one of its requests. Takes ownership of
+ * `event`. */
 static void take_reply(ph_core* core, struct member_call* call, struct queued* event) {
     struct gathering* const gathering = call->gathering;
     expect_no_longer(core, call);
@@ -205,7 +208,7 @@ bool gatherings_due(ph_core* core) {
         struct entry* const found = table_find_number(&core->gatherings.calls, event->event.ticket);
         if (found != NULL) {
             take_reply(core, CONTAINER_OF(found, struct member_call, entry), event);
-        } else { /* the program has forgotten the gathering */
+        } else { /* the application has forgotten the gathering */
             ph_free(event->event.message);
             free(event);
         }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The program changes its offers, drains, or sets its load. */
+/* The application's calls that change its offers, drain the agent, or set its load. */
 #include "protocol/calls/calls.h"
 #include "protocol/registration/registration.h"
 
@@ -11,7 +11,7 @@ static ph_error prepare_change(ph_core* core) {
     return changes_prepare(&core->offers) ? PH_OK : PH_NO_MEMORY;
 }
 
-/* registration_due() sends it. */
+/* Records a change of the offers, which registration_due() will send. */
 static ph_error queue_change(ph_core* core, const struct offer_change* change, uint64_t now) {
     core->now = now;
     changes_add(&core->offers.changes, change);

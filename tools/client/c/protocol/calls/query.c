@@ -11,12 +11,14 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* For a router that knows no provider to ask the other routers. */
+/* The wait before querying an unknown capability once more. The router asks the other routers
+ * meanwhile. */
 static const uint64_t kDiscover = 100 * MS;
 
-enum { HAS_ALL_FORMERS = 1, IS_NARROWED = 2 }; /* in TLV_FORMERS of a reply */
+enum { HAS_ALL_FORMERS = 1, IS_NARROWED = 2 }; /* flags in TLV_FORMERS of a query response */
 
-/* For a query of the program. Returns its ticket. */
+/* Gives an application's query a ticket and sends it. Returns the ticket, or 0 if `query` is
+ * NULL. */
 static uint64_t begin_query(ph_core* core, struct query* query) {
     if (query == NULL) {
         return 0;
@@ -51,7 +53,8 @@ uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t n
         core, query_new(core, FOR_TENANT, &(ph_address){.id = of}, add_saturating(now, timeout)));
 }
 
-/* These queries count against the router's rate of registrations, so few leave at a time. */
+/* Tenant queries count against the router's rate limit for registrations, so few are sent at a
+ * time. */
 void tenants_due(ph_core* core) {
     enum { OPEN_MAX = 16, PAUSE_MS = 50, WAIT_MS = 3000 };
 
@@ -86,7 +89,7 @@ static void delete_query(struct query** at) {
     free(query);
 }
 
-/* Ends a query of the program. The data may belong to the query. */
+/* Ends an application's query with a PH_ANSWER event. `data` may point into the query. */
 static void end_with(
     ph_core* core, struct query** at, ph_error error, const void* data, size_t bytes) {
     ph_event event = {.kind = PH_ANSWER, .ticket = (*at)->ticket, .error = error};
@@ -105,7 +108,7 @@ static void end_with(
     core_event_with(core, &event, &(struct event_detail){.cause = ROUTER_SILENT});
 }
 
-/* For the shares, a sender about which the router tells nothing has no tenant. */
+/* Ends a tenant query. For quotas, a sender has no tenant if the router's response names none. */
 static void end_tenant(
     ph_core* core, struct query** at, ph_error error, const void* name, size_t bytes) {
     if ((*at)->ticket != 0) {
@@ -149,8 +152,8 @@ static void end(ph_core* core, struct query** at, ph_error error) {
     delete_query(at);
 }
 
-/* The cursor counts providers. So one that registers between two pages moves the last ones of a
- * page to the next. */
+/* Whether an earlier page has listed this provider. The cursor counts providers, so one that
+ * registers between two pages pushes the last entries of a page onto the next. */
 static bool is_duplicate(const struct query* query, size_t before_page, const uint8_t* id) {
     enum { LOOK_BACK = 256 };
 
@@ -162,7 +165,7 @@ static bool is_duplicate(const struct query* query, size_t before_page, const ui
     return false;
 }
 
-/* Adds the providers of a reply. */
+/* Appends the providers in one page of a response to query->providers. */
 static ph_error take_page(const ph_core* core, struct query* query, const struct frame* frame) {
     const size_t before = query->count, most = before + frame->bytes / PROVIDER_BYTES + 1;
     if (query->count >= PROVIDERS_MAX) {
@@ -184,7 +187,8 @@ static ph_error take_page(const ph_core* core, struct query* query, const struct
                 .priority = read16(at + 16), .weight = read16(at + 18), .load = read16(at + 20)};
             memcpy(&provider->id, at, sizeof provider->id);
             memcpy(provider->router, at + PROVIDER_BYTES, bytes - PROVIDER_BYTES);
-            if (core->for_binding) { /* its state, behind the longest name */
+            /* Bindings get the provider's state in the last byte of `router`, behind the name. */
+            if (core->for_binding) {
                 provider->router[sizeof provider->router - 1] = (char)at[22];
             }
         }
@@ -192,8 +196,8 @@ static ph_error take_page(const ph_core* core, struct query* query, const struct
     return PH_OK;
 }
 
-/* The list exceeds one page. False: nobody waits for the rest, since it would cost frames in
- * proportion to the pool. */
+/* Whether to fetch the rest of a list that exceeds one page. That costs frames in proportion to the
+ * number of providers, so it is skipped if nothing needs it. */
 static bool needs_long_list(ph_core* core, struct query* query) {
     if (query->cursor != 0 || query->is_narrowed || !core->registration.tells_departures) {
         return true;
@@ -209,7 +213,7 @@ static bool needs_long_list(ph_core* core, struct query* query) {
     return true;
 }
 
-/* Takes a page, and asks for the next one. */
+/* Stores one page of a response, then requests the next page or ends the query. */
 static void take_reply(ph_core* core, struct query** at, const struct frame* frame) {
     struct query* const query = *at;
     const bool for_feed = query->purpose == FOR_FEED;
@@ -259,7 +263,7 @@ bool query_take_response(ph_core* core, const struct frame* frame) {
                !query->asked_again && query->purpose != FOR_FEED &&
                now + 2 * kDiscover <= query->deadline) {
         query->asked_again = true;
-        query->wait = 1; /* not 0, since it has been sent */
+        query->wait = 1; /* 0 would mean that the query has not been sent */
         query->again_at = now + kDiscover;
     } else if (frame->type == TYPE_ERROR && !is_transient(frame->performative)) {
         const bool nobody = frame->performative == PH_UNKNOWN_CAPABILITY;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The program answers a request, at once or in parts. */
+/* The application's replies to requests, whole or streamed in parts. */
 #include <stdlib.h>
 
 #include "protocol/calls/calls.h"
@@ -49,7 +49,7 @@ static enum reply_kind failure_kind(const ph_header* headers) {
     return REPLY_FAILURE;
 }
 
-/* The program may have kept only a copy of the request, so the job is found by its ids. */
+/* The application may have kept only a copy of the request, so the job is found by its ids. */
 ph_error reply_start(ph_core* core,
                      const ph_message* request,
                      const void* data,
@@ -62,7 +62,7 @@ ph_error reply_start(ph_core* core,
     if (error != PH_OK) {
         return error;
     }
-    replies_make_room(core, bytes); /* it is sent in any case, since its work is done */
+    replies_make_room(core, bytes); /* the reply is sent even without room: its work is done */
     struct job* const job = job_find(core, &request->from, request->conversation, request->number);
     slots_note_reply(core, job, performative == FAILURE ? failure_kind(headers) : REPLY_OK);
     if (was_recalled(job)) {
@@ -120,8 +120,8 @@ ph_error ph_core_fail(
     return reply_start(core, request, reason, strlen(reason), headers, FAILURE, now);
 }
 
-/* If the report is lost, or the caller does not know it, the request moves when this agent has
- * deregistered. */
+/* If the RETURNED ACK is lost, or the caller does not understand it, the caller retries the request
+ * once this agent has deregistered. */
 void request_return(ph_core* core,
                     const ph_message* request,
                     bool is_for_capability,
@@ -142,12 +142,12 @@ void request_return(ph_core* core,
                                 .flags = EXTENDED,
                                 .priority = job->priority};
     job->returned = core->callers.has_returned = true;
-    job_set_stage(core, job, JOB_RECALLED); /* a recall may be on its way */
+    job_set_stage(core, job, JOB_RECALLED); /* a recall may be in flight */
     list_remove(&job->awaiting_reply);
     ack_enqueue(core, &about, RETURNED, NULL, 0, 0);
 }
 
-/* False: the job has ended instead. */
+/* Returns false if the job was abandoned, or has just failed because its caller's quota is full. */
 static bool make_room_for_part(ph_core* core, struct job* job, size_t bytes) {
     static const ph_header kCode[] = {{PH_CODE_HEADER, "overloaded"}, {0}};
     if (!replies_make_room(core, bytes) && !job->abandoned &&

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The program's requests: their start, the parts of their answers, and their cancellation. */
+/* The application's requests: starting them, reading streamed replies, and cancelling them. */
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kCancel = 5000 * MS; /* for how long a cancellation is repeated */
+static const uint64_t kCancel = 5000 * MS; /* how long a cancellation is retransmitted */
 
-/* Above its lowest byte, a ph_repeat has the bound plus one; 0: the default. */
+/* A ph_repeat has the retry policy in its lowest byte. The bits above hold the maximum number of
+ * retries plus one, or 0 for RETRIES_DEFAULT. */
 enum { RETRY_KINDS = 256, RETRIES_DEFAULT = 2, RETRIES_MAX = 254 };
 
 ph_repeat ph_repeat_up_to(ph_repeat when, unsigned providers) {
@@ -32,7 +33,7 @@ bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t 
     }
     if (stream == NULL || !stream->ended) {
         const struct delivery* const request = stream != NULL ? request_find(core, ticket) : NULL;
-        if (request != NULL) { /* for the error, if the program stops waiting */
+        if (request != NULL) { /* details for the error, if the application stops waiting */
             taken->detail = detail_of(request);
             taken->detail.cause = request_progress(core, request);
         }
@@ -78,7 +79,7 @@ ph_error request_error(const ph_address* to, size_t bytes, const ph_context* con
     return message_error(&plain, bytes);
 }
 
-/* NULL: no memory. */
+/* Builds the delivery for a request. Returns NULL if memory runs out. */
 static struct delivery* request_new(ph_core* core,
                                     const ph_address* given,
                                     const void* data,
@@ -194,7 +195,8 @@ uint64_t ph_core_stream(ph_core* core,
     return request_start(core, to, data, bytes, &call, now);
 }
 
-/* Tells the provider that nobody waits for the answer. */
+/* Sends a cancellation to the provider, if it may have the request and the deadline has not
+ * passed. */
 static void cancel(ph_core* core, const struct delivery* request) {
     if ((may_have_arrived(request) || has_acked_fragments(request)) &&
         request->deadline > core->now) {
@@ -228,12 +230,13 @@ void requests_end(ph_core* core) {
     for (struct link* at = open->next; at != open; at = at->next) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, in_core);
         if (delivery->role == ROLE_REQUEST) {
-            list_prepend(&requests, &delivery->picked); /* the latest first, so that none is sent */
+            /* Newest first, so that ending one request does not release the next. */
+            list_prepend(&requests, &delivery->picked);
         }
     }
     for (struct delivery* request; (request = take_picked(&requests)) != NULL;) {
         cancel(core, request);
         delivery_finish(core, request, PH_CLOSED, NULL);
     }
-    deliveries_due(core); /* on a long path the probes are only queued so far */
+    deliveries_due(core); /* send the cancellations, which on a long path are only queued so far */
 }

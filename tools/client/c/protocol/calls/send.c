@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Messages without an answer. Small ones share frames; batch_groups.c has those to a capability. */
+/* Sends one-way messages, and batches small ones to an agent. batch_groups.c batches those to a
+ * capability. */
 #include <stdlib.h>
 
 #include "protocol/calls/calls.h"
@@ -8,11 +9,14 @@
 #include "protocol/feeds/feeds.h"
 #include "protocol/transport/transport.h"
 
-enum { RECORD_ROOM = 20, ORDER_ROOM = 16, FILLER_SHARE = 3 /* at most this part of a pack */ };
+/* A filler takes at most 1/FILLER_SHARE of a batch. */
+enum { RECORD_ROOM = 20, ORDER_ROOM = 16, FILLER_SHARE = 3 };
 
-static const uint64_t kAskPeer = 1000 * MS; /* between two questions whether an agent reports */
+/* The minimum interval between two ACK requests that test whether a peer can read batches. */
+static const uint64_t kAskPeer = 1000 * MS;
 
-/* The router may ask for tags before a pack has arrived. */
+/* The payload bytes available to a batch. Space for an authentication tag is always reserved,
+ * because the router may start to require tags before the batch has arrived. */
 static size_t agent_batch_room(const ph_core* core,
                                const struct path* peer,
                                const struct outgoing* message) {
@@ -20,7 +24,7 @@ static size_t agent_batch_room(const ph_core* core,
            HEADER - TAG_ROOM - padded(trace_tlv_bytes(&message->trace));
 }
 
-/* Takes over an acknowledged message. */
+/* Starts the delivery of an acknowledged message, and takes ownership of it. */
 static bool start_message(ph_core* core, struct delivery* message, bool ordered) {
     if (ordered &&
         (message->sequence = sequence_get(core, &message->to, message->conversation)) == NULL) {
@@ -74,8 +78,8 @@ static void send_batch(ph_core* core, struct path* peer, bool acknowledge) {
     batch->used = batch->records = 0;
 }
 
-/* Gives a full pack the length of all others, so that they form a train. The filler is an answer
- * that nobody waits for. */
+/* Pads a full batch to `room`, so that batches have equal lengths and can form a GSO batch. The
+ * filler is a reply that no request waits for, so the receiver discards it. */
 static void fill_batch(ph_core* core, struct batch* batch, size_t room, bool acknowledge) {
     const size_t bytes = room - min_u64(room, batch->used);
     if (core->out.pads && batch->uneven && bytes >= RECORD_HEAD && bytes <= room / FILLER_SHARE) {
@@ -130,7 +134,7 @@ static ph_error batch_message(ph_core* core, struct path* peer, struct outgoing*
     return PH_OK;
 }
 
-/* Sends those that are due by `until`. Returns when the others are. */
+/* Sends the peer's batches that are due by `until`. Returns when the next one is due, or NEVER. */
 static uint64_t send_batches(ph_core* core, struct path* peer, uint64_t until) {
     uint64_t due = NEVER;
     for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
@@ -152,8 +156,8 @@ void batches_send_to(ph_core* core, const ph_id* agent) {
     batch_groups_send_to(core, agent);
 }
 
-/* A message that is sent once follows the acknowledged ones of its conversation. NULL: it goes to
- * the capability. */
+/* The provider that acknowledged messages have selected for this conversation, so that
+ * unacknowledged ones follow them. NULL: send to the capability. */
 static const struct path* provider_of(ph_core* core, const ph_address* to, uint64_t conversation) {
     struct sequence* const sequence = sequence_find(core, &to->id, conversation);
     struct path* const peer =
@@ -172,7 +176,8 @@ static bool can_read_batch(const struct path* peer, const struct outgoing* messa
     return peer->reads_batches && keeps_batch_trace(peer, &message->trace);
 }
 
-/* The first message asks whether the agent reports messages, and so unpacks them. */
+/* Returns ACKNOWLEDGE, at most once per kAskPeer, while it is unknown whether the peer can read
+ * batches. Its ACK then shows that it can. */
 static uint16_t ack_request_flag(struct path* peer, const struct outgoing* message, uint64_t now) {
     if (peer == NULL || can_read_batch(peer, message) ||
         (peer->asked_at != 0 && now - peer->asked_at < kAskPeer)) {
@@ -199,15 +204,17 @@ static ph_error send_reliably(ph_core* core, const struct outgoing* message, uin
     set_timeout(delivery, message->timeout, core->now);
     if (!message->acknowledge && message->timeout != 0 && message->timeout != NEVER) {
         delivery->idle_timeout =
-            message->timeout; /* nobody waits for it, so it may take its time */
+            message->timeout; /* no call waits for it, so only a lack of progress ends it */
     }
     return start_message(core, delivery, message->has_conversation) ? PH_OK : PH_NO_MEMORY;
 }
 
-/* `peer` is the path of an agent; NULL for a capability. */
+/* Sends a message without batching. `peer` is the destination agent's path; NULL for a
+ * capability. */
 static ph_error send_alone(ph_core* core, struct outgoing* message, struct path* peer) {
     const ph_address* const to = message->to;
-    /* It is sent once, so it says the name at once, for routers and agents that need it. */
+    /* An unacknowledged message has no second attempt, so it always carries the capability's name
+     * for routers and agents that need it. */
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_name(to, tlvs);
     tlv_bytes += write_trace(&message->trace, tlvs + tlv_bytes);
@@ -224,7 +231,8 @@ static ph_error send_alone(ph_core* core, struct outgoing* message, struct path*
         message->has_conversation ? message->conversation : random_id(core);
     const bool is_reliable = message->acknowledge || is_for_offer(to) || message->headers != NULL;
     const uint64_t number = next_ticket(core);
-    /* The program expects no word of a message that would fit one frame on a path of full size. */
+    /* The application expects no receipt for an unacknowledged message that fits one full-size
+     * frame. */
     if (is_reliable || size > core->deliveries.datagram_bytes) {
         receipt_enter(core, message, number);
     }
@@ -254,7 +262,8 @@ static ph_error send_alone(ph_core* core, struct outgoing* message, struct path*
     return output_frame(core, &frame) ? PH_OK : PH_NO_MEMORY;
 }
 
-/* Most contexts have a single message, so only the second one starts a batch. */
+/* Whether a traced message may be batched. Most trace contexts have a single message, so only the
+ * second message with a context starts a batch. */
 static bool may_batch_traced(ph_core* core, const struct outgoing* message) {
     struct path* const path = path_get(core, &message->to->id);
     if (path == NULL) {
@@ -374,7 +383,8 @@ ph_error ph_core_send_in(ph_core* core,
     return send_start(core, &message, &call, now);
 }
 
-/* If silent destinations have taken all room, each other one may still have a little. */
+/* If silent destinations have used up the total limit, any other one may still have LITTLE bytes
+ * outstanding. */
 bool has_room_for(ph_core* core, const ph_address* to) {
     enum { LITTLE = 64 << 10 };
 
