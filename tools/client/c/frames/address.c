@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Where messages go, and what an agent offers: ids and names. */
+/* Builds destination addresses, and parses capability names and offers. */
 #include <stdlib.h>
 
 #include "frames/ids.h"
@@ -10,7 +10,8 @@ static bool in_words(char letter) {
     return (letter >= 'a' && letter <= 'z') || (letter >= '0' && letter <= '9');
 }
 
-/* Words joined by single - _ . or /, then perhaps : and a version without /. */
+/* A capability name is words of [a-z0-9] joined by single '-', '_', '.' or '/', optionally followed
+ * by ':' and a version without '/'. */
 bool is_name(const char* name, size_t length) {
     bool version = false, in_word = false;
     for (size_t at = 0; at < length; ++at) {
@@ -76,7 +77,8 @@ ph_address ph_with_priority(ph_address to, ph_message_priority priority) {
     return priority_in(&to) == priority ? to : (ph_address){.addressing = TO_NOWHERE};
 }
 
-/* Reads a number that follows `mark`, if the text goes on with it. */
+/* If the text continues with `mark`, reads the number after it. Returns false if that number is
+ * missing or too large. */
 static bool read_number(const char** text, char mark, uint16_t* value) {
     if (**text != mark) {
         return true;
@@ -91,7 +93,8 @@ static bool read_number(const char** text, char mark, uint16_t* value) {
     return number <= NUMBER_MAX;
 }
 
-/* Characters of names with * ** ? and [ ]. The router checks what is between the brackets. */
+/* Whether the text is a pattern: name characters with at least one of *, **, ? and [ ]. The router
+ * checks what is between the brackets. */
 static bool is_pattern(const char* text) {
     const size_t length = strlen(text);
     for (const char* at = text; *at != 0; ++at) {
@@ -112,7 +115,7 @@ bool offer_from_text(struct offer* offer, const char* text) {
     const size_t length = strcspn(text, "@*");
     const char* rest = text + length;
     *offer = (struct offer){.priority = 50, .weight = 100};
-    /* NAME*5 has a weight, and is no pattern. */
+    /* NAME*5 is a name with a weight, not a pattern. */
     if (is_name(text, length) &&
         (*rest != '*' || (rest[1] != 0 && rest[1 + strspn(rest + 1, "0123456789")] == 0))) {
         offer->id = capability_id(text, length);

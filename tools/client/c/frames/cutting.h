@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Cuts a received datagram, or a train of them, into frames. A shared datagram has several, and
- * perhaps zeros behind them. */
+/* Splits a received datagram, or a GSO batch of them, into frames. A shared datagram has several
+ * frames, and may end with zero padding. */
 #pragma once
 
 #include <stdbool.h>
@@ -10,11 +10,12 @@
 struct datagrams {
     const uint8_t *at, *end;
     const uint8_t* datagram_end;
-    size_t each; /* bytes of each datagram but the last */
+    size_t each; /* length in bytes of each datagram but the last */
     bool is_shared;
 };
 
 struct datagrams datagrams_of(const uint8_t* first, size_t bytes, size_t each);
 bool has_frames(const struct datagrams* all);
-/* Returns its length. The rest of a datagram counts as one frame if it has no right length. */
+/* Points `frame` at the next frame, and returns its length. If its header has no valid length, the
+ * rest of the datagram counts as one frame. */
 size_t next_frame(struct datagrams* all, const uint8_t** frame);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What error codes mean, and the TLVs of a router's answers. */
+/* The meaning of error codes, and TLVs in a router's responses. */
 #include "frames/frame.h"
 
 bool time_in(const struct frame* frame, uint8_t type, uint64_t* time) {

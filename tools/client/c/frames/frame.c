@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Frames as bytes. */
+/* Parses frame headers and TLVs. */
 #include "frames/frame.h"
 
 ph_id router_id(void) {
@@ -8,7 +8,8 @@ ph_id router_id(void) {
     return id;
 }
 
-/* Each level counts as the ph_message_priority with which routers shed it. */
+/* Maps the 4-bit priority level on the wire to the ph_message_priority with which routers shed
+ * it. */
 static const uint8_t kPriorityByLevel[16] = {1, 1, 5, 5, 5, 5, 8, 8, 8, 10, 10, 10, 10, 10, 10, 10};
 
 bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes) {

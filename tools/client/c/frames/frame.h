@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Frames and their parts. routing/wire-format.md describes them. */
+/* Wire constants, and helpers that read and write frames; see routing/wire-format.md. Times are in
+ * microseconds unless their name says otherwise. */
 #pragma once
 
 #include <string.h>
 
-#define PH_NO_INTERRUPTS /* the library defines both kinds of ph_open() */
+#define PH_NO_INTERRUPTS /* the library defines both variants of ph_open() */
 #include <posthaste.h>
 
 #define MS UINT64_C(1000)
@@ -17,8 +18,8 @@ enum {
     DATAGRAM_MIN = 548,    /* fits any IPv4 network */
     MTU_MIN = 1280,
     MTU_MAX = 9216,
-    FIRST_FRAGMENTS = 32,   /* sent before the receiver has said anything */
-    FRAGMENTS_AHEAD = 8000, /* of the first missing one; so many bits fit a report */
+    FIRST_FRAGMENTS = 32,   /* fragments that may be sent before the first ACK */
+    FRAGMENTS_AHEAD = 8000, /* limit beyond the first missing fragment; their bitmap fits an ACK */
     HEADERS_MAX = 16384,
 };
 
@@ -30,11 +31,14 @@ enum { TYPE_STATS_REPORT = 29 };
 
 enum { TO_AGENT, TO_ANY, TO_PUBSUB, TO_NOWHERE };
 
-enum { WAITS = 0x40 }; /* in an address of ph_wait_for(), and never in a frame */
+enum { WAITS = 0x40 }; /* addressing bit that ph_wait_for() sets; never on the wire */
 
-enum { PRIORITY_SHIFT = 2, PRIORITY_BITS = 3 << PRIORITY_SHIFT }; /* likewise: ph_with_priority() */
+/* The addressing bits that ph_with_priority() sets; never on the wire. */
+enum { PRIORITY_SHIFT = 2, PRIORITY_BITS = 3 << PRIORITY_SHIFT };
 
-enum { TO_PROVIDER = 0x80, TLV_LEAD = 60 }; /* of a pack for a capability, and of its lead */
+/* TO_PROVIDER is the addressing of a batch for a capability. TLV_LEAD marks the lead message of its
+ * batch group. */
+enum { TO_PROVIDER = 0x80, TLV_LEAD = 60 };
 
 enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
 
@@ -46,19 +50,19 @@ enum { OFFERS_SHARING = 512, ACCEPTS_PADDING = 2048 }; /* flags of a register or
 
 enum { ACCEPTS_TRACED_BATCHES = 16384 }; /* a flag of an ACK frame */
 
-/* Bits beside the priority. */
+/* Values of frame->marks: the low four bits of header byte 6, beside the priority. */
 enum {
-    FOLLOWS = 1,           /* a redirect */
-    RESPONDS_TO_OFFER = 2, /* in an ack: the router knows these bits */
-    FREE_SLOT = 2,  /* in a reply: its sender has one. In a request: its caller expects one */
+    FOLLOWS = 1,           /* the frame follows a policy's redirect */
+    RESPONDS_TO_OFFER = 2, /* in an `ack` frame: the router understands these bits */
+    FREE_SLOT = 2,  /* reply: the provider has a free slot; request: the caller expects one */
     SHARED = 4,     /* the frame begins a shared datagram */
-    ASKS_AGAIN = 8, /* in a request: its caller does, for a lost answer. In an answer: it must */
+    ASKS_AGAIN = 8, /* request: the caller retransmits it if the reply is lost; reply: retained */
 };
 
 /* Flags of a router's errors and query replies. */
 enum { UNREACHABLE = 512, UNSETTLED = 1024, ID_TAKEN = 2048, FINAL = 32768 };
 
-enum { COMPLETE = 32768 }; /* in an UNSETTLED query reply */
+enum { COMPLETE = 32768 }; /* in an UNSETTLED query response: the list is complete anyway */
 
 /* Error codes that have no name in posthaste.h. */
 #define MALFORMED ((ph_error)6)
@@ -73,41 +77,46 @@ static inline ph_error error_from_wire(uint8_t code) {
     return code < PH_NO_ANSWER ? (ph_error)code : MALFORMED;
 }
 
-/* What a report says of a message. */
+/* The state of a message in an ACK entry; see "End-to-end ACKs" in routing/agent-protocol.md. */
 enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY, RETURNED };
 
-/* An ACK frame's message id is one of these, or that of the receiver's oldest queued request. */
+/* Queue status: an ACK frame's message id is one of these, or the id of the oldest queued request
+ * of the agent that the ACK goes to. */
 enum { QUEUE_NOT_TOLD, NONE_QUEUED };
 
 enum { IS_DRAINING = 512, HANDS_OVER = 4096 }; /* flags of an ACK frame */
 
 enum { ACK_ENTRY_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 /* microseconds */ };
 
-enum { ASK = 1, CANCEL, PROBE_BYTES = 9 }; /* what a probe wants, and its payload */
+/* A probe with a payload of PROBE_BYTES has ASK or CANCEL, followed by a message id. */
+enum { ASK = 1, CANCEL, PROBE_BYTES = 9 };
 
-enum { CLOSING_PING = 1 }; /* its conversation id; other pings have 0 */
+enum { CLOSING_PING = 1 }; /* the conversation id of a closing ping; other pings have 0 */
 
 enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4, POSSIBLE_CHOICES = 16 }; /* flags of a query */
 
-enum { FAILURE = 0x07, INFORM = 0x08, PROXY = 0x0e, REQUEST = 0x13 }; /* FIPA00069 */
+/* Performatives (FIPA00069). */
+enum { FAILURE = 0x07, INFORM = 0x08, PROXY = 0x0e, REQUEST = 0x13 };
 
 enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5, TLV_ADDS = 42 };
 
-enum { TLV_LIMIT = 9 }; /* in the error too-large, and in the ack of a register */
+enum { TLV_LIMIT = 9 }; /* datagram size limit, in too-large and in the `ack` of a register */
 
-enum { TLV_DRAINED = 58 }; /* in the ack of a register or heartbeat */
+enum { TLV_DRAINED = 58 }; /* in an `ack` frame: an operator has drained the agent */
 
 enum { TLV_REJECTED = 12, TLV_BEGIN_AGAIN, TLV_STANDING }; /* in the errors of policies */
 
-enum { TLV_RETRY = 51 }; /* in the errors rate-limited and overloaded */
+enum { TLV_RETRY = 51 }; /* retry time, in the errors rate-limited and overloaded */
 
 enum { TLV_ORDER = 7, TLV_PART = 8, ORDER_BYTES = 12, PART_BYTES = 12, FRAGMENT_BYTES = 4 };
 
-enum { TLVS_MAX = 160 }; /* bytes: the longest name, a trace context, an order and a fragment */
+/* Bytes of header TLVs: the longest name, a trace context, TLV_ORDER and TLV_FRAGMENT. */
+enum { TLVS_MAX = 160 };
 
 enum { NAME_MAX_BYTES = 100, PATTERN_MAX_BYTES = 200 };
 
-/* Errors after which the same frame may well be taken a little later. */
+/* Whether a router may accept the same frame a little later: lifetime (5), and unauthorised,
+ * rate-limited, draining and overloaded (7 to 10). */
 static inline bool is_transient(unsigned code) {
     return code == 5 || (code >= 7 && code <= 10);
 }
@@ -116,12 +125,12 @@ static inline bool is_reply(uint8_t performative) {
     return performative == INFORM || performative == FAILURE;
 }
 
-/* The room that TLVs take in a header. */
+/* The bytes that TLVs take in a header, whose length is a multiple of 16. */
 static inline size_t padded(size_t tlv_bytes) {
     return (tlv_bytes + 15) / 16 * 16;
 }
 
-/* A point in time; NEVER if the wait is that long. */
+/* Returns now + wait, or NEVER if that would overflow. */
 static inline uint64_t add_saturating(uint64_t now, uint64_t wait) {
     return wait < NEVER - now ? now + wait : NEVER;
 }
@@ -134,7 +143,7 @@ static inline uint64_t max_u64(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
 
-/* Whether a turn of a run comes before another one (RFC 1982). */
+/* Whether sequence number `first` comes before `second`, allowing for wrap-around (RFC 1982). */
 static inline bool precedes(uint32_t first, uint32_t second) {
     return (uint32_t)(second - first - 1) < UINT32_MAX / 2;
 }
@@ -148,14 +157,14 @@ static inline unsigned addressing_in(const ph_address* to) {
     return to->addressing & ~(unsigned)PRIORITY_BITS;
 }
 
-/* A ph_message_priority, like every field that has the priority of a message. */
+/* The address's priority as a ph_message_priority, the scale of all message priority fields. */
 static inline uint8_t priority_in(const ph_address* to) {
     static const uint8_t kByBits[] = {
         PH_MESSAGE_NORMAL, PH_MESSAGE_LOW, PH_MESSAGE_HIGH, PH_MESSAGE_CRITICAL};
     return kByBits[(to->addressing & PRIORITY_BITS) >> PRIORITY_SHIFT];
 }
 
-/* The reverse; 0 for an unknown value. */
+/* The two-bit code of a ph_message_priority in an address; 0 if it is normal or unknown. */
 static inline unsigned priority_bits(unsigned priority) {
     return priority == PH_MESSAGE_LOW        ? 1
            : priority == PH_MESSAGE_HIGH     ? 2
@@ -167,12 +176,12 @@ static inline uint8_t higher_priority(uint8_t a, uint8_t b) {
     return a > b ? a : b;
 }
 
-/* Whether it is for a capability of one agent. */
+/* Whether the address names both an agent and one of its capabilities. */
 static inline bool is_for_offer(const ph_address* to) {
     return addressing_in(to) == TO_AGENT && to->capability[0] != 0;
 }
 
-/* A frame; its parts lie in the datagram. */
+/* A decoded frame. After frame_read(), `tlvs` and `data` point into the datagram. */
 struct frame {
     ph_id to;
     ph_id from;
@@ -183,8 +192,8 @@ struct frame {
     uint8_t type;
     uint8_t performative;
     uint8_t addressing;
-    uint8_t priority; /* 0: normal */
-    uint8_t marks;    /* the bits beside the priority */
+    uint8_t priority; /* a ph_message_priority; 0 means normal */
+    uint8_t marks;    /* FOLLOWS, FREE_SLOT and the other low bits of header byte 6 */
     const uint8_t* tlvs;
     size_t tlv_bytes;
     const uint8_t* data;
@@ -200,7 +209,7 @@ static inline unsigned attempt_of(const struct frame* frame) {
 }
 
 /* --- frame.c --- */
-/* Stands for the router that an agent is attached to. */
+/* The well-known id that addresses whichever router the agent is attached to. */
 ph_id router_id(void);
 bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes);
 /* Finds a TLV; returns its value, or NULL. */
@@ -209,9 +218,9 @@ const uint8_t* tlv_find(const uint8_t* tlvs, size_t bytes, uint8_t type, size_t*
  */
 const uint8_t* header_tlv(const struct frame* frame, uint8_t type, size_t length);
 const uint8_t* payload_tlv(const struct frame* frame, uint8_t type, size_t length);
-/* Whether the payload has it, with any length. */
+/* Whether the payload has a TLV of this type, with any length. */
 bool has_tlv(const struct frame* frame, uint8_t type);
-/* Writes the name of a capability as a TLV; returns its length. */
+/* Writes the address's capability name as a TLV. Returns the TLV's length; 0 without a name. */
 size_t write_name(const ph_address* to, uint8_t* tlvs);
 
 static inline uint16_t read16(const uint8_t* at) {
@@ -228,7 +237,7 @@ static inline uint64_t read64(const uint8_t* at) {
     return __builtin_bswap64(value);
 }
 
-/* Of a datagram that this agent has written. */
+/* The header length plus the payload length that a frame states. Nothing is validated. */
 static inline size_t datagram_length(const uint8_t* datagram) {
     return (size_t)(datagram[2] & 15) * 16 + read16(datagram + 10);
 }
@@ -249,7 +258,7 @@ static inline uint8_t* write64(uint8_t* at, uint64_t value) {
     return at + 8;
 }
 
-/* Writes the fixed fields of a header of so many bytes, and zeros in place of its TLVs. */
+/* Writes a header of `header` bytes: the fixed fields, and zeros in place of the TLVs. */
 static inline void write_header(const struct frame* frame,
                                 const ph_id* from,
                                 size_t header,
@@ -271,7 +280,7 @@ static inline void write_header(const struct frame* frame,
     write64(at + 56, frame->number);
 }
 
-/* Returns the end of the copy. Without bytes, `data` may be NULL. */
+/* Like memcpy(), but returns the end of the copy. `data` may be NULL if `bytes` is 0. */
 static inline uint8_t* write_bytes(void* at, const void* data, size_t bytes) {
     return bytes != 0 ? (uint8_t*)memcpy(at, data, bytes) + bytes : at;
 }
@@ -310,12 +319,12 @@ static inline uint64_t hash_id(const ph_id* id, uint64_t seed) {
 /* --- trace.c --- */
 struct trace {
     bool present;
-    uint8_t value[29]; /* of the TLV */
+    uint8_t value[29]; /* the value of TLV_TRACE */
 };
 
-/* False: the text is malformed. NULL and "" are no trace context, and no error. */
+/* Parses a W3C traceparent. Returns false if it is malformed. NULL and "" mean no trace context. */
 bool trace_from_text(struct trace* trace, const char* text);
-/* False: there is none, and the text is empty. */
+/* Writes a W3C traceparent. Without a trace context, it writes "" and returns false. */
 bool trace_to_text(const struct trace* trace, char text[PH_TRACEPARENT_BYTES]);
 void trace_from_frame(struct trace* trace, const struct frame* frame);
 uint32_t trace_digest(const struct trace* trace);
@@ -345,15 +354,15 @@ static inline uint16_t trace_flag(const struct trace* trace) {
 /* --- address.c --- */
 /* A capability or a pattern that the agent registers. */
 struct offer {
-    ph_id id; /* of a capability */
+    ph_id id; /* the capability's id; nil for a pattern */
     bool pattern;
     char name[PATTERN_MAX_BYTES + 1];
     uint16_t priority, weight;
-    uint64_t accepted_at; /* by a router, for the first time; 0: not yet */
+    uint64_t accepted_at; /* when a router first accepted the offer; 0: not yet */
 };
 
 bool is_name(const char* name, size_t length);
-/* False: the text is malformed. */
+/* Parses NAME[@PRIORITY][*WEIGHT] or a pattern. Returns false if the text is malformed. */
 bool offer_from_text(struct offer* offer, const char* text);
 
 /* --- pattern.c --- */
@@ -362,14 +371,14 @@ bool pattern_matches(const char* pattern, const char* name);
 
 /* --- headers.c --- */
 bool headers_are_valid(const ph_header* headers);
-/* What they add to a payload. */
+/* The bytes that the headers add to a payload, including their 2-byte length; 0 without headers. */
 size_t headers_bytes(const ph_header* headers);
 void write_headers(const ph_header* headers, uint8_t* to);
-/* Takes them off the end of the data. False: they are malformed. */
+/* Shortens the message's data by the headers at its end. Returns false if they are malformed. */
 bool split_headers(ph_message* message, size_t* header_bytes);
 
 /* --- errors.c --- */
-/* Reads a TLV with milliseconds. False: it is missing. */
+/* Reads a payload TLV in milliseconds, and stores it in microseconds. False if it is missing. */
 bool time_in(const struct frame* frame, uint8_t type, uint64_t* time);
-/* The longest datagram that fits, after the error too-large. */
+/* The datagram size limit in bytes that a too-large error states; DATAGRAM_SMALL if it has none. */
 unsigned error_limit(const struct frame* frame);

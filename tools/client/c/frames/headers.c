@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The headers of requests and answers: names and values of text, behind the data. */
+/* Application headers: NUL-terminated names and values after a message's data, followed by their
+ * total length in 2 bytes. */
 #include "frames/frame.h"
 
 size_t headers_bytes(const ph_header* headers) {

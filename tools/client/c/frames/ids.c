@@ -44,10 +44,10 @@ static void sha1_block(uint32_t hash[SHA1_WORDS], const uint8_t* block) {
     }
 }
 
-/* The UUID of version 5 of a name in a namespace. */
+/* The version 5 UUID of a name in a namespace. */
 static ph_id id_of_name(const ph_id* space, const void* name, size_t bytes) {
     uint32_t hash[SHA1_WORDS] = {0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0};
-    uint8_t block[2 * SHA1_BLOCK]; /* the trailer may need a second one */
+    uint8_t block[2 * SHA1_BLOCK]; /* the padding and length may need a second block */
     uint8_t* at = write_bytes(block, space, sizeof *space);
     const uint8_t* rest = name;
     size_t left = bytes;
@@ -84,7 +84,7 @@ static bool follows_hyphen(size_t byte) {
     return byte == 4 || byte == 6 || byte == 8 || byte == 10;
 }
 
-/* -1: it is no hexadecimal digit. */
+/* The value of a hexadecimal digit, or -1 for any other character. */
 static int digit_value(char digit) {
     const int letter = digit | ('a' - 'A');
     if (digit >= '0' && digit <= '9') {

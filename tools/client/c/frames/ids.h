@@ -13,8 +13,8 @@ static inline bool is_nil_id(const ph_id* id) {
 /* A UUID of this version, made of the first 16 bytes. */
 ph_id id_of_version(unsigned version, const uint8_t* bytes);
 ph_id capability_id(const char* name, size_t length);
-/* The conversation that a name stands for. Only who has the secret can tell it. */
+/* Derives a nonzero conversation id from a name. It cannot be computed without the secret. */
 uint64_t conversation_of(const ph_id* secret, const char* name, size_t bytes);
-/* False: the text is no UUID. Letters may be of either case. */
+/* Parses a UUID in either letter case. Returns false if the text is not one. */
 bool id_from_text(ph_id* id, const char* text);
 void id_to_text(const ph_id* id, char text[ID_TEXT_BYTES]);

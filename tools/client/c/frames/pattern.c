@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Patterns of names, as routers read them. */
+/* Matches capability names against glob patterns, by the same rules as routers. */
 #include "frames/frame.h"
 
-/* Whether the step of a pattern at `step` matches a character. `end` is behind the step. */
+/* Whether one pattern element (a literal, ? or [ ]) matches a character. It spans `step` to
+ * `end`. */
 static bool step_matches(const char* step, const char* end, char character) {
     if (*step != '[') {
         return *step == '?' ? character != '/' : *step == character;
@@ -17,10 +18,10 @@ static bool step_matches(const char* step, const char* end, char character) {
     return false;
 }
 
-/* It follows all ways at once, so no pattern takes long. */
+/* Tracks all possible match positions at once instead of backtracking, so no pattern is slow. */
 bool pattern_matches(const char* pattern, const char* name) {
     const size_t length = strlen(name);
-    bool reached[NAME_MAX_BYTES + 1] = {true}; /* the steps so far match so many characters */
+    bool reached[NAME_MAX_BYTES + 1] = {true}; /* [i]: the pattern so far matches i characters */
     while (*pattern != 0) {
         const bool any = pattern[0] == '*' && pattern[1] == '*';
         const char* const closing = *pattern == '[' ? strchr(pattern, ']') : NULL;

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The records of a pack. */
+/* Iterates over the records of a batch, each of which is one message. */
 #pragma once
 
 #include "frames/frame.h"
 
-enum { OWN_IDS = 0x8000 }; /* in the length of a record, as in all those of a batch */
+/* Set in a record's length if the record has its own performative and ids, as all records of a
+ * batch for a capability do. */
+enum { OWN_IDS = 0x8000 };
 
-enum { RECORD_HEAD = 19 }; /* of such a record: its length, performative and ids */
+/* The bytes before the data of an OWN_IDS record: its length, performative and ids. */
+enum { RECORD_HEAD = 19 };
 
-/* One of the messages of a pack or of a delivery. */
+/* One message of a batch, or the only message of an unbatched delivery. */
 struct record {
     uint64_t conversation, number;
     const uint8_t* data;
@@ -16,19 +19,19 @@ struct record {
     uint8_t performative;
 };
 
-/* Those that next_record() has not returned yet. */
+/* An iterator over the records that next_record() has not returned yet. */
 struct records {
-    struct record next; /* of a pack, its data are the head of the record */
+    struct record next; /* if `batched`, next.data points to the record's head */
     unsigned count;
     bool batched;
 };
 
-/* With its head. */
+/* The length in bytes of the record at `head`, including its head. */
 static inline size_t record_length(const uint8_t* head) {
     return (read16(head) & (OWN_IDS - 1U)) + ((read16(head) & OWN_IDS) != 0 ? RECORD_HEAD : 2U);
 }
 
-/* Those of a pack, up to the first one that is malformed. */
+/* Counts the records of a batch, up to the first one that is truncated. */
 static inline unsigned count_records(const struct frame* frame) {
     unsigned count = 0;
     for (size_t at = 0; at + 2 <= frame->bytes; count += at <= frame->bytes ? 1 : 0) {
@@ -37,7 +40,7 @@ static inline unsigned count_records(const struct frame* frame) {
     return count;
 }
 
-/* False: there are no more. */
+/* Stores the next record in `record`. Returns false if there are no more. */
 static inline bool next_record(struct records* records, struct record* record) {
     if (records->count == 0) {
         return false; /* a filler may follow */

@@ -31,7 +31,7 @@ static inline size_t router_host_bytes(const char* text) {
     return text[bytes] == ']' ? bytes + 1 : bytes;
 }
 
-/* The same with an optional :PORT. */
+/* The length of HOST or [IPv6] at the start, with its :PORT if it has one. */
 static inline size_t router_endpoint_bytes(const char* text) {
     const size_t host = router_host_bytes(text);
     const size_t digits = text[host] == ':' ? text_digits(text + host + 1) : 0;

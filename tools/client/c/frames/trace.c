@@ -2,9 +2,9 @@
 /* W3C trace context: a traceparent as text, and as a TLV. */
 #include "frames/frame.h"
 
-enum { FIELDS = 3 }; /* trace id, parent id, flags; each follows its number */
+enum { FIELDS = 3 }; /* trace id, parent id, flags; in the TLV, each follows its index */
 
-enum { SAMPLED = 1 }; /* a flag */
+enum { SAMPLED = 1 }; /* bit in the traceparent's flags */
 
 static const size_t kFieldBytes[FIELDS] = {16, 8, 1};
 static const char kDigits[] = "0123456789abcdef";
@@ -23,8 +23,8 @@ bool trace_from_text(struct trace* trace, const char* text) {
     if (strspn(text, kDigits) != 2 || strncmp(text, "ff", 2) == 0) {
         return false;
     }
-    /* Later versions begin alike. They travel as version 00, with the flag that this version has.
-     */
+    /* Later versions begin with the same fields. They are sent as version 00, with only the flag
+     * SAMPLED. */
     const bool later = strncmp(text, "00", 2) != 0;
     text += 2;
     uint8_t* at = trace->value;
@@ -55,7 +55,7 @@ void trace_from_frame(struct trace* trace, const struct frame* frame) {
     }
 }
 
-/* The trace id and the parent id both end with random bytes. */
+/* A 32-bit digest from the last bytes of the trace id and the parent id, which are random. */
 uint32_t trace_digest(const struct trace* trace) {
     return read32(trace->value + 14) + read32(trace->value + 23);
 }
