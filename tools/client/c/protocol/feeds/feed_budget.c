@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What all feeds of a publisher may send together: under a rate limit, and to silent subscribers.
- */
+/* Budgets that all feeds of a publisher share: one for frames under a router's rate limit, and one
+ * for polls of silent subscribers. */
 #include "protocol/feeds/feeds.h"
 
-enum { POLLS_PER_SECOND = 50, POLLS_AT_ONCE = 64 }; /* beyond those that get a response */
+/* Rate and burst size of repeated polls, beyond those that get a response. */
+enum { POLLS_PER_SECOND = 50, POLLS_AT_ONCE = 64 };
 
+/* The allowance applies per kPeriod. After a full period, one kind of traffic starts first, and the
+ * others follow in steps of kHeadStart. */
 static const uint64_t kPeriod = 100 * MS, kHeadStart = 10 * MS;
-static const uint64_t kLimited = 2000 * MS; /* after the last refusal, or the last full period */
+/* The rate limit is assumed for this long after the last refusal or full period. */
+static const uint64_t kLimited = 2000 * MS;
+/* Cap on the measured queueing delay of a status. */
 static const uint64_t kDelayMax = 1000 * MS;
 static const uint64_t kPollCost = 1000 * MS / POLLS_PER_SECOND;
 
@@ -25,7 +30,8 @@ static void advance(struct feed_budget* budget, uint64_t now) {
     budget->used = 0;
 }
 
-/* The kinds take turns to go first, so that none starves. */
+/* Returns when a kind of traffic may start in a period. The kinds take turns to go first, so that
+ * none starves. */
 static uint64_t start_for(enum feed_traffic kind, uint64_t period) {
     static const enum feed_traffic kFirst[] = {FEED_REPAIR, FEED_NEW, FEED_REPAIR, FEED_STATUS};
 
@@ -60,7 +66,8 @@ bool budget_defers_costly(ph_core* core) {
         budget->used < known + seconds + known * seconds * seconds * seconds / 512) {
         return false;
     }
-    budget->limited_until = core->now + kLimited; /* or the backlog would leave in one burst */
+    /* Keep the limit in force, or the backlog would leave in one burst. */
+    budget->limited_until = core->now + kLimited;
     return true;
 }
 

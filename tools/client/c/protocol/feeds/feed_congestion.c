@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tells the pacer which frames of a feed have arrived and which were lost, as its members report.
- */
+/* Tells the pacer which frames of a feed have arrived and which were lost, according to the
+ * members' ACKs. */
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 
@@ -12,8 +12,8 @@ static unsigned frames_between(const struct feed* feed, uint64_t from, uint64_t 
                : 0;
 }
 
-/* Short frames bypass the pacer, as short messages to one peer do. A backlog of them is packed into
- * long ones. A rate limit has its own budget. */
+/* Whether the feed's losses are reported to the pacer. Short frames bypass it, as short unicast
+ * messages do; a backlog of them is batched into long frames. A rate limit has its own budget. */
 static bool loss_counts(const ph_core* core, const struct feed* feed) {
     return feed->payload_bytes > DATAGRAM_MIN / 2 && !is_rate_limited(core);
 }
@@ -34,8 +34,9 @@ void congestion_count_round(ph_core* core,
     }
 }
 
-/* Moves the member's count to this position. Returns the frames that it passes, or 0 if the feed
- * does not wait for the member, which then loses frames without congestion. */
+/* Advances `member->counted` to the position `until`, and returns the number of frames in between.
+ * Returns 0 if the feed does not wait for the member, whose losses then do not indicate
+ * congestion. */
 static unsigned count_until(const struct feed* feed, struct member* member, uint64_t until) {
     const uint64_t from = member->counted;
     member->counted = max_u64(from, min_u64(until, feed->unsent.position));

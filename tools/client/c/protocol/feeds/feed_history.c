@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The messages of a feed, from when they are accepted until nobody needs them, and their frames. */
+/* A feed's send queue and retransmission buffer: stores each message until nobody needs it, and
+ * builds frames from the stored messages. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -7,15 +8,21 @@
 #include "protocol/transport/transport.h"
 
 enum {
+    /* Bundles double in size up to this, unless a single message needs more. */
     BUNDLE_BYTES = 64 << 10,
-    RETAINED_MAX = 1 << 20, /* of frames that all members have; a newcomer may need them */
+    RETAINED_MAX = 1 << 20, /* bytes per feed kept after all ACKs, for new subscribers */
+    /* Bytes per feed while a subscriber is bypassed, left behind or unconfirmed. */
     RETAINED_FOR_LAGGARDS_MAX = 16 << 20,
+    /* Bytes of all feeds together. */
     ALL_RETAINED_MAX = 64 << 20,
-    DIVISIONS_MAX = 7, /* beyond the first one of a message; routers take no more */
+    DIVISIONS_MAX = 7, /* refragmentations of one message; routers accept no more */
 };
 
+/* How long a sent frame stays in the history: normally, and with `has_laggards`. */
 static const uint64_t kKeep = 5000 * MS, kKeepForLaggards = 7000 * MS;
-static const uint64_t kRefragmentation = 200 * MS; /* errors may come so late after their frames */
+/* Minimum time between refragmentations of a message, because errors about its previous fragments
+ * may arrive this late. */
+static const uint64_t kRefragmentation = 200 * MS;
 
 static void count_retained(ph_core* core, struct feed* feed, size_t added, size_t removed) {
     assert(removed <= feed->retained && feed->retained <= core->feeds.retained);
@@ -53,7 +60,7 @@ bool history_add(ph_core* core, struct feed* feed, const struct outgoing* messag
     if (is_new_trace || bundle->used + 2 + bytes > bundle->size || is_long ||
         bundle->long_bytes != 0 || bundle->conversation != conversation ||
         bundle->priority != message->priority) {
-        /* Spare room would be wasted if each context has a single message. */
+        /* Spare room in the bundle would be wasted if each trace context has a single message. */
         const bool is_alone = is_long || (is_new_trace && !feed->has_same_trace);
         if ((bundle = add_bundle(core, feed, 2 + bytes, is_alone)) == NULL) {
             return false;
@@ -122,7 +129,7 @@ struct cursor history_seek(const struct feed* feed, uint64_t position) {
     while (number_at(cursor.position) < number_at(position)) {
         pass_message(&cursor);
     }
-    if (offset_at(position) < length_at(&cursor)) { /* a report may say anything */
+    if (offset_at(position) < length_at(&cursor)) { /* the offset from an ACK may be invalid */
         cursor.position = position;
     }
     return cursor;
@@ -148,7 +155,8 @@ size_t history_batch_room(const struct feed* feed) {
     return payload_room(feed, 2 + strlen(feed->to.capability));
 }
 
-/* Takes the records that share a frame. False: fewer than two do. */
+/* Makes `frame` a batch of the messages from the cursor on, and advances the cursor. False: fewer
+ * than two messages can be batched, and nothing has changed. */
 static bool cut_batch(const struct feed* feed,
                       struct cursor* cursor,
                       uint64_t until,
@@ -165,14 +173,16 @@ static bool cut_batch(const struct feed* feed,
         return false;
     }
     frame->flags |= PACKED | WANT_ERROR;
-    frame->addressing |= TO_PROVIDER; /* only routers that search each message take it */
+    /* Only routers whose policies scan each message of a batch accept this addressing. */
+    frame->addressing |= TO_PROVIDER;
     frame->data = record_at(cursor);
     frame->bytes = bytes;
     *cursor = end;
     return true;
 }
 
-/* Takes the fragment that has the cursor's position, and adds its TLVs. */
+/* Narrows `frame` to the fragment that contains the cursor's position, appends the fragment's TLVs,
+ * and advances the cursor. */
 static void cut_fragment(const struct feed* feed,
                          struct cursor* cursor,
                          struct frame* frame,
@@ -222,7 +232,7 @@ void history_void(ph_core* core, struct feed* feed, struct cursor* cursor, const
     pass_message(cursor);
 }
 
-/* Without memory the frame is lost, and repeated later. */
+/* Without memory, the frame is dropped and later retransmitted like any lost frame. */
 void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const struct cut* cut) {
     if (cut->member != NULL && (*record_at(cursor) & REJECTED) != 0) {
         history_void(core, feed, cursor, cut->member);
@@ -314,7 +324,7 @@ bool history_send(ph_core* core, struct feed* feed, const struct cut* cut) {
 
 /* --- room --- */
 
-/* The memory of the frames from this one on. */
+/* Returns the bytes of history that the sent frames occupy, from the number `frame` on. */
 static size_t bytes_from(const struct feed* feed, uint64_t frame) {
     frame = max_u64(frame, feed->first_frame);
     if (frame >= feed->frames) {
@@ -325,7 +335,7 @@ static size_t bytes_from(const struct feed* feed, uint64_t frame) {
            (feed->frames - frame) * sizeof(struct sent);
 }
 
-/* A feed takes no more than it leaves free, so that a further one finds room. */
+/* A feed takes no more of ALL_RETAINED_MAX than it leaves free, so that another feed finds room. */
 bool history_has_room(const ph_core* core, const struct feed* feed, uint64_t frame) {
     const size_t bytes = bytes_from(feed, frame);
     return bytes < RETAINED_FOR_LAGGARDS_MAX &&
@@ -340,7 +350,7 @@ void history_reserve(ph_core* core, struct feed* feed) {
 
 /* --- forgetting --- */
 
-/* Frees the bundles before this one; all, if it is NULL. */
+/* Frees the bundles that precede `needed`, or all of them if it is NULL. */
 static void free_bundles(ph_core* core, struct feed* feed, const struct bundle* needed) {
     while (feed->oldest != needed) {
         struct bundle* const bundle = feed->oldest;
@@ -361,14 +371,14 @@ uint64_t history_trim(ph_core* core, struct feed* feed) {
     uint64_t needed = feed->needed;
     if (needed >= feed->first_frame && needed != NEVER &&
         offset_at(start_of_frame(feed, needed)) != 0) {
-        /* Its provider may have to begin the message anew. */
+        /* Keep all fragments of the message: the subscriber may have to restart reassembly. */
         needed = history_frame_at(feed, position_of(number_at(start_of_frame(feed, needed))));
     }
     while (feed->first_frame < min_u64(feed->frames, needed)) {
         const uint64_t sent_at = sent_frame(feed, feed->first_frame)->at;
         if (core->now < sent_at + keep && feed->retained <= feed->queued + most &&
             core->feeds.retained <= core->feeds.queued + ALL_RETAINED_MAX) {
-            return sent_at + keep + kKeep / 10; /* then many go at once */
+            return sent_at + keep + kKeep / 10; /* the slack lets one call free many frames */
         }
         feed->dropped_at = sent_at;
         count_retained(core, feed, 0, sizeof(struct sent));

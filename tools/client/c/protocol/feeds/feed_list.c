@@ -5,27 +5,34 @@
 #include "protocol/feeds/feeds.h"
 #include "protocol/registration/registration.h"
 
-enum { MEMBERS_MAX = 16384, ALL_MEMBERS_MAX = 1 << 18 }; /* of one feed, and of all */
+enum { MEMBERS_MAX = 16384, ALL_MEMBERS_MAX = 1 << 18 }; /* per feed, and for all feeds */
 
+/* Entries per page of a query's response, and the minimum length of an entry's TLV value. */
 enum { PAGE_PROVIDERS = 39, SUBSCRIBER_BYTES = 18 };
 
-enum { WITH_PATTERNS = 8 }; /* a flag of queries */
+enum { WITH_PATTERNS = 8 }; /* query flag: also list the providers of matching patterns */
 
-/* Concurrent queries of all feeds, and how many more each millisecond to the router allows. */
+/* Window of concurrent queries for all feeds. It starts at LISTINGS_MIN, and may grow by
+ * LISTINGS_PER_MS per millisecond of RTT to the router, by at most MORE_LISTINGS_MAX. */
 enum { LISTINGS_MIN = 32, LISTINGS_PER_MS = 8, MORE_LISTINGS_MAX = 1024 };
 
-enum { SPARE_SUBSCRIBERS = 8 }; /* for which the first page has room, beyond the last list */
+/* A query's first page has room for this many more subscribers than are known. */
+enum { SPARE_SUBSCRIBERS = 8 };
 
-static const uint64_t kRefresh = 20 * MS;   /* for each page of the list */
-static const uint64_t kForget = 10000 * MS; /* a member that queries lack */
-static const uint64_t kWatch = 600000 * MS; /* for its return, unless it gets a notice */
-static const uint64_t kSilence = 3100 * MS; /* until a router calls an agent silent */
+static const uint64_t kRefresh = 20 * MS;   /* query interval in a burst, per page of the list */
+static const uint64_t kForget = 10000 * MS; /* a member is deleted once unlisted for this long */
+/* For this long after the last frame, queries look for the return of an absent subscriber that may
+ * get no outage notice. */
+static const uint64_t kWatch = 600000 * MS;
+static const uint64_t kSilence = 3100 * MS; /* a router lists an agent as silent after this long */
+/* Interval between queries about a silent subscriber: per feed that awaits ACKs, and at most. */
 static const uint64_t kRelistPerFeed = 50 * MS, kRelistMax = 2000 * MS;
+/* Unit of the field in a list entry that says how long ago the subscriber's state changed. */
 static const uint64_t kAgeUnit = 100 * MS;
 /* The time that a live subscriber needs to reach another router, or its gate again. */
 static const uint64_t kFailover = 3500 * MS, kReconnect = 1500 * MS;
 
-/* Where the member is, or belongs. */
+/* Returns the index in the sorted `feed->members` at which `id` is, or would be inserted. */
 static size_t place_of(const struct feed* feed, const ph_id* id) {
     size_t low = 0, high = feed->member_count;
     while (low < high) {
@@ -44,7 +51,9 @@ struct member* subscribers_get(ph_core* core, struct feed* feed, const ph_id* id
     if (place < feed->member_count && same_id(&feed->members[place].id, id)) {
         return &feed->members[place];
     }
-    const size_t part = listed ? 1 : 2; /* reports alone cannot take the room of providers */
+    /* Unlisted agents may fill only half of the table, so that their ACKs cannot crowd out real
+     * subscribers. */
+    const size_t part = listed ? 1 : 2;
     if (feed->member_count >= MEMBERS_MAX / part || core->feeds.members >= ALL_MEMBERS_MAX / part) {
         return NULL;
     }
@@ -183,14 +192,16 @@ ph_error subscribers_take_page(ph_core* core, struct query* query, const struct 
     return PH_OK;
 }
 
-/* An unavailable subscriber is presumed dead if a query from this time on still lists it so.
- * One that returns later gets an outage notice; see registration/reachability.c. */
+/* Returns the time from which a query that still lists the subscriber as unavailable means that it
+ * is presumed dead; 0: at once; NEVER: its router is alive. A subscriber that returns later gets an
+ * outage notice; see registration/reachability.c. */
 static uint64_t expected_back_by(const struct feed* feed, const struct subscriber* one) {
     if ((one->flags & (LISTED_DRAINING | LISTED_STOPPED)) != 0) {
         return 0;
     }
     if ((one->flags & LISTED_SILENT) != 0) {
-        /* It may have been reachable until the change, as when its gate connection closes. */
+        /* The subscriber may have been reachable until `changed_at`, as when its gate connection
+         * closes. */
         return max_u64(one->changed_at + kReconnect,
                        min_u64(one->changed_at + kSilence, feed->sent_at + kFailover));
     }
@@ -207,7 +218,7 @@ static void take_available(ph_core* core, struct feed* feed, struct member* memb
         feed->progress_at = now;
     }
     if (member->standing == HAS_LEFT && member->extended && feed->listed_frames > member->frame) {
-        member->standing = UNHEARD; /* it may have subscribed again */
+        member->standing = UNHEARD; /* the agent may have subscribed again */
         member->is_original = false;
     }
     feed->listed_count += !member->listed;
@@ -215,7 +226,8 @@ static void take_available(ph_core* core, struct feed* feed, struct member* memb
     member->absent_at = member->expected_until = NEVER;
 }
 
-/* False: there is no room for it. */
+/* Applies one entry of the router's list to the members. False: an available subscriber could not
+ * be added. */
 static bool take_subscriber(ph_core* core, struct feed* feed, const struct subscriber* one) {
     const bool extended = (one->flags & LISTED_EXTENDED) != 0;
     const bool is_notified = (one->flags & LISTED_NOTIFIED) != 0;
@@ -308,7 +320,8 @@ void subscribers_listed(ph_core* core, const struct query* query, ph_error error
     feed->tokens_at = feed->has_list ? feed->tokens_at : now;
     feed->has_list = true;
     feed->list_length = query->count;
-    feed->listed_at = complete ? now : feed->listed_at; /* else nothing is packed */
+    /* An incomplete member table does not count as a recent list, which stops batching. */
+    feed->listed_at = complete ? now : feed->listed_at;
     note_coverage(feed, query->unsettled, now);
     core->feeds.page_at = now;
 }

@@ -1,13 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Whether every live subscriber has a feed's messages or knows of them: how long flush and close
- * wait for that, and how the program learns of a failure. */
+/* Tracks whether every live subscriber has a feed's messages or knows of them, how long flush and
+ * close wait for that, and how the application learns of a failure. */
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kConfirmWait = 10000 * MS; /* without progress */
-static const uint64_t kConverge = 3500 * MS;     /* routers are usually unsettled for 2.5 s */
-static const uint64_t kLastList = 1000 * MS;     /* for the query with which closing starts */
+/* Flush and close fail after this long without progress. */
+static const uint64_t kConfirmWait = 10000 * MS;
+/* Closing repeats the query to an unsettled router for this long. Routers are usually unsettled for
+ * 2.5 s. */
+static const uint64_t kConverge = 3500 * MS;
+/* Closing waits this long for a fresh subscriber list. */
+static const uint64_t kLastList = 1000 * MS;
+/* Intervals between subscriber queries: kUrgentList while closing or an overdue subscriber needs a
+ * list, otherwise an eighth of the feed's idle time, from kIdleList to kIdleListMax. */
 static const uint64_t kUrgentList = 250 * MS, kIdleList = 1000 * MS, kIdleListMax = 30000 * MS;
 
 bool outcome_may_lack_subscribers(const struct feed* feed, uint64_t now) {
@@ -46,7 +52,7 @@ static uint64_t next_list_at(const ph_core* core, const struct feed* feed, bool 
 
 bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, uint64_t* next) {
     const bool lacks_list = feed->covered < feed->unsent.position;
-    /* Its query may have many pages, or wait for those of other feeds. */
+    /* Any page counts as progress: the feed's query may have many, or wait behind other queries. */
     const bool is_paging = lacks_list && feed->listing;
     const uint64_t progress_at =
         max_u64(max_u64(feed->sent_at, feed->progress_at), is_paging ? core->feeds.page_at : 0);
@@ -77,7 +83,7 @@ bool feeds_are_flushing(const ph_core* core) {
     return false;
 }
 
-/* A failure is reported once. */
+/* Whether the feed is unconfirmed, and has sent frames since its last reported failure. */
 static bool take_failure(struct feed* feed) {
     const bool fails = feed->unconfirmed && feed->failed_frames < feed->frames;
     feed->failed_frames = fails ? feed->frames : feed->failed_frames;

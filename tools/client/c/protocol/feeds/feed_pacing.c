@@ -1,20 +1,29 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How far a feed may go. It passes a member that delays the others, and the history keeps what that
- * member lacks. When the history is full, the member sets the pace again. */
+/* Flow control of a feed. The publisher bypasses a member that delays the others, and the history
+ * keeps what that member lacks. When the history is full, the member sets the pace again. */
 #include "protocol/feeds/feeds.h"
 
-enum { PASSED_MAX = 64 }; /* each needs its own repetitions, so a crowd is never passed */
+/* Limit on the bypassed members of a feed, because each needs its own retransmissions. */
+enum { PASSED_MAX = 64 };
 
-enum { RECOVERY = 3 }; /* a member may keep most others idle for three quarters of the time */
+/* A member's `blame` decays at this multiple of the elapsed time, so the member may keep most
+ * others idle for three quarters of the time without being bypassed. */
+enum { RECOVERY = 3 };
 
+/* A member is bypassed after it has blocked the feed for this long. */
 static const uint64_t kPassAfter = 40 * MS;
-static const uint64_t kOnTime = 5 * MS; /* a later review means that the sender has stood still */
+/* A review that is later than this means that the publisher was stalled. The excess does not count
+ * against members. */
+static const uint64_t kOnTime = 5 * MS;
 
-/* The members in the time since the last review. */
+/* How the members that keep up have affected the feed since the last review. */
 struct waits {
+    /* Numbers of members. `passed` are bypassed, and `pacing` are the rest. Among those, `holding`
+     * have a full window, and `idle` use at most a fifth of theirs. */
     size_t pacing, holding, idle, passed;
     uint64_t elapsed;
-    uint64_t blocked; /* the part of it in which messages waited, and no frame left */
+    uint64_t blocked; /* the part of `elapsed` in which windows blocked queued messages */
+    /* How long one member may block the feed before it is bypassed. */
     uint64_t tolerated;
 };
 
@@ -45,8 +54,8 @@ static struct waits count_waits(const struct feed* feed, uint64_t now) {
     return waits;
 }
 
-/* In a burst somebody is always the last. That is no reason to pass it, since repetitions cost more
- * than the wait. Returns how long the member may still hold the feed back. */
+/* Updates the member's `blame`, and returns how long it may still block the feed. Merely being the
+ * last in a burst is no reason to bypass it, since retransmissions cost more than the wait. */
 static uint64_t grace_for(const struct feed* feed,
                           struct member* member,
                           const struct waits* waits) {
@@ -129,16 +138,19 @@ uint64_t feed_review_pacing(ph_core* core, struct feed* feed) {
 
 void member_confirms(struct member* member, uint64_t frames) {
     const unsigned each =
-        member->recovery == 0 ? 1 : 8; /* frames that make the window one larger */
+        /* Acknowledged frames per increment of the window: growth is slower after a loss. */
+        member->recovery == 0 ? 1 : 8;
     member->growth += (unsigned)min_u64(frames, FEED_WINDOW_MAX);
     member->window =
         (unsigned)min_u64(min_u64(member->window + member->growth / each, FEED_WINDOW_MAX),
                           max_u64(member->window, 2 * (uint64_t)member->room));
     member->growth %= each;
     if (member->lead != 0 && member->lead != PASSED) {
-        /* The feed goes half as fast as the member, or that would get each frame twice for ever. */
+        /* While the member catches up, the feed advances at half its speed. Otherwise the member
+         * would get every frame twice indefinitely. */
         member->lead -= min_u64(member->lead, (frames + 1) / 2);
-        /* It confirms repetitions a window at a time, so the others' waits are longer. */
+        /* Catching up reduces the member's debt: it acknowledges retransmissions a window at a
+         * time, which makes the others wait longer. */
         member->debt -= min_u64(member->debt, frames * 12 * TOLERATED_MS * MS / member->window);
     }
 }

@@ -6,14 +6,24 @@
 
 enum { SAMPLE_MAX = 64 }; /* members that are examined for one decision */
 
+/* Cap on `shared_rounds`, the exponent of the backoff between shared rounds for one frame. */
 enum { BACKOFF_STEPS = 5 };
 
-enum { FAILED_ROUNDS_MAX = 3 }; /* then a policy, a route or the size is the likelier cause */
+/* After this many failed shared rounds, a frame is retransmitted to each member: a policy, a route
+ * or its size is then a likelier cause than loss. */
+enum { FAILED_ROUNDS_MAX = 3 };
 
-static const uint64_t kGather = 3 * MS; /* for the other members to report the same gap */
+static const uint64_t kGather = 3 * MS; /* wait for other members' ACKs with the same gap */
+/* kBehind: a status sent within this time of a shared retransmission is right behind it. kListWait:
+ * longest wait for a query's response before a repair. kHoldMax: longest time for which new frames
+ * wait for repairs. */
 static const uint64_t kBehind = 8 * MS, kListWait = 2000 * MS, kHoldMax = 15000 * MS;
-static const uint64_t kRecent = 1000 * MS; /* a member with a gap reports it more often */
+/* A gap counts for this long after the member's last ACK. A member with a gap sends ACKs more often
+ * than that. */
+static const uint64_t kRecent = 1000 * MS;
 
+/* Numbers of sampled members: in total, that have acknowledged a position, and that have reported
+ * it missing. */
 struct survey {
     size_t sampled, have, miss;
 };
@@ -36,7 +46,8 @@ static struct survey survey_members(const struct feed* feed, uint64_t position, 
     return survey;
 }
 
-/* NULL: the history has no frame from there on. */
+/* Returns the sent frame that contains `position`, or the oldest one for a position below the
+ * floor. NULL: the history has no such frame. */
 static struct sent* frame_with(const struct feed* feed, uint64_t position) {
     const uint64_t number = history_frame_at(feed, position);
     return number < feed->frames ? sent_frame(feed, number) : NULL;
@@ -47,7 +58,7 @@ bool sharing_covers(const ph_core* core,
                     const struct member* member,
                     uint64_t position) {
     const struct sent* const frame = frame_with(feed, position);
-    /* A status follows the retransmissions that were sent before it. */
+    /* If the member has responded to a later status, the shared retransmission did not reach it. */
     if (frame == NULL || frame->is_unshareable || frame->shared_at <= member->responded_at) {
         return false;
     }
@@ -78,8 +89,8 @@ static void count_failed_round(struct sent* frame, const struct member* member) 
     }
 }
 
-/* Only a list that is newer than the frame shows that no basic subscriber has got it. Returns when
- * to look again, or 0 if the router does not respond. */
+/* Requests a subscriber list: only one that is newer than the frame shows that no basic subscriber
+ * has received it. Returns when to check again, or 0 if the router does not respond. */
 static uint64_t await_list(ph_core* core, struct feed* feed, const struct member* member) {
     subscribers_list(core, feed, 0);
     if (pacer_covers(core, &feed->paced)) {
@@ -98,7 +109,7 @@ uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member)
         return 0;
     }
     count_failed_round(frame, member);
-    /* A paced round is short, so the next ones stand in for the rest of an ordinary one. */
+    /* A paced round is short, so the rounds for the rest of the window stay unshared too. */
     if (frame->is_unshareable && frame->failed_rounds != 0 && pacer_covers(core, &feed->paced) &&
         !is_congested(core)) {
         feed->unshared_until = member->frame + window_for(feed, member);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The status frames with which the sender of a feed asks a provider for a report. */
+/* Schedules and sends the status frames with which a publisher polls a subscriber for an ACK. */
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 
@@ -41,7 +41,7 @@ void status_plan(ph_core* core,
     member->ask_at = status_time(core, feed, member, reason);
 }
 
-/* `status` has start, floor, top and stamp. */
+/* `status` holds the fields of TLV_STATUS: start, floor, top and stamp. */
 static void send_status(ph_core* core,
                         const struct feed* feed,
                         const struct member* member,
@@ -55,8 +55,8 @@ static void send_status(ph_core* core,
     at = write64(write64(write64(at, status[0]), status[1]), status[2]);
     at = write32(at, (uint32_t)status[3]);
     at = write16(at, (uint16_t)size);
-    if (is_large_fan_out(
-            feed)) { /* the frames before the first list could not tell the member so */
+    /* Frames sent before the first subscriber list did not carry the fan-out. */
+    if (is_large_fan_out(feed)) {
         at = write_pacing(at, 0, subscriber_count(feed));
     }
     const size_t tlv_bytes = (size_t)(at - tlvs);
@@ -78,10 +78,10 @@ void status_ask(ph_core* core,
                 const struct feed* feed,
                 const struct member* member,
                 unsigned size) {
-    /* The status may overtake the last frames in a router. */
+    /* `top` omits the frames of the last millisecond, which the status may overtake in a router. */
     const uint64_t top =
         start_of_frame(feed, history_frame_since(feed, core->now + 1 - min_u64(core->now, MS)));
-    /* A new process with its id inherits its position, but must not inherit its losses. */
+    /* A new process with the member's id inherits its position, but must not inherit its losses. */
     const bool has_start = member->standing != UNHEARD && !member->is_placing &&
                            (member->wants_start || member->next >= floor_of(feed));
     const uint64_t start = has_start ? member->next : NEVER;

@@ -1,27 +1,32 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The providers that get a feed: when they are asked, and who is left behind. */
+/* The periodic review of a feed's subscribers: which are polled, and which are left behind. */
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 
+/* Limits on polls: per review, and in total to an unconfirmed subscriber that may be basic. */
 enum { ASKS_AT_ONCE = 64, ASKS_MAX = 4 };
 
-enum { SOCKET_FRAMES = 128 }; /* what the socket of a provider holds at least */
+enum { SOCKET_FRAMES = 128 }; /* frames that a subscriber's socket holds at least */
 
-static const uint64_t kCheckList = 100 * MS; /* while a member is silent */
-static const uint64_t kLateReview = 50 * MS; /* beyond that, the sender has stood still itself */
+static const uint64_t kCheckList = 100 * MS; /* minimum query interval while a member is silent */
+/* A review that is later than this means that the publisher was stalled. The excess does not count
+ * against members. */
+static const uint64_t kLateReview = 50 * MS;
+/* Longest interval between polls, reached for members that the feed no longer waits for. */
 static const uint64_t kAskLaggardMax = 2000 * MS;
 
 struct review {
     uint64_t now;
-    uint64_t elapsed; /* since the last one */
-    bool others_wait; /* for the members that hold the feed back */
+    uint64_t elapsed; /* time since the previous review */
+    bool others_wait; /* some members have room, while others block the feed */
     unsigned asks;
     uint64_t next;
     bool unsettled;
     struct awaited awaited;
 };
 
-/* When a member that lacks frames is asked. Outside of bursts it has time to report unasked. */
+/* Returns when to poll a member that lacks frames. Outside of bursts, the member first gets time to
+ * send an ACK on its own. */
 static uint64_t ask_time(const ph_core* core,
                          const struct feed* feed,
                          const struct member* member) {
@@ -48,7 +53,7 @@ static uint64_t ask_time(const ph_core* core,
     return max_u64(at, member->ask_at);
 }
 
-/* False: it is not the time yet. */
+/* Polls the member if the time `at` has come and the budgets allow it. Returns whether it did. */
 static bool ask_when_due(
     ph_core* core, struct feed* feed, struct member* member, uint64_t at, struct review* review) {
     at = review->now < at ? at : budget_allows_at(core, FEED_STATUS);
@@ -78,8 +83,8 @@ static bool ask_when_due(
     return true;
 }
 
-/* Polling subscribers beyond a router's fan-out limit would evade the limit. The program has been
- * told of them. */
+/* Whether a router's fan-out limit may have excluded this subscriber. Polling it would evade the
+ * limit, and the application has already been told. */
 static bool may_be_left_out(const struct feed* feed, const struct member* member) {
     return member->standing == UNHEARD && feed->sent_at < feed->tells_at;
 }
@@ -95,8 +100,9 @@ static void count_awaited(const struct feed* feed,
     }
 }
 
-/* A basic client may give any frame to its program. So unless the router lists a member as
- * extended, it is asked only after a long message, whose fragments that program has got as well. */
+/* Reviews a subscriber that has sent no ACK. A basic client may pass any frame to its application,
+ * so a subscriber not listed as extended is polled only after a fragmented message, whose fragments
+ * that application has received as well. */
 static void review_unheard(ph_core* core,
                            struct feed* feed,
                            struct member* member,
@@ -126,7 +132,8 @@ static void review_unheard(ph_core* core,
     }
 }
 
-/* Counts the time for which a member is silent or holds the others back. */
+/* Adds up how long a member has made no progress (`stuck`) and has delayed the others (`debt`), and
+ * leaves it behind when either reaches LEAVE_BEHIND_MS. */
 static void count_delays(const struct feed* feed,
                          struct member* member,
                          bool behind,

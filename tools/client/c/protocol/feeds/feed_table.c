@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds the feeds of a sender, and notes which of them need attention. */
+/* Looks up a publisher's feeds, schedules their reviews, and counts those that await ACKs. */
 #include "protocol/feeds/feeds.h"
 
 struct feed* feed_to(const ph_core* core, const ph_id* capability) {

@@ -1,22 +1,31 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The feeds of a sender, and when their frames leave. */
+/* Creates and deletes a publisher's feeds, and decides when their new frames are sent. */
 #include "protocol/feeds/feeds.h"
 
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
 
-enum { FEEDS_MAX = 4096, UNSETTLED_FEEDS_MAX = 16384 }; /* then the idlest is forgotten */
+/* At FEEDS_MAX, a new feed closes the longest-idle one. If that still awaits ACKs, the table may
+ * grow to UNSETTLED_FEEDS_MAX. */
+enum { FEEDS_MAX = 4096, UNSETTLED_FEEDS_MAX = 16384 };
 
+/* TOKENS: frames per step of the fixed rate limit; see take_token(). DENSE_FRAMES: this many
+ * frames, each within 1 ms of the previous one, select the query interval for bursts. */
 enum { TOKENS = 32, DENSE_FRAMES = 16 };
 
-static const uint64_t kBatchWait = 200;      /* a message that follows this soon waits for others */
-static const uint64_t kPause = 10 * MS;      /* ends a burst */
-static const uint64_t kOldList = 5000 * MS;  /* outside of bursts */
-static const uint64_t kPlainList = 250 * MS; /* while nothing is packed */
-static const uint64_t kSlowStep = 4 * MS;    /* for TOKENS frames */
+/* A message that follows a frame within this time waits to be batched, until the time is up. */
+static const uint64_t kBatchWait = 200;
+/* A pause this long ends a burst. Also the wait before a blocked feed tries to send again. */
+static const uint64_t kPause = 10 * MS;
+static const uint64_t kOldList = 5000 * MS; /* subscriber query interval outside of bursts */
+/* Query interval in a burst, unless all subscribers are members. */
+static const uint64_t kPlainList = 250 * MS;
+/* Time per TOKENS frames: kSlowStep without a recent list or while a new subscriber may still send
+ * its first ACK, otherwise kPlainStep. */
+static const uint64_t kSlowStep = 4 * MS;
 static const uint64_t kPlainStep = MS / 2;
-static const uint64_t kRelease = 60000 * MS; /* of an idle feed */
+static const uint64_t kRelease = 60000 * MS; /* idle time after which a feed frees its members */
 
 void feeds_open(ph_core* core) {
     list_clear(&core->feeds.by_age);
@@ -52,8 +61,8 @@ static void delete_feed(ph_core* core, struct feed* feed) {
     free(feed);
 }
 
-/* The listeners of one feed must not know the ids of the others. Random ids would recur while
- * providers remember them, so this is a secret permutation of a count: a Feistel network. */
+/* The subscribers of one feed must not learn the ids of the others. Random ids would recur while
+ * subscribers remember them, so the id is a secret permutation of a counter: a Feistel network. */
 static uint32_t next_feed_id(ph_core* core) {
     enum { HALF = 1 << 12, ROUNDS = 6 };
 
@@ -124,7 +133,7 @@ ph_error feeds_send(ph_core* core, const struct outgoing* message) {
         feed = feed_to(core, &to->id);
     }
     if (feed != NULL && (feed->messages + 2) >> NUMBER_BITS != 0) {
-        delete_feed(core, feed); /* its numbers are used up */
+        delete_feed(core, feed); /* its message numbers are used up */
         feed = NULL;
     }
     if (feed == NULL && (feed = new_feed(core, to)) == NULL) {
@@ -173,7 +182,8 @@ void feeds_hurry(ph_core* core, uint64_t now) {
 
 /* --- sending --- */
 
-/* A clock paces the frames for providers that do not report. It is slow while they may begin to. */
+/* A fixed rate limit for subscribers that no window protects. The rate is lower while their first
+ * ACKs or a fresh list may still arrive. False: wait until `tokens_at`. */
 static bool take_token(struct feed* feed, uint64_t now) {
     if (now >= feed->tokens_at) {
         const bool slow = !feed->has_list || (has_only_members(feed) && !knows_all(feed, now)) ||
@@ -198,7 +208,8 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
                       .use_batches = known && core->now >= feed->batches_at,
                       .whole = known ? feed->size : core->deliveries.datagram_bytes,
                       .pause_ms = (uint32_t)min_u64(pause / MS, UINT32_MAX)};
-    /* A crowd reports at the end of a window, when the router has time to read. */
+    /* With a large fan-out, only a window's last frame asks for ACKs, since the router then has
+     * time to read them. */
     ++feed->unmarked;
     const bool ends_window = feed->frames + 1 == feed->limit || feed->unmarked >= feed->window;
     if (feed->unmarked >= feed->allowed / 4 && (ends_window || !is_large_fan_out(feed)) &&
@@ -216,7 +227,8 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
     return history_send(core, feed, &cut);
 }
 
-/* Sends what may be sent. Returns when more may be; NEVER: after a message, report or list. */
+/* Sends queued frames as far as the limits allow. Returns when to try again; NEVER: only after a
+ * new message, an ACK, a subscriber list or the pacer's round. */
 static uint64_t send_queued(ph_core* core, struct feed* feed) {
     const uint64_t now = core->now;
     const bool known = knows_all(feed, now), use_batches = known && now >= feed->batches_at;
@@ -226,7 +238,7 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
     }
     while (feed->queued != 0 && feed->frames < feed->limit) {
         if (feed->frames == TOKENS && feed->listing && !feed->has_list) {
-            return NEVER; /* it may have a crowd */
+            return NEVER; /* wait for the first list: the fan-out may be large */
         }
         if (use_batches && feed->queued < room && now < feed->sent_at + kBatchWait &&
             !feed->hurried && feed->newest->long_bytes == 0) {
@@ -235,7 +247,8 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
         if ((!known || feed->pacing == 0) && !take_token(feed, now)) {
             return feed->tokens_at;
         }
-        /* A refused frame would need a repair for each member, so it probes the limit slowly. */
+        /* With a basic subscriber, a refused frame needs a repair for each member, so the feed
+         * approaches the rate limit slowly. */
         if (feed->basic != 0 && feed->member_count > 2 && budget_defers_costly(core)) {
             return now + kPause;
         }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Puts the frames of a feed in order, and counts the messages that will not come. */
+/* The subscriber's reordering and reassembly: delivers the messages of a feed in order, and counts
+ * those that will never arrive. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -7,16 +8,19 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    HELD_MAX = FEED_WINDOW_MAX, /* frames of one feed */
-    HELD_BYTES_MAX = 32 << 20,  /* of all feeds */
-    LONG_BYTES_MAX = 64 << 20,  /* of messages that are not complete */
-    EVENTS_MAX = 1024,          /* about missed messages */
-    LOOKS_MAX = 64,             /* at long messages, for one that gives way */
-    STEPS = 16,                 /* of a long message */
+    HELD_MAX = FEED_WINDOW_MAX, /* buffered frames per feed */
+    HELD_BYTES_MAX = 32 << 20,  /* buffered bytes of all feeds */
+    LONG_BYTES_MAX = 64 << 20,  /* bytes of all messages in reassembly */
+    EVENTS_MAX = 1024,          /* queued EVENT_MISSED events */
+    LOOKS_MAX = 64,             /* incomplete messages examined to select one to evict */
+    STEPS = 16,                 /* reassembly progress is tracked in this many steps */
 };
 
-static const uint64_t kTrickle = 1000 * MS; /* then a long message gives way to one that waits */
+/* A message whose reassembly has not advanced by a step for this long can be evicted for one that
+ * waits. */
+static const uint64_t kTrickle = 1000 * MS;
 
+/* Returns the number of messages in a batch, or 0 if it is malformed. */
 static unsigned count_feed_records(const struct frame* frame) {
     unsigned count = 0;
     size_t at = 0;
@@ -26,8 +30,8 @@ static unsigned count_feed_records(const struct frame* frame) {
     return at == frame->bytes ? count : 0;
 }
 
-/* False: the fragment does not lie where its index says, and so policies have not searched it
- * there. */
+/* Checks a fragment's index and count against its offset, and sets `piece->each`. False: they
+ * disagree, so policies have not scanned the fragment at that offset. */
 static bool read_division(struct piece* piece, size_t offset) {
     const struct frame* const frame = &piece->frame;
     const uint8_t* const value = header_tlv(frame, TLV_FRAGMENT, FRAGMENT_BYTES);
@@ -40,7 +44,7 @@ static bool read_division(struct piece* piece, size_t offset) {
            read16(value + 2) == (piece->total + each - 1) / each;
 }
 
-/* Whether both are fragments of one message that policies have not searched together. */
+/* Whether both pieces are fragments of one message that policies have not scanned together. */
 static bool pieces_differ(const struct piece* a, const struct piece* b) {
     return a->total != 0 && b->total != 0 && number_at(a->start) == number_at(b->start) &&
            (a->total != b->total || a->each != b->each ||
@@ -73,9 +77,9 @@ bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now) {
     return piece->end > piece->start;
 }
 
-/* --- for the program --- */
+/* --- delivery to the application --- */
 
-/* The first message of the block is the one at `next`. */
+/* Puts the block's messages into the inbox, numbered from `subscription->next` on. */
 static void hand_over(ph_core* core, struct subscription* subscription, struct block* block) {
     const unsigned count = atomic_load_explicit(&block->messages, memory_order_relaxed);
     const uint64_t first =
@@ -113,7 +117,8 @@ static void begin_anew(ph_core* core, struct subscription* subscription) {
     subscription->next = position_of(number_at(subscription->next));
 }
 
-/* Of the slowest long messages, the one whose sender holds most. */
+/* Among the LOOKS_MAX slowest incomplete messages, finds the one whose publisher holds the most
+ * reassembly memory. */
 static struct subscription* heaviest_of(const struct link* by_step) {
     struct subscription* heaviest = CONTAINER_OF(by_step->next, struct subscription, by_step);
     struct link* at = by_step->next;
@@ -125,8 +130,9 @@ static struct subscription* heaviest_of(const struct link* by_step) {
     return heaviest;
 }
 
-/* Takes the room of a sender that holds more, or of a slow message. One that was slow itself waits,
- * or slow messages would displace each other for ever. */
+/* Frees reassembly memory by evicting messages of a publisher that holds more, or slow messages. A
+ * subscription that was itself evicted as slow evicts no slow message, or these would displace each
+ * other indefinitely. False: there is no room. */
 static bool find_long_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
     struct subscriptions* const all = &core->subscriptions;
     while (core->quotas.sums.held[FEED_LONG_BYTES] + bytes > LONG_BYTES_MAX) {
@@ -172,7 +178,8 @@ static void miss_until(ph_core* core, struct subscription* subscription, uint64_
     subscription->next = next;
 }
 
-/* These three return false if there is no room. The piece may begin before `next`. */
+/* take_messages(), take_fragment() and take_piece() consume an in-order piece, which may begin
+ * before `subscription->next`. They return false if there is no room. */
 static bool take_messages(ph_core* core,
                           struct subscription* subscription,
                           const struct piece* piece) {
@@ -270,7 +277,8 @@ static void drop_piece(ph_core* core, struct subscription* subscription, struct 
     free(piece);
 }
 
-/* A sender that holds more loses its last pieces. */
+/* Frees buffer space by dropping the last pieces of a publisher that holds more. False: there is no
+ * such publisher. */
 static bool find_held_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
     while (core->subscriptions.stocks[FEED_HELD].used + bytes > HELD_BYTES_MAX) {
         struct subscription* const loser =
@@ -283,7 +291,8 @@ static bool find_held_room(ph_core* core, const struct subscription* subscriptio
     return true;
 }
 
-/* Without room the frame is lost, and repeated later. A repetition displaces the last piece. */
+/* Buffers a copy of the piece. Without room it is dropped, and retransmitted later. At HELD_MAX, an
+ * earlier piece such as a retransmission displaces the last one. */
 static void hold(ph_core* core, struct subscription* subscription, const struct piece* piece) {
     const struct frame* const frame = &piece->frame;
     if ((subscription->held_count >= HELD_MAX && last_held(subscription)->start <= piece->start) ||
@@ -333,7 +342,7 @@ static void drop_other_divisions(ph_core* core,
     }
 }
 
-/* Begins the long message anew if the sender has divided it otherwise. */
+/* Restarts reassembly if the publisher has refragmented the message. `piece` may be NULL. */
 static void follow_division(ph_core* core,
                             struct subscription* subscription,
                             const struct piece* piece) {
@@ -380,7 +389,7 @@ void subscription_take(ph_core* core,
     }
     const bool is_in_order = subscription->placed && piece->start <= subscription->next;
     if (is_in_order && piece->total != 0 && subscription->partial == NULL) {
-        /* The short last fragment of an earlier division may have passed a narrow path. */
+        /* The short last fragment of an earlier fragmentation may have fitted a small path MTU. */
         drop_other_divisions(core, subscription, piece);
     }
     const bool taken = is_in_order && take_piece(core, subscription, piece);

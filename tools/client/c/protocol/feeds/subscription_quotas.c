@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How much of a provider's limits each sender of feeds holds, and who must give way. */
+/* Tracks how much of a subscriber's limited resources each publisher uses, and selects whose are
+ * evicted. */
 #include <stdlib.h>
 
 #include "protocol/feeds/feeds.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The feeds that reach a provider: where it begins in each, and what it reports. */
+/* The subscriber's side of feeds: finds the start position in each, and sends the ACKs. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -9,34 +9,47 @@
 
 enum { SUBSCRIPTIONS_MAX = 16384 };
 
-enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 }; /* for all senders; the least for one */
+/* Receive window in frames: the total for all publishers if the socket's capacity is unknown, the
+ * largest total, and the minimum for one feed. */
+enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 };
 
-/* Reminders in a row after which the missing messages are given up: if the publisher is silent,
- * and if it serves only its other feeds, since it may have closed this one. */
+/* A reminder is an ACK that is sent again while messages are missing. The subscriber gives them up
+ * after this many in a row: if the publisher is silent, and if it serves only its other feeds,
+ * since it may have closed this one. */
 enum { REMINDERS_MAX = 32, REMINDERS_WHILE_ALIVE_MAX = 192 };
 
-enum { PROMPT_REMINDERS = 8 }; /* they suffice for ordinary packet loss */
+/* Reminders before the backoff for a lossy router applies. They suffice for ordinary packet
+ * loss. */
+enum { PROMPT_REMINDERS = 8 };
 
-static const uint64_t kLazy = 100 * MS; /* up to twice as long */
+static const uint64_t kLazy = 100 * MS; /* a lazy ACK waits from this long to twice as long */
 /* Without a response, 1,000 subscribers send about 1,500 reminders per second. A publisher
  * disregards a gap that was last reported over 1 s ago. */
 static const uint64_t kReminderPerSubscriber = 450, kReminderMax = 450 * MS;
-static const uint64_t kLossyFor = 5000 * MS;  /* after a retransmission to the router */
-static const uint64_t kFirstSpread = 20 * MS; /* while the audience is not known */
-static const uint64_t kReordering = MS;       /* from a new gap until its ACK, at least */
-/* Unicast allows the same time for a late frame; see trip_loss_delay(). */
+/* The path to the router counts as lossy for this long after a retransmission to it. */
+static const uint64_t kLossyFor = 5000 * MS;
+static const uint64_t kFirstSpread = 20 * MS; /* ACK spread while the fan-out is unknown */
+static const uint64_t kReordering = MS;       /* minimum delay from a new gap to its ACK */
+/* Cap on the reordering window. Unicast allows the same time for a late frame; see
+ * trip_loss_delay(). */
 static const uint64_t kReorderingMax = 10 * MS;
+/* The reordering window applies for this long after the last late frame. */
 static const uint64_t kReorderingLasts = 30000 * MS;
+/* Period in which active publishers and feeds are counted, to divide the receive window. */
 static const uint64_t kPeriod = 100 * MS;
+/* Interval between delivery attempts while a subscription is `full`. */
 static const uint64_t kLookForRoom = 5 * MS;
+/* At SUBSCRIPTIONS_MAX, a feed that has been idle for this long is evicted first. */
 static const uint64_t kIdleFeed = 10000 * MS;
-static const uint64_t kRelease = 120000 * MS; /* of an idle feed, if this agent was reachable */
+/* A feed is forgotten after this idle time, if this agent was reachable throughout. */
+static const uint64_t kRelease = 120000 * MS;
 
 static bool is_offered(const ph_core* core, const char* name) {
     return !core->closing && !core->offers.draining && offers_cover(&core->offers.wanted, name);
 }
 
-/* What it has received in a released feed must not count as missed if that feed continues. */
+/* The age of the offer, as stated in ACKs. It does not reach back before `released_at`, so that
+ * messages received in a forgotten feed do not count as missed if that feed continues. */
 static uint64_t subscription_age(const ph_core* core, const struct subscription* subscription) {
     return min_u64(offers_age(&core->offers, subscription->to.capability, core->now),
                    core->now - core->subscriptions.released_at);
@@ -44,12 +57,13 @@ static uint64_t subscription_age(const ph_core* core, const struct subscription*
 
 /* --- reordering --- */
 
-/* For so long a missing frame of this publisher may still be on its way. 0: none has been late. */
+/* How long a missing frame of this publisher may still arrive. 0: none was late recently. */
 static uint64_t reordering_window(const ph_core* core, const struct publisher* publisher) {
     return core->now < publisher->reordered_at + kReorderingLasts ? publisher->reordering : 0;
 }
 
-/* The piece is no retransmission, so a held piece that follows it has overtaken it. */
+/* Widens the reordering window if a buffered piece has overtaken `piece`, which must be a first
+ * transmission. */
 static void note_reordering(const ph_core* core,
                             const struct subscription* subscription,
                             const struct piece* piece) {
@@ -68,14 +82,14 @@ static void note_reordering(const ph_core* core,
     }
 }
 
-/* --- reports --- */
+/* --- ACKs --- */
 
 static void ack_within(struct subscription* subscription, uint64_t at) {
     subscription->ack_at = min_u64(subscription->ack_at, at);
 }
 
-/* A large audience backs off, or its reminders would displace the repairs at a busy router.
- * So does a subscriber whose heartbeats are lost, since the silence may not be the publisher's. */
+/* With many subscribers, reminders back off, or they would displace the repairs at a busy router.
+ * They also do if heartbeats are being lost, since the silence may not be the publisher's. */
 static uint64_t reminder_interval(const ph_core* core, const struct subscription* subscription) {
     const uint64_t lost_at = core->registration.schedule.retransmitted_at;
     if (subscription->ignored_reminders >= PROMPT_REMINDERS && lost_at != 0 &&
@@ -94,7 +108,8 @@ static void ack_lazily(ph_core* core, struct subscription* subscription) {
     }
 }
 
-/* A large audience spreads its reports, or they would overflow the sender's socket. */
+/* Schedules a prompt ACK. With many subscribers it is delayed randomly, or the ACKs would overflow
+ * the publisher's socket. */
 static void ack_soon(ph_core* core, struct subscription* subscription, uint64_t at) {
     const uint64_t spread =
         subscription->subscribers != 0 ? spread_of(subscription->subscribers) : kFirstSpread;
@@ -103,7 +118,8 @@ static void ack_soon(ph_core* core, struct subscription* subscription, uint64_t 
     }
 }
 
-/* At least 1. */
+/* Advances `bursts` to the current period. Returns the larger count of this period and the previous
+ * one, and at least 1. */
 static unsigned count_bursts(struct bursts* bursts, uint64_t now) {
     const uint64_t period = now / kPeriod + 1;
     if (period != bursts->period) {
@@ -114,7 +130,8 @@ static unsigned count_bursts(struct bursts* bursts, uint64_t now) {
     return (unsigned)max_u64(1, max_u64(bursts->count[0], bursts->count[1]));
 }
 
-/* The senders of bursts share the socket, and the feeds of a sender share its part. */
+/* Counts the feed and its publisher as active in this period. Active publishers divide the socket's
+ * capacity, and the feeds of a publisher divide its quota. */
 static void note_burst(ph_core* core, struct subscription* subscription) {
     struct bursts* const senders = &core->subscriptions.senders;
     struct bursts* const feeds = &subscription->publisher->feeds;
@@ -125,7 +142,8 @@ static void note_burst(ph_core* core, struct subscription* subscription) {
     subscription->period = feeds->period;
 }
 
-/* A program with sockets of its own has not said how much they hold. */
+/* Returns the receive window for one feed, in frames. `burst_frames` is 0 if the application uses
+ * its own sockets, whose capacity is unknown. */
 static unsigned room_for_one(ph_core* core, struct publisher* publisher) {
     const unsigned socket = core->deliveries.burst_frames;
     const uint64_t all = socket != 0 ? min_u64(socket / 3 * 2, ROOM_MAX) : ROOM_FRAMES;
@@ -169,7 +187,7 @@ static void place(struct subscription* subscription, uint64_t position) {
     subscription->next = max_u64(subscription->next, next_message_at(position));
 }
 
-/* Waits no longer for what is missing before a position. */
+/* Stops waiting for the messages that are missing before `position`, and counts them as missed. */
 static void give_up_before(ph_core* core, struct subscription* subscription, uint64_t position) {
     if (!subscription->placed) {
         const struct piece* const first = first_held(subscription);
@@ -230,7 +248,7 @@ static struct subscription* new_subscription(ph_core* core,
     return subscription;
 }
 
-/* NULL: there is none, and the frame cannot begin one. */
+/* Finds or creates the frame's subscription. NULL: the frame must be dropped. */
 static struct subscription* subscription_for(ph_core* core,
                                              const struct frame* frame,
                                              const char* name,
@@ -241,7 +259,7 @@ static struct subscription* subscription_for(ph_core* core,
     for (struct entry* at = NULL; (at = table_find(&all->table, hash, at)) != NULL;) {
         struct subscription* const known = CONTAINER_OF(at, struct subscription, entry);
         if (known->id == id && same_id(&known->publisher->id, &frame->from)) {
-            /* Policies have judged the frame by its name. */
+            /* Policies were selected by the frame's name, so it must be the feed's name. */
             const bool same = length == strlen(known->to.capability) &&
                               memcmp(name, known->to.capability, length) == 0;
             return same ? known : NULL;
@@ -275,7 +293,7 @@ static void take_status(ph_core* core, struct subscription* subscription, const 
     subscription->stamp = read32(status + 24);
     subscription->longest = (unsigned)max_u64(subscription->longest, read16(status + 28));
     subscription->ignored_reminders = 0;
-    if (subscription->stamp != 0) { /* else the sender has ended */
+    if (subscription->stamp != 0) { /* stamp 0 marks the feed's last status, which needs no ACK */
         const bool has_gap = subscription->placed && subscription->next < subscription->top;
         ack_within(subscription,
                    core->now + (has_gap ? reordering_window(core, subscription->publisher) : 0));
@@ -289,7 +307,7 @@ static void take_frame(ph_core* core,
     const uint64_t now = core->now;
     const struct frame* const frame = &piece->frame;
     if (!subscription->placed) {
-        /* Nothing was sent between the offer and this frame. */
+        /* Start at this frame if nothing was published between the offer and it. */
         if (piece->start == 0 ||
             (pacing != NULL && read32(pacing) * MS > subscription_age(core, subscription))) {
             place(subscription, piece->start);
@@ -300,7 +318,8 @@ static void take_frame(ph_core* core,
         ack_soon(core,
                  subscription,
                  now + max_u64(kReordering, reordering_window(core, subscription->publisher)));
-    } else if (pacing != NULL && piece->start < subscription->top) { /* only a first copy has it */
+        /* Only a first transmission has TLV_PACING. */
+    } else if (pacing != NULL && piece->start < subscription->top) {
         note_reordering(core, subscription, piece);
     }
     if ((frame->flags & ATTEMPT_BITS) == WANTS_ACK) {
@@ -360,13 +379,14 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame) {
                               tlv_find(frame->tlvs, frame->tlv_bytes, TLV_VOID, &bytes) != NULL);
     struct subscription* const subscription =
         valid ? subscription_for(core, frame, name, length) : NULL;
-    /* Policies have judged the frame by its destination. */
+    /* Policies were selected by the frame's destination, so it must be this agent or the feed's
+     * capability. */
     if (subscription == NULL ||
         (!same_id(&frame->to, &core->id) && !same_id(&frame->to, &subscription->to.id))) {
         return true;
     }
     list_append(&core->subscriptions.by_age, &subscription->by_age);
-    stock_use(core, subscription, FEED_PLACES, 1); /* it is the least idle now */
+    stock_use(core, subscription, FEED_PLACES, 1); /* moves it to the end of its publisher's list */
     subscription->is_retained = false;
     subscription->heard_at = core->now;
     subscription->priority = higher_priority(
@@ -392,7 +412,8 @@ static bool is_waiting(const struct subscription* subscription) {
                : !subscription->left;
 }
 
-/* The publisher's subscriptions are ordered by their last frames. */
+/* Whether no other feed of the publisher has had a frame since `since`. The publisher's list of
+ * subscriptions is ordered by their last frames. */
 static bool is_publisher_silent(const struct subscription* subscription, uint64_t since) {
     const struct link* const last =
         subscription->publisher->has[FEED_PLACES].subscriptions.previous;
@@ -401,7 +422,8 @@ static bool is_publisher_silent(const struct subscription* subscription, uint64_
     return newest == subscription || newest->heard_at < since;
 }
 
-/* Reminders are counted, not timed, since this process may have stood still. */
+/* Gives up on missing messages after too many reminders. They are counted rather than timed, since
+ * this process may have been stalled. */
 static void count_reminder(ph_core* core, struct subscription* subscription) {
     const bool is_silent = is_publisher_silent(subscription, subscription->reminded_at);
     subscription->silent_reminders = is_silent ? subscription->silent_reminders + 1 : 0;
@@ -436,7 +458,8 @@ static void serve_subscription(ph_core* core, struct subscription* subscription)
     set_timer(core, subscription);
 }
 
-/* Returns when the next one expires. */
+/* Deletes the subscriptions that have been idle for kRelease. Returns when to call it next, or
+ * NEVER. */
 static uint64_t release_idle(ph_core* core) {
     struct link* const all = &core->subscriptions.by_age;
     if (core->registration.state != PH_REGISTERED || core->registration.reachability.is_cut_off ||
@@ -448,7 +471,7 @@ static uint64_t release_idle(ph_core* core) {
         const ph_id publisher = idlest->publisher->id;
         const uint64_t release_at = idlest->heard_at + kRelease;
         if (core->now < release_at) {
-            return release_at + kIdleFeed; /* then many go at once */
+            return release_at + kIdleFeed; /* the slack lets one call delete many */
         }
         idlest->is_retained |= idlest->heard_at <= core->subscriptions.isolated_at;
         if (idlest->is_retained || idlest->missed != 0 || idlest->timer.at != NEVER) {
