@@ -1,23 +1,34 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tells callers of their queued requests, drops expired ones, and gives back recalled ones. */
+/* The provider's side of moves: tells callers about their queued requests, drops expired ones, and
+ * gives up recalled ones. */
 #include "protocol/common/common.h"
 #include "protocol/pool/pool.h"
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-enum { NOTICES_PER_LOOK = 64 }; /* the other callers learn it from the ACKs of their pings */
+/* Callers that are sent their queue status in one pass. The others learn it from a later pass or
+ * the ACKs of their pings. */
+enum { NOTICES_PER_LOOK = 64 };
 
-static const uint64_t kSelected = 500 * MS; /* for a request to follow its probe */
+/* A drained provider stays for this long after it has offered a slot, so that it can refuse the
+ * request that follows. */
+static const uint64_t kSelected = 500 * MS;
+/* Interval between inspections of the callers' queues. */
 static const uint64_t kLook = 25 * MS;
-static const uint64_t kNoticeGap = 5 * MS;       /* bounds the notices of a queue that moves fast */
-static const uint64_t kSweepPerJob = 5;          /* microseconds between two sweeps of a queue */
-static const uint64_t kLinger = 1000 * MS;       /* a caller repeats its recall sooner */
-static const uint64_t kHandoverStart = 500 * MS; /* for callers to take the queued requests */
+/* Minimum time between extra passes of tell_callers(), which limits them for a fast queue. */
+static const uint64_t kNoticeGap = 5 * MS;
+static const uint64_t kSweepPerJob = 5; /* pause between sweeps of a queue, per job in it */
+/* Wait for RECALL_DONE before leaving. A caller that has no response retransmits its recall
+ * sooner. */
+static const uint64_t kLinger = 1000 * MS;
+/* Time that callers get to recall their queued requests after a handover begins. */
+static const uint64_t kHandoverStart = 500 * MS;
 
 /* --- recalls --- */
 
-/* A serial program holds back the turns behind a running one, and skips those that are cancelled.
- */
+/* Whether the job can still be recalled because its handler has not started. An application that
+ * runs a conversation's handlers one at a time holds back the turns behind a running one, and skips
+ * those that are cancelled. */
 static bool is_unstarted(const ph_core* core, const struct job* job) {
     if (job->stage == JOB_QUEUED) {
         return inbox_may_remove(core, job);
@@ -41,7 +52,8 @@ static void give_back(ph_core* core, struct job* job) {
     job_cancel(core, job);
 }
 
-/* Whether the turn can move together with all later ones. */
+/* Whether the turn can move together with all later turns of its conversation. A one-way message
+ * among them prevents that. */
 static bool can_hand_over(const ph_core* core, const struct job* ordered) {
     const struct order* const order = ordered->order;
     return core->handover.is_active && order != NULL &&
@@ -56,7 +68,8 @@ static bool is_for_capability(ph_core* core, const struct job* job, const char* 
     return capability_digest(&capability) == job->capability;
 }
 
-/* Returns the response, or 0 if the caller has to ask again. */
+/* Handles a recall of `job`, which may be NULL. Returns RECALLED, NOT_RECALLED, or 0 to send no
+ * response, so that the caller retransmits the recall. */
 static uint8_t recall(ph_core* core, struct job* job, const struct frame* probe) {
     if (job == NULL) {
         return NOT_RECALLED;
@@ -86,7 +99,8 @@ static uint8_t recall(ph_core* core, struct job* job, const struct frame* probe)
                                                                                         : RECALLED;
 }
 
-/* A turn keeps its ids when it moves, so its job stays to refuse it. */
+/* Completes a recall. A turn of a conversation keeps its ids when it moves, so its job remains, to
+ * refuse further copies. Other jobs are forgotten. */
 static void confirm_recall(ph_core* core, struct job* job) {
     if (!job->is_ordered) {
         job_forget(core, job);
@@ -156,7 +170,7 @@ uint64_t backlog_moves_until(const ph_core* core) {
     if (core->ended || !(core->closing || core->offers.draining)) {
         return 0;
     }
-    /* Only this agent's refusal proves that a request on its way has not started. */
+    /* Stay for a request that may be in flight: only a refusal proves that it has not started. */
     if (core->closing && core->offers.draining && all->selected_at != 0 &&
         core->now < all->selected_at + kSelected) {
         return all->selected_at + kSelected;

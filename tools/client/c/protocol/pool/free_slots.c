@@ -7,8 +7,9 @@
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
-/* For how long an announced slot is used without a probe. A router needs longer to notice a silent
- * provider. A request without retries fails if the provider has died meanwhile. */
+/* How long an announced slot is used without a probe. A router needs longer than kLasts to notice a
+ * silent provider. A request that is never retried gets less time, because it fails if the provider
+ * has died meanwhile. */
 static const uint64_t kLasts = 1000 * MS, kLastsWithoutRetries = 5 * MS;
 
 static struct path* newest_free_provider(struct pool* pool) {
@@ -36,7 +37,8 @@ struct path* free_slot_take(const ph_core* core,
     if (peer == NULL || !core->registration.takes_marks) {
         return NULL;
     }
-    /* Otherwise a probe to the provider's id would precede the request, and could fail it. */
+    /* Use the slot only if the request needs no discovery probe. That probe would go to the
+     * provider's id, and could fail the request. */
     const bool needs_no_probe =
         request->route.start == AT_ONCE ||
         (peer->incarnation != 0 && core->now < peer->incarnation_at + kLasts);

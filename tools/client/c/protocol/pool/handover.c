@@ -6,13 +6,21 @@
 #include "protocol/pool/pool.h"
 #include "protocol/registration/registration.h"
 
-enum { CAPABILITIES_MAX = 32 }; /* their queries count against the router's rate of registrations */
+/* Capabilities whose providers are listed at a time. These queries count against the router's rate
+ * limit for registrations. */
+enum { CAPABILITIES_MAX = 32 };
 
-/* Providers that are stopped together must not take each other for successors. */
+/* Delay before the first query, so that providers that are stopped together do not take each other
+ * for successors. */
 static const uint64_t kFirstList = 100 * MS;
+/* Pause between queries for a capability's providers, and the timeout of each. */
 static const uint64_t kListAgain = 250 * MS, kListTimeout = 1000 * MS;
-static const uint64_t kRetry = 500 * MS;   /* a briefly refused turn returns sooner */
-static const uint64_t kUnused = 2000 * MS; /* longer than a caller's backoff */
+/* Wait for the retry of a turn that was refused before the providers were listed. The retry arrives
+ * sooner than this. */
+static const uint64_t kRetry = 500 * MS;
+/* A capability is no longer listed after this long without use, which exceeds a caller's
+ * backoff. */
+static const uint64_t kUnused = 2000 * MS;
 
 static struct successors* find(const struct handover* handover, const ph_id* capability) {
     const struct link* const all = &handover->capabilities;
@@ -24,7 +32,8 @@ static struct successors* find(const struct handover* handover, const ph_id* cap
     return NULL;
 }
 
-/* NULL: there is no room, so the capability is still served here. */
+/* Finds or starts the record of a capability's other providers. NULL: there is no room for it, so
+ * this agent keeps serving the capability. */
 static const struct successors* successors_of(ph_core* core, const char* capability) {
     struct handover* const handover = &core->handover;
     const ph_id id = offers_id_of(core, capability);
@@ -43,7 +52,7 @@ static const struct successors* successors_of(ph_core* core, const char* capabil
     return found;
 }
 
-/* A router never selects the sender itself. */
+/* Whether a successor other than the caller exists. A router never selects the sender itself. */
 static bool can_serve(const struct successors* successors, const ph_id* caller) {
     return successors != NULL && successors->count > (same_id(&successors->first, caller) ? 1 : 0);
 }
@@ -52,8 +61,8 @@ bool handover_has_successor(ph_core* core, const char* capability, const ph_id* 
     return can_serve(successors_of(core, capability), caller);
 }
 
-/* One-way messages cannot move, since their sender has discarded them. The core does not track
- * them by conversation, so those of the whole caller count. */
+/* Whether one-way messages of the caller may still have to run here. They cannot move, since their
+ * sender has discarded them. The core does not track them by conversation, so all of them count. */
 static bool has_unhandled_messages(const ph_core* core, const struct sender* caller) {
     const size_t running =
         core->for_binding && !core->handover.is_serial ? caller->held[HANDLERS] : 0;
@@ -70,7 +79,7 @@ static bool blocks_later_seqs(const ph_core* core, const struct job* job) {
         return is_wanted(job, core->now);
     }
     if (inbox->loans != 0 && job->started_at == inbox->taken_at) {
-        return true; /* it may still be in the program's current batch */
+        return true; /* the job may still wait among those that the application took last */
     }
     /* The handler of an expired request may still run. */
     return core->handover.is_serial &&
@@ -112,7 +121,7 @@ ph_error handover_refusal(ph_core* core, const struct arrival* arrival) {
             return PH_OK;
         }
     }
-    /* An earlier turn that is still on its way may be one that cannot move. */
+    /* An earlier turn that is still in flight may be one that cannot move. */
     if (handover_must_wait(core, arrival->sender, order, NULL) ||
         (!order->is_handed_over && arrival->seq != order->next)) {
         return OVERLOADED;
@@ -135,7 +144,8 @@ void handover_listed(ph_core* core, const ph_id* capability, const struct listin
             found->first = *provider;
         }
     }
-    /* Routers keep a conversation with a draining provider for as long as that has the offer. */
+    /* Withdraw the offer: routers keep a conversation with a draining provider for as long as it
+     * offers the capability. */
     if (found->count != 0 && core->registration.leave_by == 0 && !core->ended &&
         changes_hand_over(core, found->capability.capability)) {
         registration_start(core, core->now);

@@ -5,10 +5,13 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/pool/pool.h"
 
+/* Missed deadlines after which the application is advised to set a queue timeout. */
 enum { MISSES_FOR_ADVICE = 10 };
 
+/* Sweeps are at least kSweepGap apart, plus kSweepPerItem for each caller and held job. */
 static const uint64_t kSweepGap = 1 * MS;
-static const uint64_t kSweepPerItem = 5; /* microseconds for each caller and held job */
+static const uint64_t kSweepPerItem = 5;
+/* Minimum time before advise() notifies the application again. */
 static const uint64_t kAdviseAgain = 600000 * MS;
 
 void ph_core_set_queue_timeout(ph_core* core, uint64_t timeout) {
@@ -28,7 +31,8 @@ void queue_timeout_hold(ph_core* core, struct job* job, bool is_held) {
     }
 }
 
-/* Returns when the job's time in the queue ends, or NEVER if it has ended. */
+/* Rejects the job if its queue timeout has passed, and then returns NEVER. Otherwise returns when
+ * the timeout expires. */
 static uint64_t reject_if_due(ph_core* core, struct job* job) {
     static const ph_header kHeaders[] = {
         {PH_CODE_HEADER, "overloaded"}, {PH_UNBEGUN_HEADER, ""}, {0}};

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Takes a queued request back from its provider, and sends it on once that has confirmed it. */
+/* Recalls a queued request from its provider, and sends it elsewhere once that provider has
+ * confirmed the recall. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -7,12 +8,16 @@
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
+/* Recalls that recalls_due() sends, and that it examines, per kTick. */
 enum { SENDS_PER_TICK = 16, LOOKS_PER_TICK = 256 };
 
 static const uint64_t kTick = 10 * MS;
-static const uint64_t kWaitMax = 250 * MS;     /* between two copies, or one RTO */
-static const uint64_t kTargetLasts = 250 * MS; /* plus one RTO; later the target may have died */
-static const uint64_t kLateLasts = 5000 * MS;  /* for so long the tail of a queue moves first */
+static const uint64_t kWaitMax = 250 * MS; /* cap on a recall's backoff, unless the RTO is longer */
+/* A recall's target slot is used for this long plus one RTO. Later, its provider may have died. */
+static const uint64_t kTargetLasts = 250 * MS;
+/* For this long after NOT_RECALLED, that provider's newest request is recalled instead of its
+ * oldest. */
+static const uint64_t kLateLasts = 5000 * MS;
 
 bool recall_was_tried(const struct delivery* request) {
     return is_being_recalled(request) ||
@@ -50,10 +55,11 @@ void recall_start(ph_core* core, struct delivery* request, const ph_id* target) 
     }
 }
 
-/* The new conversation id numbers the move. No late frame of an earlier copy matches the request,
- * and to a former provider it is a new one. */
+/* Sends a recalled request to `target`, or to the capability if that is NULL. It gets a new
+ * conversation id, so that no late frame about an earlier copy matches it, and a previous provider
+ * treats it as new. */
 static void move_standalone(ph_core* core, struct delivery* request, const ph_id* target) {
-    request->copies.open = 0; /* so this is no retry */
+    request->copies.open = 0; /* no copy can have started, so the move costs no retry */
     request->returned_by = 0;
     delivery_reset(core, request);
     delivery_unindex(core, request);

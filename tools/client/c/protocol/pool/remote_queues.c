@@ -6,19 +6,23 @@
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
+/* A request of this size stays during a slow upload, however large the upload is. */
 enum { LARGE_BYTES = 64 << 10 };
 
-static const uint64_t kSlowUpload = 50 * MS; /* plus four RTTs for slow start */
-static const uint64_t kReported = 200 * MS;  /* by then a queued request is known as such */
+/* An upload counts as slow after this long, plus four RTTs for slow start. */
+static const uint64_t kSlowUpload = 50 * MS;
+/* A queued request has been reported as such by this long after it was accepted. */
+static const uint64_t kReported = 200 * MS;
 
-/* A standalone request moves with new ids, so a silent provider could run it again. */
+/* A standalone request moves with a new conversation id. It must not move after a retry for
+ * silence, or the silent provider could run it again. */
 static bool may_move(const struct delivery* request) {
     return request->state == ACCEPTED && is_for_any(request) && !is_redirected(request) &&
            !has_parts(request) && !recall_was_tried(request) &&
            !(request->is_standalone && request->has_left_silent_provider);
 }
 
-/* Without memory, the request stays where it is. */
+/* Adds a movable standalone request to its pool. Without memory, it stays at its provider. */
 static void enter_pool(ph_core* core, struct delivery* request, bool is_oldest) {
     struct pool** const pool = &request->origin->pools[strategy_of(request)];
     if (!request->is_standalone || is_listed(&request->mobility.in_pool) || !may_move(request)) {
@@ -63,7 +67,8 @@ static bool can_recall(const ph_core* core, const struct delivery* request) {
            !would_delay_uploads(core, request);
 }
 
-/* If the head of a queue starts before its recall arrives, the tail moves instead. */
+/* Returns the request to recall: `oldest`, or the newest one at the same provider if a recall has
+ * recently arrived there too late. */
 static struct delivery* reachable_in_time(const ph_core* core, struct delivery* oldest) {
     for (struct link* at = oldest->path->deliveries.previous;
          core->now < oldest->path->queue.recalls_late_until && at != &oldest->route.in_path;
@@ -77,8 +82,8 @@ static struct delivery* reachable_in_time(const ph_core* core, struct delivery* 
     return oldest;
 }
 
-/* Also drops the requests that seem to have started. If that is wrong, their provider names them
- * later as the head of its queue. */
+/* Also removes from the pool the requests that seem to have started. If that is wrong, their
+ * provider later names them as the head of its queue. */
 struct delivery* pool_next_request(const ph_core* core, struct pool* pool) {
     if (!list_is_empty(&pool->last_retries)) {
         return CONTAINER_OF(pool->last_retries.next, struct delivery, mobility.in_pool);
@@ -100,7 +105,8 @@ struct delivery* pool_next_request(const ph_core* core, struct pool* pool) {
     return NULL;
 }
 
-/* After a withdrawal, later turns may be at another provider already. This one then stays. */
+/* Recalls a turn of a conversation for a handover. The turn stays if later ones may already be at
+ * another provider, as after a withdrawal of the offer. */
 static void recall_ordered(ph_core* core, struct delivery* request) {
     const struct sequence* const sequence = request->sequence;
     if (sequence != NULL && may_move(request) && sequence->direct &&
@@ -138,11 +144,11 @@ struct pool* pool_take_status(ph_core* core, struct path* peer, const struct fra
     peer->free_slots.count = 0;
     core->moves.backlog_until = max_u64(core->moves.backlog_until, responsive_until(core, peer));
     struct delivery* const head = accepted_request(core, frame->number, peer);
-    if (head == NULL) { /* it has ended, or its ACK is lost */
+    if (head == NULL) { /* the named request has ended, or its ACK was lost */
         queue->state = queue->state == QUEUE_EMPTY ? QUEUE_UNKNOWN : queue->state;
         return NULL;
     }
-    /* After a lost notice, the requests behind the head may have left their pools too. */
+    /* After a lost queue status, the requests behind the head may have left their pools too. */
     for (struct link* at = peer->deliveries.previous;
          queue->state != QUEUE_OCCUPIED && at != &head->route.in_path;
          at = at->previous) {
@@ -151,7 +157,8 @@ struct pool* pool_take_status(ph_core* core, struct path* peer, const struct fra
     queue->state = QUEUE_OCCUPIED;
     queue->head_at = head->mobility.accepted_at;
     queue->head_is_for_id = head->to.capability[0] == 0;
-    if ((queue->flags & IS_DRAINING) != 0 && may_move(head)) { /* it moves before older ones */
+    /* A draining provider's request moves first, even before older ones. */
+    if ((queue->flags & IS_DRAINING) != 0 && may_move(head)) {
         list_remove(&head->mobility.in_pool);
     }
     enter_pool(core, head, true);

@@ -8,19 +8,28 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    BURST = 4,        /* probes between two pauses */
-    SOLE_MISSES = 8,  /* so many in a row at the request's own provider suggest that it is alone */
-    MANY_CALLERS = 8, /* if more wait at one provider, each of them probes less often */
-    COUNTED_MAX = 32, /* requests of a pool; more do not make its caller probe faster */
+    BURST = 4, /* probes between two pauses */
+    /* This many responses in a row from the request's own provider suggest that there is no
+     * other. */
+    SOLE_MISSES = 8,
+    MANY_CALLERS = 8, /* if more callers wait at a provider, each probes less often */
+    COUNTED_MAX = 32, /* queued requests beyond this do not speed up probing */
     MOVES_PER_PROBE = 32,
-    SILENT_PROBES_MAX = 4, /* probes in a row; then the capability may have no provider */
+    /* After this many probes in a row without a response, the capability may have no provider. */
+    SILENT_PROBES_MAX = 4,
 };
 
+/* The pause after each BURST of misses doubles from kPauseFirst to kPauseMax. With more than
+ * MANY_CALLERS, it grows with their number, up to kManyCallersPauseMax. */
 static const uint64_t kPauseFirst = 12 * MS, kPauseMax = 400 * MS, kManyCallersPauseMax = 5000 * MS;
-static const uint64_t kPausePerPool = 20 * MS;   /* bounds the probes for many capabilities */
-static const uint64_t kLook = 25 * MS;           /* at a pool that has no queued request */
-static const uint64_t kSparingPause = 1000 * MS; /* half the rate of the pings for one request */
-static const uint64_t kLimitLasts = 30000 * MS;  /* after a rate limit has refused a frame */
+/* Minimum pause per searching pool, which bounds the probe rate over many capabilities. */
+static const uint64_t kPausePerPool = 20 * MS;
+static const uint64_t kLook = 25 * MS; /* recheck interval for a pool that sends no probe */
+/* Pause under a rate limit, and the cap on contended_pause(). It gives half the rate of the pings
+ * for one request. */
+static const uint64_t kSparingPause = 1000 * MS;
+/* Probes stay sparing for this long after a rate limit has refused a frame. */
+static const uint64_t kLimitLasts = 30000 * MS;
 
 static bool is_at(const struct delivery* request, const struct path* peer) {
     return request->path == peer;
@@ -38,7 +47,7 @@ static bool may_send(const ph_core* core) {
     return !core->out.blocked && !throttle_is_recent(core, core->now);
 }
 
-/* Returns the request that has found no announced slot, or NULL. */
+/* Moves requests to announced slots. Returns the first request that is left, or NULL. */
 static struct delivery* fill_free_slots(ph_core* core, struct pool* pool) {
     struct delivery* request;
     for (const struct path* peer; (request = pool_next_request(core, pool)) != NULL &&
@@ -67,7 +76,8 @@ static uint64_t contended_pause(const ph_core* core,
     return min_u64(min_u64(kPauseMax * callers / requests, kSparingPause), waited + QUEUED_MS * MS);
 }
 
-/* `callers`: how many wait at the provider that has responded. */
+/* Ends a probe that found no slot, and schedules the next. `callers`: how many wait at the provider
+ * that responded; 0 without a response. */
 static void count_miss(ph_core* core, struct pool* pool, uint64_t callers, uint64_t least_pause) {
     const uint64_t limited_at = core->deliveries.paused_until;
     uint64_t pause = 0;
@@ -87,7 +97,8 @@ static void count_miss(ph_core* core, struct pool* pool, uint64_t callers, uint6
     pool_serve_at(&core->moves, pool, core->now + pause);
 }
 
-/* Under the priority strategy, only the router knows whether the provider is a standby by now. */
+/* Directs the next probe to `peer`, except under the priority strategy, where only the router knows
+ * whether that provider has become a standby. */
 static void set_hint(struct pool* pool, const struct delivery* request, const struct path* peer) {
     pool->has_hint = strategy_of(request) != PH_PRIORITY;
     pool->hint = peer->id;
@@ -114,7 +125,7 @@ static void send_probe(ph_core* core, struct pool* pool, const struct delivery* 
 }
 
 static void serve_pool(ph_core* core, struct pool* pool) {
-    if (pool->probe != 0) { /* it is lost, or an older provider has it */
+    if (pool->probe != 0) { /* the probe was lost, or reached a provider of an older release */
         if (++pool->silent_probes >= SILENT_PROBES_MAX) {
             last_retries_give_up(core, pool);
         }
@@ -181,7 +192,8 @@ static bool is_better_queue(const struct delivery* request,
     return (request->path->queue.flags & IS_DRAINING) != 0;
 }
 
-/* Fragmented requests move one at a time, since each may occupy the uplink. */
+/* Moves up to `slots` requests to `peer`. Fragmented requests move one at a time, since each may
+ * occupy the uplink. */
 static void fill_offered_slots(ph_core* core,
                                struct pool* pool,
                                struct delivery* request,
@@ -268,7 +280,7 @@ void pool_replied(ph_core* core, const struct delivery* request, struct path* pe
     }
 }
 
-/* The request has started, so the slot that was meant for it is still free. */
+/* Reuses the slot at `target`, which is still free because the recall for it was refused. */
 static void reuse_target(ph_core* core, const struct delivery* request, const ph_id* target) {
     struct pool* const pool = pool_of(request);
     struct path* const peer = path_find(core, target);

@@ -5,16 +5,22 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kFast = 20 * MS;        /* slower handlers get their requests one by one */
-static const uint64_t kImmediate = 1000 * MS; /* an earlier failure counts against the health */
-static const uint64_t kPromise = 20 * MS;     /* plus four RTTs to the router */
+/* A handler that replies within this time is fast. Slower ones get their requests one by one. */
+static const uint64_t kFast = 20 * MS;
+/* A failure within this time of the handler's start counts against the capability's health. */
+static const uint64_t kImmediate = 1000 * MS;
+/* A slot offered to a caller stays reserved for this long, plus four RTTs to the router. */
+static const uint64_t kPromise = 20 * MS;
+/* How long a failing provider raises its reported load: doubles from the first to the maximum. */
 static const uint64_t kPenaltyFirst = 4000 * MS, kPenaltyMax = 32000 * MS;
-static const uint64_t kPauseFirst = 25 * MS; /* each further pause is four times as long */
+/* First period in which a failing capability takes no moved requests. Each further one is four
+ * times as long. */
+static const uint64_t kPauseFirst = 25 * MS;
 
-enum { PAUSES_MAX = 5 }; /* the longest lasts 6.4 s */
+enum { PAUSES_MAX = 5 }; /* the pause grows until the fifth, which lasts 6.4 s */
 
 void ph_core_set_slots(ph_core* core, unsigned slots) {
-    core->inbox.serves_id = true; /* a C program has one queue for all messages */
+    core->inbox.serves_id = true; /* a C application has one queue for all messages */
     core->inbox.handlers_max = slots != 0 ? slots : SIZE_MAX;
 }
 
@@ -53,7 +59,8 @@ size_t slots_count_free(ph_core* core) {
     const size_t limit = core->inbox.handlers_max;
     release_dropped(core);
     const size_t slots = limit != SIZE_MAX ? limit : core->slots.count;
-    /* A program that has not finished its batch is busy in a handler that does not yield. */
+    /* An application that has not finished the messages it took last is busy in a handler that does
+     * not yield. */
     return account->loans != 0 ? 0 : slots - min_u64(slots, core->quotas.sums.held[HANDLERS]);
 }
 
@@ -93,7 +100,7 @@ static void update_health(struct health* health,
 }
 
 void slots_note_reply(ph_core* core, struct job* job, enum reply_kind reply) {
-    if (job == NULL || job->started_at == 0) { /* of a basic caller */
+    if (job == NULL || job->started_at == 0) { /* a basic caller's request, which is not timed */
         core->slots.are_fast = true;
     } else if (is_running(job)) {
         core->slots.are_fast = core->now < job->started_at + kFast;
@@ -115,7 +122,8 @@ bool slots_are_open(ph_core* core, const char* capability) {
     return is_selectable(core) && offers_cover(&core->offers.wanted, capability);
 }
 
-/* A pattern stands by once any agent offers the name itself, which only the router knows. */
+/* No slot is announced for a pattern: it becomes a standby once any agent offers the exact name,
+ * which only the router knows. */
 bool slots_may_announce(const ph_core* core, const struct job* job) {
     return job != NULL && job->extended && !job->is_ordered && job->count.offer != NULL &&
            !job->count.offer->is_pattern && core->inbox.account[FOR_HANDLERS].senders == 0 &&
