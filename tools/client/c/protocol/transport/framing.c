@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Divides messages into fragments, and writes their frames. */
+/* Fragments messages and writes their frames. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
 #include "protocol/transport/transport.h"
 
-/* The fragments of an answer have the TLV too, since the next incarnation may answer as well. */
+/* Whether the fragments carry TLV_PART, which names this incarnation. A final reply needs it too,
+ * since the next incarnation may reply to the same request. */
 static bool has_origin(const struct delivery* delivery) {
     return delivery->job != NULL && delivery->job->extended;
 }
@@ -15,7 +16,7 @@ static uint8_t* write_part(const ph_core* core, const struct delivery* delivery,
     return write32(write64(at, delivery->job->key.number), core->incarnation);
 }
 
-/* All but that of the fragment. */
+/* Writes all TLVs except those that only fragments have. Returns their length in bytes. */
 static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, uint8_t* tlvs) {
     const bool named = is_direct(delivery) ? !is_probe(delivery) : delivery->path->named;
     uint8_t* at = tlvs + (named ? write_name(&delivery->to, tlvs) : 0);
@@ -36,12 +37,12 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
 }
 
 /* Receivers delay the ACK of an unfragmented request or reply, and a few jumbo frames fill a
- * window. */
+ * window. Such a message therefore never becomes a single jumbo frame. */
 static bool has_delayed_ack(const struct delivery* delivery) {
     return delivery->role == ROLE_REQUEST || delivery->role == ROLE_REPLY;
 }
 
-/* Fragments have room for all TLVs that they may need later. */
+/* The payload per fragment. It leaves room for all TLVs that the message may need later. */
 unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery) {
     const size_t name = strlen(delivery->to.capability);
     const size_t longest = (name != 0 ? 2 + name : 0) + trace_tlv_bytes(&delivery->trace) +
@@ -72,7 +73,8 @@ static unsigned rounded_up(size_t bytes, size_t each) {
     return (unsigned)((bytes + each - 1) / each);
 }
 
-/* Only by the count can a receiver tell that fragments of another size came before. */
+/* Refragmenting must change the fragment count: only by the count can a receiver tell that the
+ * fragment size has changed. */
 bool delivery_fragment(ph_core* core, struct delivery* delivery) {
     const size_t size = delivery->fragments.payload_bytes, before = delivery->fragments.bytes;
     unsigned bytes =
@@ -102,7 +104,7 @@ bool delivery_fragment(ph_core* core, struct delivery* delivery) {
 }
 
 /* Counts a copy of the first frame, and returns its flags. No message is complete without this
- * frame, so errors and reports about it tell whether one can have arrived. */
+ * frame, so errors and ACKs for it tell whether the message can have arrived. */
 static uint16_t count_attempt(struct delivery* delivery, uint64_t now) {
     const struct path* const path = delivery->path;
     unsigned flags = WANT_ERROR;
@@ -167,7 +169,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
     if (index == 0) {
         frame.flags |= count_attempt(delivery, now);
     } else if (retransmitted) {
-        frame.flags |= WANT_ERROR; /* a policy may drop just this one */
+        frame.flags |= WANT_ERROR; /* a policy may drop just this fragment */
         delivery->fragments.resent = true;
     }
     const size_t first = (size_t)index * delivery->fragments.bytes;

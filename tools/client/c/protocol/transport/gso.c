@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "protocol/transport/gso.h"
 
-enum { WORTH_A_PROBE = 8 }; /* datagrams that could have joined a train */
+/* Datagrams that could have used GSO, until an early heartbeat tests the path. */
+enum { WORTH_A_PROBE = 8 };
 
 _Static_assert((int)GSO_BATCH_BYTES == (int)OUTPUT_SLICE, "a slice of output fills one GSO batch");
 
+/* The least time from a successful probe to the next early heartbeat. */
 static const uint64_t kAfterSuccess = 100 * MS;
+/* The least time from a failure to the next early heartbeat; it doubles with each failure. */
 static const uint64_t kPauseFirst = 250 * MS, kPauseMax = 60000 * MS;
 
 void gso_failed(struct gso_state* gso, uint64_t now) {
@@ -19,7 +22,7 @@ void gso_follow(struct gso_state* gso, ph_core* core, uint64_t now) {
     if (gso->timeouts != core->deliveries.timeouts) {
         gso->timeouts = core->deliveries.timeouts;
         gso->pass &= !gso->used;
-        r->shares = false; /* a router of an earlier release may have taken its place */
+        r->shares = false; /* the router may have been replaced by an earlier release */
     }
     if (!gso->probing || r->number != gso->number) {
         gso->probing = false;
@@ -59,9 +62,9 @@ bool gso_take_heartbeat(struct gso_state* gso, const ph_core* core) {
         return false;
     }
     if (gso->probing) {
-        return true; /* it was put back; a single copy would fake a success */
+        return true; /* the heartbeat is still unsent; a single copy would fake a success */
     }
-    gso->pass &= gso->used; /* the router may be replaced while nothing tries the way */
+    gso->pass &= gso->used; /* while GSO is unused, the router may be replaced unnoticed */
     gso->probing = gso->used;
     gso->number = r->number;
     gso->used = false;

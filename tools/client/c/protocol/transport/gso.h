@@ -1,29 +1,29 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How frames leave together: in shared datagrams, and those in trains (UDP GSO). Some ways lose
- * trains without an error, such as a veth pair to a router of an earlier release. So a heartbeat
- * that is sent as a train tries the way first, and again each second while trains are used. */
+/* Decides whether datagrams may be sent in GSO batches. Some paths drop those without an error,
+ * such as a veth pair to a router of an earlier release. A heartbeat that is sent as a GSO batch
+ * therefore probes the path first, and again each second while GSO is used. */
 #pragma once
 
 #include "protocol/transport/gso_layout.h"
 #include "protocol/transport/transport.h"
 
-/* All zero: nothing is known of the way. */
+/* All zero: the path to the router is untested, and GSO is off. */
 struct gso_state {
-    bool pass;       /* the last probe has arrived */
-    bool used;       /* since the last heartbeat, or wanted by now */
-    bool probing;    /* the heartbeat `number` has left as a train */
-    unsigned missed; /* datagrams since then that could have joined a train */
+    bool pass;       /* GSO is on: the last probe was acknowledged */
+    bool used;       /* GSO was used since the last heartbeat, or is wanted now */
+    bool probing;    /* the heartbeat `number` was sent as a probe and awaits its response */
+    unsigned missed; /* datagrams since the last heartbeat that could have joined a GSO batch */
     uint64_t number;
     uint64_t probe_at; /* no heartbeat is sent early for a probe before this time */
-    uint64_t pause;    /* after the last failure */
-    uint64_t timeouts; /* as last seen in the core */
+    uint64_t pause;    /* backoff after the last failure; 0 after a success */
+    uint64_t timeouts; /* `deliveries.timeouts` at the last gso_follow() */
 };
 
-/* Learns from the core what has become of the probe, and of the trains. */
+/* Updates the state from the outcome of the probe. An RTO while GSO is used turns GSO off. */
 void gso_follow(struct gso_state* gso, ph_core* core, uint64_t now);
-/* Whether the output is worth a heartbeat now, as a probe. */
+/* Whether the pending output would gain enough from GSO to send a heartbeat early, as a probe. */
 bool gso_wants_probe(struct gso_state* gso, const ph_core* core, uint64_t now);
-/* The core sends a heartbeat. Returns whether it is to leave twice, as a train. */
+/* Call it when a heartbeat is sent. Returns whether to send two copies in one GSO batch. */
 bool gso_take_heartbeat(struct gso_state* gso, const ph_core* core);
-/* A probe was lost, or the kernel has refused a train. */
+/* Turns GSO off and backs off: a probe was lost, or the kernel has refused a GSO batch. */
 void gso_failed(struct gso_state* gso, uint64_t now);

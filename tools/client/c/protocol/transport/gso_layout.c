@@ -4,14 +4,16 @@
 #include "frames/frame.h"
 
 enum {
-    OUTER_BYTES = 42, /* that a frame saves by sharing a datagram */
+    /* Ethernet, IPv4 and UDP headers, which a frame saves by sharing a datagram. */
+    OUTER_BYTES = 42,
+    /* LITTLE_PADDING allows 1/16 of the frames' bytes as padding, plus the saved headers. */
     PADDING_SHARE = 16,
     ETHERNET_MTU = 1500,
-    JUMBO_PADDING_MAX = 4096, /* that one frame may add to a batch of jumbo datagrams */
+    JUMBO_PADDING_MAX = 4096, /* bytes that one frame may add to a GSO batch of jumbo datagrams */
 };
 
-/* A path may silently stop passing jumbo datagrams. Frames that nobody retransmits must then not
- * be lost with them, so no batch has both kinds. */
+/* A path may silently stop passing jumbo datagrams. Frames that nobody retransmits must then not be
+ * lost with them, so no GSO batch has both kinds. */
 enum { RELIABLE_JUMBO = 1, UNRELIABLE_STANDARD = 2 };
 
 static unsigned size_kind_of(const uint8_t* frame, size_t bytes) {
@@ -27,13 +29,14 @@ struct gso_batch gso_batch_of(const uint8_t* frame, size_t bytes) {
         frame, bytes, bytes, bytes, max_u64(bytes, DATAGRAM_MIN), 1, 1, size_kind_of(frame, bytes)};
 }
 
-/* A link drops a train as a whole if its datagrams are too long. So the probes for sizes leave
- * alone, and so do the frames for the router. */
+/* A network link drops a whole GSO batch if its datagrams are too long. Probes are therefore sent
+ * alone, and so are frames for the router itself. */
 static bool may_share(const uint8_t* datagram) {
     return datagram[3] == TYPE_MESSAGE && (read16(datagram + 8) & PROBE) == 0;
 }
 
-/* The link finds a narrow path by short packets that arrive beside long ones that do not. */
+/* Whether this is a packet of posthaste-link. Those never share a datagram: the link detects a
+ * small path MTU when its short packets arrive and its long ones do not. */
 static bool is_of_link(const uint8_t* datagram) {
     return (datagram[4] == PROXY || datagram[4] == INFORM) &&
            read16(datagram + 8) == (EXTENDED | WANT_ERROR);

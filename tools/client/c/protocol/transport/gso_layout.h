@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Arranges frames into the datagrams of a GSO batch (train). posthaste-gate uses this too. */
+/* Arranges frames into the datagrams of a GSO batch. posthaste-gate uses this too. */
 #pragma once
 
 #include <stdbool.h>
@@ -13,27 +13,28 @@ enum {
 
 enum sharing { NO_SHARING, LITTLE_PADDING, ANY_PADDING };
 
-/* Frames that lie one behind the other, and leave as one. */
+/* Frames that are contiguous in memory and are passed to the kernel as one buffer. */
 struct gso_batch {
     const uint8_t* first;
-    size_t bytes; /* of the frames */
-    size_t each;  /* the longest datagram; all but the last are padded to it */
+    size_t bytes; /* total length of the frames, without padding */
+    size_t each;  /* length of the longest datagram; all but the last are padded to it */
     size_t last;
-    size_t room; /* in a datagram: that of the longest frame, so sharing needs no MTU of its own */
+    size_t room; /* datagram limit: the longest frame or DATAGRAM_MIN, so sharing needs no MTU */
     unsigned frames, datagrams;
-    unsigned size_kinds; /* of its frames; see size_kind_of() */
+    unsigned size_kinds; /* bitwise OR of size_kind_of() for all frames */
 };
 
 enum gso_batch_place { NOT_IN_GSO_BATCH, SAME_DATAGRAM, NEXT_DATAGRAM };
 
 struct gso_batch gso_batch_of(const uint8_t* frame, size_t bytes);
 
-/* With the padding. */
+/* The length of the GSO batch, including padding. */
 static inline size_t gso_batch_bytes(const struct gso_batch* gso_batch) {
     return (gso_batch->datagrams - 1) * gso_batch->each + gso_batch->last;
 }
 
-/* Adds the frame that follows a train. Without GSO, a train has only one datagram. */
+/* Adds the frame that follows the batch in memory, if allowed, and returns where it goes. Without
+ * GSO, a batch has only one datagram. */
 enum gso_batch_place gso_batch_add(struct gso_batch* gso_batch,
                                    const uint8_t* frame,
                                    size_t bytes,

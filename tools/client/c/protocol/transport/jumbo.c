@@ -7,15 +7,18 @@
 enum {
     FRAGMENTS_PER_PROBE = 64, /* less traffic would not repay a probe */
     BUFFER_FRAMES_MIN = 64,   /* standard frames that the socket buffer must hold */
+    /* The copy of a message's first frame that disables jumbo datagrams. */
     FALLBACK_ATTEMPT = 3,
+    /* Each step quadruples the wait between probes, from 1 s up to 17 minutes. */
     BACKOFF_STEPS = 5,
 };
 
-static const double kRttMax = 4 * MS; /* beyond it, a long frame may block a slow link */
+/* A path with a higher minimum RTT gets no jumbo probe: a long frame may block a slow link. */
+static const double kRttMax = 4 * MS;
 static const uint64_t kFirstBackoff = 1000 * MS;
-static const uint64_t kStable = 60000 * MS; /* so long in use resets the backoff */
+static const uint64_t kStable = 60000 * MS; /* use for this long resets the backoff */
 
-/* The largest size that may be tried; 0: only the standard size. */
+/* The largest datagram that may be tried for this message, in bytes; 0: only the standard size. */
 static unsigned limit_of(const ph_core* core, const struct delivery* delivery) {
     const struct deliveries* const all = &core->deliveries;
     const struct path* const path = delivery->path;
@@ -29,7 +32,8 @@ static unsigned limit_of(const ph_core* core, const struct delivery* delivery) {
 
 unsigned jumbo_size(const ph_core* core, const struct delivery* delivery) {
     unsigned bytes = delivery->path->jumbo.bytes;
-    if (bytes == 0 && delivery->fragments.count > 1) { /* it was fragmented for its capability */
+    if (bytes == 0 && delivery->fragments.count > 1) {
+        /* The message was fragmented on its capability's path. */
         bytes = delivery->origin->jumbo.bytes;
     }
     return bytes != 0 ? (unsigned)min_u64(bytes, limit_of(core, delivery)) : 0;
@@ -97,7 +101,8 @@ void jumbo_fall_back(ph_core* core, const struct delivery* delivery) {
     disable(core, delivery->origin);
 }
 
-/* A probe could not settle the doubt: it may reach another provider, and no policy redirects it. */
+/* Falls back without another jumbo probe, which would prove nothing: the probe may reach another
+ * provider than the message, and no policy redirects it. */
 void jumbo_retransmitted(ph_core* core, struct delivery* delivery, size_t size) {
     unsigned unacked = 0;
     for (unsigned open = delivery->copies.open; open != 0; open &= open - 1) {
@@ -119,7 +124,8 @@ static void cancel_backoff(struct jumbo* jumbo) {
     }
 }
 
-/* If the standard frames had no prompt ACK either, the cause was a stall or an outage. */
+/* If the standard frames had no prompt ACK either, the cause was a stall or an outage rather than
+ * the size, so the next jumbo probe needs no backoff. */
 void jumbo_review_fallback(ph_core* core, struct delivery* delivery) {
     delivery->fragments.disabled_jumbo = false;
     if (core->now > delivery->fragments.fragmented_at + path_timeout(core, delivery->path)) {

@@ -3,7 +3,10 @@
  * provider cannot be retried, but a probe can. So a probe selects the provider during an outage. */
 #include "protocol/transport/transport.h"
 
-static const uint64_t kLost = 100 * MS; /* or four RTOs; ordinary packet loss is repaired sooner */
+/* A message counts as lost after the longer of this time and four RTOs. Ordinary packet loss is
+ * repaired sooner. */
+static const uint64_t kLost = 100 * MS;
+/* No probes are sent for this long after an ACK from a basic provider, which may ignore them. */
 static const uint64_t kBasic = 60000 * MS;
 
 static bool is_load_balanced(const struct delivery* delivery) {
@@ -58,8 +61,9 @@ void outage_note_loss(const ph_core* core, struct delivery* delivery) {
     }
 }
 
-/* The probe of a named conversation waits for a silent provider, which PH_IF_SILENT must not.
- * A probe counts towards a rate limit, but the search for a lost message costs far more. */
+/* The probe of a named conversation waits for a silent provider, which a PH_IF_SILENT request must
+ * not do. A rate-limited agent probes only while a message is overdue: a probe counts towards the
+ * limit, but the search for a lost message costs far more. */
 bool outage_allows_probe(const ph_core* core, const struct delivery* delivery) {
     const struct outage* const outage = &delivery->path->outage;
     const struct sequence* const sequence = delivery->sequence;

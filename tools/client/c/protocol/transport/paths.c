@@ -5,9 +5,11 @@
 #include "protocol/common/common.h"
 #include "protocol/transport/transport.h"
 
-enum { PATHS_MAX = 10000, SEQUENCES_MAX = 65536 }; /* then those that are idle are forgotten */
+/* Beyond these counts, the least recently used idle entries are freed. */
+enum { PATHS_MAX = 10000, SEQUENCES_MAX = 65536 };
 
-enum { REORDERING = 3 }; /* later frames that make a missing one a loss (RFC 9002, 6.1.1) */
+/* A frame is lost once this many later frames are acknowledged (RFC 9002, 6.1.1). */
+enum { REORDERING = 3 };
 
 void paths_open(struct deliveries* all) {
     all->due_at = all->leads_look_at = NEVER;
@@ -42,7 +44,7 @@ struct path* path_get(ph_core* core, const ph_id* id) {
                             ? NULL
                             : CONTAINER_OF(all->paths_by_age.previous, struct path, by_age);
     if (path != NULL && same_id(&path->id, id)) {
-        return path; /* the one that was used last */
+        return path; /* fast path: the most recently used entry */
     }
     path = path_find(core, id);
     if (path == NULL) {
@@ -165,7 +167,7 @@ void path_release(ph_core* core, const ph_id* publisher) {
     }
 }
 
-/* Each of the two loops ends at the first one that is in use. */
+/* Each loop frees the least recently used entries, and stops at the first that is in use. */
 void paths_tidy(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
     while (all->paths.count > PATHS_MAX) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The reports that wait to be sent. All for one agent leave together, so that it can take a frame
- * that is missing from them for lost. */
+/* ACKs that wait to be sent. All ACKs for one agent leave together, so that the agent can treat a
+ * frame that is missing from them as lost. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -9,20 +9,21 @@
 enum {
     ACK_ROOM = DATAGRAM_SMALL - HEADER - TAG_ROOM,
     ACKS_MAX = ACK_ROOM / ACK_ENTRY_BYTES,
-    ACKS_URGENT = 16, /* so many wait for no timer, unless they may be late */
+    ACKS_URGENT = 16, /* this many are sent at once, unless the newest may wait for ACK_LATE */
 };
 
-static const uint64_t kNearlyDue = 1 * MS; /* such reports leave with those that are due */
+/* ACKs that are due within this time are sent with those that are due now. */
+static const uint64_t kNearlyDue = 1 * MS;
 
-/* For one agent. */
+/* The unsent ACKs for one agent. */
 struct pending_acks {
     bool extended, urgent;
-    uint8_t priority; /* the highest of the reported messages */
+    uint8_t priority; /* the highest among the acknowledged messages */
     unsigned count;
-    uint64_t due_at; /* NEVER: they may be late */
+    uint64_t due_at; /* when the ACKs must be sent; NEVER: all may wait for ACK_LATE */
     size_t used;
-    uint16_t offset[ACKS_MAX + 1]; /* of each, and of the end */
-    uint64_t at[ACKS_MAX];         /* when its frame came */
+    uint16_t offset[ACKS_MAX + 1]; /* start of each ACK in `bytes`, then the end of the last */
+    uint64_t at[ACKS_MAX];         /* when each acknowledged frame arrived */
     uint8_t bytes[ACK_ROOM];
 };
 
@@ -63,7 +64,7 @@ static void send_written(ph_core* core, struct path* peer) {
     all->due_at = NEVER;
 }
 
-/* NULL: there is none about this message. */
+/* Returns the latest pending ACK for a message and sets `*index`. NULL: there is none. */
 static const uint8_t* find(const struct pending_acks* all,
                            uint64_t conversation,
                            uint64_t number,
@@ -97,7 +98,7 @@ static bool is_urgent(const struct path* peer) {
     return peer->pending_acks != NULL && peer->pending_acks->urgent;
 }
 
-/* NEVER: no report must leave soon. */
+/* When the ACKs for the agent must be sent. NEVER: it has none, or all may wait for ACK_LATE. */
 static uint64_t due_at(const struct path* peer) {
     const struct job* const job = first_unacked(peer);
     return min_u64(job != NULL ? job->came_at + ACK_SOON : NEVER,
@@ -136,14 +137,15 @@ void ack_withdraw(ph_core* core, const struct delivery* reply) {
     } else if (find(peer->pending_acks, reply->conversation, reply->number, &index) != NULL) {
         remove_at(peer->pending_acks, index);
     }
-    if (!is_urgent(peer) && due_at(peer) == NEVER) { /* so that no timer rings in vain */
+    if (!is_urgent(peer) && due_at(peer) == NEVER) { /* avoids a needless wake-up */
         list_remove(&peer->ack_pending);
         core->arrivals.ack_at =
             list_is_empty(&core->arrivals.ack_pending) ? NEVER : core->arrivals.ack_at;
     }
 }
 
-/* Makes room for a report of so many bytes. Returns where the part after its ids goes, or NULL. */
+/* Appends an ACK of `bytes` and writes its ids. Returns the position after them; NULL: no
+ * memory. */
 static uint8_t* append(
     ph_core* core, struct path* peer, const struct frame* frame, size_t bytes, uint64_t came_at) {
     if (peer->pending_acks == NULL &&
@@ -201,13 +203,14 @@ void acks_send_to(ph_core* core, struct path* peer) {
     }
 }
 
-/* Like append(), and has the report sent in time. */
+/* Like append(), and schedules the ACK to be sent within `wait`. */
 static uint8_t* add(
     ph_core* core, struct path* peer, const struct frame* frame, size_t bytes, uint64_t wait) {
     if (peer == NULL) {
         return NULL;
     }
-    /* A longer RTT spreads a stream's parts, and an ACK for each would keep the uplink full. */
+    /* A queue on the uplink spreads out a stream's parts, and an ACK frame for each part would keep
+     * the uplink full. */
     if (wait == 0 && (frame->flags & (PART | FRAGMENT | PROBE)) == PART && uplink_is_queued(core)) {
         wait = ACK_SOON;
     }
@@ -260,7 +263,7 @@ void ack_enqueue(ph_core* core,
     if (before != NULL) {
         if (attempt_of(frame) == 0 && state >= PARTIAL && state <= NOT_SEEN &&
             (before[16] == REFUSED || before[16] == NOT_SEEN)) {
-            return; /* that of the first fragment tells more */
+            return; /* the pending ACK, for the first fragment, says more */
         }
         remove_at(peer->pending_acks, index);
     }
@@ -271,7 +274,7 @@ void ack_enqueue(ph_core* core,
                 bytes);
 }
 
-/* Those of the agents that have a report which is due by then. */
+/* Sends all ACKs of each agent that has an ACK due by `until`. */
 static void send_due(ph_core* core, uint64_t until) {
     struct arrivals* const all = &core->arrivals;
     all->ack_at = NEVER;

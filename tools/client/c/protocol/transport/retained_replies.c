@@ -1,16 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Answers that are sent once and kept. A caller repeats a request of which it has heard nothing, so
- * an answer in the place of the report needs no timeout of its own. Its report can then wait for
- * many others. After a loss, answers use the window and its timers again for a while. */
+/* Replies that are sent once and retained. A caller retransmits an unacknowledged request, so a
+ * reply that replaces the ACK needs no RTO of its own. The reply's ACK can then wait for many
+ * others. After a loss, replies use the window and its timers again for a while. */
 #include "protocol/common/common.h"
 #include "protocol/transport/transport.h"
 
-enum { LONG_RETAINED_MAX = 64 }; /* between two reports; more than one frame of reports names */
+/* Long replies that may be retained between two ACK frames from their caller. This is more than one
+ * such frame can acknowledge. */
+enum { LONG_RETAINED_MAX = 64 };
 
-static const uint64_t kKeep = ACK_LATE + 500 * MS; /* then it is repeated unasked */
+/* After this time, a retained reply is retransmitted unasked. */
+static const uint64_t kKeep = ACK_LATE + 500 * MS;
+/* For this long after a sign of loss, a re-registration or a flush, no reply is retained. */
 static const uint64_t kAfterLoss = 1000 * MS;
 
-/* The caller's window limits short answers, as they are about as long as requests. */
+/* Whether a reply may bypass the window. Short replies need no limit here: they are about as long
+ * as requests, so the caller's window limits them. */
 static bool has_room(const struct path* caller, bool is_long) {
     return list_is_empty(&caller->ready) &&
            (!is_long ||
@@ -49,7 +54,7 @@ void reply_asked_again(ph_core* core, const struct frame* request) {
     if (job == NULL) {
         return;
     }
-    job->asks_again = false; /* it gets a report now */
+    job->asks_again = false; /* the request is about to be acknowledged */
     struct delivery* at = NULL;
     while ((at = delivery_find(core, request->conversation, request->number, at)) != NULL) {
         if (at->job == job && at->state == RETAINED) {

@@ -1,25 +1,27 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How long the datagrams to each destination may be: path MTU discovery as in RFC 8899.
+/* Finds the datagram size for each destination: path MTU discovery as in RFC 8899.
  *
- * Probes leave in rounds, the longest first. A round ends with an empty probe. When that is
- * reported, the others count as lost; so a dead path says nothing about sizes. The message id of a
- * probe has the path's secret, the number of the round, and the probe's size. */
+ * Probes are sent in rounds, longest first, and a round ends with an empty probe. The others count
+ * as lost only when that one is acknowledged, so a dead path does not change the size. A probe's
+ * message id holds the path's secret, the round number and the probe's size. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
 #include "protocol/transport/transport.h"
 
 enum {
-    RETRANSMITS_BEFORE_PROBE = 2, /* of long frames, until a round begins */
-    ROUNDS_LOST = 4,              /* in a row, until the size goes down */
+    RETRANSMITS_BEFORE_PROBE = 2, /* retransmitted long frames that start a round */
+    ROUNDS_LOST = 4,              /* consecutive failed rounds that lower the size */
 };
 
-enum { REFRAGMENT_BYTES = 256 * 1024 }; /* little enough to send again after a wrong decrease */
+/* Outstanding data that is cheap to send again after a mistaken decrease of the size. */
+enum { REFRAGMENT_BYTES = 256 * 1024 };
 
+/* The datagram sizes to probe, in bytes. */
 static const unsigned kSteps[] = {
     4000, 1472, 1420, 1352, DATAGRAM_SMALL, 1152, 1024, 768, DATAGRAM_MIN};
-static const uint64_t kCheck = 1000 * MS;  /* for so long a size counts as confirmed */
-static const uint64_t kRaise = 10000 * MS; /* between two tries of larger sizes */
+static const uint64_t kCheck = 1000 * MS;  /* how long a confirmed size needs no new round */
+static const uint64_t kRaise = 10000 * MS; /* interval between attempts at larger sizes */
 
 /* From this RTO on, discovery spends more probes to save round trips. */
 static const uint64_t kDistantRto = 200 * MS;
@@ -90,7 +92,7 @@ static void send_probe(ph_core* core, const struct path* path, unsigned size) {
     output_frame(core, &frame);
 }
 
-/* Those of the steps between two sizes. */
+/* Sends a probe for each size in kSteps that is less than `below` and greater than `above`. */
 static void send_steps(ph_core* core, const struct path* path, unsigned below, unsigned above) {
     for (size_t i = 0; i < sizeof kSteps / sizeof *kSteps; ++i) {
         if (kSteps[i] < below && kSteps[i] > above) {
@@ -99,8 +101,8 @@ static void send_steps(ph_core* core, const struct path* path, unsigned below, u
     }
 }
 
-/* Whether the second round stands for all remaining ones. A full queue may drop all of its long
- * probes together, so a large transfer waits for separate rounds. */
+/* Whether the second round replaces all remaining ones, to save time on a slow path. A full queue
+ * may drop all long probes of a round together, so a large transfer waits for separate rounds. */
 static bool merges_rounds(const ph_core* core, const struct path* path) {
     if (path->sizing.rounds_lost == 0 || path_timeout(core, path) < kDistantRto) {
         return false;
@@ -114,11 +116,12 @@ static bool merges_rounds(const ph_core* core, const struct path* path) {
     return bytes <= REFRAGMENT_BYTES;
 }
 
-/* `about`: a message whose conversation leads to its provider, or NULL. */
+/* `about`: a message whose conversation id leads probes to its provider, or NULL. False: the path
+ * cannot be probed. */
 static bool prepare_probes(ph_core* core, struct path* path, const struct delivery* about) {
     struct sizing* const sizing = &path->sizing;
     if (path->basic && !path->reads_batches) {
-        return false; /* its program would get the probes */
+        return false; /* the peer's application would receive the probes */
     }
     if (about != NULL && !is_direct(about)) {
         if (sizing->to == NULL && (sizing->to = malloc(sizeof *sizing->to)) == NULL) {
@@ -131,7 +134,7 @@ static bool prepare_probes(ph_core* core, struct path* path, const struct delive
     return true;
 }
 
-/* Sends one probe along the path of a message, as round 0. */
+/* Sends a jumbo probe along the message's path, if one is due. Jumbo probes have round number 0. */
 static void probe_jumbo(ph_core* core, const struct delivery* about) {
     const unsigned size = jumbo_next_probe(core, about);
     struct path* const path = about->path;
@@ -154,7 +157,7 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
     if (!prepare_probes(core, path, about)) {
         return;
     }
-    if (sizing->round == 0) { /* else its ACK may only be late, and must still count */
+    if (sizing->round == 0) { /* an open round keeps its number, so that a late ACK still counts */
         sizing->round = all->round = all->round % 0xffff + 1;
     }
     if (sizing->to != NULL) {
@@ -180,9 +183,10 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
     send_probe(core, path, 0);
 }
 
-/* A receiver that has reported since then is slow, not out of reach. */
+/* A receiver that has sent an ACK within this time is slow, not unreachable. */
 static const uint64_t kHeard = 1000 * MS;
-/* For so long a router's error explains a repetition: a little longer than the wait for it. */
+/* For this long after a router's error, a retransmission is no sign of a size problem. The time is
+ * a little above the longest backoff after such an error. */
 static const uint64_t kRefused = 600 * MS;
 
 void size_retransmitted(ph_core* core, const struct delivery* delivery, size_t size) {
@@ -193,10 +197,11 @@ void size_retransmitted(ph_core* core, const struct delivery* delivery, size_t s
     if (size > max_u64(size_of(core, delivery->path), jumbo_size(core, delivery))) {
         path_refit(core, delivery->path);
     }
-    /* The ACKs on a capability's path are those of other messages. */
+    /* `heard_at` counts only for a bound message: on a capability's path, the ACKs are those of
+     * other messages. */
     if (delivery->state == RETRANSMITTING && delivery->fragments.count > 1 && is_bound(delivery) &&
         delivery->path->heard_at != 0 && core->now < delivery->path->heard_at + kHeard) {
-        return; /* it waits for a grant */
+        return; /* the message only waits for a slow receiver's grant */
     }
     const unsigned retransmits =
         path_timeout(core, delivery->path) < kDistantRto ? RETRANSMITS_BEFORE_PROBE : 1;
@@ -229,7 +234,7 @@ uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation,
     return WANT_ERROR;
 }
 
-/* --- what comes back --- */
+/* --- ACKs and errors for probes --- */
 
 /* The probes to a capability have also tested the path to the `peer` that acknowledges them. */
 static void end_round(ph_core* core, struct path* path, struct path* peer) {

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The pause that an agent makes after its router has answered a message with rate-limited. A limit
- * is for the whole agent, so all its windows and feeds pause. */
+/* Pauses sending after a router has refused a message as rate-limited. The limit applies to the
+ * whole agent, so all its windows and feeds pause. */
 #include "protocol/transport/transport.h"
 
 static const uint64_t kThrottlePause = 50 * MS; /* if the error names no time */
-/* A reload may lift the limit, so the router is asked again. */
+/* Caps the router's retry time, since a configuration reload may lift the limit. */
 static const uint64_t kThrottlePauseMax = 1000 * MS;
-/* By so much a refused path begins after those that have only waited. */
+/* A path whose frame was refused resumes this much later than paths that have only waited. */
 static const uint64_t kThrottleYield = 1 * MS;
 
 void throttle_pause(ph_core* core, const struct frame* error) {
@@ -28,7 +28,8 @@ void throttle_retry(ph_core* core, struct delivery* delivery) {
         delivery_resend(core, delivery, false);
         return;
     }
-    /* A copy of the first frame could use up all the room that a low limit leaves. */
+    /* Retransmit the unacknowledged fragments instead of the first frame, whose copy could use up
+     * all that a low limit allows. */
     for (unsigned i = 0; delivery->fragments.in_flight != 0; ++i) {
         if (delivery->fragments.each[i].path != NULL) {
             fragment_lost(core, &delivery->fragments.each[i]);

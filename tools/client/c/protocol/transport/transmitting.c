@@ -1,28 +1,38 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Sends the frames of deliveries as their windows allow, and finds out which frames are lost. */
+/* Sends the frames of deliveries as their windows allow, and detects lost frames. */
 #include "protocol/common/common.h"
 #include "protocol/transport/transport.h"
 
 enum {
-    ROUND_FRAMES = 8, /* frames of one message in a row */
-    BURST_FRAMES = 4, /* these or kBurst may leave without a pause */
-    PERSISTENT = 3,   /* timeouts in a row, after which the window starts anew (RFC 9002, 7.6) */
+    ROUND_FRAMES = 8, /* consecutive frames of one message, before the next message is served */
+    BURST_FRAMES = 4, /* frames that pacing lets out at once, if kBurst allows fewer */
+    PERSISTENT = 3,   /* consecutive RTOs that restart the window (RFC 9002, 7.6) */
     RETRANSMITS_PER_SECOND =
-        1000, /* to one capability; waits grow beyond kTimeoutMax to keep to it */
+        1000, /* per capability; waits grow beyond kTimeoutMax to stay below this rate */
     REORDERING_MAX = 1024,
     FEW_FRAMES = 4,
-    NEAR_REQUESTS = 1024, /* on a short path; more would only wait in sockets, and in the tables */
-    BURST_MIN = 96,       /* frames; two trains, which any socket holds */
+    /* Requests in flight on a path with an RTT below kNear. More would only wait in socket buffers
+     * and enlarge the tables. */
+    NEAR_REQUESTS = 1024,
+    /* The lowest burst limit after an overflow, in frames: two GSO batches, which any socket
+     * holds. */
+    BURST_MIN = 96,
 };
 
+/* Pacing allows bursts worth this much time, so paths with a shorter RTT are not paced. */
 static const double kBurst = 4 * MS;
-static const double kNear = 1 * MS; /* a round trip in which nearly all of a window is in queues */
-static const uint64_t kOverflow = 1000 * MS; /* for so long a loss keeps bursts short */
-static const uint64_t kPace = 1 * MS;        /* the shortest pause */
-static const uint64_t kIdle = 10000 * MS;    /* then a window is as small as at first (RFC 7661) */
-static const uint64_t kTimeoutMax = 1000 * MS; /* unless the round trip is longer */
-static const uint64_t kHeld = 200 * MS; /* beyond the timeout: a router may have held the frame */
+/* Below this RTT, nearly all frames in flight sit in socket buffers. */
+static const double kNear = 1 * MS;
+static const uint64_t kOverflow = 1000 * MS; /* how long a loss keeps bursts short */
+static const uint64_t kPace = 1 * MS;        /* the shortest pacing pause */
+static const uint64_t kIdle = 10000 * MS;    /* idle time that resets the window (RFC 7661) */
+/* Limit of the RTO backoff, unless two RTOs are longer. */
+static const uint64_t kTimeoutMax = 1000 * MS;
+/* An RTT sample this far above the RTO is suspect: a router may have held the frame. */
+static const uint64_t kHeld = 200 * MS;
+/* How long after a suspected outage holds_window() may apply. */
 static const uint64_t kWindowHold = 25000 * MS;
+/* The first and the longest wait after a refusal. */
 static const uint64_t kBackOffFirst = 10 * MS, kBackOffMax = 500 * MS;
 
 static void flight_remove(struct fragment* fragment) {
@@ -49,8 +59,8 @@ static bool waits_for_pacer(ph_core* core, const struct delivery* delivery, stru
     return is_bulk(delivery) && !pacer_allows(core, &path->paced);
 }
 
-/* A lost fragment may wait long for the pacer. Its ACK can then only be for the retransmission, and
- * gives an RTT sample, which a path that sends nothing but retransmissions would lack. */
+/* A lost fragment may wait long for the pacer. Its ACK can then only be for the retransmission, so
+ * it gives an RTT sample, which a path that sends only retransmissions would otherwise lack. */
 static bool is_earlier_copy_gone(const ph_core* core,
                                  const struct delivery* delivery,
                                  unsigned index) {
@@ -66,7 +76,7 @@ static void flight_send(ph_core* core, struct delivery* delivery, unsigned index
     if (delivery->fragments.each[index].path != NULL) {
         flight_remove(&delivery->fragments.each[index]);
     }
-    send_frame(core, delivery, index); /* it may divide the message */
+    send_frame(core, delivery, index); /* may fragment the message */
     if (delivery->role == ROLE_REPLY && index == 0 && !retransmitted) {
         ack_withdraw(core, delivery);
     }
@@ -85,7 +95,8 @@ static void flight_send(ph_core* core, struct delivery* delivery, unsigned index
     ++delivery->fragments.in_flight;
 }
 
-/* Basic clients ignore the flag REPEATED, and a redirect may reach any provider. */
+/* A PH_NEVER message may be retransmitted only if it cannot run twice. Basic clients ignore the
+ * flag REPEATED, and a redirect may reach any provider. */
 static bool may_retransmit(const struct delivery* delivery) {
     return delivery->retry_policy != PH_NEVER || !may_have_arrived(delivery) ||
            (is_direct(delivery) && delivery->path->incarnation != 0 && !is_redirected(delivery));
@@ -93,20 +104,23 @@ static bool may_retransmit(const struct delivery* delivery) {
 
 /* --- the window --- */
 
-/* Each lost message to a capability costs a search, which may ask every provider. On a saturated
- * uplink that causes further losses, unless new messages make room. */
+/* Whether overdue messages keep their place in the window. Each lost message to a capability costs
+ * a search, which may ask every provider. On a saturated uplink that causes further losses, unless
+ * new messages make room. */
 static bool is_recovering(const ph_core* core, const struct path* path) {
     return core->now < path->outage.suspected_until && uplink_is_saturated(core);
 }
 
-/* A window that grew until the next loss would spend the spare capacity on searches and probes. */
+/* Whether the window must not grow, after an outage on a saturated uplink. Growing until the next
+ * loss would spend the spare capacity on searches and probes. */
 static bool holds_window(const ph_core* core, const struct path* path) {
     const uint64_t until = path->outage.suspected_until;
     return until != 0 && core->now < until + kWindowHold && uplink_is_saturated(core) &&
            path->trip.latest > path->trip.least + QUEUE_DELAY_MS * MS;
 }
 
-/* One frame may always leave, so that a dead provider does not block the others. */
+/* With nothing in flight, one frame may always leave, so a dead provider does not block the
+ * others. */
 static bool is_window_full(const ph_core* core, const struct path* path) {
     const bool counts_lost = path->in_flight != 0 && is_recovering(core, path);
     return path->in_flight + (counts_lost ? path->outage.overdue : 0) >= path->window.size;
@@ -114,16 +128,17 @@ static bool is_window_full(const ph_core* core, const struct path* path) {
 
 static uint64_t backed_off(const ph_core* core, const struct path* path) {
     const uint64_t first = path_timeout(core, path);
-    /* Many frames may have overflowed a buffer, so they wait no longer on a busy host. */
+    /* A busy host lengthens the RTO only for a few frames; many may really have overflowed a
+     * buffer. */
     if (path->timeouts == 0 && path->in_flight <= FEW_FRAMES) {
         return max_u64(first, core->deliveries.busy_timeout);
     }
     return min_u64(first << min_u64(path->timeouts, 8), max_u64(kTimeoutMax, 2 * first));
 }
 
-/* On a short path, the frames on their way lie in the socket buffer of the router or the receiver.
- * A burst that overflows it loses its end, which only a timeout reveals. This host's buffer stands
- * for theirs. */
+/* The limit on long frames in flight on a short path; 0: unknown. There, they sit in the socket
+ * buffer of the router or the receiver. A burst that overflows it loses its tail, which only an RTO
+ * reveals. This host's buffer size serves as the estimate of theirs. */
 static unsigned burst_of(const ph_core* core, const struct path* path) {
     const unsigned own = core->deliveries.burst_frames;
     return core->now < path->overflow.until ? (unsigned)min_u64(own, path->overflow.frames) : own;
@@ -138,8 +153,8 @@ static bool fills_buffers(const ph_core* core, const struct delivery* delivery) 
     return most != 0 && path->in_flight >= most && path->trip.least < kNear;
 }
 
-/* Their buffer may be smaller, or others fill it too. The window alone would overflow it again
- * after a few of its short round trips. */
+/* Halves the burst limit after a loss: the remote socket buffer may be smaller than this host's, or
+ * shared with other senders. The window alone would overflow it again within a few short RTTs. */
 static void note_overflow(const ph_core* core, struct path* path, uint64_t number) {
     if (number >= path->overflow.from) {
         const uint64_t frames = min_u64(burst_of(core, path), (uint64_t)path->window.size);
@@ -170,7 +185,8 @@ void transmit_first(ph_core* core, struct delivery* delivery) {
         delivery_back_off(core, delivery, BACKING_OFF);
         return;
     }
-    /* One that waits for its destination tries again too seldom for one that does not. */
+    /* A message that waits for its destination is retransmitted too seldom to test the path for one
+     * that must fail fast, so the new message takes over. */
     if (path->retried != NULL && path->retried->route.absence == WAIT_IF_ABSENT &&
         delivery->route.absence == FAIL_IF_ABSENT) {
         delivery_resend(core, path->retried, true);
@@ -197,7 +213,7 @@ void transmit_first(ph_core* core, struct delivery* delivery) {
     }
 }
 
-/* -1: it has nothing to send now. */
+/* Takes the index of the next fragment to send. -1: there is none now. */
 static int next_index(struct delivery* delivery) {
     if (delivery->fragments.first == FIRST_DUE || delivery->fragments.sent == 0) {
         delivery->fragments.first = FIRST_NOT_DUE;
@@ -217,7 +233,7 @@ static int next_index(struct delivery* delivery) {
                : -1;
 }
 
-/* The time between two frames (RFC 9002, 7.7). */
+/* Returns the pacing interval between two frames (RFC 9002, 7.7); 0: the path is not paced. */
 static double begin_pacing(struct path* path, uint64_t now) {
     if (path->trip.smoothed <= kBurst) {
         return 0;
@@ -276,13 +292,13 @@ struct delivery* path_send_ready(ph_core* core, struct path* path) {
     return NULL;
 }
 
-/* --- what arrives --- */
+/* --- acknowledged frames --- */
 
-/* One report about one message. */
+/* One ACK for one message, and the RTT sample that it yields. */
 struct news {
     unsigned attempt;
     uint64_t delay, now;
-    struct path* path; /* of the newest frame that gives a round trip */
+    struct path* path; /* path of the newest frame that yields a sample; NULL: none */
     uint64_t at;
     bool ambiguous;
 };
@@ -290,7 +306,7 @@ struct news {
 static void take_arrived(ph_core* core, struct fragment* fragment, struct news* news) {
     struct path* const path = fragment->path;
     if (path == NULL) {
-        list_remove(&fragment->link); /* it was taken for lost */
+        list_remove(&fragment->link); /* the fragment was wrongly counted as lost */
         return;
     }
     const struct delivery* const delivery = fragment->delivery;
@@ -300,8 +316,8 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     const bool is_of_earlier_copy =
         fragment->retransmitted && (first ? news->attempt != delivery->copies.attempt
                                           : (double)(news->now - fragment->at) < path->trip.least);
-    /* Only the report of the last copy shows that other fragments are lost. So the timeout must
-     * stay long enough for it (Karn's algorithm; RFC 6298, 5). */
+    /* Only the ACK of the latest copy shows that other fragments are lost, so the RTO must stay
+     * backed off until then (Karn's algorithm; RFC 6298, 5). */
     if (!is_of_earlier_copy || !first || delivery->fragments.in_flight == 0) {
         path->timeouts = 0;
     }
@@ -321,7 +337,7 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     if (pacer_covers(core, &path->paced) &&
         fragment + 1 < delivery->fragments.each + delivery->fragments.count) {
         path->sizing.long_retransmits =
-            0; /* a full fragment has passed, so the MTU needs no probe */
+            0; /* a full fragment has arrived, so the MTU needs no probe */
     }
     if (holds_window(core, path)) {
         path->window.limited = path->window.was_limited = false;
@@ -359,8 +375,8 @@ static bool take_received(ph_core* core,
                           struct delivery* delivery,
                           const struct received* has,
                           struct news* news) {
-    /* The receiver may have fragments from before the sender started again. They count once they
-     * were sent again, or they would stay in flight for ever. */
+    /* The receiver may have fragments from before the sender started over. They count only once
+     * they were sent again, or they would stay in flight forever. */
     const size_t end =
         min_u64((delivery->fragments.sent + 7) / 8, has->received / 8 + max_u64(has->bytes, 1));
     bool any = false;
@@ -384,7 +400,7 @@ static void take_sample(ph_core* core, const struct news* news, bool is_reply) {
     const uint64_t time = news->now - news->at, timeout = path_timeout(core, news->path);
     const uint64_t delay = news->delay != NEVER ? news->delay : 0;
     if (is_reply && time > max_u64(trip->smoothed > 0 ? 0 : kTimeoutMax, timeout)) {
-        return; /* if the report was lost, it tells the time of the handler or of repetitions */
+        return; /* if the ACK was lost, this time includes the handler or retransmissions */
     }
     if (trip->smoothed > 0 && time > delay + timeout + kHeld) {
         trip_sample_late(trip, (double)(time - delay), news->now);
@@ -436,8 +452,8 @@ void fragment_lost(ph_core* core, struct fragment* fragment) {
     struct delivery* const delivery = fragment->delivery;
     struct path* const path = fragment->path;
     if (!is_bound(delivery)) {
-        /* One provider may be slow and the others well. This is a loss only if a provider says that
-         * it has not seen the message, or if the uplink is congested. */
+        /* One provider may be slow while the others are fine. This counts as a loss only if a
+         * provider says that it has not seen the message, or if the uplink is congested. */
         if (uplink_is_queued(core)) {
             window_lost(&path->window, fragment->number, path->next_number, &path->trip);
             outage_check(core, delivery);
@@ -492,8 +508,8 @@ static void find_losses(ph_core* core, struct path* path) {
     }
 }
 
-/* Nothing was reported for too long. A copy of the oldest message's first frame makes the receiver
- * tell what it has. */
+/* Handles an expired RTO. A copy of the oldest message's first frame makes the receiver acknowledge
+ * what it has. */
 static void time_out(ph_core* core, struct path* path) {
     ++core->deliveries.timeouts;
     if (++path->timeouts == PERSISTENT) {
@@ -531,7 +547,8 @@ bool path_prepare(ph_core* core, struct path* path) {
         timer_set(&core->deliveries.timers, &path->timer, core->deliveries.paused_until);
         return false;
     }
-    if (path->retried != NULL && path->retried->state == SENDING) { /* it would wait for itself */
+    if (path->retried != NULL && path->retried->state == SENDING) {
+        /* As `retried`, the delivery would block its own sending. */
         delivery_back_off(core, path->retried, RETRANSMITTING);
     }
     if (path->sizing.has_oversized) {

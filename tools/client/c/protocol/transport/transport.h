@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Frames on a path: their sizes, windows, losses and repetitions. */
+/* Frames on a path: their sizes, windows, losses and retransmissions. Times are in microseconds
+ * unless their names say otherwise. */
 #pragma once
 
 #include "protocol/state/core.h"
@@ -9,13 +10,15 @@ void paths_open(struct deliveries* all);
 struct path* path_find(ph_core* core, const ph_id* id);
 /* Finds the path, or adds it. NULL: no memory. */
 struct path* path_get(ph_core* core, const ph_id* id);
-/* The next deliveries_due() serves the path. */
+/* Makes the next deliveries_due() serve the path. */
 void path_schedule(ph_core* core, struct path* path);
-/* Has the messages divided anew whose frames are too long for the path. */
+/* Schedules the refragmentation of messages whose frames are too long for the path. */
 void path_refit(ph_core* core, struct path* path);
+/* The path's RTO, without backoff. */
 uint64_t path_timeout(const ph_core* core, const struct path* path);
 
-/* A provider that has requests is pinged twice in this time. */
+/* When a provider stops counting as responsive. One that holds requests is pinged twice in the 1.1
+ * s after its last ACK. */
 static inline uint64_t responsive_until(const ph_core* core, const struct path* peer) {
     return peer->heard_at + 1100 * MS + path_timeout(core, peer);
 }
@@ -27,17 +30,18 @@ static inline bool is_responsive(const ph_core* core, const struct path* peer) {
 void sequence_open(ph_core* core, struct sequence* sequence, const ph_address* to);
 struct sequence* sequence_find(ph_core* core, const ph_id* to, uint64_t conversation);
 struct sequence* sequence_get(ph_core* core, const ph_address* to, uint64_t conversation);
-/* Forgets a few paths and sequences that are idle, if there are too many. */
+/* Frees idle paths and sequences while their tables are over the limit. */
 void paths_tidy(ph_core* core);
-/* Forgets an idle agent from which only pub/sub messages have come. */
+/* Frees the path of an idle agent from which only pub/sub messages have come. */
 void path_release(ph_core* core, const ph_id* publisher);
 void paths_close(ph_core* core);
 
 /* --- pending_acks.c --- */
-/* For how long a report may wait, in microseconds. Only that of a kept answer waits so long. */
+/* How long an ACK may be delayed, in microseconds. ACK_LATE is only for ACKs of retained
+ * replies. */
 enum { ACK_SOON = 5000, ACK_LATE = 1000000 };
 
-/* Tells the sender of a frame how its message is. The report may `wait` for others. */
+/* Queues an ACK with `state` for the frame's message. The ACK may `wait` that long for others. */
 void ack_enqueue(ph_core* core,
                  const struct frame* frame,
                  unsigned state,
@@ -45,11 +49,11 @@ void ack_enqueue(ph_core* core,
                  size_t bytes,
                  uint64_t wait);
 
-/* For a sender without the flag EXTENDED. */
+/* The contents of an ACK for a basic sender, one without the flag EXTENDED. */
 struct basic_ack {
-    unsigned received, granted; /* fragments */
+    unsigned received, granted; /* fragments: received without a gap, and allowed to be sent */
     ph_error code;
-    const uint8_t* gaps; /* pairs of a first index and a count */
+    const uint8_t* gaps; /* per gap: the first missing fragment and a count, 2 bytes each */
     size_t gap_count;
 };
 
@@ -57,26 +61,28 @@ void ack_enqueue_basic(ph_core* core,
                        const struct frame* frame,
                        const struct basic_ack* what,
                        uint64_t wait);
-/* The report of a request is written only if no answer has taken its place within ACK_SOON. */
+/* Acknowledges a request only if no reply has replaced the ACK within ACK_SOON. */
 void ack_defer(ph_core* core, struct job* job);
-/* The answer is on its way, which tells as much as the report. */
+/* Drops the pending ACK of a request, because its reply has been sent. */
 void ack_withdraw(ph_core* core, const struct delivery* reply);
-/* An extended ACK frame without entries. The caller must send it, since it has the queue status. */
+/* Returns an extended ACK frame without entries. The frame must then be sent, because its queue
+ * status is recorded as told. */
 struct frame ack_frame_for(ph_core* core, struct path* peer, uint8_t priority);
 void acks_send_to(ph_core* core, struct path* peer);
-/* Call it after all datagrams at hand. */
+/* Sends the ACKs that are due, and returns when to call it next. Call it after reading all pending
+ * datagrams. */
 uint64_t acks_due(ph_core* core);
-/* Sends those that would leave soon. */
+/* Sends the ACKs of every agent that has one due within ACK_SOON. */
 void acks_hurry(ph_core* core, uint64_t now);
-/* Sends all. */
+/* Sends all pending ACKs. */
 void acks_flush(ph_core* core, uint64_t now);
 
 /* --- delivery.c --- */
 /* NULL: no memory. The headers must be valid. */
 struct delivery* delivery_new(
     enum role role, const ph_address* to, const void* data, size_t bytes, const ph_header* headers);
-/* A probe to an agent, or else to the provider of a message's conversation. `wanted`: ASK, CANCEL
- * or 0. The caller starts it. NULL: no memory. */
+/* Creates a probe to `agent`, or if that is NULL, to the destination and conversation of `about`.
+ * `wanted`: ASK, CANCEL, or 0 for an empty probe. Start it with probe_start(). NULL: no memory. */
 struct delivery* probe_new(ph_core* core,
                            enum role role,
                            const struct delivery* about,
@@ -84,39 +90,42 @@ struct delivery* probe_new(ph_core* core,
                            uint8_t wanted);
 void delivery_delete(struct delivery* delivery);
 void delivery_prefetch(const ph_core* core, uint64_t conversation, uint64_t number);
-/* The first with these ids, or the next after `previous`. Answers have the ids of the request,
- * which another agent chose; so two may have the same. */
+/* Returns the first delivery with these ids, or the next after `previous`. Two may have the same
+ * ids, because a reply has those of its request, which another agent chose. */
 struct delivery* delivery_find(ph_core* core,
                                uint64_t conversation,
                                uint64_t number,
                                const struct delivery* previous);
-/* A request enters the tables only when it is sent, or looked for. So a backlog of requests does
- * not make the tables outgrow the processor's cache. */
+/* Adds the delivery to the lookup tables. A request is added only when it is sent or looked up, so
+ * that a backlog does not make the tables outgrow the CPU cache. */
 void delivery_index(ph_core* core, struct delivery* delivery);
 void delivery_unindex(ph_core* core, struct delivery* delivery);
-/* NULL: it has ended. */
+/* NULL: the request has ended. */
 struct delivery* request_find(ph_core* core, uint64_t ticket);
-/* NULL: this provider does not have it. */
+/* Returns the request with this ticket if `peer` has accepted it, or else NULL. */
 struct delivery* accepted_request(const ph_core* core, uint64_t ticket, const struct path* peer);
-/* STILL_QUEUED, STILL_RUNNING, or else PROVIDER_HAS_IT or NOT_ACKED. */
+/* How far the request has come: STILL_QUEUED, STILL_RUNNING, PROVIDER_HAS_IT or NOT_ACKED. */
 enum timeout_cause request_progress(const ph_core* core, const struct delivery* request);
 void delivery_forget_recall(struct delivery* delivery);
-/* Takes over the delivery, but neither sends it nor puts it into its sequence. False: no memory. */
+/* Takes ownership of the delivery, but neither sends it nor queues it in its sequence. False: no
+ * memory, and the delivery is freed. */
 bool delivery_enter(ph_core* core, struct delivery* delivery);
 void delivery_set_timer(ph_core* core, struct delivery* delivery);
-/* Gives a pack whose records have changed new ids, which no late error has. */
+/* Gives a batch whose records have changed its new size, and a new message id that no late error
+ * matches. */
 void delivery_rewrite(ph_core* core, struct delivery* batch, size_t bytes, unsigned records);
-/* Makes it one frame again, that was never sent. */
+/* Resets the delivery to a single frame that was never sent. */
 void delivery_undivide(struct delivery* delivery);
-/* Counts it among those that have not arrived, or no longer. */
+/* Adds the delivery's bytes to the unacknowledged totals, or subtracts them. */
 void count_unacked(ph_core* core, const struct delivery* delivery, bool unacked);
-/* Counts messages that were accepted and will not arrive. */
+/* Counts messages that the library took from the application and could not deliver. */
 void deliveries_lost(ph_core* core, size_t messages, ph_error error);
-/* The same for acknowledged messages for whose delivery there was no memory. */
+/* Counts acknowledged messages as lost for lack of memory, and fails their receipts. */
 void records_lost(ph_core* core, struct records records);
-/* A copy was refused; 0: the oldest. False: that was known. */
+/* Marks a copy of the first frame as refused; `attempt` 0: the oldest open one. False: that copy
+ * was not open. */
 bool close_attempt(struct delivery* delivery, unsigned attempt);
-/* Its first copy was lost, so the window of its path shrinks. */
+/* Tells the path's congestion window that the delivery's first copy was lost. */
 void count_loss(const struct delivery* delivery);
 bool has_acked_fragments(const struct delivery* delivery);
 
@@ -124,11 +133,12 @@ bool has_acked_fragments(const struct delivery* delivery);
 enum { OUTAGE_MS = 5000 }; /* routers stop selecting a silent provider sooner */
 
 /* Suspects an outage if the ACK of a message to a capability is overdue. Returns when to check
- * again. */
+ * again, or NEVER. */
 uint64_t outage_check(const ph_core* core, struct delivery* delivery);
-/* A provider has received the message. If that was overdue, the provider was merely slow. */
+/* Notes that a provider has received the message. If the message was overdue, the provider was
+ * merely slow. */
 void outage_note_ack(const ph_core* core, struct delivery* delivery, const struct path* peer);
-/* An overdue message leaves its path without an ACK. */
+/* Call it when an overdue message leaves its path without an ACK. */
 void outage_note_loss(const ph_core* core, struct delivery* delivery);
 bool outage_allows_probe(const ph_core* core, const struct delivery* delivery);
 
@@ -143,30 +153,34 @@ static inline bool needs_probe(const ph_core* core, const struct delivery* deliv
 /* --- sizing.c --- */
 /* Whether this is a jumbo probe that the agent must leave unacknowledged. */
 bool size_declines(const ph_core* core, const struct frame* probe);
+/* The path's standard datagram size, in bytes. */
 unsigned size_of(const ph_core* core, const struct path* path);
-/* For frames that are sent once. */
+/* The datagram size for frames that are never retransmitted. To an extended agent, it is at most
+ * DATAGRAM_SMALL until probes have confirmed more. */
 unsigned size_safe(const ph_core* core, const struct path* path);
 void size_lower(ph_core* core, struct path* path, unsigned size);
-/* A long frame was sent again. */
+/* Counts a retransmitted long frame of `size` bytes, which may start a round of probes. */
 void size_retransmitted(ph_core* core, const struct delivery* delivery, size_t size);
 void size_fragmented(ph_core* core, const struct delivery* delivery);
-/* A long frame is about to be sent once, and so its loss will not be noticed. Returns flags for it:
- * without probes, only a router's error can tell. */
+/* Call it before sending a long frame without acknowledgement, whose loss would go unnoticed.
+ * Returns extra flags for the frame: WANT_ERROR if only a router's error can reveal the path
+ * MTU. */
 uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation, uint64_t number);
-/* Takes a report, or the error too-large, that is about no open message. */
-/* Returns the path whose round of probes it ends, or NULL. */
+/* Handles an ACK that matches no open delivery, and so may be for a size probe. */
+/* Returns the path whose round of probes the ACK ends, or NULL. */
 struct path* size_acked(ph_core* core, const uint8_t* ack, struct path* peer);
+/* Handles a too-large error that matches no open delivery. `limit` is in bytes. */
 void size_refused(ph_core* core, const struct frame* error, unsigned limit);
 
 /* --- jumbo.c --- */
-/* The datagram size for this message; 0: the standard size. */
+/* The jumbo datagram size for this message, in bytes; 0: use the standard size. */
 unsigned jumbo_size(const ph_core* core, const struct delivery* delivery);
-/* Counts a fragmented message. Returns the size of a probe that must be sent now, or 0. */
+/* Counts the message's fragments. Returns the size of a jumbo probe to send now, or 0. */
 unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery);
-/* `peer` has acknowledged a probe of the path. */
+/* Enables jumbo datagrams on the path if `peer` has acknowledged its outstanding probe. */
 void jumbo_acknowledged(struct path* path, const struct path* peer, unsigned size);
 void jumbo_retransmitted(ph_core* core, struct delivery* delivery, size_t size);
-/* For the first ACK of a message with `disabled_jumbo`. */
+/* Call it on the first ACK of a message with `fragments.disabled_jumbo`. */
 void jumbo_review_fallback(ph_core* core, struct delivery* delivery);
 void jumbo_fall_back(ph_core* core, const struct delivery* delivery);
 /* Whether this agent wants to receive jumbo datagrams of this size. */
@@ -179,85 +193,89 @@ static inline unsigned standard_frames(const ph_core* core, size_t payload_bytes
 }
 
 /* --- framing.c --- */
-/* Whether its frames are short enough for its path. */
+/* Whether the delivery's frames are short enough for its path. */
 bool frames_fit(const ph_core* core, const struct delivery* delivery);
 unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery);
-/* False: no memory. */
+/* Fragments the message anew for its path; no fragment then counts as sent. False: no memory. */
 bool delivery_fragment(ph_core* core, struct delivery* delivery);
-/* Without memory the frame is lost, and sent again later. */
+/* Sends fragment `index`. Without memory, the frame counts as lost and is retransmitted later. */
 void send_frame(ph_core* core, struct delivery* delivery, unsigned index);
 
 /* --- transmitting.c --- */
-/* The fragments that a report names: those before `received`, and those of the bits. */
+/* The fragments that an ACK confirms: all before index `received`, and those set in `bits`. */
 struct received {
     unsigned received;
-    const uint8_t* bits; /* the lowest of the first byte: received / 8 * 8 */
+    const uint8_t* bits; /* bit 0 of the first byte is fragment received / 8 * 8 */
     size_t bytes;
 };
 
 bool is_received(const struct received* has, unsigned index);
-/* The delivery has something to send. */
+/* Makes the delivery SENDING and queues it in `path->ready`; with `first`, at the front. */
 void delivery_enqueue(ph_core* core, struct delivery* delivery, bool first);
-/* Sends a new message at once if nothing else waits. */
+/* Sends a new message at once if the path allows it, and otherwise queues it. */
 void transmit_first(ph_core* core, struct delivery* delivery);
-/* Takes fragments out of the flight; all, if `has` is NULL. `attempt`: the last copy of the first
- * frame that came. `delay`: of the report; NEVER: this is known without a report. Returns whether
- * one was not known to have arrived. */
+/* Marks the fragments in `has` as arrived; NULL: all. `attempt`: the latest copy of the first frame
+ * that arrived. `delay`: the ACK delay; NEVER: unknown, as when a reply replaces the ACK. Returns
+ * whether `has` confirms a new fragment of a fragmented message. */
 bool fragments_arrived(ph_core* core,
                        struct delivery* delivery,
                        const struct received* has,
                        unsigned attempt,
                        uint64_t delay);
-/* Forgets its frames on their way. That is no sign of congestion. */
+/* Stops tracking the delivery's frames in flight, without counting them as lost. */
 void flight_discard(ph_core* core, struct delivery* delivery);
 void fragment_lost(ph_core* core, struct fragment* fragment);
-/* Repeats a lost fragment even if the window is full. A basic receiver reports nothing behind a
- * gap, so those fragments fill the window until this one arrives. */
+/* Retransmits a lost fragment even if the window is full. A basic receiver acknowledges nothing
+ * after a gap, so the later fragments fill the window until this one arrives. */
 void fill_gap(ph_core* core, struct delivery* delivery, unsigned index);
-/* Nothing more of it is sent, until something else changes that. */
+/* Stops sending the delivery and puts it into `state`, with no retry timer. */
 void delivery_rest(ph_core* core, struct delivery* delivery, enum delivery_state state);
-/* It was refused, and is sent again after a while. */
+/* Stops sending a refused delivery, and sets its retry timer with exponential backoff. */
 void delivery_back_off(ph_core* core, struct delivery* delivery, enum delivery_state state);
-/* Repeats the first frame until a report comes. */
+/* Retransmits the first frame on a timer, outside the window, until an ACK arrives. `at_once`: also
+ * sends a copy now. */
 void delivery_retransmit(ph_core* core,
                          struct delivery* delivery,
                          enum delivery_state state,
                          bool at_once);
-/* Shortens the wait for such a repetition, as far as the path allows. */
+/* Brings the next such retransmission forward to `wait` from now, but no sooner than one RTO. */
 void delivery_retransmit_within(ph_core* core, struct delivery* delivery, uint64_t wait);
-/* Sends the first frame again, within the window. */
+/* Queues the first frame again, within the window; with `first`, at the front of the queue. */
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first);
-/* The three steps of serving a path. The first finds losses. False: the agent pauses. */
+/* Step 1 of serving a path: detects losses. False: a rate limit pauses the agent. */
 bool path_prepare(ph_core* core, struct path* path);
-/* Sends what the window allows. It returns early with a message that needs_probe(), or whose
- * successor in its sequence may begin, and must then be called again. */
+/* Step 2: sends what the window allows. Returns early with a message that needs_probe(), or whose
+ * successor in its sequence may start; call it again then. NULL: done. */
 struct delivery* path_send_ready(ph_core* core, struct path* path);
+/* Step 3: handles an expired RTO, or sets the path's timer. */
 void path_check_timeout(ph_core* core, struct path* path);
-/* After a failover: the timeouts at the previous router say little about the new one. */
+/* Caps the RTO backoff after a failover: timeouts at the previous router say little about the new
+ * one. */
 void paths_shorten_backoff(ph_core* core);
 
 /* --- retained_replies.c --- */
-/* Sends an answer outside the window, and does not repeat it unasked. False: it is no answer, or
- * must take the usual way. */
+/* Sends a reply outside the window and retains it. False: the delivery does not qualify, and must
+ * be sent normally. */
 bool reply_send_and_keep(ph_core* core, struct delivery* reply);
-/* A copy of a request has come, or a question about it. */
+/* Retransmits the retained reply when a copy of its request, or a probe for it, arrives. */
 void reply_asked_again(ph_core* core, const struct frame* request);
-/* The caller has not reported them before its ping, so it lacks them. */
+/* Retransmits all retained replies to one caller. A caller acknowledges those that it has before it
+ * pings, so a ping shows that the rest are lost. */
 void retained_replies_retransmit(ph_core* core, struct path* caller);
-/* Makes all callers report, since the program waits for that, or the agent has changed its router.
- */
+/* Retransmits all retained replies, so that their callers acknowledge them promptly. For when the
+ * application waits for those ACKs, or the agent has changed routers. */
 void retained_replies_hurry(ph_core* core, uint64_t now);
 
 /* --- throttle.c --- */
 void throttle_pause(ph_core* core, const struct frame* error);
-/* A frame of the message was refused. It is sent again after the pause. */
+/* Resends a message after the pause, because the rate limit has refused one of its frames. */
 void throttle_retry(ph_core* core, struct delivery* delivery);
-/* Whether the limit is why the message has not arrived by its deadline. */
+/* Whether the rate limit is why the message has not arrived by its deadline. */
 bool throttle_explains(const ph_core* core,
                        const struct delivery* delivery,
                        const struct path* path);
 
-/* Whether the limit may explain a loss or a timeout. */
+/* Whether a rate-limit pause lasts or ended within 1 s, and so may explain a loss or a timeout. */
 static inline bool throttle_is_recent(const ph_core* core, uint64_t now) {
     const uint64_t until = core->deliveries.paused_until;
     return until != 0 && now < until + 1000 * MS;
