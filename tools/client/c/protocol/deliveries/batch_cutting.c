@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Cuts a batch into a lead and its followers, into packs, or into single messages. Each piece is a
- * new delivery. Receivers remember each record of a pack, so a pack may be cut after it was sent.
- */
+/* Cuts a batch group into a lead and its followers, into batches, or into single messages. Each
+ * piece is a new delivery. Receivers remember each record of a batch, so a batch may be cut after
+ * it was sent. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
+/* The interval between checks for overdue leads. */
 static const uint64_t kLeadLook = 25 * MS;
-static const uint64_t kOverdue = 100 * MS; /* or two timeouts; then the followers go alone */
+/* A lead is overdue after the longer of this time and two RTOs. Its followers are then sent
+ * individually. */
+static const uint64_t kOverdue = 100 * MS;
 
-static const size_t kSingle = 0, kWhole = SIZE_MAX; /* room for the records of a piece */
+/* Values of `room` that give each piece one record, or all of them. */
+static const size_t kSingle = 0, kWhole = SIZE_MAX;
 
 bool takes_batches(const struct path* peer) {
     return peer != NULL && peer->incarnation != 0 && peer->incarnation == peer->flow.batches_of;
@@ -24,7 +28,7 @@ void pause_batches(struct path* capability, uint64_t time, uint64_t now) {
     capability->flow.alone_until = max_u64(capability->flow.alone_until, now + time);
 }
 
-/* The router may ask for tags before a pack has arrived. */
+/* Always reserves TAG_ROOM: the router may start to require tags before the batch has arrived. */
 size_t batch_room(const ph_core* core,
                   const struct path* path,
                   const ph_address* to,
@@ -33,7 +37,7 @@ size_t batch_room(const ph_core* core,
            padded(2 + strlen(to->capability) + trace_tlv_bytes(trace) + 2 + ORDER_BYTES);
 }
 
-/* Returns the end of the records from `first` on that fit the room; at least one does. */
+/* Returns the end offset of the records from offset `first` that fit in `room`; at least one. */
 static size_t piece_end(const struct delivery* batch, size_t first, size_t room, unsigned* count) {
     size_t end = first;
     for (*count = 0; end < batch->bytes; ++*count) {
@@ -68,11 +72,11 @@ static struct delivery* piece_new(
     piece->sequence = batch->sequence;
     piece->copies.maybe_elsewhere = !is_undelivered(batch);
     piece->copies.attempt =
-        batch->copies.attempt; /* so that late errors for the pack match no open attempt */
+        batch->copies.attempt; /* so that late errors for the batch match no open attempt */
     return delivery_enter(core, piece) ? piece : NULL;
 }
 
-/* Ends the batch, and lists its pieces by their link `picked`. None of them is sent yet. */
+/* Ends the batch, and links its unsent pieces into `pieces` through their `picked` nodes. */
 static void cut_up(
     ph_core* core, struct delivery* batch, size_t first_room, size_t room, struct link* pieces) {
     assert(is_capability_batch(batch) && batch->batching.partner == NULL);
@@ -94,7 +98,7 @@ static void cut_up(
     delivery_close(core, batch, true);
 }
 
-/* Sends a message without acknowledgement as if it had never been in a batch. */
+/* Sends a best-effort message once, as if it had never been in a batch group, and ends it. */
 static void send_unacknowledged(ph_core* core, struct delivery* message) {
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_name(&message->to, tlvs);
@@ -156,7 +160,7 @@ static void send_lead(ph_core* core, struct delivery* batch) {
     delivery_send(core, lead, NULL);
 }
 
-/* The pieces wait where the batch has waited: at the front of its sequence. */
+/* batch_group_cut() for a sequence. The pieces take the batch's place at the front of `waiting`. */
 static bool cut_in_sequence(ph_core* core, struct delivery* batch, struct path* peer) {
     struct sequence* const sequence = batch->sequence;
     const bool use_batches = may_batch(batch->origin, core->now) && !sequence->basic;
@@ -217,12 +221,13 @@ struct delivery* batch_group_separate(struct delivery* delivery) {
     return partner;
 }
 
-/* No batch begins while a lead is overdue, so a silent provider keeps its share of the stream. */
+/* Releases the followers of an overdue lead. No batch group starts while a lead is overdue, so a
+ * silent provider still gets its share of the stream. */
 static void look_at_lead(ph_core* core, struct delivery* lead) {
     struct delivery* const followers = lead->batching.partner;
     struct path* const origin = lead->origin;
     assert(lead->batching.state == LEAD && followers->state == WAITING);
-    if (followers->copies.first_at == 0) { /* that of the lead moves with each refusal */
+    if (followers->copies.first_at == 0) { /* saved here, since each refusal resets the lead's */
         followers->copies.first_at = lead->copies.first_at;
     }
     const bool sent = followers->copies.first_at != 0;

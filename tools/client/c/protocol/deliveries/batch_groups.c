@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Collects the small messages of a stream to a capability in batches. The first message of a batch,
- * its lead, goes to the capability alone. The others follow it in packs to the provider that the
- * router has chosen. */
+/* Collects a stream of small messages to a capability into batch groups. A group's first message,
+ * its lead, goes to the capability alone. The others follow in batches to the provider that the
+ * router has selected for the lead. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -9,29 +9,32 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    GROUP_RECORDS_MIN = 3, /* a lead and a pack of two */
+    GROUP_RECORDS_MIN = 3, /* a lead and a batch of two */
     GROUP_RECORDS_MAX = 128,
     GROUP_BYTES_MAX = 16 << 10,
-    /* A batch has at most this part of the stream so far. So a short stream is spread over the
-     * providers message by message, and a long one by many choices of the router. */
+    /* A group has at most 1/128 of the stream's messages so far. A short stream is thus
+     * load-balanced message by message, and a long one still gets many selections by the router. */
     GROUP_SHARE = 128,
-    NAMED_ALONE = 16, /* messages at the start of a stream, if they have a conversation */
+    NAMED_ALONE = 16, /* messages of a named conversation's stream that are sent before batching */
     OPEN_GROUPS_MAX = 16,
-    LONG_STREAM = 100, /* leads that were reported */
+    LONG_STREAM = 100, /* acknowledged leads that make a stream long; see has_late_lead() */
 };
 
-static const uint64_t kStreamGap = 5 * MS;  /* ends a stream, unless messages are on their way */
-static const uint64_t kLeadIsLate = 5 * MS; /* and two round trips */
+/* A pause this long ends a stream, unless messages are unacknowledged. */
+static const uint64_t kStreamGap = 5 * MS;
+/* A lead without an ACK is late after this time plus two RTTs; the next is for long streams. */
+static const uint64_t kLeadIsLate = 5 * MS;
 static const uint64_t kLeadOfLongStreamIsLate = 100 * MS;
 
-/* One that still takes messages. */
+/* A batch group that still accepts messages. */
 struct batch_group {
+    /* Node in `deliveries.batch_groups`. */
     struct link link;
     struct path* origin;
     ph_address to;
-    uint64_t conversation; /* 0: each message has its own */
-    uint64_t salt;         /* of those */
-    uint64_t number;       /* of the first message */
+    uint64_t conversation; /* 0: each message has its own conversation id */
+    uint64_t salt;         /* from which those ids are derived */
+    uint64_t number;       /* message id of the first message */
     bool acknowledge;
     uint8_t priority;
     struct trace trace;
@@ -74,8 +77,9 @@ static void start_group(ph_core* core, struct batch_group* group) {
     free(group);
 }
 
-/* A provider that reads single frames reports nothing. Few messages should wait for it. But in a
- * long stream a provider has more likely paused, and single frames would overflow its socket. */
+/* Whether the oldest message to the capability has waited too long for its ACK. A provider that
+ * reads only single frames sends no ACK, and few messages should wait for it. In a long stream,
+ * though, the provider has more likely paused, and single frames would overflow its socket. */
 static bool has_late_lead(const struct path* origin, uint64_t now) {
     if (list_is_empty(&origin->deliveries)) {
         return false;
@@ -86,7 +90,7 @@ static bool has_late_lead(const struct path* origin, uint64_t now) {
     return sent_at != 0 && now > sent_at + wait + 2 * (uint64_t)origin->trip.smoothed;
 }
 
-/* How many messages a batch may have that begins now; 0: none begins. */
+/* The most messages for a group that starts now; 0: start no group. */
 static size_t records_allowed(const struct path* origin,
                               uint64_t conversation,
                               bool acknowledge,
@@ -101,8 +105,9 @@ static size_t records_allowed(const struct path* origin,
     return share >= GROUP_RECORDS_MIN ? share : 0;
 }
 
-/* NULL: there is none. Then `count` tells how many others there are. A conversation has one
- * open batch whatever its strategies, or its messages would overtake each other. */
+/* Finds the open group that matches `like`. NULL: there is none, and `*count` is the number of open
+ * groups. A named conversation has one group for all strategies, or its messages would overtake
+ * each other. */
 static struct batch_group* find_group(ph_core* core,
                                       const struct batch_group* like,
                                       size_t* count) {
@@ -136,7 +141,8 @@ static struct batch_group* begin_group(ph_core* core, const struct batch_group* 
     return group;
 }
 
-/* Returns whether the message follows the last one soon. */
+/* Counts a message in the capability's stream. Returns whether it follows the previous message
+ * within BATCH_GAP. */
 static bool count_in_stream(struct path* origin, uint64_t now) {
     struct flow* const flow = &origin->flow;
     const uint64_t gap = now - min_u64(now, flow->last_at);

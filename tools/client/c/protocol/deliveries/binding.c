@@ -5,8 +5,10 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-/* To the router; then a second round trip for the name is too slow. */
+/* With a higher RTT to the router, frames name their capability from the start, because an extra
+ * round trip to ask for the name would be too slow. */
 static const uint64_t kNameAtOnce = 50 * MS;
+/* How long a stated incarnation is trusted for a request that is never retried. */
 static const uint64_t kIncarnationLasts = 3000 * MS;
 
 void join_path(struct delivery* delivery, struct path* path) {
@@ -17,7 +19,8 @@ void join_path(struct delivery* delivery, struct path* path) {
     ++path->delivery_count;
 }
 
-/* After an unnoticed restart, a lost request would seem to have reached the previous process. */
+/* A PH_NEVER request needs a recently stated incarnation. After an unnoticed restart, a lost
+ * request would seem to have reached the previous process. */
 static bool knows_incarnation(const ph_core* core,
                               const struct delivery* delivery,
                               const struct path* peer) {
@@ -28,7 +31,7 @@ static bool knows_incarnation(const ph_core* core,
 /* Without memory for a path or a probe, the message waits until its deadline. */
 void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver) {
     assert(delivery->state == WAITING && is_listed(&delivery->in_core));
-    /* Only a router may choose the provider of the policy's capability. */
+    /* A redirected message starts over, since only a router may select the redirect's target. */
     if (is_redirected(delivery)) {
         delivery->redirect.state = NOT_REDIRECTED;
         receiver = is_for_any(delivery) ? NULL : &delivery->to.id;

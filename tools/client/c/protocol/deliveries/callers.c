@@ -1,19 +1,27 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Ends the work for callers that have died, and the streams that keep others waiting. */
+/* Provider side: ends the jobs of dead callers, and unread streams that hold up other callers. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 
-enum { LOOKS_MAX = 16 }; /* at jobs, for one that may lose its place */
+enum { LOOKS_MAX = 16 }; /* jobs examined per search for one to end or unblock */
 
 static const uint64_t kSilent = CALLER_SILENT_MS * MS;
+/* A caller that is silent for this long has missed its ping, due every 0.5 s, and is pinged. */
 static const uint64_t kPingMissed = 560 * MS;
-static const uint64_t kAuthorized = 2000 * MS; /* a changed access rule must hold within 3 s */
-static const uint64_t kLapsed = 10000 * MS; /* of silence, for a caller that routers do not know */
-static const uint64_t kHeldUp = 1 * MS;     /* without a batch, while messages wait */
-/* Without progress, for a stream that holds up others; and after its tenant has had such a one. */
+/* Interval of the pings that test whether a caller is still allowed: a changed access rule must
+ * take effect within 3 s. */
+static const uint64_t kAuthorized = 2000 * MS;
+/* Silence after which a caller that routers do not know counts as gone. */
+static const uint64_t kLapsed = 10000 * MS;
+/* Messages are held up once no handler has taken any for this long. */
+static const uint64_t kHeldUp = 1 * MS;
+/* A stream that holds up others fails after kUnread without progress. For kHurried after that, the
+ * streams of its tenant get only kUnreadAgain. */
 static const uint64_t kUnread = 1000 * MS, kUnreadAgain = 10 * MS, kHurried = 30000 * MS;
-static const uint64_t kNoStreams = 10000 * MS; /* for the caller of that stream */
-static const uint64_t kOutage = 3000 * MS;     /* a change of routers is shorter */
+/* How long a caller gets no new stream after one has failed as unread. */
+static const uint64_t kNoStreams = 10000 * MS;
+/* Silence that makes a reply stalled; a router failover is shorter. */
+static const uint64_t kOutage = 3000 * MS;
 
 void callers_open(struct callers* all) {
     list_clear(&all->all);
@@ -42,15 +50,15 @@ static bool needs_ping(const ph_core* core,
     }
     if (core->now >=
         max_u64(max_u64(job->came_at, caller->authorized_at), path->pinged_at) + kAuthorized) {
-        return true; /* its ACKs pass even if an access rule no longer accepts it */
+        return true; /* the caller's ACKs pass even if an access rule now refuses it */
     }
     return core->now >= max_u64(job->came_at, path->pinged_at) + kSilent &&
            (silence >= kSilent || job->came_at >= caller->confirmed_at);
 }
 
-/* A ping makes routers find out that the caller's process has ended. It also tells the caller's
- * incarnation, so that a restart is noticed later. And it shows that this agent lives, if the
- * caller's pings do not arrive. */
+/* Fails the jobs of a dead caller, or pings the caller if needed. A ping lets routers discover that
+ * the caller's process has ended. Its ACK gives the caller's incarnation, so that a restart is
+ * noticed later. It also shows that this agent is alive if the caller's pings do not arrive. */
 static void watch(ph_core* core, struct sender* caller) {
     struct path* const path = path_of(caller);
     while (!list_is_empty(&caller->awaiting_reply)) {
@@ -73,7 +81,7 @@ static void watch(ph_core* core, struct sender* caller) {
     }
 }
 
-/* --- answers that are not read --- */
+/* --- unread replies --- */
 
 static bool is_stalled(const ph_core* core, const struct job* job, uint64_t idle_timeout) {
     const uint64_t heard_at =
@@ -88,7 +96,7 @@ static void end_unread(ph_core* core, struct job* job) {
     job_fail(core, job, "the reply was not read, and other calls needed its resources", kCode, 0);
 }
 
-/* NULL: the caller that holds most has no stalled answer among its oldest. */
+/* Returns a stalled job among the oldest of the caller that holds most reply bytes, or NULL. */
 static struct job* stalled_of_heaviest(const ph_core* core) {
     const struct link* const callers = &core->callers.all;
     const struct sender* heaviest = NULL;
@@ -124,8 +132,8 @@ static bool holds_up_other_tenants(const struct quotas* all, const struct tenant
                tenant->sums.held[INBOX_MESSAGES] + all->unknown.sums.held[INBOX_MESSAGES];
 }
 
-/* A handler that holds up others first runs ahead of its caller, so most streams end whole.
- * False: it stays blocked. */
+/* Frees a blocked handler that holds up others. The handler may first run ahead of its caller, so
+ * that most streams complete; a stream that then stalls fails. False: it stays blocked. */
 static bool unblock(ph_core* core, struct job* job, uint64_t held_up_for) {
     struct sender* const caller = job->caller;
     const bool is_hurried = core->now < caller->tenant->hurried_until;
@@ -140,7 +148,8 @@ static bool unblock(ph_core* core, struct job* job, uint64_t held_up_for) {
     }
     caller->tenant->hurried_until = core->now + kHurried;
     caller->no_streams_until = core->now + kNoStreams;
-    if (holds_up_other_tenants(&core->quotas, caller->tenant)) { /* or its next id would, too */
+    if (holds_up_other_tenants(&core->quotas, caller->tenant)) {
+        /* Otherwise the tenant could carry on under another agent id. */
         caller->tenant->no_streams_until = caller->no_streams_until;
     }
     end_unread(core, job);
@@ -190,7 +199,7 @@ static void look_at_all(ph_core* core) {
     for (struct link *at = all->blocked.next, *next; at != &all->blocked; at = next) {
         struct job* const job = CONTAINER_OF(at, struct job, blocked);
         next = at->next;
-        if (job_has_room(core, job)) { /* others have made it */
+        if (job_has_room(core, job)) { /* other jobs have freed space */
             job_wake(core, job);
         }
     }

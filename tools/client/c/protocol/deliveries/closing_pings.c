@@ -5,7 +5,7 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kOutageMax = 15000 * MS; /* that the pings outlast */
+static const uint64_t kOutageMax = 15000 * MS; /* the longest outage that closing pings outlast */
 
 static bool may_send_request(const ph_core* core, const struct path* peer) {
     const struct sender* const caller = &peer->sender;

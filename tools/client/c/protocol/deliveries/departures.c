@@ -3,12 +3,16 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/registration/registration.h"
 
-enum { DEPARTURE_QUERIES_MAX = 32 }; /* they count against the router's rate of registrations */
+/* Limits the open queries, which count against the router's registration rate. */
+enum { DEPARTURE_QUERIES_MAX = 32 };
 
+/* Bounds of the interval between queries about one provider, which grows with its absence. */
 static const uint64_t kAskAgainMin = 50 * MS, kAskAgainMax = 1000 * MS;
-static const uint64_t kVerdictLasts = 3000 * MS; /* a new process may take the id */
+/* The router's verdict expires, since a new process may take the id. */
+static const uint64_t kVerdictLasts = 3000 * MS;
 
-/* A request that is never retried may fail on a guess, since no other provider gets it. */
+/* Whether the delivery needs to know for sure that its provider is gone. A request that is never
+ * retried may fail on a guess, since no other provider gets it. */
 static bool depends_on_provider(const struct delivery* delivery) {
     if (is_probe(delivery) || delivery->retry_policy == PH_NEVER) {
         return delivery->role == ROLE_STATUS_PROBE;

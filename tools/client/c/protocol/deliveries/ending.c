@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The end of a delivery, and what that means for those that depend on it. */
+/* Ends deliveries, and handles the consequences for whatever depends on them. */
 #include <stdio.h>
 
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-/* In a failure: an access rule has ended the request. No program can set it there. */
+/* The header of a failure that an access rule has caused. Applications cannot set it in a
+ * failure. */
 static const char kForbiddenHeader[] = "forbidden";
 
-/* The probe has ended that precedes a message. */
+/* Sends or fails the message that has waited for this probe. */
 static void discovery_probe_ended(ph_core* core,
                                   struct delivery* probe,
                                   struct path* peer,
@@ -27,7 +28,7 @@ static void discovery_probe_ended(ph_core* core,
         delivery->origin->outage.has_extended = false;
         delivery_unbind(core, delivery);
         delivery_dispatch(core, delivery, NULL);
-    } else if (error == PH_NO_ANSWER) { /* the deadline of the message has moved past its probe */
+    } else if (error == PH_NO_ANSWER) { /* the message's deadline was extended beyond the probe's */
         const bool direct = is_direct(delivery);
         const ph_id receiver = delivery->path->id;
         delivery_unbind(core, delivery);
@@ -51,7 +52,7 @@ static void discovery_probe_ended(ph_core* core,
     }
 }
 
-/* A batch or a piece of one has ended. `peer` has reported it, if any has. */
+/* Handles the end of a batch group or one of its pieces. On success, `peer` has acknowledged it. */
 static void capability_batch_ended(ph_core* core,
                                    struct delivery* delivery,
                                    struct path* peer,
@@ -92,13 +93,13 @@ void job_fail(
         failure->priority = job->priority;
         failure->trace = job->trace;
         failure->deadline = job->deadline;
-        /* So that late errors for the answer match no open attempt. */
+        /* So that late errors for the reply match no open attempt. */
         failure->copies.attempt = attempt;
     }
     reply_delivery_start(core, &job->key, NULL, failure);
 }
 
-/* The answer cannot arrive, so the caller gets a failure instead. */
+/* Sends the caller a failure in place of a reply that cannot be delivered. */
 static void tell_blocked(ph_core* core, struct job* job, ph_error cause, unsigned attempt) {
     char text[128];
     snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(cause));
@@ -108,7 +109,7 @@ static void tell_blocked(ph_core* core, struct job* job, ph_error cause, unsigne
     job_fail(core, job, text, code, attempt);
 }
 
-/* The caller may live after all, and must not wait for its timeout then. */
+/* Sends failures anyway: the caller may be alive after all, and must not wait for its timeout. */
 void fail_jobs(ph_core* core, struct sender* caller, uint64_t before, ph_error cause) {
     while (!list_is_empty(&caller->awaiting_reply) &&
            CONTAINER_OF(caller->awaiting_reply.next, struct job, awaiting_reply)->came_at <
@@ -153,7 +154,8 @@ static void ping_ended(ph_core* core, const struct delivery* ping, ph_error erro
     }
 }
 
-/* A caller that takes a part now and then makes no progress. */
+/* Counts a finished part. Progress takes 16 parts or 256 KiB, so that a caller cannot keep a stream
+ * alive by reading a part now and then. */
 static void count_progress(const ph_core* core, struct job* job, size_t bytes) {
     enum { PROGRESS_BYTES = 256 << 10, PROGRESS_PARTS = 16 };
 
@@ -177,7 +179,8 @@ static void reply_ended(ph_core* core, const struct delivery* reply, ph_error er
         (reply->code == PH_UNAUTHORISED || reply->code == PH_FORBIDDEN ||
          reply->code == PH_TOO_LARGE)) {
         tell_blocked(core, job, reply->code, reply->role == ROLE_REPLY ? reply->copies.attempt : 0);
-        if (reply->code == PH_FORBIDDEN) { /* its error ends the caller's other requests */
+        if (reply->code == PH_FORBIDDEN) {
+            /* If the ping is forbidden too, the caller's other requests end. */
             caller_ping(core, reply->origin);
         }
     }
@@ -193,7 +196,7 @@ static void reply_ended(ph_core* core, const struct delivery* reply, ph_error er
             job_has_room(core, job)) {
             job_wake(core, job);
         }
-        if (error != PH_OK && !core->ended) { /* the rest must not arrive without it */
+        if (error != PH_OK && !core->ended) { /* later parts must not arrive without this one */
             job_abandon(core, job);
         }
     }
@@ -225,7 +228,7 @@ void job_abandon(ph_core* core, struct job* job) {
     }
 }
 
-/* Of a message or an answer. */
+/* Records the failure of a one-way message or a reply for the application. */
 static void failed(ph_core* core, struct delivery* delivery, ph_error error) {
     delivery->error = error == PH_CLOSED && !is_undelivered(delivery) ? PH_NO_ANSWER : error;
     deliveries_lost(core, delivery->records, delivery->error);
@@ -234,7 +237,7 @@ static void failed(ph_core* core, struct delivery* delivery, ph_error error) {
     }
 }
 
-/* Whether its caller is known to have left, so that nobody misses an answer. */
+/* Whether the caller is known to have left or cancelled, so that nobody misses the reply. */
 static bool has_left(const struct delivery* reply, ph_error error) {
     return error == PH_UNKNOWN_AGENT || error == PH_NO_PROVIDER || error == PH_GONE ||
            error == SUPERSEDED || (reply->job != NULL && atomic_load(&reply->job->cancelled));
@@ -246,7 +249,7 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
     }
     struct path* const path = delivery->path;
     const bool accepted = delivery->state == ACCEPTED;
-    delivery->route.last_receiver = last_receiver_of(delivery); /* also if that has refused it */
+    delivery->route.last_receiver = last_receiver_of(delivery); /* even if that agent refused it */
     delivery_close(core, delivery, error == PH_OK);
     sequence_end_departure(core, delivery);
     if (delivery->sequence != NULL) {
@@ -316,7 +319,7 @@ void status_probes_fail(ph_core* core, const struct path* peer) {
     }
 }
 
-/* The latest first, so that none is sent. */
+/* Ends the newest delivery first, so that ending one does not send its successor. */
 void deliveries_end(ph_core* core) {
     struct link* const open = &core->deliveries.open;
     while (!list_is_empty(open)) {

@@ -5,8 +5,10 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kWaitMax = 30000 * MS;  /* and at most half of the request's remaining time */
-static const uint64_t kDetection = 2000 * MS; /* from a provider's last ACK until it is gone */
+/* The longest wait for a free slot. A request also waits at most half of its remaining time. */
+static const uint64_t kWaitMax = 30000 * MS;
+/* Time from a provider's last ACK until it counts as gone. */
+static const uint64_t kDetection = 2000 * MS;
 
 static bool is_last_retry(const struct delivery* request) {
     return request->is_standalone && is_for_any(request) && !is_redirected(request) &&

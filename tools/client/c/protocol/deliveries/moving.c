@@ -3,7 +3,7 @@
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 
-/* A new run, since the next provider knows nothing of this one. */
+/* Gives the sequence a new id, since the next provider knows nothing of its numbers. */
 static void restart_sequence(ph_core* core, struct sequence* sequence, bool same) {
     for (struct link* at; (at = list_take(&sequence->open)) != NULL;) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, place.link);
@@ -14,7 +14,7 @@ static void restart_sequence(ph_core* core, struct sequence* sequence, bool same
     sequence->run = (uint32_t)random_id(core);
 }
 
-/* The request has left a silent provider, at which its conversation may still be. */
+/* Whether the request has left a silent provider that its conversation may still be using. */
 static bool must_avoid_receiver(const struct delivery* request, const struct path* gone) {
     const struct sequence* const sequence = request->sequence;
     return request->state == ACCEPTED && request->has_left_silent_provider && sequence != NULL &&
@@ -29,7 +29,7 @@ void deliveries_move(
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, picked);
         struct sequence* const sequence = delivery->sequence;
         previous = at->previous;
-        if (delivery->state == ENDED) { /* a probe, with its message */
+        if (delivery->state == ENDED) { /* a probe that has ended with its message */
             list_remove(at);
             continue;
         }

@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The provider of a message: it is kept, watched, and told to drop fragments. */
+/* Binds messages to their provider, pings it, and tells it to drop abandoned fragments. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kWatch = 500 * MS; /* between two pings while requests are in hand */
-static const uint64_t kWatchSaturated = 3000 * MS; /* the same at a saturated uplink */
-static const uint64_t kProviderPing = 750 * MS;    /* see needs_ping() */
-static const uint64_t kPing = 3000 * MS;           /* for how long one is repeated */
-static const uint64_t kRelease = 2000 * MS; /* then a receiver takes the room back by itself */
+static const uint64_t kWatch = 500 * MS; /* ping interval while a provider holds requests */
+/* On a saturated uplink, a provider is pinged only after this long without an ACK, or after
+ * kProviderPing and one RTT without any frame. */
+static const uint64_t kWatchSaturated = 3000 * MS;
+/* A live provider has pinged by then; see needs_ping(). */
+static const uint64_t kProviderPing = 750 * MS;
+static const uint64_t kPing = 3000 * MS; /* how long a ping is retransmitted */
+/* Lifetime of a cancellation. After that, the receiver can evict the fragments by itself. */
+static const uint64_t kRelease = 2000 * MS;
 
 void keep_provider(const struct delivery* delivery, const struct path* peer) {
     struct sequence* const sequence = delivery->sequence;
-    /* While a turn is on its way to the capability, only its ACK names the provider. */
+    /* While a turn is in flight to the capability, only that turn's ACK selects the provider. */
     if (sequence != NULL && !sequence->direct &&
         (is_numbered(delivery) || first_open(sequence) == NULL)) {
         sequence->basic = peer->basic;
@@ -28,8 +32,8 @@ void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer) 
         }
         return;
     }
-    if (!is_direct(delivery) &&
-        core->now < peer->sizing.raise_at) { /* first frames must reach any provider */
+    if (!is_direct(delivery) && core->now < peer->sizing.raise_at) {
+        /* First frames to the capability must fit every provider's path. */
         size_lower(core, before, peer->sizing.datagram_bytes);
     }
     leave_path(core, delivery);
@@ -75,7 +79,7 @@ void provider_select(ph_core* core, struct delivery* delivery) {
     probe->deadline = core->now + OUTAGE_MS * MS;
     delivery_await(core, delivery, probe);
     if (delivery->route.probe != NULL && is_listed(&probe->route.ready)) {
-        delivery_enqueue(core, probe, true); /* it takes the message's place in the queue */
+        delivery_enqueue(core, probe, true); /* the probe takes the message's place in the queue */
     }
 }
 
@@ -98,7 +102,8 @@ static void ping(ph_core* core, struct path* peer, uint16_t flags) {
         probe->flags |= flags;
         probe->deadline = now + kPing;
         peer->pinged_at = now;
-        if (is_listed(&peer->ack_pending_late)) { /* else the ping asks for those answers again */
+        if (is_listed(&peer->ack_pending_late)) {
+            /* ACK retained replies first, or the ping would request them again. */
             acks_send_to(core, peer);
         }
         peer->ping = probe_start(core, probe) ? probe : NULL;
@@ -116,7 +121,8 @@ void caller_ping(ph_core* core, struct path* peer) {
 void provider_watch_due(ph_core* core, struct path* peer) {
     if (core->now >= peer->watch_at) {
         peer->watch_at = peer->accepted != 0 ? core->now + kWatch : NEVER;
-        /* A live provider pings a silent caller, so a saturated one can wait for that. */
+        /* A live provider pings a silent caller, so a caller with a saturated uplink can wait for
+         * that ping. */
         const uint64_t silent_at =
             min_u64(peer->sender.frame_at + kProviderPing + core->registration.schedule.rtt,
                     peer->heard_at + kWatchSaturated);
@@ -129,8 +135,8 @@ void provider_watch_due(ph_core* core, struct path* peer) {
     timer_set(&core->deliveries.timers, &peer->timer, peer->watch_at);
 }
 
-/* That would also keep out what has the same ids: a failure after an answer, or a record after its
- * pack. */
+/* Replies and batches are not cancelled, since that would also block what reuses their ids: a
+ * failure after a reply, or a record after its batch. */
 void release_fragments(ph_core* core, const struct delivery* delivery, const ph_id* agent) {
     const struct path* const peer = agent != NULL ? path_find(core, agent) : NULL;
     if (delivery->fragments.count == 1 || (delivery->flags & PACKED) != 0 ||

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds out whether another provider has a message, before one that has not seen it may begin.
- * Searches for one capability share a query. One that fails begins again with the next report. */
+/* Finds out whether any provider has a message, before one that has not seen it may start it.
+ * Searches for one capability share a query. A failed search restarts with the next "not seen". */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -8,12 +8,15 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kSlack = 50 * MS;  /* by which the query may be slower than the message was */
-static const uint64_t kNews = 2000 * MS; /* until all routers have heard of a registration */
+/* How much slower than the message the query may reach the router. */
+static const uint64_t kSlack = 50 * MS;
+static const uint64_t kNews = 2000 * MS; /* time for a registration to reach all routers */
 
-static const uint64_t kSettling = 150 * MS; /* between two searches while the router settles */
-static const uint64_t kFreshCandidate = 100 * MS; /* or four RTOs */
-static const uint64_t kRecheck = 30 * MS;         /* for a router to announce a new provider */
+/* Interval between searches while the router is unsettled. */
+static const uint64_t kSettling = 150 * MS;
+/* A search that outlasts both this time and four RTOs lets the router select again. */
+static const uint64_t kFreshCandidate = 100 * MS;
+static const uint64_t kRecheck = 30 * MS; /* time for a router to announce a new provider */
 
 static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate, uint8_t flags) {
     assert(delivery->search.running == NULL && delivery->path != NULL);
@@ -31,8 +34,8 @@ static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate
     }
 }
 
-/* With consistent hashing, the first copy went to the candidate or to a provider that is not
- * available now, unless the candidate is new. In all other cases every provider is asked. */
+/* With consistent hashing, the first copy went to the candidate or to a provider that is now
+ * unavailable, unless the candidate is new. In all other cases every provider is asked. */
 void search_start(ph_core* core,
                   struct delivery* delivery,
                   const ph_id* candidate,
@@ -52,7 +55,7 @@ void search_start(ph_core* core,
 void search_replacement(ph_core* core, struct delivery* request) {
     if (request->search.running != NULL && !list_is_empty(&request->search.running->probes) &&
         has_retries(request)) {
-        search_end(core, request->search.running); /* the silent one will not say what it has */
+        search_end(core, request->search.running); /* the silent provider will not respond */
     }
     if (request->search.running == NULL && sequence_may_depart(request)) {
         add(core, request, is_direct(request) ? &request->path->id : NULL, 0);
@@ -73,12 +76,12 @@ static bool has_stale_candidate(ph_core* core, const struct search* search) {
 static void conclude(ph_core* core, struct search* search) {
     struct delivery* const delivery = search->delivery;
     struct path* const peer = search->has_candidate ? path_get(core, &search->candidate) : NULL;
-    /* A search after a refusal may find the same dead providers again. They cost one retry. */
+    /* A search after a refusal may find the same dead providers again. They cost only one retry. */
     const uint32_t gone = search->gone;
     const bool found_gone = gone != 0 && gone != delivery->search.gone_counted;
     const bool selects_again = has_stale_candidate(core, search);
     search_end(core, search);
-    if (found_gone && !has_retries(delivery)) { /* its timer ends it */
+    if (found_gone && !has_retries(delivery)) { /* the delivery's timer fails it */
         delivery->code = PH_NO_PROVIDER;
         delivery->deadline = core->now;
         delivery_set_timer(core, delivery);
@@ -90,7 +93,7 @@ static void conclude(ph_core* core, struct search* search) {
     }
     delivery->search.state = NOT_SEARCHED;
     delivery->copies.open = 0;
-    delivery->copies.maybe_elsewhere = true; /* a provider that has left may have had it */
+    delivery->copies.maybe_elsewhere = true; /* a provider that has left may have had the message */
     if (found_gone && last_retry_must_wait(core, delivery)) {
         delivery_reset(core, delivery);
         last_retry_wait(core, delivery);
@@ -117,8 +120,9 @@ static uint64_t period_start(const ph_core* core, const struct delivery* deliver
     return first_at - min_u64(first_at, slack);
 }
 
-/* Another router may have given the first copy to a provider that was too new for the list. That
- * copy has passed the router now that its providers have responded, so they are listed again. */
+/* Lists the providers again. Another router may have given the first copy to a provider that was
+ * too new for the first list. Now that the listed providers have responded, that copy has passed
+ * its router. */
 static void recheck(ph_core* core, struct search* search) {
     const ph_address* const to = &search->delivery->to;
     struct query* query = search->narrowing == NARROW ? NULL : core->queries;
@@ -151,8 +155,9 @@ static void proceed_if_all_responded(ph_core* core, struct search* search) {
     }
 }
 
-/* The lease of a provider that has the message may end just as it is asked. So the search for a
- * silent message begins again then, unless the router has said that the provider is gone. */
+/* The lease of a provider that has the message may expire just as it is probed. The search for a
+ * message that went without any ACK then starts over, unless the router says that the provider is
+ * gone. */
 void search_probe_responded(ph_core* core, struct delivery* probe, ph_error error) {
     struct search* const search = probe->search.running;
     list_remove(&probe->search.link);
@@ -181,7 +186,7 @@ static bool is_other(const ph_core* core, const struct search* search, const ph_
     return !same_id(provider, &search->candidate) && !same_id(provider, &core->id);
 }
 
-/* False: no memory. */
+/* Sends a status probe to the provider if it may have the message. False: no memory. */
 static bool ask_one(ph_core* core, struct search* search, const ph_id* provider) {
     if (!is_other(core, search, provider) || !is_suspect(core, search->delivery, provider)) {
         return true;
@@ -205,8 +210,8 @@ static bool ask_or_defer(ph_core* core, struct search* search, const ph_id* prov
     return true;
 }
 
-/* A provider that has the message reports it, and that ends the search. The others report the
- * probe, and refuse a late copy from then on. */
+/* Probes the listed providers. One that has the message acknowledges the message, which ends the
+ * search. The others acknowledge the probe, and refuse a late copy from then on. */
 static void ask(ph_core* core, struct search* search, const struct listing* listing) {
     struct search_history* const search_history = search_history_of(core, search->delivery);
     if (search_history != NULL) {
@@ -266,7 +271,7 @@ void paced_probes_send(ph_core* core) {
     }
 }
 
-/* Sends a request to another provider, although the first one may live. The first turn of a
+/* Sends a request to another provider, although the first may be alive. The first turn of a
  * conversation keeps its place, or the next turn could overtake it at the same provider. */
 static void replace_provider(ph_core* core, struct delivery* request, const ph_id* agent) {
     if (!is_numbered(request) || request->sequence->direct) {
@@ -293,7 +298,8 @@ static void choose_another(ph_core* core, struct search* search, const struct li
     }
 }
 
-/* An unsettled router can vouch only for messages that it has forwarded itself. */
+/* Whether the list has every provider that may have the message. An unsettled router can vouch only
+ * for messages that it has forwarded itself. */
 static bool is_complete(const ph_core* core,
                         const struct delivery* delivery,
                         const struct listing* listing) {
@@ -348,7 +354,8 @@ void searches_listed(ph_core* core, struct link* searches, const struct listing*
                                            has_lost_track(core, search->delivery, listing)))) {
             if (listing->unsettled) {
                 search->delivery->search.scope = ASK_ALL;
-                search->delivery->retry.wait = kSettling / 4; /* in case that copy is lost too */
+                /* In case the next copy is lost too. */
+                search->delivery->retry.wait = kSettling / 4;
                 delivery_retransmit_within(core, search->delivery, kSettling);
             }
             search_end(core, search);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Starts deliveries, and sends those of one conversation in their order. */
+/* Starts deliveries, and sends the messages of each conversation in order. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
@@ -52,8 +52,8 @@ static bool awaits_earlier_seq(const struct sequence* sequence) {
     return sequence->departed != NULL;
 }
 
-/* One message after the other gets into the window, so that other conversations get their turns.
- * All wait until the first one has found a provider. */
+/* A conversation's messages enter the window one after another, so that other conversations are
+ * served too. All wait until the first has found a provider. */
 static bool may_send_next(const struct sequence* sequence) {
     const struct delivery* const first = first_open(sequence);
     return first == NULL ||
@@ -122,11 +122,12 @@ void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived) {
     list_remove(&delivery->place.parked);
     delivery->place.state = UNNUMBERED;
     if (!arrived && is_reply(delivery->performative)) {
-        return; /* the parts behind it must not arrive without it */
+        return; /* later parts must not arrive without this one */
     }
     struct delivery* const first = first_open(sequence);
     if (was_first && first != NULL && first->state == OUT_OF_ORDER) {
-        /* Its report may be lost. Or the receiver must learn that nothing comes before it. */
+        /* The ACK of `first` may be lost, or the receiver must learn that nothing precedes it any
+         * more. */
         delivery_retransmit(
             core, first, OUT_OF_ORDER, !arrived || first->place.seq != delivery->place.seq + 1);
     }
@@ -184,7 +185,7 @@ void sequence_end_departure(ph_core* core, struct delivery* request) {
     --sequence->users;
     struct delivery* const first = first_open(sequence);
     if (first != NULL &&
-        first->state == OUT_OF_ORDER) { /* its provider has woken up, and holds it */
+        first->state == OUT_OF_ORDER) { /* the silent provider has resumed and holds this turn */
         delivery_retransmit(core, first, OUT_OF_ORDER, true);
     }
     struct delivery* const next = next_to_depart(sequence, path_find(core, &sequence->receiver));
@@ -205,7 +206,8 @@ void mark_accepted(ph_core* core, struct delivery* request) {
     ++core->deliveries.progress;
     if (request->sequence != NULL) {
         leave_sequence(core, request, true);
-    } else if (request->place.left != NULL) { /* it must keep its place if it moves again */
+    } else if (request->place.left != NULL) {
+        /* A departed request keeps its place, in case it moves again. */
         request->sequence = request->place.left;
         ++request->sequence->users;
     }

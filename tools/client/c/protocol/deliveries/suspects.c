@@ -6,9 +6,12 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-enum { SURVEY_PROBES = 1024 }; /* for one provider list; no further survey begins beyond it */
+/* No further survey starts for a provider list once this many probes are counted. */
+enum { SURVEY_PROBES = 1024 };
 
-static const uint64_t kSilent = 100 * MS; /* less than any lease */
+/* A message is silent after the longer of this time and two RTOs without an ACK. Any lease is
+ * longer. */
+static const uint64_t kSilent = 100 * MS;
 
 static int by_id(const void* first, const void* second) {
     return memcmp(first, second, sizeof(ph_id));
@@ -84,8 +87,8 @@ static bool is_listed_suspect(ph_core* core,
            is_suspect(core, delivery, &listed->id);
 }
 
-/* Asks the listed providers while they are still registered. One that goes silent later then does
- * not block the search. Returns the number of questions. */
+/* Asks the listed providers about the message while they are still registered, so that one that
+ * goes silent later does not block the search. Returns an upper bound on the probes sent. */
 static size_t survey(ph_core* core, struct delivery* delivery) {
     const struct path* const path = delivery->path;
     if (delivery->state != RETRANSMITTING || is_probe(delivery) || is_redirected(delivery) ||
@@ -114,7 +117,8 @@ static size_t survey(ph_core* core, struct delivery* delivery) {
     return path->listed_count;
 }
 
-/* A provider that was asked announces its deregistration, which covers the remaining messages. */
+/* Surveys the messages to a capability, up to SURVEY_PROBES. The remaining messages benefit too,
+ * since a provider that was asked announces its deregistration. */
 static void survey_all(ph_core* core, const struct path* path) {
     if (path->listed_count < 2 || path->listed_count > PROBE_WINDOW ||
         core->now < path->outage.basic_until || uplink_is_saturated(core)) {

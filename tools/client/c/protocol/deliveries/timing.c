@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The timers of deliveries and paths: deadlines, repetitions, and the frames that may leave. */
+/* Runs the timers of deliveries and paths: deadlines, retransmissions and pending frames. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kAfterStall = 1000 * MS; /* until silent agents have had their timeouts */
+/* How long has_stalled() stays true after a stall: time for the RTOs of silent agents to
+ * expire. */
+static const uint64_t kAfterStall = 1000 * MS;
 
-/* Notes how far it has come by its deadline. */
+/* Records how far the delivery had come at its deadline. */
 static void note_cause(const ph_core* core, struct delivery* delivery, const struct path* path) {
     delivery->retry.refusal = path->code != PH_OK ? (uint8_t)path->code : delivery->retry.refusal;
     if (delivery->state == ACCEPTED) {
@@ -35,7 +37,7 @@ static void expire(ph_core* core, struct delivery* delivery) {
             return;
         }
     }
-    if (delivery->code != PH_OK) { /* a search has found its last provider gone */
+    if (delivery->code != PH_OK) { /* a search found a provider gone, and no retry is left */
         delivery_fail(core, delivery, delivery->code);
         return;
     }
@@ -103,7 +105,8 @@ static void wake(ph_core* core, struct delivery* delivery) {
                 IF_SILENT_MS * MS) {
         search_replacement(core, delivery);
     } else if (delivery->state == ACCEPTED && delivery->sequence != NULL) {
-        sequence_advance(core, delivery->sequence); /* its provider may have returned */
+        /* The request's provider may be reachable again. */
+        sequence_advance(core, delivery->sequence);
     }
     delivery_set_timer(core, delivery);
 }

@@ -4,7 +4,8 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kErrorDelay = 1500 * MS; /* until then a router may still refuse a copy */
+/* How long after a copy a router may still refuse it. */
+static const uint64_t kErrorDelay = 1500 * MS;
 
 static bool has_selected_provider(const struct delivery* delivery) {
     return is_direct(delivery) && is_for_any(delivery) && !is_redirected(delivery) &&
@@ -16,8 +17,8 @@ static bool leads_conversation(const struct delivery* delivery) {
            first_open(delivery->sequence) == delivery;
 }
 
-/* A caller that was idle does not know when the outage began. Its router does, and omits the
- * provider from this list. */
+/* Queries the capability's providers. A caller that was idle does not know when the outage began.
+ * Its router does, and omits a provider that has been out of reach for UNREACHABLE_MS. */
 static void list_alternatives(ph_core* core, const struct path* peer, const ph_address* to) {
     for (const struct query* each = core->queries; each != NULL; each = each->next) {
         if (same_id(&each->unreachable, &peer->id) && same_id(&each->to.id, &to->id)) {
