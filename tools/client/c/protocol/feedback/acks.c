@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the reports of receivers mean for the messages on their way. */
+/* Applies receivers' ACKs to the deliveries in flight. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feedback/feedback.h"
 #include "protocol/pool/pool.h"
@@ -8,12 +8,13 @@
 struct ack {
     struct path* peer;
     unsigned state, attempt;
-    uint64_t delay; /* NEVER: not known */
+    uint64_t delay; /* ACK delay in microseconds; NEVER: unknown */
     const uint8_t* details;
     size_t bytes;
 };
 
-/* A policy may have redirected a message, so any provider can have taken it. */
+/* Finds the delivery that an ACK from `peer` refers to, or NULL. A policy may have redirected a
+ * message, so any provider can have accepted it. */
 static struct delivery* find(ph_core* core,
                              const uint8_t* ids,
                              const struct path* peer,
@@ -67,7 +68,8 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     return true;
 }
 
-/* Routers find the destination again. `acked`: the message that shows it, or NULL. */
+/* Resumes a path whose destination routers can find again. `acked`: the message whose ACK shows
+ * that, or NULL. */
 static void end_absence(ph_core* core, struct path* path, const struct delivery* acked) {
     struct delivery* const retried = path->retried;
     path->code = PH_OK;
@@ -80,7 +82,8 @@ static void end_absence(ph_core* core, struct path* path, const struct delivery*
     }
 }
 
-/* The message that tries for all may be too long for the path, and then only probes arrive. */
+/* Handles the ACK of a size probe, which also shows that the destination exists: `path->retried`
+ * may be too long for the path, and then only probes arrive. */
 static void probe_acked(ph_core* core, const uint8_t* ack, struct path* peer) {
     struct path* const path = size_acked(core, ack, peer);
     if (path != NULL) {
@@ -141,7 +144,7 @@ static void taken(ph_core* core, struct delivery* delivery, const struct ack* r)
             fragments_arrived(core, first, NULL, 1, r->delay);
             conclude(core, first);
             if (first != delivery && core->registration.takes_marks &&
-                asks_again(first)) { /* its answer may be lost */
+                asks_again(first)) { /* its retained reply may be lost */
                 provider_ping(core, r->peer);
             }
         }
@@ -189,7 +192,8 @@ static void held(ph_core* core, struct delivery* delivery, const struct ack* r) 
     sequence_advance(core, delivery->sequence);
 }
 
-/* False: a report of fragments is from the receiver that had them before a redirect. */
+/* Whether an ACK of fragments counts, and notes the redirect's target. False: the ACK is from a
+ * receiver that had the fragments before the redirect. */
 static bool is_redirect_target(struct delivery* delivery,
                                const struct path* peer,
                                unsigned attempt) {
@@ -227,14 +231,16 @@ static void partial(ph_core* core,
     }
 }
 
-/* Sends more fragments. If nothing else is left to do, the receiver has lost some. */
+/* Continues a fragmented message up to fragment `limit`. If nothing is left to send or in flight,
+ * the receiver has lost the fragments that are missing from `has`, and they are sent again. */
 static void send_more(ph_core* core,
                       struct delivery* delivery,
                       unsigned limit,
                       const struct received* has) {
     delivery->fragments.limit =
         (unsigned)max_u64(delivery->fragments.limit, min_u64(limit, delivery->fragments.count));
-    /* It has had its turn. At the end of the queue, all messages would be half sent at once. */
+    /* A resumed message goes to the front of the queue, since it has already waited. At the back,
+     * all messages would end up half sent at once. */
     const bool resumes = delivery->fragments.mode == SEND_FIRST_ONLY;
     if (resumes ||
         (delivery->fragments.in_flight == 0 && list_is_empty(&delivery->fragments.lost) &&
@@ -274,12 +280,14 @@ static void not_seen(ph_core* core, struct delivery* delivery, const struct ack*
     }
 }
 
-/* Of a refused message. Its provider then refuses late copies too. */
+/* Whether the provider of a refused message hands its conversations over. It then refuses late
+ * copies too. */
 static bool is_handed_over(const struct delivery* delivery) {
     return is_numbered(delivery) && (delivery->path->queue.flags & HANDS_OVER) != 0;
 }
 
-/* The provider has not begun this one or those behind it, and never will. */
+/* Sends a refused message and the later ones of its sequence anew. The provider has not started
+ * them, and never will. */
 static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     struct link picked;
     list_clear(&picked);
@@ -293,7 +301,7 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     }
     for (struct link* at = picked.next; at != &picked; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, picked);
-        /* All copies of such a request went to this provider, which accepts nothing any more. */
+        /* All copies of a PH_NEVER request went to this provider, which now accepts nothing. */
         const bool is_refused =
             is_closing && each->role == ROLE_REQUEST && each->retry_policy == PH_NEVER;
         each->copies.maybe_elsewhere |= may_have_arrived(each) && !is_final && !is_refused;
@@ -304,7 +312,7 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
 
 static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
     const bool chosen =
-        is_for_any(delivery) && !is_redirected(delivery); /* another one may take it */
+        is_for_any(delivery) && !is_redirected(delivery); /* another provider may accept it */
     const bool is_next = !is_numbered(delivery) || first_open(delivery->sequence) == delivery;
     delivery->retry.refusal = (uint8_t)code;
     if (delivery->job != NULL) {
@@ -317,10 +325,10 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
                !(code == PH_UNKNOWN_CAPABILITY && chosen)) {
         delivery_finish(core, delivery, code, NULL);
     } else if (code == DRAINING && is_for_offer(&delivery->to) && is_handed_over(delivery)) {
-        delivery_fail(core, delivery, code); /* it names this provider, so it cannot follow */
+        delivery_fail(core, delivery, code); /* addressed to this provider, so it cannot move */
     } else if (code == DRAINING && !is_for_any(delivery) && is_handed_over(delivery) && is_next &&
                delivery->retry.bounces == 0) {
-        /* An earlier turn has named a capability. This one stays, in a new sequence. */
+        /* An earlier turn named a capability and has moved. This one stays, in a new sequence. */
         leave(core, delivery, code);
     } else if (chosen && is_direct(delivery) &&
                (code != OVERLOADED ? is_next
@@ -345,13 +353,14 @@ static void other(ph_core* core, struct delivery* delivery, const struct ack* r)
         held(core, delivery, r);
     } else if (r->state == PARTIAL && r->bytes >= 4) {
         const struct received has = {read16(r->details + 2), r->details + 4, r->bytes - 4};
-        /* Without a provider, only the fate of the first frame tells where the rest may go. */
+        /* Until a provider is selected, only the first frame's ACK tells where the rest may go. */
         if (read16(r->details) == delivery->fragments.count &&
             is_redirect_target(delivery, r->peer, r->attempt) &&
             (is_direct(delivery) || is_received(&has, 0) || delivery->fragments.mode == SEND_ALL)) {
             if (is_wholly_sent(delivery) && delivery->fragments.sent < delivery->fragments.count &&
                 delivery->path == r->peer) {
-                /* It has begun the new division, so it has not completed the one before. */
+                /* The receiver has begun the new fragmentation, so it never completed the previous
+                 * one. */
                 delivery->copies.extent = PARTLY_SENT;
                 delivery->fragments.resent = false;
                 delivery->copies.first_at = core->now;
@@ -377,7 +386,7 @@ static void other(ph_core* core, struct delivery* delivery, const struct ack* r)
     }
 }
 
-/* One report of a client without the flag EXTENDED. */
+/* Handles one ACK from a basic client. */
 static void basic(ph_core* core, struct path* peer, const uint8_t* ack) {
     struct delivery* const delivery = find(core, ack, peer, false);
     if (delivery == NULL) {
@@ -408,7 +417,7 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* ack) {
         const unsigned first = read16(ack + ACK_ENTRY_BYTES + 4 * gap);
         const unsigned end = first + read16(ack + ACK_ENTRY_BYTES + 4 * gap + 2);
         for (unsigned i = first; i < end && i < delivery->fragments.sent; ++i) {
-            /* Such a receiver also asks for fragments that are still on their way. */
+            /* A basic receiver also asks for fragments that are still in flight. */
             struct fragment* const fragment = &delivery->fragments.each[i];
             if (fragment->path != NULL &&
                 (double)(core->now - fragment->at) >= peer->trip.smoothed) {
@@ -420,8 +429,9 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* ack) {
     send_more(core, delivery, read16(ack + 18), &has);
 }
 
-/* A request that was given back twice knows the earlier provider only by its sequence. A receiver
- * also acknowledges a turn that it has skipped because that had left the sequence. */
+/* Whether an ACK comes from a provider that the message has left. After a request was returned
+ * twice, only the sequence id identifies the earlier provider. A receiver also acknowledges a turn
+ * that it has skipped because the turn had left the sequence. */
 static bool is_from_previous_provider(const struct delivery* delivery, const struct ack* r) {
     return delivery->returned_by == r->peer->incarnation ||
            (r->bytes == RUN_BYTES &&
@@ -448,13 +458,14 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* ack) {
     }
     const bool has_it = r.state == TAKEN || r.state == RETURNED;
     if (has_it && is_from_previous_provider(delivery, &r)) {
-        return; /* a late copy */
+        return; /* a late ACK from an earlier provider */
     }
     heard(core, delivery, r.state != NOT_SEEN);
     if (r.state != NOT_SEEN) {
         outage_note_ack(core, delivery, peer);
     }
-    if (delivery->route.need == PROBE_OPTIONAL) { /* its message must not wait for an old backoff */
+    if (delivery->route.need == PROBE_OPTIONAL) {
+        /* The probe's message must not wait for an old backoff. */
         end_absence(core, peer, NULL);
         peer->timeouts = 0;
         path_schedule(core, peer);

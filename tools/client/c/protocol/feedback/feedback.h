@@ -1,31 +1,34 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the reports of receivers and the errors of routers mean for deliveries. */
+/* Applies receivers' ACKs and routers' errors to deliveries. */
 #pragma once
 
 #include "protocol/state/core.h"
 
 /* --- refused_batches.c --- */
-/* `rejected`: the places of records, as the router's error has them. */
+/* Removes the records that a policy drops or redirects from a batch. `rejected`: the record indexes
+ * from the router's TLV_REJECTED. */
 void batch_remove_rejected(ph_core* core,
                            struct delivery* batch,
                            const uint8_t* rejected,
                            size_t bytes);
-/* A router of an earlier release calls a pack malformed, or does not say on which of its messages a
- * policy acts. Alone, each message gets its own verdict. */
+/* Resends a batch as individual messages, so that each gets its own verdict. For when an older
+ * router calls the batch malformed, or an error does not say on which records a policy acts. */
 void batch_send_singly(ph_core* core, struct delivery* batch, const struct frame* error);
 
 /* --- verdicts.c --- */
-/* Takes a router's error. False: it is no verdict, and is handled like any other. */
+/* Handles a router's error that comes from a policy or an access rule. False: this is an ordinary
+ * error. */
 bool verdicts_error(ph_core* core, struct delivery* delivery, const struct frame* error);
 
 /* --- acks.c --- */
 void acks_take_frame(ph_core* core, const struct frame* frame, struct path* peer);
-/* False: the frame is from a process that has been replaced. */
+/* Records the incarnation that a peer states, and handles its restart. False: the incarnation is 0,
+ * or that of a process that has been replaced. */
 bool is_current(ph_core* core, struct path* peer, uint32_t incarnation);
-/* An answer, or a part of it if that is NULL, tells as much as a report. */
+/* Treats a reply as the ACK of its request. `reply` is NULL if only a part has arrived. */
 void acks_take_reply(ph_core* core, struct delivery* request, struct path* peer, ph_message* reply);
 
 /* --- router_errors.c --- */
 void errors_frame(ph_core* core, const struct frame* frame);
-/* Takes the reply to the query that departure_ask() has started. */
+/* Handles the response to the query that departure_ask() has started. */
 void errors_departure(ph_core* core, const ph_id* agent, const struct frame* reply);

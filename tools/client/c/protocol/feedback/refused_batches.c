@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Takes an acknowledged pack apart when a router refuses it, or some of its records. */
+/* Splits an acknowledged batch when a router refuses it or some of its records. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feedback/feedback.h"
 #include "protocol/transport/transport.h"
 
+/* The batching pause after a router has called a batch malformed, as older releases do. */
 static const uint64_t kAloneAtOldRouter = 60000 * MS;
 
-enum { ALONE = 0x8000 }; /* in the place of a struck record: it is not dropped, but redirected */
+enum { ALONE = 0x8000 }; /* flag in a rejected record's index: redirected rather than dropped */
 
 enum fate { STAYS, DROPPED, REDIRECTED };
 
-/* Lists the record's message by its link `picked`. It has a new message id, so that no late error
- * for the pack is taken for its own. */
+/* Makes a record a delivery of its own, and links that into `list` through `picked`. It gets a new
+ * message id, so that no late error for the batch matches it. */
 static void add_single(ph_core* core,
                        const struct delivery* batch,
                        const struct record* record,
@@ -48,7 +49,7 @@ static enum fate fate_of(unsigned place, const uint8_t* rejected, size_t bytes) 
     return STAYS;
 }
 
-/* The pack keeps its number in the order, so the receiver takes only one of its forms. It loses its
+/* The batch keeps its sequence number, so the receiver accepts only one version of it. It loses its
  * filler, on which a policy may act as well. */
 void batch_remove_rejected(ph_core* core,
                            struct delivery* batch,
@@ -79,13 +80,14 @@ void batch_remove_rejected(ph_core* core,
         }
     }
     if (kept == 0) {
-        batch->role = ROLE_BEST_EFFORT; /* so that its end counts as no loss */
+        batch->role = ROLE_BEST_EFFORT; /* so that its end is not counted as a loss */
         delivery_finish(core, batch, PH_UNAUTHORISED, NULL);
     } else if (end != batch->bytes) {
         delivery_resend(core, batch, true);
         delivery_rewrite(core, batch, end, kept);
         for (unsigned place = 0, index = 0; place < count && !is_capability_batch(batch); ++place) {
-            if (fate_of(place, rejected, bytes) == STAYS) { /* its id follows from its place */
+            if (fate_of(place, rejected, bytes) == STAYS) {
+                /* A record's message id follows from its index. */
                 receipt_move(core, first + place, batch->number + index++);
             }
         }
@@ -98,7 +100,7 @@ void batch_remove_rejected(ph_core* core,
     }
 }
 
-/* The packs that wait for this provider's window would all be refused, too. */
+/* Splits the unsent batches that wait for this provider's window, which would be refused too. */
 static void send_unsent_singly(ph_core* core, struct path* peer, struct path* origin) {
     struct link unsent;
     list_clear(&unsent);
@@ -121,7 +123,8 @@ static void split_capability_batch(ph_core* core,
     struct path *const peer = delivery->path, *const origin = delivery->origin;
     const bool is_first = core->now >= origin->flow.alone_until;
     pause_batches(origin, unknown ? kAloneAtOldRouter : ALONE_MS * MS, core->now);
-    if (delivery->sequence != NULL) { /* the messages need numbers of their own, so a new run */
+    if (delivery->sequence != NULL) {
+        /* Each message needs its own sequence number, so restart the sequence. */
         struct link picked;
         list_clear(&picked);
         pick_open(&picked, delivery->sequence);
@@ -134,8 +137,8 @@ static void split_capability_batch(ph_core* core,
     }
 }
 
-/* The messages need numbers of their own, and so a new run. That begins when the messages before
- * them have arrived. */
+/* Each message needs its own sequence number, and hence a new sequence. That starts once the
+ * messages before the batch have arrived. */
 void batch_send_singly(ph_core* core, struct delivery* batch, const struct frame* error) {
     struct sequence* const sequence = batch->sequence;
     struct path* const peer = batch->path;
@@ -150,7 +153,7 @@ void batch_send_singly(ph_core* core, struct delivery* batch, const struct frame
     struct link* const behind = is_numbered(batch) ? batch->place.link.next : NULL;
     for (struct link* at = behind; at != end && !may_have_arrived(batch); at = at->next) {
         CONTAINER_OF(at, struct delivery, place.link)->copies.open =
-            0; /* it has waited for the pack */
+            0; /* undelivered: it was waiting behind the batch */
     }
     if (batch->batching.state != UNBATCHED || sequence == NULL) {
         split_capability_batch(core, batch, error);

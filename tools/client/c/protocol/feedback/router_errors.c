@@ -1,27 +1,32 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the errors of routers mean for the messages on their way. */
+/* Applies routers' errors to the deliveries in flight. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feedback/feedback.h"
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kGrace = 150 * MS; /* for the news of a registration to reach all routers */
-/* The request of a new process may be faster than that news. */
+/* A missing destination is retried for this long: time for a registration to reach all routers. */
+static const uint64_t kGrace = 150 * MS;
+/* Replies are retried for longer, since a new process's request may outrun its registration. */
 static const uint64_t kReplyGrace = 1000 * MS;
-static const uint64_t kStale = 200 * MS; /* errors may come so late after their frames */
-/* Of silence, until a stopped provider with requests counts as gone. A living one has pinged by
- * then. */
+static const uint64_t kStale = 200 * MS; /* how long after its frame an error may still arrive */
+/* Silence after which a stopped provider that holds requests counts as gone. A live one would have
+ * pinged by then. */
 static const uint64_t kStopped = 800 * MS;
 
-/* Longer than a new router is unsettled, and shorter than the default lease of a successor. */
+/* How long an announced deregistration is believed: longer than a new router stays unsettled, and
+ * shorter than the default lease of a successor. */
 static const uint64_t kClosed = 12000 * MS;
 
-/* After a restart, most providers have registered again by then and need no query. */
+/* How long to wait before asking an unsettled router about a missing provider. After a router
+ * restart, most providers have registered again by then. */
 static const uint64_t kReturn = 1000 * MS;
-/* A frame that arrives so long after a deregistration is from a new process. */
+/* A frame that arrives this long after a deregistration is from a new process. */
 static const uint64_t kLastFrame = 250 * MS;
 
-enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
+/* After this many consecutive RTOs, an agent has gone silent. One that deregisters sends ACKs to
+ * the end. */
+enum { SILENT_TIMEOUTS = 2 };
 
 /* Whether the provider may have a turn that must precede the others at the next provider. A turn
  * that is retried after silence goes ahead by itself. */
@@ -47,7 +52,7 @@ static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code
     for (struct link* at = sequence->waiting.next; at != &sequence->waiting; at = at->next) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, place.link);
         if (delivery->route.absence == FAIL_IF_ABSENT) {
-            list_prepend(&failed, &delivery->picked); /* the latest first, so that none is sent */
+            list_prepend(&failed, &delivery->picked); /* newest first, so that none is sent */
         }
     }
     for (struct delivery* delivery; (delivery = take_picked(&failed)) != NULL;) {
@@ -57,8 +62,8 @@ static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code
     }
 }
 
-/* The destination does not exist. Not `sure`: it may only have lost its lease, or the router says
- * the same of one that it cannot reach. */
+/* Fails or moves the deliveries to a destination that does not exist. `sure` is false if its lease
+ * may merely have expired, or if the router gives the same error for an unreachable agent. */
 static void destination_missing(ph_core* core, struct path* path, ph_error code, bool sure) {
     struct link failed, moved;
     list_clear(&failed);
@@ -81,7 +86,7 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
         }
         if (!chosen && delivery->state == SENDING && delivery->copies.open != 0 &&
             core->now < delivery->copies.first_at + path_timeout(core, path)) {
-            continue; /* its own error will tell that it was not delivered */
+            continue; /* the error for this copy will show that it was not delivered */
         }
         if (!is_direct(delivery) && uncertain) {
             if (delivery->search.running == NULL && delivery->retry_policy != PH_NEVER) {
@@ -107,8 +112,8 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
     }
 }
 
-/* A sender that has stood still cannot tell. It assumes so if a second provider could otherwise get
- * a message. */
+/* Whether the agent went silent before routers lost it, which suggests lease expiry. A sender that
+ * has stalled cannot tell, and assumes so if a second provider could otherwise get a message. */
 static bool was_silent(const ph_core* core, const struct path* path) {
     bool silent = path->timeouts >= SILENT_TIMEOUTS;
     for (const struct link* at = path->deliveries.next;
@@ -121,8 +126,8 @@ static bool was_silent(const ph_core* core, const struct path* path) {
     return silent;
 }
 
-/* Routers stop an agent after "port unreachable", which a firewall or a lost NAT entry may cause.
- * Returns from when on the caller believes them. */
+/* Returns the time from which a caller believes that the agent has stopped. Routers mark an agent
+ * as stopped after "port unreachable", which a firewall or a lost NAT mapping can also cause. */
 static uint64_t believed_stopped_at(const struct path* peer) {
     if (peer->accepted == 0 || peer->basic) {
         return 0;
@@ -131,7 +136,8 @@ static uint64_t believed_stopped_at(const struct path* peer) {
     return frame_at + (frame_at > peer->denied_at ? STOPPED_BUT_HEARD_MS * MS : kStopped);
 }
 
-/* A message could reach a new process of that agent before those that the old one has in hand. */
+/* Tests the path with a ping rather than a message. A message could reach the agent's new process
+ * ahead of the requests that the old process has accepted. */
 static void retry_with_ping(ph_core* core, struct path* peer) {
     if (peer->ping == NULL) {
         peer->pinged_at = 0;
@@ -154,14 +160,15 @@ static bool has_deregistered(const ph_core* core, const struct path* path) {
     }
     const enum departure_verdict verdict =
         departure_matters(core, path) ? departure_of(core, path) : PEER_UNEXPLAINED;
-    if (verdict == PEER_BEHIND_STATIC_ROUTE) { /* one that leaves requests unanswered says so */
+    if (verdict == PEER_BEHIND_STATIC_ROUTE) {
+        /* A provider that deregisters with requests in progress announces it. */
         return !path->lapsed && (path->accepted == 0 || path->basic);
     }
     return verdict == PEER_UNEXPLAINED ? !path->lapsed : verdict == PEER_GONE;
 }
 
-/* The agent is unreachable, or the router is unsettled. Even if the agent is gone, messages to its
- * id go on waiting, since the router may not know of a new process. */
+/* Moves messages to capabilities away from an agent that is gone, while errors say "unreachable" or
+ * "unsettled". Messages to its id keep waiting, since the router may not know of a new process. */
 static void leave_if_gone(ph_core* core, struct path* peer) {
     if (departure_of(core, peer) != PEER_GONE ||
         peer->sender.frame_at > peer->departure.gone_at + kLastFrame) {
@@ -180,8 +187,8 @@ static void leave_if_gone(ph_core* core, struct path* peer) {
     status_probes_fail(core, peer);
 }
 
-/* Routers hold a frame for an unreachable agent before they refuse it, so this does not wait for
- * the next error. */
+/* Acts at once instead of waiting for the next error, because routers hold a frame for an
+ * unreachable agent before they refuse it. */
 void errors_departure(ph_core* core, const ph_id* agent, const struct frame* reply) {
     struct path* const peer = path_find(core, agent);
     if (peer != NULL && peer->code != PH_OK) {
@@ -192,7 +199,8 @@ void errors_departure(ph_core* core, const ph_id* agent, const struct frame* rep
     }
 }
 
-/* The router does not find the destination. One message tries again for all. */
+/* Handles an error that the router cannot find the destination. One message, `path->retried`, is
+ * retransmitted while the others wait. */
 static void absent(ph_core* core, struct delivery* delivery, const struct frame* frame) {
     struct path* const path = delivery->path;
     const ph_error code = frame->performative;
@@ -260,7 +268,7 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) 
     struct path* const path = delivery->path;
     jumbo_fall_back(core, delivery);
     size_lower(core, path, limit);
-    /* A message that was divided for an earlier provider may have gone to this one whole. */
+    /* A message that was fragmented for an earlier provider may have gone to this one whole. */
     const bool fits = frames_fit(core, delivery) && delivery->fragments.bytes != 0 &&
                       delivery->fragments.bytes <= fragment_bytes_of(core, delivery);
     if (fits && core->now <= delivery->fragments.fragmented_at + kStale) {
@@ -270,7 +278,7 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) 
     } else if (fits && size_of(core, path) <= DATAGRAM_MIN) {
         delivery_fail(core, delivery, PH_TOO_LARGE);
     } else {
-        if (fits) { /* the router has not told the limit, or does not know it */
+        if (fits) { /* the router did not state the limit, or does not know it */
             size_lower(core, path, size_of(core, path) > DATAGRAM_SMALL ? DATAGRAM_SMALL : 0);
         }
         delivery_resend(core, delivery, true);
@@ -278,7 +286,7 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) 
     }
 }
 
-/* Whether the error concerns the provider that this caller has chosen, and its only copy. */
+/* Whether the error refuses the only copy of a request that this caller has sent to a free slot. */
 static bool refuses_chosen_slot(const struct delivery* delivery, const struct frame* error) {
     return delivery->role == ROLE_REQUEST && delivery->route.has_slot_mark &&
            !is_redirected(delivery) && attempt_of(error) != 0 &&
@@ -294,7 +302,7 @@ void errors_frame(ph_core* core, const struct frame* frame) {
     if (delivery == NULL && frame->performative == PH_TOO_LARGE) {
         size_refused(core, frame, error_limit(frame));
     }
-    /* An error does not name the destination, so it could be about any with these ids. */
+    /* An error does not name the destination, so it is ignored if two deliveries have its ids. */
     if (delivery == NULL || delivery->state == WAITING || delivery->state == ACCEPTED ||
         delivery_find(core, frame->conversation, frame->number, delivery) != NULL) {
         return;
@@ -314,19 +322,20 @@ void errors_frame(ph_core* core, const struct frame* frame) {
         return;
     }
     if (delivery->batching.state != UNBATCHED && code == MALFORMED) {
-        if (is_capability_batch(delivery)) { /* else it is about the pack in which it was */
+        /* For a single message, the error refers to the batch that it came from. */
+        if (is_capability_batch(delivery)) {
             close_attempt(delivery, attempt);
             batch_send_singly(core, delivery, frame);
         }
         return;
     }
-    /* Without an attempt, it may be about a later fragment that was sent again. */
+    /* An error without an attempt number may be for a retransmitted later fragment. */
     if ((attempt != 0 || !delivery->fragments.resent) && !close_attempt(delivery, attempt)) {
         return;
     }
     if (attempt == 0 && delivery->fragments.resent && !is_direct(delivery) &&
         (frame->flags & EXTENDED) != 0) {
-        return; /* about a fragment to a provider that it has left */
+        return; /* the error is for a fragment sent to an earlier provider */
     }
     if (code <= PH_NO_PROVIDER) {
         absent(core, delivery, frame);

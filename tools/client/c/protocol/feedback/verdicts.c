@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a sender does when a router drops or redirects one message, or must search it again. */
+/* Handles policy errors: a router drops or redirects a message, or needs it again from the
+ * start. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feedback/feedback.h"
 #include "protocol/transport/transport.h"
 
-enum { FRAGMENT_BYTES_MIN = 64 }; /* a report about such fragments still fits one of them */
+enum { FRAGMENT_BYTES_MIN = 64 }; /* the smallest fragment that still bounds the size of its ACK */
 
-/* The pauses up to this one last as long as the news of a registration. */
+/* A redirected message without a provider fails once its backoff reaches this. The waits up to then
+ * add up to the time for a registration to reach all routers. */
 static const uint64_t kAbsentWait = 80 * MS;
-static const uint64_t kCopy = 3000 * MS; /* of silence, for the copy of a redirected answer */
+static const uint64_t kCopy = 3000 * MS; /* idle timeout for the copy of a redirected reply */
 
-/* False: the error is an old one, or about another message that had these ids. */
+/* Marks the copy that the error refers to as refused. False: the error is stale, or is for another
+ * message that had these ids. */
 static bool close_copy(struct delivery* delivery, const struct frame* error) {
     if (attempt_of(error) != 0) {
         return close_attempt(delivery, attempt_of(error));
@@ -20,8 +23,8 @@ static bool close_copy(struct delivery* delivery, const struct frame* error) {
            (delivery->path->basic && (delivery->flags & PACKED) == 0 && close_attempt(delivery, 0));
 }
 
-/* Later copies get the same verdict. So have earlier ones that came while the router's policies
- * were standing. */
+/* Applies a verdict to the message's other copies: all later ones, and earlier ones that were sent
+ * while the router's current policies were in force. */
 static void close_other_copies(const ph_core* core,
                                struct delivery* delivery,
                                const struct frame* error) {
@@ -42,7 +45,8 @@ static void close_other_copies(const ph_core* core,
     }
 }
 
-/* The caller gets a failure with the answer's ids, so a copy follows the redirect. */
+/* Sends a copy of a redirected reply with a new message id, which follows the redirect. The reply's
+ * own ids are needed for the failure that the caller gets. */
 static void divert_reply(ph_core* core, const struct delivery* reply) {
     struct delivery* const copy = delivery_new(
         ROLE_BEST_EFFORT, &reply->to, reply->data, reply->bytes + reply->header_bytes, NULL);
@@ -59,7 +63,7 @@ static void divert_reply(ph_core* core, const struct delivery* reply) {
     }
 }
 
-/* Sends the message again from its start, outside of its conversation's order. */
+/* Follows a redirect: sends the message again from its first fragment, unordered. */
 static void follow(ph_core* core, struct delivery* delivery) {
     if (delivery->search.running != NULL) {
         search_end(core, delivery->search.running);
@@ -69,7 +73,7 @@ static void follow(ph_core* core, struct delivery* delivery) {
     delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
     delivery_resend(core, delivery, true);
     if (delivery->fragments.count > 1 && !delivery_fragment(core, delivery)) {
-        return; /* the router refuses the next copy too */
+        return; /* the router will refuse the next copy too */
     }
     delivery->fragments.limit = (unsigned)min_u64(delivery->fragments.limit, FIRST_FRAGMENTS);
     delivery->copies.open = delivery->fragments.sent = 0;
@@ -81,7 +85,8 @@ static void follow(ph_core* core, struct delivery* delivery) {
                                            .previous = delivery->path->id};
 }
 
-/* The provider's tenant no longer accepts this agent. The target of a redirect need not. */
+/* Fails the requests at a provider whose tenant no longer accepts this agent. Redirected requests
+ * stay, since the target of a redirect does not have to accept the sender. */
 static void end_accepted_requests(ph_core* core, struct path* peer) {
     struct link ended;
     list_clear(&ended);
@@ -121,14 +126,15 @@ static void obey_policy(ph_core* core, struct delivery* delivery, const struct f
         follow(core, delivery);
         return;
     }
-    if (attempt_of(error) == 0 || has_acked_fragments(delivery)) { /* so some have passed */
+    if (attempt_of(error) == 0 || has_acked_fragments(delivery)) {
+        /* Some fragments have passed the router. */
         release_fragments(core, delivery, is_direct(delivery) ? &delivery->path->id : NULL);
     }
     delivery_fail(core, delivery, code);
 }
 
-/* Only the first fragment leaves until a report comes. Meanwhile the errors for other fragments are
- * about the division before. */
+/* Refragments a message whose beginning the router lacks. Only the first fragment is sent until an
+ * ACK arrives; meanwhile, errors for other fragments refer to the previous fragmentation. */
 static void begin_again(ph_core* core, struct delivery* delivery, const struct frame* error) {
     if (delivery->fragments.mode == SEND_FIRST_ONLY && attempt_of(error) == 0) {
         return;
