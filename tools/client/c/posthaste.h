@@ -10,7 +10,7 @@
  *     ph_close(agent);
  *
  * This header declares the whole API. ph_agent has a socket and a thread, and may be used by
- * several threads. ph_core, below, is the protocol alone, for programs that have their own sockets
+ * several threads. ph_core, below, is the protocol alone, for applications with their own sockets
  * and event loop. ph_sockets adds the sockets to a ph_core, but no thread.
  *
  * Signals. The library's threads block all signals. If a handler without SA_RESTART runs in a
@@ -40,34 +40,34 @@ typedef enum ph_error {
     PH_UNKNOWN_AGENT = 1,
     PH_UNKNOWN_CAPABILITY = 2,
     PH_NO_PROVIDER = 3,
-    PH_UNAUTHORISED = 7, /* of a message: a content policy drops it, and no other message */
-    PH_RATE_LIMITED = 8, /* until the timeout; no program has got the message */
+    PH_UNAUTHORISED = 7, /* a content policy dropped this message, and no other */
+    PH_RATE_LIMITED = 8, /* rate-limited until the timeout; no application got the message */
     PH_TOO_LARGE = 11,
     PH_CONFLICT = 14,   /* another process claims this id; the agent stays registered */
     PH_FORBIDDEN = 16,  /* the receiver's tenant does not accept this agent's tenant */
-    PH_NO_ANSWER = 100, /* nobody answered in time; the message may have arrived */
-    PH_FAILED = 101,    /* the other agent answered with an error; the answer has its text */
-    PH_CLOSED = 102,    /* closed, or another process has registered this id */
+    PH_NO_ANSWER = 100, /* no response before the timeout; the message may have arrived */
+    PH_FAILED = 101,    /* the other agent replied with an error; the reply has its text */
+    PH_CLOSED = 102,    /* the agent is closed, or another process has registered its id */
     PH_SYSTEM = 103,    /* a system call failed: see errno */
     PH_NO_MEMORY = 104,
-    PH_INVALID = 105,     /* no address, or one for which this is not possible */
+    PH_INVALID = 105,     /* no address, or one that does not support this operation */
     PH_ID_IN_USE = 106,   /* a living agent with another key holds this id */
     PH_IDENTITY = 107,    /* the key file, the secret file or the id cannot be used */
-    PH_INTERRUPTED = 108, /* by a signal; a request may have arrived */
+    PH_INTERRUPTED = 108, /* a signal interrupted the call; a request may have arrived */
     PH_FORKED = 109,      /* the agent was opened before fork(), by the parent */
     PH_GONE = 110,        /* the destination has ended or restarted; the message may have arrived */
-    PH_NOT_DELIVERED = 111,     /* the timeout has passed, and no program has got the message */
+    PH_NOT_DELIVERED = 111,     /* the timeout has passed, and no application has got the message */
     PH_UNSUPPORTED = 112,       /* the provider's client is too old for ph_to_provider() */
-    PH_CANCELLED = 113,         /* the caller waits no longer for the answer */
-    PH_PENDING = 114,           /* the next part of an answer has not come yet */
+    PH_CANCELLED = 113,         /* the caller has stopped waiting for the reply */
+    PH_PENDING = 114,           /* the next part of a reply has not come yet */
     PH_LIMITED_NO_ANSWER = 115, /* rate-limited until the timeout; it may have arrived */
     PH_REVOKED = 116,           /* a changed access rule has ended a request that had arrived */
     PH_GATE_REFUSED = 117       /* no connection to a gate, as for a wrong certificate */
 } ph_error;
 
-/* False: no program has got the message, so it can be sent again without harm. */
+/* Returns false if no application has received the message, so that a retry is safe. */
 bool ph_may_have_arrived(ph_error error);
-const char* ph_error_text(ph_error error); /* its name, in English */
+const char* ph_error_text(ph_error error); /* the error's name, in English */
 
 typedef struct ph_id {
     uint8_t bytes[16];
@@ -83,30 +83,30 @@ typedef struct ph_address {
 /* An agent by its UUID, or a capability by its name. With other text, calls return PH_INVALID. */
 ph_address ph_to(const char* agent_or_capability);
 ph_address ph_to_agent(ph_id agent);
-/* All that have a capability. Send with PH_ONCE.
+/* Pub/sub: addresses all providers of a capability. Send with PH_ONCE.
  *
  * The messages of one sender to all providers of a capability arrive once and in order. Lost ones
- * are sent again. A provider that pauses or is slow catches up from the sender's history of 16 MiB.
- * When that is full, the sender waits. After 2 s it goes on without a provider that is silent or
- * holds the others back. Such a provider may miss messages, and so does one from which a policy
+ * are retransmitted. A provider that pauses or is slow catches up from the sender's history of 16
+ * MiB. When that is full, the sender waits. After 2 s it goes on without a provider that is silent
+ * or holds the others back. Such a provider may miss messages, and so does one from which a policy
  * keeps them. ph_missed() counts them. Messages from before an agent offered the capability do not
  * count. */
 ph_address ph_to_all(const char* capability);
 
 /* How routers choose among the providers of a capability. */
 typedef enum ph_strategy {
-    PH_STICKY,      /* by the conversation; the default */
-    PH_PRIORITY,    /* the one with the highest priority */
+    PH_STICKY,      /* one provider per conversation; the default */
+    PH_PRIORITY,    /* the provider with the highest priority */
     PH_WEIGHTED,    /* at random, in proportion to the weights */
-    PH_LEAST_LOADED /* of two random ones, the one with less load */
+    PH_LEAST_LOADED /* the less loaded of two random providers */
 } ph_strategy;
 
 /* One provider of a capability: the one that routers choose, or the one with this id. */
 ph_address ph_to_any(const char* capability, ph_strategy strategy);
 ph_address ph_to_provider(ph_id provider, const char* capability);
 
-/* The same destination, for requests and acknowledged messages that wait until it has started.
- * They fail for lack of it only at their timeout, which is 30 s for a message. */
+/* Returns `to`, changed so that requests and acknowledged messages wait for the destination to
+ * start. If it stays absent, they fail only at their timeout, which is 30 s for a message. */
 ph_address ph_wait_for(ph_address to);
 
 /* An overloaded router drops messages of a lower priority first. This is unrelated to the priority
@@ -118,11 +118,11 @@ typedef enum ph_message_priority {
     PH_MESSAGE_CRITICAL = 10
 } ph_message_priority;
 
-/* The same destination, for messages and requests of this priority. Replies inherit it. It does not
- * change the order of messages. With any other value, calls return PH_INVALID. */
+/* Returns `to` with a priority for its messages and requests. Replies inherit the priority. It does
+ * not change the order of messages. With any other value, calls return PH_INVALID. */
 ph_address ph_with_priority(ph_address to, ph_message_priority priority);
 
-/* A list of headers ends with one whose name is NULL. Names and values have 16 KiB together. */
+/* A list of headers ends with one whose name is NULL. Names and values may total 16 KiB. */
 typedef struct ph_header {
     const char* name;
     const char* value;
@@ -130,20 +130,20 @@ typedef struct ph_header {
 
 /* The header of a failure that has its code, such as "closed". See ph_fail_with(). */
 #define PH_CODE_HEADER "code"
-/* A failure has this header if no program has started the request: its provider has closed, or has
- * rejected it after its queue timeout. */
+/* A failure has this header if no application has started the request: its provider has closed, or
+ * has rejected it after its queue timeout. */
 #define PH_UNBEGUN_HEADER "unbegun"
 
-/* When a request that a provider may have begun goes to another one. */
+/* When to retry a request at another provider, although the first one may have started it. */
 typedef enum ph_repeat {
     PH_IF_GONE, /* the default */
     PH_NEVER,
-    PH_IF_SILENT,            /* for 2 s */
-    PH_REPEAT_RANGE = 0xffff /* no choice; it makes room for the results of ph_repeat_up_to() */
+    PH_IF_SILENT,            /* also if the provider is silent for 2 s */
+    PH_REPEAT_RANGE = 0xffff /* not an option; reserves the values of ph_repeat_up_to() */
 } ph_repeat;
 
-/* A request goes to at most two further providers, and then ends with PH_GONE. This sets another
- * bound, of up to 254. */
+/* By default a request is retried at up to two further providers, and then ends with PH_GONE. This
+ * function sets another limit, of up to 254. */
 ph_repeat ph_repeat_up_to(ph_repeat when, unsigned providers);
 
 /* Options of one request or message. */
@@ -152,27 +152,27 @@ typedef struct ph_context {
      * request, is a conversation of its own. ph_conversation() gives the number for a name. */
     uint64_t conversation;
     const char* traceparent;  /* see ph_request_traced() */
-    const ph_header* headers; /* may be NULL; a message to all has none */
-    ph_repeat repeat;         /* of a request */
+    const ph_header* headers; /* may be NULL; a pub/sub message has none */
+    ph_repeat repeat;         /* when to retry; only for requests */
 } ph_context;
 
 typedef struct ph_provider {
     ph_id id;
     uint16_t priority;
     uint16_t weight;
-    uint16_t load;    /* per mille */
+    uint16_t load;    /* the load that the provider reports, 0 to 1000 */
     char router[234]; /* its router's name; empty: the same as this agent's */
 } ph_provider;
 
 typedef struct ph_options {
     ph_id id;         /* all zero: the id of the key file, or else a new one */
-    const char* name; /* for operators */
-    /* Ends with NULL; each NAME, NAME@PRIORITY, NAME*WEIGHT or both, with numbers up to 1000; or a
-     * pattern of names with the wildcards *, **, ? and [ ]. */
+    const char* name; /* the agent's name, shown to operators */
+    /* The offers, ending with NULL. Each is NAME, NAME@PRIORITY, NAME*WEIGHT or both, with numbers
+     * up to 1000; or a pattern of names with the wildcards *, **, ? and [ ]. */
     const char* const* capabilities;
     uint32_t lease_ms; /* 0: the router's default */
-    uint16_t port;     /* of the routers; 0: 4747 */
-    uint16_t mtu;      /* of the network, 1280 to 9216; 0: discovered, up to 9000 */
+    uint16_t port;     /* the routers' UDP port; 0: 4747 */
+    uint16_t mtu;      /* the network's MTU, 1280 to 9216; 0: discovered, up to 9000 */
 } ph_options;
 
 /* How an agent proves who it is. Each member may be NULL. No other user may access the files. The
@@ -183,15 +183,15 @@ typedef struct ph_identity {
     /* The tenant's secret. It is read for each registration; if that fails after the start, the
      * previous secret is used. */
     const char* secret_file;
-    /* Gets the cause of PH_IDENTITY, the router's reason when it refuses or ends the registration,
-     * why there is no connection to a gate (PH_GATE_REFUSED, or PH_NO_ANSWER if that may pass),
-     * how many messages ph_end() has not delivered, that ph_leave() has left requests unserved,
-     * that queued requests keep missing their deadlines or that a closed agent stays registered at
-     * a busy router (PH_FAILED), and PH_CONFLICT at most once a second. Any thread may call it. It
-     * must return soon, and must not use the agent. A ph_agent makes one call at a time, with no
-     * library lock held. ph_open_as(), ph_end(), ph_finish(), ph_close() and a refused change of
-     * offers wait for pending calls. The reason for a final state arrives before the state. Beyond
-     * 64 pending calls, the oldest are dropped. */
+    /* Callback for diagnostics. It gets the cause of PH_IDENTITY, the router's reason when it
+     * refuses or ends the registration, why there is no connection to a gate (PH_GATE_REFUSED, or
+     * PH_NO_ANSWER if that may pass), how many messages ph_end() has not delivered, that ph_leave()
+     * has left requests unserved, that queued requests keep missing their deadlines or that a
+     * closed agent stays registered at a busy router (PH_FAILED), and PH_CONFLICT at most once a
+     * second. Any thread may call it. It must return soon, and must not use the agent. A ph_agent
+     * makes one call at a time, with no library lock held. ph_open_as(), ph_end(), ph_finish(),
+     * ph_close() and a refused change of offers wait for pending calls. The reason for a final
+     * state arrives before the state. Beyond 64 pending calls, the oldest are dropped. */
     void (*notify)(void* context, ph_error what, const char* text);
     void* context;
 } ph_identity;
@@ -211,7 +211,7 @@ bool ph_wants_reply(const ph_message* message);
 /* The name of the capability that a message from the library was sent to, also if a pattern covers
  * it. Empty: it was sent to the agent's id. Valid until ph_free(). */
 const char* ph_capability(const ph_message* message);
-/* Of a message to all: how many messages of the same sender to this capability were missed right
+/* For a pub/sub message: how many messages of the same sender to this capability were missed right
  * before this one. */
 uint64_t ph_missed(const ph_message* message);
 /* The priority with which a message from the library has arrived, after any cap of its tenant. */
@@ -219,7 +219,8 @@ ph_message_priority ph_priority_of(const ph_message* message);
 
 /* A header of a message from the library, valid until ph_free(). NULL: it has no such header. */
 const char* ph_header_value(const ph_message* message, const char* name);
-/* Goes through all of them. Begin with a header whose name is NULL. False: there are no more. */
+/* Iterates over a message's headers. Begin with a header whose name is NULL. False: there are no
+ * more. */
 bool ph_next_header(const ph_message* message, ph_header* header);
 
 enum { PH_TRACEPARENT_BYTES = 56 };
@@ -229,14 +230,14 @@ bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]);
 
 typedef enum ph_flags {
     PH_ONCE = 0,
-    PH_ACKNOWLEDGE = 1 /* sends the message again until the receiver has it */
+    PH_ACKNOWLEDGE = 1 /* retransmits the message until the receiver acknowledges it */
 } ph_flags;
 
 typedef enum ph_state {
     PH_NEW,
     PH_REGISTERED,
-    PH_LOST,    /* no router answers, or takes the agent; it keeps trying */
-    PH_REFUSED, /* for good: by all routers when it opens, or since another key has the id */
+    PH_LOST,    /* no router responds or accepts the agent; it keeps trying */
+    PH_REFUSED, /* final: all routers refused at the start, or another key has the id */
     PH_TAKEN,   /* another process has registered the id */
     PH_ENDED
 } ph_state;
@@ -244,11 +245,12 @@ typedef enum ph_state {
 /* --- an agent with a socket and a thread --- */
 typedef struct ph_agent ph_agent;
 
-/* Registers. `routers`: any number of HOST, HOST:PORT or [IPv6]:PORT, with commas; the first that
- * answers is taken. All addresses of each name are tried, IPv4 and IPv6, and names are looked
- * up again when the router is lost. `options` may be NULL. NULL: failed; errno is ETIMEDOUT if no
- * router answered or had time in 10 s (longer with more than 8 addresses), EACCES if they refused,
- * EADDRINUSE if the id is in use, EINVAL if no router has an address or an option is wrong.
+/* Opens an agent and registers it. `routers`: any number of HOST, HOST:PORT or [IPv6]:PORT, with
+ * commas; the first that responds is used. All addresses of each name are tried, IPv4 and IPv6, and
+ * names are looked up again when the router is lost. `options` may be NULL. NULL: failed; errno is
+ * ETIMEDOUT if no router responded or had time in 10 s (longer with more than 8 addresses), EACCES
+ * if they refused, EADDRINUSE if the id is in use, EINVAL if no router has an address or an option
+ * is wrong.
  *
  * An item may also be a gate: wss://HOST:PORT/PATH#ca=FILE&cert=FILE&key=FILE, where only the host
  * is needed. `ca` has the authorities that sign the gate's certificate; by default SSL_CERT_FILE,
@@ -258,11 +260,11 @@ typedef struct ph_agent ph_agent;
  * without TLS and proxy. A wrong certificate counts as a refusal, and `notify` of a ph_identity
  * gets the cause. */
 ph_agent* ph_open(const char* routers, const ph_options* options);
-/* The same with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
+/* Like ph_open(), with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
 ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity);
 /* No signal interrupts the calls of an agent that was opened by the two link names above, since
- * programs that were built for release 0.1.0 do not expect it. Programs that are compiled with this
- * header get the two below instead, unless they define PH_NO_INTERRUPTS. */
+ * applications that were built for release 0.1.0 do not expect it. Applications that are compiled
+ * with this header get the two below instead, unless they define PH_NO_INTERRUPTS. */
 ph_agent* ph_open_interruptible(const char* routers, const ph_options* options);
 ph_agent* ph_open_as_interruptible(const char* routers,
                                    const ph_options* options,
@@ -271,28 +273,28 @@ ph_agent* ph_open_as_interruptible(const char* routers,
 #define ph_open ph_open_interruptible
 #define ph_open_as ph_open_as_interruptible
 #endif
-/* A message or an answer that its receiver has not acknowledged. PH_NO_ANSWER: it may have arrived.
- * PH_CLOSED: it was not sent. The arguments are valid during the call. */
+/* Callback for a message or reply that its receiver has not acknowledged. PH_NO_ANSWER: it may have
+ * arrived. PH_CLOSED: it was not sent. The arguments are valid during the call. */
 typedef void ph_undelivered(
     void* context, const ph_address* to, const void* data, size_t bytes, ph_error error);
-/* Takes no more messages, delivers those on their way, and deregisters. Requests that the program
- * has not received go to another provider, or fail if they name no capability. Other messages stay
- * for ph_receive(). Calls in other threads return: ph_receive() NULL, the others PH_CLOSED. -1:
- * waits until each message has arrived or failed. Returns PH_OK if all acknowledged messages and
- * answers since the last ph_flush() have arrived, else the first error. `undelivered` may be NULL;
- * the calling thread calls it for each message that fails during this call. A signal ends the wait
- * like the timeout. ph_close() must follow. */
+/* Stops accepting messages, delivers those in flight, and deregisters. Requests that the
+ * application has not received go to another provider, or fail if they name no capability. Other
+ * messages stay for ph_receive(). Calls in other threads return: ph_receive() NULL, the others
+ * PH_CLOSED. -1: waits until each message has arrived or failed. Returns PH_OK if all acknowledged
+ * messages and replies since the last ph_flush() have arrived, else the first error. `undelivered`
+ * may be NULL; the calling thread calls it for each message that fails during this call. A signal
+ * ends the wait like the timeout. ph_close() must follow. */
 ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered, void* context);
-/* The same without a result. Waits as long as messages make progress, and gives up after 3 s
- * without any. If messages are lost, it tells ph_identity.notify, or else standard error. */
+/* Like ph_finish(), without a result. Waits as long as messages make progress, and gives up after 3
+ * s without any. If messages are lost, it tells ph_identity.notify, or else standard error. */
 void ph_end(ph_agent* agent);
-/* Does the same and deletes the agent. No other thread may use it any more; if some do, call
+/* Calls ph_end() and deletes the agent. No other thread may use it any more; if some do, call
  * ph_end() and wait for them first. */
 void ph_close(ph_agent* agent);
 /* Handles one message, which the library frees afterwards. */
 typedef void ph_serve(void* context, ph_agent* agent, const ph_message* message);
 /* Leaves without failing requests: drains, refuses further messages, calls `serve` for each one
- * that has come, waits until the answers have arrived, and deletes the agent like ph_close().
+ * that has come, waits until the replies have arrived, and deletes the agent like ph_close().
  * PH_NO_ANSWER: the timeout has passed; requests that were left are treated as by ph_finish().
  * Other errors are those of ph_finish(). The agent is deleted in any case. Queued requests keep
  * moving to other providers meanwhile, and after ph_hand_over() so do conversations. `serve` gets
@@ -302,18 +304,19 @@ ph_id ph_agent_id(const ph_agent* agent);
 /* The conversation that a name stands for within this agent. No peer can guess it. */
 uint64_t ph_conversation(const ph_agent* agent, const char* name);
 
-/* Asks and waits for the answer, which is the caller's to free. */
+/* Sends a request and waits for the reply, which the caller must free with ph_free(). */
 ph_error ph_request(ph_agent* agent,
                     ph_address to,
                     const void* data,
                     size_t bytes,
                     int timeout_ms,
                     ph_message** answer);
-/* Sends a message of up to 10 MiB without an answer. Waits while 4 MiB are on their way to this
- * destination, or 64 MiB to all. */
+/* Sends a message of up to 10 MiB without a reply. Waits while 4 MiB are in flight to this
+ * destination, or 64 MiB in total. */
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags);
-/* The same two with a W3C trace context, "00-TRACE-PARENT-FLAGS"; NULL or empty: none. If it is
- * sampled, `posthastectl trace` follows the message over all routers. PH_INVALID: malformed. */
+/* Like ph_request() and ph_send(), with a W3C trace context, "00-TRACE-PARENT-FLAGS"; NULL or
+ * empty: none. If it is sampled, `posthastectl trace` follows the message over all routers.
+ * PH_INVALID: malformed. */
 ph_error ph_request_traced(ph_agent* agent,
                            ph_address to,
                            const void* data,
@@ -327,8 +330,8 @@ ph_error ph_send_traced(ph_agent* agent,
                         size_t bytes,
                         const char* traceparent,
                         ph_flags flags);
-/* The same two with a context, which may be NULL. Without one, PH_NOT_DELIVERED is returned only
- * if a router is unreachable; other timeouts are PH_NO_ANSWER. */
+/* Like ph_request() and ph_send(), with a context, which may be NULL. Without one, PH_NOT_DELIVERED
+ * is returned only if a router is unreachable; other timeouts are PH_NO_ANSWER. */
 ph_error ph_request_in(ph_agent* agent,
                        ph_address to,
                        const void* data,
@@ -342,8 +345,9 @@ ph_error ph_send_in(ph_agent* agent,
                     size_t bytes,
                     const ph_context* context,
                     ph_flags flags);
-/* Asks for an answer in parts. The provider waits while they are not taken. The timeout is for all
- * of them. After its first part a request is not repeated. It waits for room like ph_send(). */
+/* Requests a streamed reply. The provider waits while the caller does not take the parts. The
+ * timeout covers all parts. A request is not retried after its first part. The call waits for room
+ * like ph_send(). */
 typedef struct ph_stream ph_stream;
 ph_error ph_request_stream(ph_agent* agent,
                            ph_address to,
@@ -352,10 +356,11 @@ ph_error ph_request_stream(ph_agent* agent,
                            const ph_context* context,
                            int timeout_ms,
                            ph_stream** stream);
-/* Waits for the next part, which is the caller's to free. PH_OK and NULL: the answer is complete.
+/* Waits for the next part, which is the caller's to free. PH_OK and NULL: the reply is complete.
  * After PH_FAILED the part has the text. After PH_INTERRUPTED it may be called again. */
 ph_error ph_next_part(ph_stream* stream, ph_message** part);
-/* The same with a time limit for this part. PH_PENDING: it has not come; the stream stays open. */
+/* Like ph_next_part(), with a time limit. PH_PENDING: the part has not come; the stream stays
+ * open. */
 ph_error ph_next_part_within(ph_stream* stream, int timeout_ms, ph_message** part);
 /* Deletes the stream, and cancels its request if that is still open. Call it before ph_close(). */
 void ph_close_stream(ph_stream* stream);
@@ -385,7 +390,8 @@ typedef struct ph_gathered {
     ph_message* answer; /* as from ph_request() */
 } ph_gathered;
 
-/* Asks each of ph_providers(), and returns its answer or its error by the timeout. */
+/* Sends a request to each of ph_providers(), and returns each one's reply or error by the
+ * timeout. */
 ph_error ph_gather(ph_agent* agent,
                    const char* capability,
                    const void* data,
@@ -394,7 +400,7 @@ ph_error ph_gather(ph_agent* agent,
                    int timeout_ms,
                    ph_gathered** results,
                    size_t* count);
-/* The same with a message priority. */
+/* Like ph_gather(), with a message priority. */
 ph_error ph_gather_with_priority(ph_agent* agent,
                                  const char* capability,
                                  const void* data,
@@ -404,50 +410,52 @@ ph_error ph_gather_with_priority(ph_agent* agent,
                                  int timeout_ms,
                                  ph_gathered** results,
                                  size_t* count);
-void ph_free_gathered(ph_gathered* results, size_t count); /* with the answers */
-/* Waits until acknowledged messages and those to all have arrived. Returns the first new error;
- * PH_NO_ANSWER if a live subscriber has not confirmed a message to all. So does ph_finish(). */
+void ph_free_gathered(ph_gathered* results, size_t count); /* also frees the replies */
+/* Waits until acknowledged messages and pub/sub messages have arrived. Returns the first new error;
+ * PH_NO_ANSWER if a live subscriber has not confirmed a pub/sub message. So does ph_finish(). */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
 /* The next message, which is the caller's to free. -1: waits forever. NULL: errno is ETIMEDOUT if
  * none came in time, EINTR after a signal, or ESHUTDOWN if the agent is closed or another host has
- * its id. Up to 64 MiB of messages wait; after that, those who hold most try again later. Senders
- * take turns. Requests whose callers wait no longer are left out. */
+ * its id. Up to 64 MiB of messages wait; after that, the senders with the most queued must retry
+ * later. Senders are served round-robin. Requests whose callers have stopped waiting are
+ * skipped. */
 ph_message* ph_receive(ph_agent* agent, int timeout_ms);
-/* Sets how many requests the program handles at once. A request occupies a slot from ph_receive()
- * until the reply, or until it is freed and its caller has stopped waiting. While all slots are
- * occupied, all messages wait, and callers move their queued requests to providers with free slots.
- * 0, the default: there is no limit, and each waiting ph_receive() call counts as a free slot. A
- * program that waits on ph_fd() therefore needs this call to get moved requests. */
+/* Sets how many requests the application handles at once. A request occupies a slot from
+ * ph_receive() until the reply, or until it is freed and its caller has stopped waiting. While all
+ * slots are occupied, all messages wait, and callers move their queued requests to providers with
+ * free slots. 0, the default: there is no limit, and each waiting ph_receive() call counts as a
+ * free slot. An application that waits on ph_fd() therefore needs this call to get moved
+ * requests. */
 ph_error ph_set_slots(ph_agent* agent, unsigned slots);
 /* Rejects each request that has waited this long for ph_receive(): it fails with the code
- * "overloaded" and PH_UNBEGUN_HEADER. Other messages stay. 0 or -1: no limit, the default. A
- * program that waits on ph_fd() without ph_set_slots() always gets its last queued message. */
+ * "overloaded" and PH_UNBEGUN_HEADER. Other messages stay. 0 or -1: no limit, the default. An
+ * application that waits on ph_fd() without ph_set_slots() always gets its last queued message. */
 ph_error ph_set_queue_timeout(ph_agent* agent, int timeout_ms);
-/* How many messages to all the agent has missed, also those that no message has followed yet. */
+/* How many pub/sub messages the agent has missed, also those that no message has followed yet. */
 uint64_t ph_agent_missed(ph_agent* agent);
 /* How often the agent has been unreachable for so long that publishers may have presumed it dead.
  * After each such outage it may lack pub/sub messages that ph_agent_missed() does not count. */
 uint64_t ph_agent_outages(ph_agent* agent);
-/* Answers a request; the second one with headers, which may be NULL. */
+/* Replies to a request. ph_reply_with() adds headers, which may be NULL. */
 ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes);
 ph_error ph_reply_with(ph_agent* agent,
                        const ph_message* request,
                        const void* data,
                        size_t bytes,
                        const ph_header* headers);
-/* Sends a part of the answer; ph_reply() or ph_fail() ends it. Waits while the caller is behind.
- * PH_CANCELLED: it waits no longer, or has not read while others needed this thread or the room. A
- * caller that has not asked for parts gets them joined with the answer, and without their headers.
- * `request` must be from the library, and not freed. */
+/* Sends a part of the reply; ph_reply() or ph_fail() ends it. Waits while the caller is behind.
+ * PH_CANCELLED: the caller has stopped waiting, or has not read while others needed this thread or
+ * the room. A caller that has not asked for parts gets them joined with the reply, and without
+ * their headers. `request` must be from the library, and not freed. */
 ph_error ph_reply_part(ph_agent* agent,
                        const ph_message* request,
                        const void* data,
                        size_t bytes,
                        const ph_header* headers);
-/* For how long the caller of a request from ph_receive() will still wait. 0: it has given up, and
- * an answer is dropped. -1: that is not known. */
+/* For how long the caller of a request from ph_receive() will still wait. 0: it has given up, and a
+ * reply is dropped. -1: that is not known. */
 int ph_remaining_ms(const ph_message* request);
-/* Answers a request with an error text; the second one also with a code for the caller's program,
+/* Replies to a request with an error text. ph_fail_with() adds a code for the caller's application,
  * which finds it in the header PH_CODE_HEADER. */
 ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason);
 ph_error ph_fail_with(ph_agent* agent,
@@ -463,18 +471,20 @@ int ph_fd(const ph_agent* agent);
 /* Adds an offer, written as in ph_options, or changes its priority and weight. Waits until the
  * router has applied it; other routers of a cluster learn of it later. If the router refuses, the
  * agent keeps the offers that it had. After PH_NO_ANSWER or PH_INTERRUPTED the change is still made
- * when a router answers. It also waits while routers refuse the agent itself. */
+ * when a router responds. It also waits while routers refuse the agent itself. */
 ph_error ph_offer(ph_agent* agent, const char* capability, int timeout_ms);
-/* Withdraws one offer, by its name or pattern, in the same way. Messages that have arrived are
- * kept; later ones go to other providers. PH_UNKNOWN_CAPABILITY: the agent has no such offer. */
+/* Withdraws one offer, by its name or pattern, and waits like ph_offer(). Messages that have
+ * arrived are kept; later ones go to other providers. PH_UNKNOWN_CAPABILITY: the agent has no such
+ * offer. */
 ph_error ph_withdraw(ph_agent* agent, const char* capability, int timeout_ms);
-/* Takes no new conversations. Waits until the router has acknowledged this, and messages on their
- * way have arrived or failed. Running conversations go on: receive and answer them, then close. */
+/* Stops accepting new conversations. Waits until the router has acknowledged this, and messages in
+ * flight have arrived or failed. Running conversations go on: receive their messages and reply,
+ * then close. */
 ph_error ph_drain(ph_agent* agent, int timeout_ms);
-/* Drains, and also hands conversations over: the turns that the program has not received, and later
- * ones, move to another provider in order. While there is no other provider, they stay. Waits up
- * to 0.5 s longer than ph_drain(), for callers to take their queued requests. Call ph_leave() next.
- * Use it unless the program keeps the state of a conversation in its own memory. */
+/* Drains, and also hands conversations over: the turns that the application has not received, and
+ * later ones, move to another provider in order. While there is no other provider, they stay. Waits
+ * up to 0.5 s longer than ph_drain(), for callers to take their queued requests. Call ph_leave()
+ * next. Use it unless the application keeps the state of a conversation in its own memory. */
 ph_error ph_hand_over(ph_agent* agent, int timeout_ms);
 /* Sets the load that heartbeats report, for PH_LEAST_LOADED: 0 to 1000, and the length of a queue.
  * Until then both are the number of requests that have arrived and are not freed. */
@@ -489,15 +499,15 @@ ph_error ph_providers(ph_agent* agent,
 #define PH_TENANT_BYTES 256
 
 /* Writes the name of an agent's tenant, with a NUL; "" if it has none. The router knows the tenant
- * from the token of the registration, so no sender can influence the answer. Each call is a round
+ * from the token of the registration, so no sender can influence the result. Each call is a round
  * trip to the router. PH_UNKNOWN_AGENT: that agent is not registered now. A router that is too old
  * gives the error 6, malformed. */
 ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TENANT_BYTES]);
 
-/* PH_ENDED in a child of fork(). */
+/* Returns the agent's current state; PH_ENDED in a child of fork(). */
 ph_state ph_agent_state(ph_agent* agent);
 typedef void ph_state_changed(void* context, ph_state state, ph_error cause);
-/* Has a thread of its own call `changed` with the present state, and then with each change. The
+/* Starts a thread that calls `changed` with the current state, and then with each change. The
  * function may use the agent, but must not call ph_close(), which waits for it. If it falls behind
  * by 16 changes, the oldest are left out. PH_INVALID: the agent has such a function already. */
 ph_error ph_on_state(ph_agent* agent, ph_state_changed* changed, void* context);
@@ -509,16 +519,17 @@ typedef enum ph_event_kind { PH_MESSAGE, PH_ANSWER, PH_STATE, PH_CHANGED, PH_PAR
 
 typedef struct ph_event {
     ph_event_kind kind;
-    ph_error error;      /* of an answer, a state or a change */
-    uint64_t ticket;     /* answer, parts: of ph_core_request() or ph_core_stream() */
-    ph_state state;      /* state */
-    ph_message* message; /* message, answer; the caller frees it */
+    ph_error error;      /* the result in PH_ANSWER, PH_STATE and PH_CHANGED */
+    uint64_t ticket;     /* PH_ANSWER, PH_PARTS: from ph_core_request() or ph_core_stream() */
+    ph_state state;      /* PH_STATE: the new state */
+    ph_message* message; /* PH_MESSAGE, PH_ANSWER; the caller frees it */
 } ph_event;
 
-/* Times are in microseconds of any clock that does not jump. `routers`: how many there are. NULL:
- * no memory, or an option is wrong. */
+/* Creates a core. Times are in microseconds of any clock that does not jump. `routers`: how many
+ * there are. NULL: no memory, or an option is wrong. */
 ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now);
-/* The same with an identity, which may be NULL. ph_core_input() reads the secret file again. */
+/* Like ph_core_new(), with an identity, which may be NULL. ph_core_input() reads the secret file
+ * again. */
 ph_core* ph_core_new_as(const ph_options* options,
                         const ph_identity* identity,
                         unsigned routers,
@@ -527,32 +538,35 @@ void ph_core_delete(ph_core* core);
 ph_id ph_core_id(const ph_core* core);
 /* See ph_conversation(). */
 uint64_t ph_core_conversation(const ph_core* core, const char* name);
-/* Takes a datagram that came. False: it is no frame for an agent. */
+/* Processes a received datagram. Returns false if it is not a frame for an agent. */
 bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t now);
-/* The same for one that has waited in the socket, so that a request's deadline is right. */
+/* Like ph_core_input(), for a datagram that has waited in the socket since `came_at`, so that a
+ * request's deadline is correct. */
 bool ph_core_input_late(
     ph_core* core, const void* datagram, size_t bytes, uint64_t came_at, uint64_t now);
-/* Does what is due. Call it after the other functions, and at the time that it returns. */
+/* Runs the timers that are due. Call it after the other functions, and at the time that it
+ * returns. */
 uint64_t ph_core_due(ph_core* core, uint64_t now);
 /* The next datagram to be sent, valid until another function is called, and the index of its
  * router. Returns its length, or 0. While the agent moves, messages go to the old router until the
  * new one has acknowledged; take datagrams from both. */
 size_t ph_core_output_to(ph_core* core, const uint8_t** datagram, unsigned* router);
-/* The same for programs that use one router at a time: all datagrams go to ph_core_router(). */
+/* Like ph_core_output_to(), for applications that use one router at a time: all datagrams go to
+ * ph_core_router(). */
 size_t ph_core_output(ph_core* core, const uint8_t** datagram);
 /* The router, by its index, at which the agent is registered or tries to register. */
 unsigned ph_core_router(const ph_core* core);
-/* False: nothing happened. */
+/* Takes the next event. Returns false if there is none. */
 bool ph_core_event(ph_core* core, ph_event* event);
-/* Sends a request, whose answer is an event; after `timeout` it is PH_NO_ANSWER. Returns its
- * ticket; 0: too large, no address, or no memory. */
+/* Sends a request, whose reply is an event; after `timeout` it is PH_NO_ANSWER. Returns its ticket;
+ * 0: too large, no address, or no memory. */
 uint64_t ph_core_request(ph_core* core,
                          const ph_address* to,
                          const void* data,
                          size_t bytes,
                          uint64_t timeout,
                          uint64_t now);
-/* Waits no longer for a request, a stream or a gathering, and tells its providers so. */
+/* Cancels a request, a stream or a gather call, and tells its providers. */
 void ph_core_forget(ph_core* core, uint64_t ticket, uint64_t now);
 ph_error ph_core_reply(ph_core* core,
                        const ph_message* request,
@@ -647,7 +661,7 @@ bool ph_core_has_room(const ph_core* core, const ph_message* request);
 /* Until when the caller of a request waits. 0: it has given up. UINT64_MAX: that is not known. */
 uint64_t ph_core_deadline(const ph_message* request);
 /* See ph_offer(), ph_withdraw() and ph_drain(). After PH_OK, the event PH_CHANGED has the router's
- * answer to all changes since the previous one. */
+ * response to all changes since the previous one. */
 ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now);
 ph_error ph_core_withdraw(ph_core* core, const char* capability, uint64_t now);
 ph_error ph_core_drain(ph_core* core, uint64_t now);
@@ -658,26 +672,26 @@ void ph_core_set_slots(ph_core* core, unsigned slots);
 /* See ph_set_queue_timeout(). In microseconds; 0: no limit. */
 void ph_core_set_queue_timeout(ph_core* core, uint64_t timeout);
 ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued);
-/* Returns a ticket like ph_core_request(). The data of the answer are an array of ph_provider. */
+/* Returns a ticket like ph_core_request(). The data of the reply are an array of ph_provider. */
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now);
-/* See ph_tenant_of(). Returns a ticket, too. The data of the answer are the name, without a NUL. */
+/* See ph_tenant_of(). Returns a ticket, too. The data of the reply are the name, without a NUL. */
 uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now);
 /* See ph_agent_missed(). */
 uint64_t ph_core_missed(const ph_core* core);
 /* See ph_agent_outages(). */
 uint64_t ph_core_outages(const ph_core* core);
-/* Bytes of acknowledged messages, requests and answers that are not reported yet. The report of a
- * quick answer may take a second. */
+/* Bytes of acknowledged messages, requests and replies that still await their ACK. The ACK of a
+ * quick reply may take a second. */
 size_t ph_core_unreported(const ph_core* core);
 /* The first error of an acknowledged message since the last call. */
 ph_error ph_core_failure(ph_core* core);
 /* Deregisters. The event PH_ENDED follows. */
 void ph_core_end(ph_core* core, uint64_t now);
-/* Takes no more messages, and does the same when those on their way have arrived, or after the
+/* Stops accepting messages, and deregisters when those in flight have arrived, or after the
  * timeout. If that takes over 1 s, the agent's own requests end, and it drains. */
 void ph_core_finish(ph_core* core, uint64_t timeout, uint64_t now);
 
-/* --- keys, with which a program proves its id to other agents --- */
+/* --- keys, with which an application proves its id to other agents --- */
 enum { PH_KEY_BYTES = 32 };
 
 /* An Ed25519 key in the encoding of RFC 8032. */
@@ -703,9 +717,9 @@ enum {
 
 /* Each function writes its result to `to`. False: failed. A core without a key uses only random. */
 typedef struct ph_crypto {
-    /* Up to 256 bytes that nobody can guess. */
+    /* Writes up to 256 unpredictable bytes. */
     bool (*random)(void* context, void* to, size_t bytes);
-    /* These two write PH_DIGEST_BYTES. */
+    /* sha256 and hmac_sha256 write PH_DIGEST_BYTES. */
     bool (*sha256)(void* context, const void* data, size_t bytes, uint8_t* to);
     bool (*hmac_sha256)(void* context,
                         const void* key,
@@ -746,7 +760,7 @@ ph_core* ph_core_new_with(const ph_options* options,
                           uint64_t now);
 
 /* --- sockets without a thread; one thread at a time may use them --- */
-/* A ph_core with the sockets of a ph_agent, for programs with an event loop of their own. */
+/* A ph_core with the sockets of a ph_agent, for applications with an event loop of their own. */
 typedef struct ph_sockets ph_sockets;
 
 /* Like ph_open_as(), but it does not wait: the core's event PH_STATE has the result. The state is
@@ -758,25 +772,25 @@ ph_sockets* ph_sockets_open(const char* routers,
                             const ph_key* key);
 /* Deletes the core too. To deregister, call ph_core_end() first and await PH_ENDED. */
 void ph_sockets_close(ph_sockets* sockets);
-/* Its times are those of CLOCK_MONOTONIC. Leave its input, output and ph_core_due() to the two
- * functions below. */
+/* Returns the core, whose times are those of CLOCK_MONOTONIC. Leave its input, output and
+ * ph_core_due() to the two functions below. */
 ph_core* ph_sockets_core(ph_sockets* sockets);
 /* When this descriptor is readable, call ph_sockets_read() and then ph_sockets_work(). On Linux,
  * polling may be edge-triggered: a read that leaves input behind raises a new event. */
 int ph_sockets_fd(const ph_sockets* sockets);
-/* Gives the datagrams that have come to the core. Never waits. */
+/* Passes received datagrams to the core. Never waits. */
 void ph_sockets_read(ph_sockets* sockets);
-/* Does what is due, and sends what the core has. Call it after each use of the core, and at the
- * time that it returns. Then take the core's events. Never waits. */
+/* Runs the timers that are due, and sends the core's output. Call it after each use of the core,
+ * and at the time that it returns. Then take the core's events. Never waits. */
 uint64_t ph_sockets_work(ph_sockets* sockets);
 
-/* --- datagrams, for programs with a transport of their own, such as posthaste-link --- */
-/* A single frame, which the library never packs, divides or repeats. */
+/* --- datagrams, for applications with a transport of their own, such as posthaste-link --- */
+/* A single frame, which the library never batches, fragments or retransmits. */
 typedef struct ph_datagram {
-    ph_id peer; /* where it goes, or where it has come from */
+    ph_id peer; /* the destination when sending, the sender when receiving */
     uint64_t conversation;
-    /* It is from the agent that did not begin. Access rules let it pass like an answer, so a
-     * receiver must not take such a one for a caller's. */
+    /* The datagram is from the agent that did not start the conversation. Access rules let it pass
+     * like a reply, so a receiver must not mistake it for a caller's datagram. */
     bool answers;
     const uint8_t* data;
     size_t bytes;
@@ -785,27 +799,28 @@ typedef struct ph_datagram {
 typedef enum ph_refusal_kind {
     PH_REFUSAL_OTHER,
     PH_REFUSAL_GONE,  /* the destination has ended, or has never existed */
-    PH_REFUSAL_AWAY,  /* a router is unreachable or has just started; the way may return */
-    PH_REFUSAL_BARRED /* by an access rule or a content policy */
+    PH_REFUSAL_AWAY,  /* a router is unreachable or has just started; the route may return */
+    PH_REFUSAL_BARRED /* refused by an access rule or a content policy */
 } ph_refusal_kind;
 
-/* A router's error for a frame that nobody repeats. */
+/* A router's error for a frame that is never retransmitted. */
 typedef struct ph_refusal {
     uint64_t conversation;
     ph_error error;
     ph_refusal_kind kind;
-    size_t bytes_max; /* of PH_TOO_LARGE: the longest datagram that would have passed; else 0 */
+    size_t bytes_max; /* with PH_TOO_LARGE: the longest datagram that would have passed; else 0 */
 } ph_refusal;
 
 /* The core calls these while it takes input. They may send datagrams. */
 typedef struct ph_datagram_receiver {
     void (*datagram)(void* context, const ph_datagram* datagram);
-    /* Also for conversations that the program does not know. */
+    /* Called also for conversations that the application does not know. */
     void (*refusal)(void* context, const ph_refusal* refusal);
     void* context;
 } ph_datagram_receiver;
 
-/* Without a receiver, answers are dropped, and other datagrams are messages. */
+/* Sets the callbacks for datagrams. Without them, datagrams with `answers` set are dropped, and
+ * others arrive as messages. */
 void ph_core_receive_datagrams(ph_core* core, const ph_datagram_receiver* receiver);
 /* Sends one frame once. PH_TOO_LARGE: it exceeds the MTU of ph_options. The path may take less. */
 ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint64_t now);
