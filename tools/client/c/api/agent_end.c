@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Ending an agent with a socket: what it has accepted is delivered, or the program is told. */
+/* Shutdown of a ph_agent: each accepted message is delivered, or the application is told. */
 #include <errno.h>
 #include <stdio.h>
 
 #include "host/agent/agent.h"
 
 enum {
-    DRAIN_MS = 1000,      /* a silent router must not hold up the requests that have come */
-    DEREGISTER_MS = 4000, /* a provider may have to fail over first */
+    /* Limit for ph_leave()'s drain, so that a silent router cannot delay requests. */
+    DRAIN_MS = 1000,
+    DEREGISTER_MS = 4000, /* wait for deregistration; a provider may have to fail over first */
 };
 
 struct losses {
     size_t count;
     ph_error error;
-    struct link kept; /* those that failed while the agent ended */
+    struct link kept; /* deliveries that failed during the shutdown */
 };
 
 static void return_requests_in(ph_core* core, struct stored_list* list, uint64_t now) {
@@ -32,7 +33,7 @@ static void return_requests_in(ph_core* core, struct stored_list* list, uint64_t
     *list = kept;
 }
 
-/* Gives back the requests that the program has not received. */
+/* Gives back the requests that the application has not received. */
 static void return_requests(ph_agent* agent) {
     pthread_mutex_lock(&agent->taking);
     pthread_mutex_lock(&agent->lock);
@@ -46,7 +47,7 @@ static void return_requests(ph_agent* agent) {
     pthread_mutex_unlock(&agent->taking);
 }
 
-/* From now on the agent takes no messages, from the program or from others. */
+/* Stops accepting messages, from the application and from other agents. */
 static void begin_to_end(ph_agent* agent) {
     pthread_mutex_lock(&agent->queue_lock);
     pthread_mutex_lock(&agent->lock);
@@ -59,8 +60,8 @@ static void begin_to_end(ph_agent* agent) {
     return_requests(agent);
 }
 
-/* Waits until the core has given up what is still on its way, and has begun to deregister. With the
- * lock. Returns PH_INTERRUPTED if a signal has cut that short. */
+/* Waits until the core has delivered or abandoned all messages in flight, and has begun to
+ * deregister. The caller holds the lock. Returns PH_INTERRUPTED if a signal ended the wait. */
 static ph_error deliver(ph_agent* agent,
                         uint64_t timeout,
                         enum closing_wait wait,
@@ -77,7 +78,7 @@ static ph_error deliver(ph_agent* agent,
     *losses = (struct losses){.count = all->lost, .error = all->lost_error};
     list_clear(&losses->kept);
     for (struct link* at; (at = list_take(&all->failed)) != NULL;) {
-        list_prepend(&losses->kept, at); /* they have ended from the last to the first */
+        list_prepend(&losses->kept, at); /* restores the order: they failed last to first */
     }
     all->lost = 0;
     all->lost_error = PH_OK;
@@ -164,7 +165,7 @@ void ph_end(ph_agent* agent) {
 
 void ph_close(ph_agent* agent) {
     if (agent->transport.forked) {
-        wakeup_close(&agent->ready); /* the memory stays: the parent may have been changing it */
+        wakeup_close(&agent->ready); /* free nothing: the parent may have been changing it */
         return;
     }
     ph_end(agent);
@@ -182,7 +183,7 @@ static void refuse_new_messages(ph_agent* agent) {
     pthread_mutex_unlock(&agent->lock);
 }
 
-/* PH_NO_ANSWER: messages were left at the deadline. */
+/* Passes each queued message to `serve`. Returns PH_NO_ANSWER if some are left at the deadline. */
 static ph_error serve_all(ph_agent* agent, uint64_t deadline, ph_serve* serve, void* context) {
     for (ph_message* message; now_us() < deadline && (message = ph_receive(agent, 0)) != NULL;
          ph_free(message)) {

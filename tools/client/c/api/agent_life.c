@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Opening an agent with a socket, and what a program may ask about it. */
+/* Opening a ph_agent, and reading its id, state, counters and descriptor. */
 #include <errno.h>
 
 #include "host/agent/agent.h"
 
-enum { OPEN_MS = 10000, ADDRESS_MS = 1250 /* a silent router is left after 1 s */ };
+enum { OPEN_MS = 10000, ADDRESS_MS = 1250 /* per address; a silent one is left after 1 s */ };
 
-/* Returns 0 or an errno. */
+/* Waits for the first registration. Returns 0 or an errno value. */
 static int await_registration(ph_agent* agent) {
     const uint64_t begun = now_us();
     ph_error waited = PH_OK;
@@ -110,7 +110,8 @@ uint64_t ph_agent_outages(ph_agent* agent) {
     return read_counter(agent, ph_core_outages);
 }
 
-/* Without it, an agent saves a descriptor, and two system calls for each message. */
+/* Opens the descriptor of ph_fd() on first use. An agent without it saves a descriptor, and two
+ * system calls per message. */
 static void open_ready(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     if (agent->ready.fd < 0 && wakeup_open(&agent->ready)) {

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How the threads of a program send and receive messages through an agent with a socket. */
+/* Sending, receiving and replying through a ph_agent, in the application's threads. */
 #include <errno.h>
 
 #include "host/agent/agent.h"
 
-enum { TAKEN_MAX = 2048 }; /* messages of a batch */
+enum { TAKEN_MAX = 2048 }; /* messages moved from the inbox to agent->taken at once */
 
-/* Waits while very much is on its way. Without any lock, so that all else goes on. Returns why no
- * message can be sent. */
+/* Applies backpressure: waits while too much is in flight to `to`. The caller holds no lock, so
+ * other threads continue. Returns PH_OK, or the reason why nothing can be sent. */
 static ph_error prepare_send(ph_agent* agent, const ph_address* to) {
     if (agent->transport.forked) {
         return PH_FORKED;
@@ -75,7 +75,8 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
     return error != PH_OK ? error : waited;
 }
 
-/* It needs the core's lock only for the first and the last message of a batch. */
+/* Returns the next queued message, or NULL. Takes agent->lock only to refill agent->taken and after
+ * emptying it. */
 static ph_message* take_any(ph_agent* agent) {
     if (!agent->is_ready) {
         return NULL;
@@ -103,8 +104,8 @@ static ph_message* take_any(ph_agent* agent) {
     return message;
 }
 
-/* A message that has come, and that its sender has not given up. A program that has found ph_fd()
- * readable must not wait, though, so it gets the last one in any case. */
+/* Returns the next message, skipping requests whose callers have given up. An application that
+ * found ph_fd() readable must not block, so a blocking call gets the last message in any case. */
 static ph_message* take(ph_agent* agent, int timeout_ms) {
     const bool polls =
         timeout_ms != 0 && atomic_load_explicit(&agent->polled, memory_order_relaxed);
@@ -123,8 +124,9 @@ int ph_remaining_ms(const ph_message* request) {
     return ms_until(ph_core_deadline(request));
 }
 
-/* In the grace period after a call, only a caller finds what has come. Otherwise the library's
- * thread may have acknowledged a message, and sets is_ready only before it releases the lock. */
+/* Receives with a timeout of 0. During the grace period (see alarm.c) only callers read the socket,
+ * so read it here. Otherwise the agent's thread may have acknowledged a message without having set
+ * is_ready yet; taking the lock waits for that. */
 static ph_message* take_without_waiting(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     if (agent->polling.callers_read) {
@@ -166,7 +168,8 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
     return message;
 }
 
-/* Answers that follow each other closely leave together, while more messages wait. */
+/* Sends the core's output, or delays it by up to LINGER_US so that replies in quick succession
+ * leave together while more messages are queued. */
 static void send_or_linger(ph_agent* agent, uint64_t now) {
     const bool follows = now - agent->replied_at < LINGER_US / 2;
     agent->replied_at = now;
@@ -234,7 +237,7 @@ ph_error ph_reply_part(ph_agent* agent,
     while (error == PH_OK && is_open(agent) && !ph_core_has_room(agent->core, request)) {
         struct job* const job = block_of(request)->job;
         job_block(agent->core, job, job->handler_thread == (uintptr_t)pthread_self());
-        if (agent->is_ready) { /* the core decides whether those messages wait for this one */
+        if (agent->is_ready) { /* the core decides whether queued messages wait for this job */
             wake_at(agent, now_us() + MS);
         }
         error = await(agent, FOR_ROOM, NEVER);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How the threads of a program change what an agent offers. */
+/* Changing the offers, handler slots and load of a ph_agent. */
 #include <errno.h>
 
 #include "host/agent/agent.h"
 
 typedef ph_error change_function(ph_core* core, const char* capability, uint64_t now);
 
-/* Makes a change in the core, and waits for the router's answer. */
+/* Makes a change in the core, and waits for the router's response. */
 static ph_error change(ph_agent* agent,
                        change_function* function,
                        const char* capability,
@@ -105,7 +105,7 @@ ph_error ph_set_load(ph_agent* agent, unsigned per_mille, uint32_t queued) {
     }
     pthread_mutex_lock(&agent->lock);
     const ph_error error = ph_core_set_load(agent->core, per_mille, queued);
-    agent_work(agent, now_us()); /* an idle agent reports it at once */
+    agent_work(agent, now_us()); /* an idle agent reports its load at once */
     pthread_mutex_unlock(&agent->lock);
     return error;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The calls of an agent with a socket that wait for answers, from providers or from the router. */
+/* The calls of a ph_agent that wait for a provider's reply or a router's response. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -46,7 +46,8 @@ ph_id ph_last_provider(void) {
     return last_failure.provider;
 }
 
-/* Why a request cannot be made. Else it sends the messages that must leave before it. */
+/* Returns the reason why a request cannot be made. If there is none, flushes the send queue, whose
+ * messages must leave first, and returns PH_OK. */
 static ph_error prepare_request(ph_agent* agent,
                                 const ph_address* to,
                                 size_t bytes,
@@ -59,8 +60,8 @@ static ph_error prepare_request(ph_agent* agent,
     return PH_OK;
 }
 
-/* With the lock. The core ends each request in time. The ticket 0 means that memory is short.
- * `detail` may be NULL. */
+/* Waits for the reply to `ticket`; the core enforces the timeout. The caller holds the lock. Ticket
+ * 0 gives PH_NO_MEMORY. `detail` may be NULL. */
 static ph_error await_reply(ph_agent* agent,
                             uint64_t ticket,
                             uint64_t now,
@@ -72,7 +73,7 @@ static ph_error await_reply(ph_agent* agent,
     struct waiter waiter = {
         .topic = FOR_REPLY, .ticket = ticket, .deadline = NEVER, .has_work = true};
     waiter_add(agent, &waiter);
-    /* The reports that wait would have to wake this thread before the answer does. */
+    /* Send delayed ACKs now if their timer would wake this thread before the reply does. */
     if (now + 2 * agent->polling.last_wait > agent->core->arrivals.ack_at) {
         acks_hurry(agent->core, now);
     }
@@ -134,13 +135,13 @@ ph_error ph_request_in(ph_agent* agent,
     return note_result(error, &to, &detail);
 }
 
-/* --- answers in parts --- */
+/* --- streamed replies --- */
 
 struct ph_stream {
     ph_agent* agent;
     ph_address to;
     uint64_t ticket;
-    ph_error error; /* with which it has ended */
+    ph_error error; /* the error that ended the stream, or PH_OK */
     struct event_detail detail;
     size_t parts;
 };
@@ -177,7 +178,7 @@ ph_error ph_request_stream(ph_agent* agent,
     return PH_OK;
 }
 
-/* With the lock. Like ph_core_next_part(), and also records how far the request is. */
+/* The caller holds the lock. Like ph_core_next_part(), and also records how far the request is. */
 static ph_error take_part(ph_stream* stream, ph_message** part) {
     ph_core* const core = stream->agent->core;
     struct queued taken;
@@ -246,7 +247,7 @@ void ph_free_gathered(ph_gathered* results, size_t count) {
     free(results);
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static ph_error take_results(ph_core* core, uint64_t ticket, ph_gathered** results, size_t* count) {
     *results = calloc(gather_count(core, ticket) + 1, sizeof **results);
     while (*results != NULL && ph_core_next_gathered(core, ticket, &(*results)[*count])) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the Python package calls by ctypes; posthaste/native.py repeats these layouts. They are no
- * part of the ABI, so the package takes only a library of its own version. A call crosses into the
- * library once, and so does a batch of events. */
+/* The interface that the Python package calls through ctypes; posthaste/native.py mirrors these
+ * layouts. They are not part of the ABI, so the package accepts only a library of its own version.
+ * Each call, and each batch of events, crosses into the library once. */
 #pragma once
 
 #include "host/background.h"
@@ -15,12 +15,12 @@ struct binding_settings {
     const char* secret_file; /* may be NULL */
     const ph_id* id;
     const ph_key* key;         /* may be NULL */
-    const char* const* offers; /* ends with NULL */
+    const char* const* offers; /* the list ends with NULL */
     binding_make_bytes* make_bytes;
-    uint64_t token;                   /* for ph_binding_next_unattended() */
-    uint64_t messages_max, bytes_max; /* of each account of the inbox */
-    uint64_t handlers_max; /* 0: the program takes messages only when it can begin them */
-    double queue_timeout;  /* seconds; 0: none */
+    uint64_t token;                   /* identifies the binding in ph_binding_next_unattended() */
+    uint64_t messages_max, bytes_max; /* limits for each account of the inbox */
+    uint64_t handlers_max;            /* 0: the application takes only messages that it can start */
+    double queue_timeout;             /* seconds; 0: none */
     uint32_t lease_ms;
     uint16_t port, mtu;
     bool wakes_for_messages;
@@ -31,56 +31,56 @@ enum { BINDING_TEXT_BYTES = 1024 };
 struct binding {
     struct connection connection; /* first, so that the binding finds its counters */
     binding_make_bytes* make_bytes;
-    char* failure;                /* while it opens: gets the cause of PH_IDENTITY */
-    struct stored_list long_data; /* until ph_binding_long_data() takes them */
-    struct stored_list taken;     /* from the inbox, until a batch has room for them */
+    char* failure;                /* buffer for the cause of PH_IDENTITY; NULL once opened */
+    struct stored_list long_data; /* large messages that await ph_binding_long_data() */
+    struct stored_list taken;     /* messages from the inbox that await room in a batch */
     unsigned taken_account;
     uint32_t long_count;
 };
 
 enum binding_verb {
-    /* To a ph_address. The result is the ticket. */
+    /* The target is a ph_address. The result is the ticket. */
     VERB_REQUEST,
     VERB_STREAM,
     VERB_GATHER,
-    VERB_SEND, /* it has a ticket only if it is long */
+    VERB_SEND, /* unacknowledged; has a ticket only if the message is large */
     VERB_POST,
-    VERB_SEND_AWAITED, /* acknowledged; it needs no room, since its caller waits */
-    /* For the key of a request. */
+    VERB_SEND_AWAITED, /* acknowledged; exempt from backpressure, since its caller waits */
+    /* The target is the key of a request. */
     VERB_REPLY,
     VERB_FAIL,
     VERB_RETURN,     /* see request_return(); the data are the capability */
     VERB_REPLY_PART, /* the result is 1 if the caller's tenant is far behind */
-    VERB_PARTS_ROOM, /* PH_PENDING: there is none; RECORD_JOB follows */
-    VERB_WATCH,      /* PH_PENDING: it is not cancelled; RECORD_JOB follows if it is */
-    /* Queries, to a ph_address or for a ph_id. */
+    VERB_PARTS_ROOM, /* PH_PENDING: no room for a part; RECORD_JOB follows */
+    VERB_WATCH,      /* PH_PENDING: not cancelled yet; RECORD_JOB follows a cancellation */
+    /* Queries to the router. The target is a ph_address, or a ph_id for VERB_TENANT. */
     VERB_PROVIDERS,
     VERB_ALL_PROVIDERS,
     VERB_TENANT,
-    /* For the text of an offer. The result is the number of the change, or 0. */
+    /* The target is the text of an offer. The result is the number of the change, or 0. */
     VERB_OFFER,
     VERB_WITHDRAW,
     VERB_DRAIN,
     VERB_ALL_SENT, /* PH_PENDING: not yet; RECORD_ROOM follows */
-    VERB_SERVE_ID, /* messages to the id have a handler */
+    VERB_SERVE_ID, /* messages to the agent's id now have a handler */
     VERB_LEAVE_ID,
     VERB_BEGIN_CLOSING,
     VERB_FINISH,
     VERB_FORGET,          /* `number` is the ticket */
     VERB_OPENING_REFUSAL, /* the result is the last ph_error of a router, or 0 */
-    VERB_REGISTERS,       /* the result counts those that routers have acknowledged */
+    VERB_REGISTERS,       /* the result is the number of times the agent joined a router */
     VERB_FLUSH,
     VERB_CLOSE,   /* ends the core, and closes the socket */
-    VERB_ABANDON, /* the same without a deregister and without a new state */
+    VERB_ABANDON, /* like VERB_CLOSE, without a deregister or a state event */
     VERB_FLUSH_FEEDS,
-    /* As VERB_ALL_SENT, for the messages to all before VERB_FLUSH_FEEDS. 1: a live subscriber has
-     * not confirmed them. */
+    /* As VERB_ALL_SENT, for the pub/sub messages sent before VERB_FLUSH_FEEDS. Result 1: a live
+     * subscriber has not confirmed them. */
     VERB_PUBLISHED,
-    /* As VERB_DRAIN, with a handover. `number` is 1 if the program starts a request only after it
-     * has replied to the earlier ones of that conversation, and only if it is not cancelled by
+    /* As VERB_DRAIN, with a handover. `number` is 1 if the application starts a request only after
+     * it has replied to the earlier ones of that conversation, and only if it is not cancelled by
      * then. */
     VERB_HAND_OVER,
-    VERB_SET_SLOTS, /* to `number`, for a program without `handlers_max` */
+    VERB_SET_SLOTS, /* `number` is the slot count; for use without `handlers_max` */
     VERB_PROGRESS,  /* `number` is a ticket; the result is that of request_progress() */
 };
 
@@ -90,16 +90,17 @@ enum {
     CALL_HOLDS_UP = 4 /* see job_block() */
 };
 
-/* What ph_binding_events() does. The bit of the second account follows TAKE_MESSAGES. */
+/* Flags for ph_binding_events(). The next bit above TAKE_MESSAGES takes messages from the second
+ * inbox account, FOR_RECEIVE. */
 enum { TAKE_EVENTS = 1, READ_SOCKET = 2, TAKE_MESSAGES = 4 };
 
-/* For ph_binding_hold(): the first account, for a message whose handler has not started. */
+/* For ph_binding_hold(): the account FOR_HANDLERS, for a message whose handler has not started. */
 enum { HOLD_QUEUED = ACCOUNTS };
 
 struct binding_call {
     double timeout;  /* seconds */
-    uint64_t number; /* the conversation */
-    uint64_t bytes;  /* of the data */
+    uint64_t number; /* the conversation, unless the verb gives it another meaning */
+    uint64_t bytes;  /* length of the data */
     uint8_t verb, flags;
     uint16_t repeat;
     uint8_t unused[4];
@@ -110,28 +111,28 @@ struct binding_call {
 
 enum binding_kind {
     RECORD_MESSAGE,
-    RECORD_ANSWER, /* to the call with the ticket: a message, or an error */
-    RECORD_DONE,   /* that call has ended without a message */
+    RECORD_ANSWER, /* result of the call with this ticket: a message or an error */
+    RECORD_DONE,   /* the call with this ticket has ended without a message */
     RECORD_PARTS,  /* ph_binding_next_result() has news for the ticket */
     RECORD_STATE, /* `flags` is the ph_state; after PH_INVALID the ticket is getaddrinfo()'s code */
-    RECORD_CHANGED, /* the router has answered the changes up to the number in the ticket */
+    RECORD_CHANGED, /* the router has responded to the changes up to the number in the ticket */
     RECORD_NOTICE,  /* as for ph_identity.notify */
-    RECORD_MISSED,  /* the ticket is the count */
+    RECORD_MISSED,  /* `ticket` is the number of missed pub/sub messages */
     RECORD_JOB,
     RECORD_ROOM,
-    RECORD_UNSENT, /* at the end: a message to all that has not left; without a name: an answer */
+    RECORD_UNSENT, /* at shutdown: an unsent pub/sub message or, without a name, a reply */
 };
 
 enum {
     RECORD_WANTS_REPLY = 1,
-    RECORD_FOR_ID = 2, /* it counts in the second account */
+    RECORD_FOR_ID = 2, /* the message counts in the account FOR_RECEIVE */
     RECORD_LONG = 4,   /* `start` is the number for ph_binding_long_data() */
     RECORD_UNDELIVERED = 8,
-    RECORD_WITHDRAWN = 16, /* the id's handler, after this message to the id had arrived */
+    RECORD_WITHDRAWN = 16, /* the handler for the agent's id was removed after the arrival */
 };
 
-/* A message priority has two bits: 0 normal, 1 low, 2 high, 3 critical. They are at this place in
- * the flags of a record or a call. Instead of the call, its ph_address may have them at
+/* A message priority has two bits: 0 normal, 1 low, 2 high, 3 critical. They are shifted by this
+ * amount in the flags of a record or a call. Instead of the call, its ph_address may have them at
  * PRIORITY_SHIFT. */
 enum { BINDING_PRIORITY_SHIFT = 5 };
 
@@ -144,16 +145,16 @@ struct binding_batch {
 struct binding_record {
     uint64_t ticket;
     double remaining; /* seconds for which the caller of a request waits */
-    /* Places in the batch; 0: there is none. */
-    uint32_t name;       /* of the capability, with a NUL */
-    uint32_t start, end; /* of the data, or of the text of an error */
+    /* Byte offsets in the batch; 0: absent. */
+    uint32_t name;       /* the capability's name, NUL-terminated */
+    uint32_t start, end; /* bounds of the data, or of an error's text */
     uint32_t extra;
     uint16_t error;
     uint8_t kind, flags, unused[4];
     uint8_t key[32]; /* the sender, and in network order the conversation and the message id */
 };
 
-/* What few records have. The headers follow it. */
+/* Rarely needed fields, at offset binding_record.extra. The message's headers follow. */
 struct binding_extra {
     uint64_t missed;
     uint32_t header_bytes;
@@ -185,19 +186,20 @@ int ph_binding_identify(const char* libraries,
                         ph_id* id,
                         ph_key* key,
                         char text[BINDING_TEXT_BYTES]);
-/* Begins to register. It sets `made`, so that no exception in the caller can lose the binding. If
- * that stays NULL, `text` has the cause, or else errno. */
+/* Creates a binding and starts its registration. Stores it in `*made`, so that no exception in the
+ * caller can lose it. If `*made` stays NULL, `text` or else errno has the cause. */
 void ph_binding_open(const struct binding_settings* settings,
                      struct binding** made,
                      char text[BINDING_TEXT_BYTES]);
-/* Returns a binding that refuses all calls, for the finalizers that run after this one. */
+/* Deletes the binding. Returns a stub that refuses all calls, for finalizers that run later. */
 struct binding* ph_binding_delete(struct binding* binding);
 int ph_binding_descriptor(struct binding* binding);
 int ph_binding_wait(struct binding* binding, double seconds);
 int ph_binding_watch_unattended(int watches);
 uint64_t ph_binding_next_unattended(void);
 
-/* `strategy` -1: to all; -2: `text` is a ph_id. Returns whether the text is a name. */
+/* Builds an address. `strategy` is a ph_strategy, -1 for pub/sub, or -2 if `text` points to a
+ * ph_id. Returns whether the address is valid. */
 int ph_binding_address(const char* text, int strategy, ph_address* address);
 /* The length of the name or pattern with which the text begins. 0: it is no offer. */
 int ph_binding_offer_name(const char* text);
@@ -213,18 +215,18 @@ int64_t ph_binding_call(struct binding* binding,
                         const void* target,
                         const void* data);
 /* VERB_SEND without options, for the messages that need no ticket. Returns 1 if it has taken the
- * message, and 2 if `held` has become 1, too. 0: the caller must use ph_binding_call(). */
+ * message, and 2 if counters.held is also 1. 0: the caller must use ph_binding_call(). */
 int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes);
-/* A message counts beyond its batch; with negative bytes, no longer. In the first account it also
- * counts as a handler that runs. */
+/* Keeps a message charged to its sender's quota after its batch is done; negative `bytes` release
+ * it. In the account FOR_HANDLERS it also counts as a running handler. */
 void ph_binding_hold(struct binding* binding, const uint8_t* key_bytes, int account, int bytes);
 int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key);
 
 /* --- binding_events.c: these return objects of `make_bytes` --- */
 
-/* The next batch; without bytes if there is no event. */
+/* Returns the next batch of events, which is empty if there are none. */
 void* ph_binding_events(struct binding* binding, int what);
-/* A batch of one record, for a stream or a gathering: RECORD_ANSWER; RECORD_PARTS if nothing has
+/* A batch of one record, for a stream or a gather call: RECORD_ANSWER; RECORD_PARTS if nothing has
  * come; RECORD_DONE at the end. Like an error, RECORD_PARTS has the capability, and the provider in
  * its key. */
 void* ph_binding_next_result(struct binding* binding, uint64_t ticket);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The calls of a binding, as calls of the core. */
+/* Translates the calls of a language binding into calls of the core. */
 #include <stdlib.h>
 
 #include "api/binding.h"
 #include "protocol/pool/pool.h"
 
-/* A call whose texts have been read. */
+/* A binding_call with its traceparent and headers parsed. */
 struct arguments {
     enum binding_verb verb;
     unsigned flags;
@@ -57,7 +57,8 @@ static int64_t send_message(struct connection* connection,
     return error != PH_OK ? result_of(error) : (int64_t)message.ticket;
 }
 
-/* Each request of a binding has a job, until it is answered or nobody waits for it. */
+/* Returns the job of the request with this key, or NULL if it has been replied to, its caller has
+ * stopped waiting, or the core has ended. */
 static struct job* wanted_job(ph_core* core, const uint8_t* key_bytes, uint64_t now) {
     const struct key key = read_key(key_bytes);
     struct job* const job = job_find(core, &key.from, key.conversation, key.number);
@@ -133,7 +134,7 @@ static int64_t change(ph_core* core, const struct arguments* given) {
     return error != PH_OK ? result_of(error) : (int64_t)core->offers.changes.made;
 }
 
-/* The calls after which nothing is held back. */
+/* Handles the verbs that also flush all delayed output. */
 static int64_t control(struct connection* connection, const struct arguments* given) {
     ph_core* const core = connection->core;
     if (given->verb == VERB_ALL_SENT) {
@@ -206,7 +207,7 @@ static int64_t obey(struct connection* connection, struct arguments* given) {
     return result;
 }
 
-/* NULL: no memory. */
+/* Parses NUL-terminated names and values into an array to free(). NULL: out of memory. */
 static ph_header* read_headers(const char* texts) {
     size_t count = 0;
     for (const char* at = texts; *at != 0; ++count) {

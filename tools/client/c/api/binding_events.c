@@ -11,8 +11,8 @@
 enum {
     RECORDS_MAX = 128,
     SHORT_BYTES_MAX = 4096,                           /* longer data are not copied into a batch */
-    BATCH_BYTES = 16 << 10,                           /* then a batch takes no further record */
-    RECORD_BYTES_MAX = SHORT_BYTES_MAX + 65536 + 512, /* with name and headers */
+    BATCH_BYTES = 16 << 10,                           /* a batch of this size is full */
+    RECORD_BYTES_MAX = SHORT_BYTES_MAX + 65536 + 512, /* including name and headers */
 };
 
 struct event_batch {
@@ -53,7 +53,7 @@ static void add_name(struct event_batch* batch, struct binding_record* record, c
     record->name = batch->last_name;
 }
 
-/* Takes over the message. */
+/* Takes ownership of the message. */
 static void add_data(struct event_batch* batch,
                      struct binding_record* record,
                      ph_message* message) {
@@ -71,7 +71,7 @@ static void add_data(struct event_batch* batch,
     message->number = record->start = ++binding->long_count;
 }
 
-/* Takes over the message. */
+/* Takes ownership of the message. */
 static void add_message(struct event_batch* batch,
                         struct binding_record* record,
                         ph_message* message) {
@@ -95,7 +95,7 @@ static void add_location(struct event_batch* batch,
     add_name(batch, record, detail->capability);
 }
 
-/* The result of a call. Takes over the event's message. */
+/* Adds the result of a call. Takes ownership of the event's message. */
 static void add_result(struct event_batch* batch, const struct queued* result) {
     const ph_event* const event = &result->event;
     const bool is_message = event->error == PH_OK || event->error == PH_FAILED;
@@ -155,7 +155,7 @@ static enum binding_kind kind_of(const ph_event* event) {
     }
 }
 
-/* Takes over the event's message. */
+/* Takes ownership of the event's message. */
 static void add_event(struct event_batch* batch, const struct queued* queued) {
     const ph_event* const event = &queued->event;
     if (event->kind == PH_ANSWER) {
@@ -174,12 +174,12 @@ static void add_event(struct event_batch* batch, const struct queued* queued) {
     }
 }
 
-/* Takes over the message. */
+/* Takes ownership of the message. */
 static void add_arrival(struct event_batch* batch, ph_message* message) {
     ph_core* const core = batch->binding->connection.core;
     const struct block* const block = block_of(message);
     struct job* job = block->job;
-    if (ph_wants_reply(message) && job == NULL) { /* of a basic caller */
+    if (ph_wants_reply(message) && job == NULL) { /* request from a basic client */
         job = job_add(core, path_get(core, &message->from), message, NEVER);
         count_basic_start(core, block, job, batch->now);
     }
@@ -202,10 +202,11 @@ static void add_arrival(struct event_batch* batch, ph_message* message) {
     add_message(batch, record, message);
 }
 
-/* A batch is too large for the stack of a thread. The process keeps one. */
+/* A batch is too large for the stack of a thread. The process keeps one for reuse. */
 static struct event_batch* _Atomic spare;
 
-/* Takes the lock. NULL: no memory, or this is the child of a fork. */
+/* Starts a batch and takes the connection's lock, until end_batch(). NULL: no memory, or this is
+ * the child of a fork. */
 static struct event_batch* begin_batch(struct binding* binding) {
     if (binding->connection.transport.forked) {
         return NULL;
@@ -305,12 +306,13 @@ void* ph_binding_next_result(struct binding* binding, uint64_t ticket) {
     }
     if (core->out.used != output || core->arrivals.ack_at != ack_at ||
         !list_is_empty(&core->arrivals.urgent)) {
-        connection_flush(connection, now); /* the provider may go on */
+        connection_flush(connection, now); /* sends the ACK that lets the provider continue */
     }
     return end_batch(batch, false);
 }
 
-/* Several threads may have records of long data, so the first one need not be taken first. */
+/* Removes the large message with this number from binding->long_data; NULL if absent. Several
+ * threads may hold RECORD_LONG records, so they can ask in any order. */
 static ph_message* take_long(struct binding* binding, uint64_t number) {
     struct stored_list* const list = &binding->long_data;
     struct stored *before = NULL, *at = list->first;

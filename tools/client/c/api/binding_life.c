@@ -9,7 +9,7 @@
 #include "host/credentials.h"
 #include "host/libcrypto.h"
 
-enum { POSTS_MAX = 100000 };
+enum { POSTS_MAX = 100000 }; /* limit on unawaited pending receipts: see has_room_for() */
 
 static void keep_text(void* text, ph_error what, const char* cause) {
     (void)what;
@@ -30,7 +30,7 @@ int ph_binding_identify(const char* libraries,
     return credentials_open(&identity, id, key, &has_key) ? has_key : -1;
 }
 
-/* The core calls it, so the lock is held. */
+/* The binding's notify callback. The core calls it with the connection's lock held. */
 static void queue_notice(void* context, ph_error what, const char* text) {
     struct binding* const binding = context;
     if (binding->failure != NULL) {
@@ -90,7 +90,7 @@ void ph_binding_open(const struct binding_settings* settings,
 struct binding* ph_binding_delete(struct binding* binding) {
     static struct binding deleted = {.connection.transport.forked = true};
     if (binding->connection.transport.forked) {
-        return binding; /* the memory stays: the parent may have been changing it */
+        return binding; /* free nothing: the parent may have been changing it */
     }
     deleted.make_bytes = binding->make_bytes;
     process_buffers_hold();

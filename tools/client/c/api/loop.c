@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A core with sockets, for a program that has an event loop of its own. The program waits for one
- * descriptor. Where a poller has none, that is the only socket. */
+/* A core with sockets, for an application that has an event loop of its own. The application waits
+ * for one descriptor. That is the poller's, or without SYSTEM_HAS_POLLER_FD the single socket. */
 #include <errno.h>
 #include <stdlib.h>
 
