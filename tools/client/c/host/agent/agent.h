@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* An agent with sockets and a thread. The thread keeps the registration while the program does
- * something else. Each file of this folder calls only those that are listed before it below. */
+/* Internals of ph_agent: a core with sockets and a thread. The thread keeps the registration alive
+ * while the application is busy elsewhere. Each file of this folder calls only the files listed
+ * before it below. "The lock" is ph_agent.lock. Times are in microseconds of now_us(). */
 #pragma once
 
 #include <limits.h>
@@ -8,26 +9,26 @@
 #include "host/transport.h"
 
 enum {
-    QUEUE_BYTES = 56 << 10, /* its messages make about one train */
-    FOLLOWS_US = 20,        /* a message that comes so soon after the last call waits for others */
-    FIRST_LINGER_US = 50,   /* for so long, until the queue has been filled once */
-    LINGER_US = 200,
-    ALARM_NEAR_US = 100, /* a needless alarm is put off when it is this near */
-    GRACE_US = 1000, /* after a caller has read the socket, the agent's thread leaves it alone */
-    READER_LATE_US = 50000, /* then a caller is held up, perhaps in a signal handler */
-    SPIN_US = 60, /* that a caller stays awake at most, and only if its previous wait was shorter */
+    QUEUE_BYTES = 56 << 10, /* size of the send queue; its messages fill about one GSO batch */
+    FOLLOWS_US = 20,        /* a message sent this soon after the last one may be queued */
+    FIRST_LINGER_US = 50,   /* longest wait in the send queue at the start of a burst */
+    LINGER_US = 200,        /* longest wait of later queued messages, and of replies */
+    ALARM_NEAR_US = 100,    /* an unneeded alarm is postponed once it is this near */
+    GRACE_US = 1000, /* the agent's thread ignores the socket this long after a caller read it */
+    READER_LATE_US = 50000, /* a reader this late is stuck, perhaps in a signal handler */
+    SPIN_US = 60, /* longest busy-wait of a caller; only if its previous wait was shorter */
 };
 
 enum topic {
-    FOR_REPLY,  /* with the waiter's ticket */
-    FOR_ROUTER, /* its answer to a change of the offers */
+    FOR_REPLY,  /* the reply that has the waiter's ticket */
+    FOR_ROUTER, /* the router's response to a change of the offers */
     FOR_STATE,
     FOR_MESSAGE,
     FOR_ROOM,
-    FOR_CHANGE, /* of the state, or nothing is on its way any more */
+    FOR_CHANGE, /* a state change, or nothing is in flight any more */
 };
 
-/* A thread of the program that waits in a call. */
+/* A thread of the application that waits in a call. */
 struct waiter {
     struct waiter* next;
     ph_agent* agent;
@@ -35,40 +36,41 @@ struct waiter {
     uint64_t ticket;
     uint64_t deadline;
     bool ignores_signals;
-    /* waiter_sleep() does it, when the agent's thread can no longer get in the way. */
+    /* The core has work pending. waiter_sleep() does it once the agent's thread cannot
+     * interfere. */
     bool has_work;
-    bool listed;  /* it has not been woken */
-    bool sleeps;  /* on the semaphore, which is open only then */
-    bool counted; /* among the sleepers */
+    bool listed;  /* in agent->waiters: not woken yet */
+    bool sleeps;  /* sleeps on `woken`, which is open only then */
+    bool counted; /* included in polling.sleepers */
     struct semaphore woken;
-    ph_error error; /* with the ticket */
+    ph_error error; /* result of the call with `ticket` */
     ph_message* reply;
     struct event_detail detail;
 };
 
-/* Messages that the core has not got yet. With them, ph_send() seldom takes the lock that the
- * thread needs for each datagram. */
+/* Messages that have not been passed to the core yet; guarded by `queue_lock`. The queue lets
+ * ph_send() mostly avoid the lock that the agent's thread needs for each datagram. */
 struct send_queue {
     ph_address to;
     ph_flags flags;
     uint64_t called_at; /* the end of the last call that found the queue empty or full */
     size_t used;
-    uint8_t* bytes; /* the length of each, and its data; NULL until the first one */
+    uint8_t* bytes; /* each message as a uint32_t length and data; NULL until first used */
 };
 
-/* See alarm.c. */
+/* Which thread watches the socket and the timers; see alarm.c. Guarded by the lock. */
 struct polling {
-    uint64_t due_at;       /* of the next agent_work_without_alarm() */
-    uint64_t flush_at;     /* then the agent's thread flushes the send queue */
-    bool callers_read;     /* that thread does not watch the socket for messages */
-    uint64_t grace_until;  /* unless a caller reads it again */
-    struct waiter* reader; /* the caller that watches it now */
+    uint64_t due_at;       /* when agent_work_without_alarm() must next run */
+    uint64_t flush_at;     /* when the agent's thread flushes the send queue, or NEVER */
+    bool callers_read;     /* the agent's thread leaves the message socket to callers */
+    uint64_t grace_until;  /* when callers_read ends, unless a caller reads again */
+    struct waiter* reader; /* the caller that is watching the socket, or NULL */
     bool reader_sleeps;
-    uint64_t reader_until;  /* then it wakes by itself */
-    uint64_t last_wait;     /* for how long the previous one has waited */
-    uint64_t spin, spin_at; /* for how long it may stay awake, and from when on */
-    unsigned sleepers;      /* callers that wait, and do not read */
-    bool call_was_fast;     /* the last wait for an answer; false before the first */
+    uint64_t reader_until;  /* when the reader wakes by itself */
+    uint64_t last_wait;     /* duration of the previous reader's wait */
+    uint64_t spin, spin_at; /* longest busy-wait, and the earliest time for the next */
+    unsigned sleepers;      /* callers that sleep on a semaphore instead of reading */
+    bool call_was_fast;     /* the last wait for a reply was under kSlowCall; initially false */
 };
 
 enum { STATES_MAX = 16 };
@@ -92,30 +94,30 @@ struct notifier {
     pthread_cond_t changed;
     pthread_t thread;
     bool has_thread, in_callback, stopping;
-    /* A final state is published only after the program has been given its reason. */
+    /* A final state is published only after the application has been given its reason. */
     bool has_deferred_state;
     ph_event deferred_state;
 };
 
 struct ph_agent {
-    ph_core* core; /* of the transport */
+    ph_core* core; /* owned by `transport` */
     struct transport transport;
     bool interruptible;
     struct wakeup ready;  /* readable while messages wait; closed until ph_fd() */
-    atomic_bool is_ready; /* as `ready` says, or would */
+    atomic_bool is_ready; /* messages are queued; valid even while `ready` is closed */
     pthread_t thread;
 
     pthread_mutex_t queue_lock; /* taken before `lock` */
     struct send_queue queue;
-    pthread_mutex_t lock; /* of everything below, and of the core */
-    atomic_bool full;     /* very much is on its way */
+    pthread_mutex_t lock; /* guards the core and the members below, except `taken` */
+    atomic_bool full;     /* senders must check for room: too much is in flight, or blocked */
     atomic_bool ended;
-    atomic_bool polled;       /* the program has called ph_fd() */
-    atomic_bool ending;       /* only answers are sent; set with `queue_lock`, too */
-    atomic_bool holds_back;   /* messages may wait for others, in the send queue or in packs */
+    atomic_bool polled;       /* the application has called ph_fd() */
+    atomic_bool ending;       /* only replies are still sent; set under `queue_lock` too */
+    atomic_bool holds_back;   /* output may be delayed, in the send queue or in batches */
     bool has_taken;           /* there are messages in `taken` */
-    pthread_mutex_t taking;   /* of `taken`, so that receiving threads seldom take the other lock */
-    struct stored_list taken; /* the rest of the core's last batch */
+    pthread_mutex_t taking;   /* guards `taken`, so that receivers seldom need `lock` */
+    struct stored_list taken; /* messages from the inbox that await ph_receive() */
     struct waiter* waiters;
     struct observer observer;
     struct notifier notifier;
@@ -123,8 +125,8 @@ struct ph_agent {
     struct polling polling;
     uint64_t replied_at;
     ph_state state;
-    ph_error cause; /* of the state */
-    bool closing;   /* the thread ends */
+    ph_error cause; /* the error that caused `state` */
+    bool closing;   /* tells the agent's thread to exit */
 };
 
 static inline bool is_open(ph_agent* agent) {
@@ -150,18 +152,21 @@ static inline int ms_until(uint64_t deadline) {
 /* --- signals.c --- */
 enum { INTERRUPTING = 1, RESTARTING = 2 };
 
-/* The kinds that the process has, or had a few milliseconds ago. */
+/* Returns which kinds of signal handlers the process has (INTERRUPTING, RESTARTING). The result may
+ * be 10 ms old. */
 unsigned signal_handlers(uint64_t now);
-/* A handler has run. Returns whether it may have been one without SA_RESTART. */
+/* Call it after a signal handler has run. Returns whether it may have been one without
+ * SA_RESTART. */
 bool signal_interrupts(unsigned handlers_before);
 
 /* --- alarm.c: with the lock --- */
 /* Tells the poller what the agent's thread is to wake for. An alarm that is too early does no harm.
  * It is put off only if it would ring before `horizon`. */
 void alarm_set(ph_agent* agent, uint64_t horizon);
-/* Has the agent's work done at this time, or before. */
+/* Ensures that agent_work() runs no later than `at`. */
 void wake_at(ph_agent* agent, uint64_t at);
-/* The agent's thread watches the socket for messages again, unless a caller does. */
+/* Ends the grace period: the agent's thread watches the socket for messages again, unless a caller
+ * does. */
 void end_grace(ph_agent* agent);
 
 static inline void alarm_update(ph_agent* agent, uint64_t now) {
@@ -178,9 +183,9 @@ void waiter_add(ph_agent* agent, struct waiter* waiter);
 /* Called once for each added waiter, whether or not it was woken. */
 void waiter_remove(struct waiter* waiter);
 void waiters_wake(ph_agent* agent, enum topic topic);
-/* Wakes those that wait for an answer or a change. Takes over the event's message. */
+/* Wakes the waiters for this reply or change of offers. Takes ownership of the event's message. */
 void waiters_pass_reply(ph_agent* agent, const ph_event* event, const struct event_detail* detail);
-/* Wakes those whose deadline has passed. Returns when to do it again. */
+/* Wakes the waiters whose deadline has passed. Returns when to call it again. */
 uint64_t waiters_due(ph_agent* agent, uint64_t now);
 
 /* --- work.c: with the lock --- */
@@ -190,11 +195,12 @@ void observer_queue_state(ph_agent* agent);
 void agent_publish_deferred_state(ph_agent* agent);
 /* Tells the threads that wait, and ph_fd(), whether there are messages. */
 void agent_note_messages(ph_agent* agent);
-/* Does what is due, sends, wakes the waiters, and notes when to do it again. */
+/* Runs the core's timers, sends its output, wakes waiters, and updates polling.due_at. */
 void agent_work_without_alarm(ph_agent* agent, uint64_t now);
-/* The same, and sets the alarm. It follows each use of the core by a thread of the program. */
+/* Like agent_work_without_alarm(), and sets the alarm. Application threads call it after using the
+ * core. */
 void agent_work(ph_agent* agent, uint64_t now);
-/* The program waits until all is reported, so receivers are to report at once. */
+/* Asks receivers to ACK at once, because the application is waiting for all ACKs. */
 void hurry_acks(ph_agent* agent);
 /* Reads the socket in a call that does not wait, unless another thread needs its datagrams. Returns
  * the time. agent_work() must follow. */
@@ -212,11 +218,12 @@ void notifier_close(ph_agent* agent);
 /* Sends at once, or queues the message if it closely follows another one. */
 ph_error queue_send(
     ph_agent* agent, const ph_address* to, const void* data, size_t bytes, ph_flags flags);
-/* Gives the queued messages to the core. With `queue_lock`. */
+/* Gives the queued messages to the core. The caller holds `queue_lock`. */
 ph_error queue_flush_locked(ph_agent* agent);
-/* Before other messages, so that all keep their order. */
+/* Flushes the send queue. Call it before sending by another path, to keep messages in order. */
 void queue_flush(ph_agent* agent);
-/* The program is about to wait, so no further message will join those that wait for one. */
+/* Sends the send queue and all partial batches. Call it when the application is about to wait,
+ * since no further message will join them. */
 void send_held_back(ph_agent* agent);
 
 /* --- reader.c: with the lock --- */
@@ -227,11 +234,11 @@ bool read_until_woken(struct waiter* waiter);
 /* --- waiting.c: with the lock --- */
 /* Gives up the lock until the waiter is woken, and removes it. False: a signal came first. */
 bool waiter_sleep(struct waiter* waiter);
-/* Adds a waiter and lets it sleep. PH_OK: look again whether the wait is over. PH_NO_ANSWER: the
- * deadline has passed. Or PH_INTERRUPTED. */
+/* Adds a waiter and lets it sleep. PH_OK: woken; recheck whether the wait is over. PH_NO_ANSWER:
+ * the deadline has passed. Or PH_INTERRUPTED. */
 ph_error await(ph_agent* agent, enum topic topic, uint64_t deadline);
 ph_error await_despite_signals(ph_agent* agent, enum topic topic, uint64_t deadline);
-/* Waits while very much is on its way to the destination. Returns like await(). */
+/* Waits while too much is in flight to the destination. Returns like await(). */
 ph_error await_room(ph_agent* agent, const ph_address* to, uint64_t deadline);
 
 /* --- threads.c: without the lock --- */
@@ -242,5 +249,6 @@ ph_agent* agent_start(const char* routers,
                       bool interruptible);
 /* Starts the thread that calls the function of ph_on_state(). */
 ph_error observer_start(ph_agent* agent, ph_state_changed* changed, void* context);
-/* Waits until the program has been told of all states, ends the threads, and frees the agent. */
+/* Waits until the application has been told of all states, ends the threads, and frees the
+ * agent. */
 void agent_stop(ph_agent* agent);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Which thread watches the socket and the time: the agent's thread, or a thread of the program.
+/* Which thread watches the socket and the time: the agent's thread, or a thread of the application.
  *
  * A caller that waits reads the socket itself, so its datagram wakes no other thread. When the call
- * returns, the agent's thread leaves the socket alone for a grace period, because most programs
+ * returns, the agent's thread leaves the socket alone for a grace period, because most applications
  * soon wait again. If they do not, the alarm ends that period. */
 #include "host/agent/agent.h"
 

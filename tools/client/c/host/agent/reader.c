@@ -1,44 +1,47 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A thread of the program that waits in a call reads the socket meanwhile: see alarm.c. */
+/* A thread of the application that waits in a call reads the socket meanwhile: see alarm.c. */
 #include <errno.h>
 #include <sched.h>
 
 #include "host/agent/agent.h"
 
-enum { SPIN_PAUSE = 16 }; /* times what a spin has wasted, until the next one */
+enum { SPIN_PAUSE = 16 }; /* after a futile spin, spinning pauses for this many times as long */
 
-/* If the grace lasts for several waits, a loop of requests seldom has to move the alarm. */
+/* The grace period spans this many waits, so a loop of requests seldom moves the alarm. */
 enum { GRACE_WAITS = 8 };
 
 static const uint64_t kSpinPauseMax = 1000 * MS;
-/* For an agent that expects only answers. An alarm behind the kernel's next tick is cheap. */
+/* Minimum grace period of an agent that expects only replies. An alarm later than the kernel's next
+ * tick is cheap to set. */
 static const uint64_t kLongGrace = 5 * MS;
-static const uint64_t kQuiet = 100 * MS; /* without a datagram; then a caller stops reading */
-static const uint64_t kSlice = 20 * MS; /* then it looks whether the signal handlers have changed */
+/* A caller stops reading after this long without a datagram. */
+static const uint64_t kQuiet = 100 * MS;
+static const uint64_t kSlice = 20 * MS; /* interval for rechecking the signal handlers */
 
-enum { MANY_CALLERS = 32 };
+enum { MANY_CALLERS = 32 }; /* above this many, slow callers yield to cut p99 latency */
 
 static const uint64_t kSlowCall = 10 * MS;
-static atomic_uint waiting_callers; /* threads of the process that read until an answer comes */
+static atomic_uint waiting_callers; /* threads of the process that read until a reply comes */
 
-/* One wait of a caller that reads. */
+/* State of a caller while it waits and reads the socket. */
 struct reader {
     ph_agent* agent;
     unsigned handlers;
-    /* While the thread is awake, it blocks signals. Else one could pass without ending the call. */
+    /* The thread blocks signals except while it polls. Otherwise a signal could be handled without
+     * interrupting the call. */
     bool masked;
-    sigset_t mask; /* the program's */
+    sigset_t mask; /* the application's signal mask, to restore */
     int cancel_state;
     struct system_wait wait;
     uint64_t now, heard_at;
-    uint64_t wasted; /* by the last spin, if nothing came in time */
-    bool yields;     /* once, before it first sleeps */
+    uint64_t wasted; /* duration of the last spin if nothing arrived, else 0 */
+    bool yields;     /* call sched_yield() once before the first sleep */
 };
 
 /* A provider needs far more CPU time than each of its callers, but the scheduler gives all threads
  * equal shares. On an overloaded host it thus stays in the run queue, with its requests, while the
- * callers of other providers run again and again. A caller that yields takes its turn after it.
- * A yield can also lose a time slice to an unrelated program, so few or fast callers avoid it. */
+ * callers of other providers run again and again. A caller that yields takes its turn after it. A
+ * yield can also lose a time slice to an unrelated process, so few or fast callers avoid it. */
 static void begin_call(struct reader* reader) {
     const ph_agent* const agent = reader->agent;
     const bool is_fast = agent->polling.call_was_fast && agent->core->deliveries.busy_timeout == 0;
@@ -61,7 +64,8 @@ static void end_reading(struct reader* reader) {
     alarm_update(reader->agent, reader->now);
 }
 
-/* False: the handlers are of both kinds, so only the semaphore can tell what a signal means. */
+/* Blocks signals if all handlers interrupt calls. Returns false if there are handlers with and
+ * without SA_RESTART: only a wait on the semaphore can tell those apart. */
 static bool prepare_signals(struct reader* reader) {
     reader->handlers = signal_handlers(reader->now);
     if (reader->handlers == INTERRUPTING && !reader->masked) {
@@ -85,8 +89,8 @@ static int poll_for(struct reader* reader, uint64_t time) {
     return system_wait(&reader->wait, reader->masked ? &reader->mask : NULL);
 }
 
-/* Waking a processor that sleeps takes longer than a round trip on one machine. So the caller stays
- * awake for a moment, but lets all other threads go first. */
+/* Busy-waits for up to `time`, yielding to other threads, because waking a sleeping CPU takes
+ * longer than the RTT within one machine. Returns like ppoll(). */
 static int spin(struct reader* reader, uint64_t time) {
     int count = 0;
     uint64_t spent = 0;
@@ -98,7 +102,8 @@ static int spin(struct reader* reader, uint64_t time) {
     return count;
 }
 
-/* The only place where the thread can be cancelled, since it has no lock there. False: a signal. */
+/* Polls without the lock; this is the only place where a reader can be cancelled. Spins for up to
+ * `awake` first. Returns false if a signal interrupted the wait. */
 static bool poll_unlocked(struct reader* reader, uint64_t time, uint64_t awake) {
     volatile bool signalled = false;
     pthread_mutex_unlock(&reader->agent->lock);
@@ -168,7 +173,7 @@ bool read_until_woken(struct waiter* waiter) {
     if (waiter->has_work) {
         polling->callers_read = true;
         polling->reader_until = begun;
-        polling->due_at = NEVER; /* until agent_work_without_alarm() has found it */
+        polling->due_at = NEVER; /* until agent_work_without_alarm() computes it */
         alarm_set(agent, begun + ALARM_NEAR_US + 2 * polling->last_wait);
         agent_work_without_alarm(agent, begun);
         reader.now = now_us();

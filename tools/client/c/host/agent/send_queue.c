@@ -11,7 +11,7 @@ ph_error queue_flush_locked(ph_agent* agent) {
         return PH_OK;
     }
     pthread_mutex_lock(&agent->lock);
-    /* The sender of a stream takes the reports itself. */
+    /* A thread that sends continuously reads the ACKs itself. */
     const bool streams = queue->used > QUEUE_BYTES / 2 && ph_core_unreported(agent->core) != 0;
     const uint64_t now = streams ? agent_read(agent) : now_us();
     for (size_t at = 0; at < queue->used;) {
@@ -27,7 +27,7 @@ ph_error queue_flush_locked(ph_agent* agent) {
         at += bytes;
         assert(at <= queue->used);
     }
-    if (queue->used <= QUEUE_BYTES / 2) { /* they have waited once */
+    if (queue->used <= QUEUE_BYTES / 2) { /* do not delay these messages again in a batch */
         batches_due(agent->core, NEVER, now);
     }
     queue->used = 0;
@@ -43,7 +43,7 @@ void queue_flush(ph_agent* agent) {
     pthread_mutex_unlock(&agent->queue_lock);
 }
 
-/* The thread sends what is left in the queue soon. */
+/* Makes the agent's thread flush the queue after `wait` microseconds. */
 static void wake_soon(ph_agent* agent, uint64_t wait, uint64_t now) {
     pthread_mutex_lock(&agent->lock);
     agent->polling.flush_at = now + wait;
@@ -52,14 +52,15 @@ static void wake_soon(ph_agent* agent, uint64_t wait, uint64_t now) {
     pthread_mutex_unlock(&agent->lock);
 }
 
-/* False: there is no room, or the queue has messages of another kind or destination. */
+/* Appends a message. Returns false if the queue is full, has other flags or another destination, or
+ * if the message must go to the core directly. */
 static bool enqueue(struct send_queue* queue,
                     const ph_address* to,
                     const void* data,
                     size_t bytes,
                     ph_flags flags) {
     const uint32_t length = (uint32_t)bytes;
-    /* What may be refused goes to the core at once. */
+    /* A message that the core may refuse is not queued, so that the caller gets the error. */
     if ((addressing_in(to) == TO_PUBSUB && flags != PH_ONCE) || message_error(to, bytes) != PH_OK ||
         to->addressing != queue->to.addressing || is_for_offer(to) || is_for_offer(&queue->to) ||
         bytes > QUEUE_BYTES / 4 || queue->used + sizeof length + bytes > QUEUE_BYTES ||
@@ -92,7 +93,7 @@ ph_error queue_send(
     const bool follows = streams || now - queue->called_at < FOLLOWS_US;
     queue->to = *to;
     queue->flags = flags;
-    /* A single message does not wait. */
+    /* Queue only a message that closely follows another; an isolated one leaves at once. */
     if (error == PH_OK && follows && enqueue(queue, to, data, bytes, flags)) {
         wake_soon(agent, streams ? LINGER_US : FIRST_LINGER_US, now);
     } else if (error == PH_OK) {

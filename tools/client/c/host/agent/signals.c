@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What kinds of signal handlers the program has. A wait for descriptors ends at each signal that is
- * handled, also with SA_RESTART, and does not tell which one it was. So a thread that waits there
- * has to conclude it from the handlers. */
+/* What kinds of signal handlers the application has. A wait for descriptors ends at each signal
+ * that is handled, also with SA_RESTART, and does not tell which one it was. So a thread that waits
+ * there has to conclude it from the handlers. */
 #include <signal.h>
 
 #include "host/agent/agent.h"
 
 enum { KIND_BITS = 2 };
 
-static const uint64_t kValid = 10 * MS; /* a look at all handlers takes about 10 us */
+static const uint64_t kValid = 10 * MS; /* cache lifetime; a scan takes about 10 us */
 
-static _Atomic uint64_t last_look; /* its time, and in the lowest bits its result */
+static _Atomic uint64_t last_look; /* time of the last scan; its result is in the low KIND_BITS */
 
-/* The processor raises these, or the thread itself. So they do not come while it waits. */
+/* Signals that the CPU or the thread itself raises, so they cannot arrive during a wait. */
 static bool is_fault(int number) {
     return number == SIGSEGV || number == SIGBUS || number == SIGFPE || number == SIGILL ||
            number == SIGTRAP || number == SIGSYS || number == SIGABRT;
@@ -43,6 +43,7 @@ unsigned signal_handlers(uint64_t now) {
 
 bool signal_interrupts(unsigned handlers_before) {
     const unsigned kinds = look(now_us());
-    /* Without any, the handler has removed itself, or it was one of the C library's. */
+    /* If no handler is installed now, the one that ran has removed itself, or it was one of the C
+     * library's. */
     return ((kinds != 0 ? kinds : handlers_before) & INTERRUPTING) != 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The agent's own thread, and the one that tells the program of states. */
+/* The agent's own thread, and the observer thread that reports state changes. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -27,7 +27,7 @@ static void sleep_and_read(ph_agent* agent) {
 }
 
 static void flush_when_free(ph_agent* agent, uint64_t now) {
-    /* If another thread has the queue now, it is looked at again soon. */
+    /* Try again soon in case another thread holds the send queue now. */
     agent->polling.flush_at = now + LINGER_US;
     pthread_mutex_unlock(&agent->lock);
     if (pthread_mutex_trylock(&agent->queue_lock) == 0) {
@@ -53,7 +53,7 @@ static void* serve(void* argument) {
     return NULL;
 }
 
-/* --- the observer: the program's function may take its time, and use the agent --- */
+/* --- the observer: the application's function may take its time, and use the agent --- */
 
 static void* observe(void* argument) {
     ph_agent* const agent = argument;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The list of the program's threads that wait in a call. The thread that reads the socket wakes
+/* The list of the application's threads that wait in a call. The thread that reads the socket wakes
  * them, also at their deadlines. */
 #include "host/agent/agent.h"
 
@@ -34,7 +34,7 @@ void waiter_remove(struct waiter* waiter) {
     }
 }
 
-/* Takes a waiter out of the list. It goes on when it has the lock. */
+/* Takes a waiter out of the list. Its thread continues once it gets the lock. */
 static void wake(struct waiter** at) {
     struct waiter* const waiter = *at;
     *at = waiter->next;

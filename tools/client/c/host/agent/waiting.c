@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How the program's threads wait. One of them reads the socket meanwhile. The others sleep on a
- * semaphore without a timeout, and the thread that reads keeps their deadlines. */
+/* How the application's threads wait. One of them reads the socket meanwhile. The others sleep on a
+ * semaphore without a timeout, and the thread that reads wakes them at their deadlines. */
 #include <errno.h>
 
 #include "host/agent/agent.h"

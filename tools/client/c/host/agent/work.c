@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Runs the core, and passes its events on to the program's threads. */
+/* Runs the core, and passes its events on to the application's threads. */
 #include "host/agent/agent.h"
 
 void observer_queue_state(ph_agent* agent) {
