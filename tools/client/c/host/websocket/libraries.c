@@ -27,7 +27,7 @@ static void load(void) {
         missing = "OpenSSL 3 is missing; install the package libssl3";
     } else if (!library_load("libwslay.so.1", kWslay, sizeof kWslay / sizeof *kWslay)) {
         missing = "the WebSocket library is missing; install the package libwslay1";
-    } else { /* the thread of an open agent still uses OpenSSL while the program exits */
+    } else { /* the thread of an open agent still uses OpenSSL while the application exits */
         openssl.OPENSSL_init_crypto(INIT_NO_ATEXIT, NULL);
     }
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What is used of OpenSSL 3 and of wslay 1. Opaque types are void. */
+/* The parts of OpenSSL 3 and wslay 1 that are loaded at run time. Opaque types are void. */
 #pragma once
 
 #include <stdint.h>
@@ -97,5 +97,6 @@ struct wslay {
 extern struct openssl openssl;
 extern struct wslay wslay;
 
-/* The first of this thread's errors. It clears them, or the program would find them. */
+/* Returns the text of this thread's first OpenSSL error, and clears the error queue so that the
+ * application does not see it. */
 const char* openssl_cause(void);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* OpenSSL reaches the socket through a BIO of this file. Its own would raise SIGPIPE, and make a
- * system call for each record. */
+/* OpenSSL reaches the socket through a BIO of this file. OpenSSL's socket BIO would raise SIGPIPE,
+ * and make a system call for each record. */
 #include "host/websocket/tcp_stream.h"
 
 #include <errno.h>
@@ -18,7 +18,7 @@
 
 enum { READ_BYTES = 64 << 10, ROUND_BYTES = 256 << 10, UNSENT_MAX = 256 << 10 };
 
-/* Numbers of OpenSSL's headers. */
+/* Constants copied from OpenSSL's headers. */
 enum { BIO_CTRL_FLUSH = 11, BIO_RETRY_READ = 0x09, BIO_RETRY_FLAGS = 0x0f, BIO_SINK = 0x400 };
 
 enum { SSL_WANTS_READ = 2, SSL_WAS_CLOSED = 6, SSL_CTRL_MODE = 33, SSL_RELEASES_BUFFERS = 0x10 };
@@ -56,7 +56,7 @@ void tcp_end(struct tcp_stream* stream, enum stream_end end, const char* format,
 
 void tcp_begin_round(struct tcp_stream* stream) {
     stream->round_left = ROUND_BYTES;
-    if (stream->tls != NULL) { /* SSL_get_error() would take the program's errors for its own */
+    if (stream->tls != NULL) { /* SSL_get_error() would take the application's errors for its own */
         openssl.ERR_clear_error();
     }
 }
@@ -128,7 +128,7 @@ void tcp_trim(struct tcp_stream* stream) {
 
 static void* bio_method;
 
-/* The end of the connection looks like a pause to OpenSSL, which so gives all that it holds. */
+/* Reports a closed connection as "retry later", so that OpenSSL still returns all buffered data. */
 static int bio_read(void* bio, char* to, int bytes) {
     const size_t got = receive(openssl.BIO_get_data(bio), to, (size_t)bytes);
     openssl.BIO_clear_flags(bio, BIO_RETRY_FLAGS);
@@ -205,7 +205,7 @@ bool tcp_handshake(struct tcp_stream* stream) {
         return stream->end == STREAM_OPEN;
     }
     const int result = openssl.SSL_do_handshake(stream->tls);
-    if (result == 1) { /* only now, so that strangers get no large buffer */
+    if (result == 1) { /* only now, so that a peer without a handshake gets no large buffer */
         openssl.SSL_set_default_read_buffer_len(stream->tls, READ_BYTES);
     } else {
         check_tls(stream, result);

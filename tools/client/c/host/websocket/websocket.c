@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* It uses the layer of wslay for single WebSocket frames. The layer above that one copies each
- * message, and knows no messages without masks. */
+/* Uses wslay's frame API. Its event API copies each message, and does not support unmasked messages
+ * from a client. */
 #include "host/websocket/websocket.h"
 
 #include <stdio.h>
@@ -13,7 +13,7 @@ enum { CONTINUATION, TEXT, BINARY, CLOSE = 8, PING, PONG };
 
 enum { WSLAY_WANTS_READ = -100, WSLAY_PIECE_MAX = 4096 };
 
-enum { PONG_QUEUE_MAX = 64 << 10 }; /* a peer that pings and does not read gets no more answers */
+enum { PONG_QUEUE_MAX = 64 << 10 }; /* no more pongs once this many bytes are unsent */
 
 _Static_assert(WEBSOCKET_FRAME_MAX == (int)MTU_MAX, "each frame passes");
 _Static_assert(WEBSOCKET_BUFFER_MIN >= WEBSOCKET_FRAME_MAX + WSLAY_PIECE_MAX, "a piece fits");
@@ -33,7 +33,7 @@ void websocket_free(struct websocket* socket) {
     *socket = (struct websocket){.tcp.fd = -1};
 }
 
-/* --- the opening --- */
+/* --- the opening handshake --- */
 
 /* The last byte of the blank line becomes the NUL. */
 const char* websocket_read_head(struct websocket* socket) {
@@ -181,14 +181,14 @@ void websocket_close(struct websocket* socket, enum close_code code, const char*
 
 /* --- receiving --- */
 
-/* The frames of one turn. */
+/* The Posthaste frames received in one round. */
 struct intake {
     uint8_t* buffer;
     size_t whole; /* bytes of the frames that are complete */
     size_t used;
 };
 
-/* Returns false. */
+/* Closes the WebSocket because of a protocol violation. Always returns false. */
 static bool refuse(struct websocket* socket, enum close_code code, const char* reason) {
     websocket_close(socket, code, reason);
     tcp_end(&socket->tcp, STREAM_BROKEN, "%s", reason);

@@ -9,7 +9,7 @@
 enum {
     WEBSOCKET_MESSAGE_MAX = 128 << 10,
     WEBSOCKET_FRAME_MAX = 9216,
-    WEBSOCKET_BUFFER_MIN = 32 << 10, /* for websocket_receive() */
+    WEBSOCKET_BUFFER_MIN = 32 << 10, /* smallest buffer for websocket_receive() */
     WEBSOCKET_KEY_BYTES = 24,
     WEBSOCKET_ACCEPT_BYTES = 28,
     HTTP_HEAD_MAX = 16 << 10,
@@ -26,54 +26,55 @@ enum close_code {
     CLOSE_RECONNECTING = 4000,
 };
 
-/* The extension by which a client sends without masks. Masks keep bytes from caches on the way,
- * which TLS does too. */
+/* The extension by which a client sends without masks. Masking protects intermediate caches, which
+ * TLS already does. */
 #define WEBSOCKET_NO_MASKING "no-masking"
 
 struct websocket {
     struct tcp_stream tcp;
     void* wslay; /* NULL before websocket_begin() */
     bool is_client;
-    bool needs_masks; /* on the client's frames */
+    bool needs_masks; /* the client's WebSocket frames must be masked */
     bool has_sent_close;
     uint16_t peer_close_code; /* 0: the peer has sent no close frame */
-    char* head;               /* of HTTP, and what has come with it */
+    char* head;               /* the HTTP head, and any bytes that arrived after it */
     size_t head_bytes, head_taken;
-    bool is_dry; /* this turn has no more bytes */
+    bool is_dry; /* this round has no more bytes */
     bool in_message;
-    uint64_t payload_left; /* of the WebSocket frame that is being read */
+    uint64_t payload_left; /* unread bytes of the current WebSocket frame */
     size_t message_bytes;
-    uint8_t* begun; /* the start of a frame, between two turns */
+    uint8_t* begun; /* an incomplete Posthaste frame, kept between rounds */
     size_t begun_bytes;
     uint8_t control[125];
     size_t control_bytes;
-    uint8_t* record; /* while a message is written */
+    uint8_t* record; /* TLS record being filled; set only during a send */
     size_t record_bytes;
 };
 
-/* Loads OpenSSL and wslay, before any other function here. NULL: done. Else it says what to
- * install. */
+/* Loads OpenSSL and wslay, before any other function here. Returns NULL on success, or a text that
+ * says what to install. */
 const char* websocket_load(void);
-/* Takes over a socket that does not block. */
+/* Takes ownership of a non-blocking socket. */
 void websocket_open(struct websocket* socket, int fd);
 void websocket_free(struct websocket* socket);
 
-/* --- the opening --- */
+/* --- the opening handshake --- */
 /* Reads the head of a request or a response. NULL: it is not complete. */
 const char* websocket_read_head(struct websocket* socket);
 /* Forgets the head, so that another one can be read. */
 void websocket_drop_head(struct websocket* socket);
-/* Both write a NUL too. False: there are no random numbers. */
+/* Write the values of Sec-WebSocket-Key and Sec-WebSocket-Accept, each with a NUL.
+ * websocket_make_key() returns false if it gets no random numbers. */
 bool websocket_make_key(char key[WEBSOCKET_KEY_BYTES + 1]);
 void websocket_accept_of(const char key[WEBSOCKET_KEY_BYTES],
                          char accept[WEBSOCKET_ACCEPT_BYTES + 1]);
-/* Ends the opening. Call websocket_receive() next, since messages may have come with the head. */
+/* Ends the handshake. Call websocket_receive() next, since messages may have come with the head. */
 void websocket_begin(struct websocket* socket, bool is_client, bool needs_masks);
 
 /* --- messages --- */
-/* Gets whole frames, which it may change. It may send. */
+/* Callback for received whole frames. It may modify them, and may send. */
 typedef void websocket_callback(void* context, uint8_t* frames, size_t bytes);
-/* Reads all that this turn has, and answers pings and a close. */
+/* Reads all that this round has, and responds to pings and a close. */
 void websocket_receive(struct websocket* socket,
                        uint8_t* buffer,
                        size_t size,
@@ -82,5 +83,5 @@ void websocket_receive(struct websocket* socket,
 /* These three add to the queue of the stream. */
 void websocket_send(struct websocket* socket, const uint8_t* frames, size_t bytes);
 void websocket_ping(struct websocket* socket);
-/* Nothing is sent after it. */
+/* Queues a close frame. Nothing is sent after it. */
 void websocket_close(struct websocket* socket, enum close_code code, const char* reason);
