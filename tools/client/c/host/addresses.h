@@ -47,7 +47,8 @@ static inline struct router_address router_address_of(const struct socket_addres
     return address;
 }
 
-/* For a socket of this family. BSD kernels refuse a length that is not the family's. */
+/* Converts an address for a socket of `family`. BSD kernels refuse a length that is not the
+ * family's. */
 static inline struct socket_address socket_address_of(const struct router_address* from,
                                                       int family) {
     struct socket_address address;
@@ -66,7 +67,7 @@ static inline struct socket_address socket_address_of(const struct router_addres
     return address;
 }
 
-/* Without the scope, which the kernel adds to the source of a datagram. */
+/* Compares without the IPv6 scope, which the kernel adds to the source of a datagram. */
 static inline bool same_host_and_port(const struct router_address* a,
                                       const struct router_address* b) {
     return memcmp(a, b, ADDRESS_SCOPE_AT) == 0;

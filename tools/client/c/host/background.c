@@ -1,29 +1,32 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The thread looks at all sockets in rounds, so idle agents cost little. It keeps the times of an
- * agent at work to the millisecond. It wakes for an agent's datagrams only after it has found some
- * that the program has not read, so it seldom takes what the program waits for. */
+/* The background thread checks all sockets once per round (kRound), so idle agents cost little. It
+ * runs the timers of a busy agent to the millisecond. It polls an agent's socket only after finding
+ * datagrams that the application left unread, so it seldom takes one that the application
+ * awaits. */
 #include "host/background.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 
-enum { READS_MAX = 8 /* of one visit */, FEW_CALLS = 256 };
+enum { READS_MAX = 8 /* per visit */, FEW_CALLS = 256 };
 
 static const uint64_t kRound = 50 * MS;
 static const uint64_t kTick = 1 * MS; /* the precision of poll() */
-static const uint64_t kLook = 4 * MS; /* after traffic: whether the program still reads */
-/* After output was held back. Meanwhile calls need not wake the thread. */
+static const uint64_t kLook = 4 * MS; /* recheck after traffic: does the application still read? */
+/* After output was delayed, the thread visits every kTick for this long, so that calls need not
+ * wake it. */
 static const uint64_t kTicksFor = 5 * MS;
-static const uint64_t kCallsFollow = 50;  /* a call that follows this soon waits for others */
-static const uint64_t kHeldBackMax = 500; /* while further calls come */
+/* The output of a call within this many microseconds of the previous one may be delayed. */
+static const uint64_t kCallsFollow = 50;
+static const uint64_t kHeldBackMax = 500; /* us; longest delay of output while calls continue */
 
-/* A connection's lock is taken after this one. */
+/* State of the background thread. Lock order: process.lock, then a connection's lock. */
 static struct {
     pthread_mutex_t lock;
     struct wakeup news; /* see connection_watch_unattended() */
     struct link all, unattended;
-    bool has_lost_one;  /* since the thread fell asleep */
+    bool has_lost_one;  /* a connection has closed since the thread began to poll */
     struct wakeup wake; /* open while the thread runs */
     _Atomic uint64_t wake_at;
 } process = {.lock = PTHREAD_MUTEX_INITIALIZER,
@@ -48,7 +51,7 @@ static bool has_events(const struct connection* connection, bool messages_count)
     return core->events.first != NULL || (messages_count && connection->has_news);
 }
 
-/* Notes when the thread is to come. */
+/* Schedules the background thread's next visit, and wakes it if it would be late. */
 static void plan_visit(struct connection* connection, uint64_t now) {
     const ph_core* const core = connection->core;
     const bool sleeps = connection->sleepers != 0;
@@ -122,7 +125,7 @@ static void work(struct connection* connection, bool has_read, uint64_t now) {
 
 void connection_called(struct connection* connection, bool is_awaited, uint64_t now) {
     connection->calls = now < connection->traffic_at + kTicksFor ? connection->calls + 1 : 0;
-    /* A program may end at once after a few messages that it does not wait for. */
+    /* Delay unawaited messages only after FEW_CALLS: an application may exit right after a few. */
     const bool follows =
         now < connection->called_at + kCallsFollow && (is_awaited || connection->calls > FEW_CALLS);
     connection->called_at = connection->traffic_at = now;
@@ -133,7 +136,7 @@ void connection_called(struct connection* connection, bool is_awaited, uint64_t 
         connection->holds_back = true;
         connection->due_at = min_u64(connection->due_at, now + kHeldBackMax);
     } else {
-        /* A program that only sends takes the reports itself. */
+        /* An application that only sends reads the ACKs in its own thread. */
         const bool reads = follows && connection->sleepers == 0;
         connection->read_at = reads ? now : connection->read_at;
         const bool has_read = reads && read_datagrams(connection, &now);
@@ -171,7 +174,7 @@ void connection_attend(struct connection* connection, bool reads) {
     if (connection->closed || !(reads || connection->holds_back)) {
         return;
     }
-    if (connection->holds_back) { /* first, since the answers to them are awaited */
+    if (connection->holds_back) { /* send before reading, since replies are awaited */
         send_held_back(connection, false, now);
     }
     if (reads) {
@@ -278,7 +281,8 @@ struct watch_list {
     size_t count, size;
 };
 
-/* Without memory, the list is short, and the other agents are read only at their times. */
+/* Adds a descriptor to the list. If memory is short it is skipped, and its agent is read only on
+ * scheduled visits. */
 static void watch(struct watch_list* list, int fd, struct connection* connection) {
     if (list->count == list->size) {
         const size_t size = 2 * list->size + 8;
@@ -318,7 +322,8 @@ static void make_round(struct watch_list* list, uint64_t now) {
     }
 }
 
-/* Visits those whose time has come, and lists those that are watched. Returns the next time. */
+/* Visits the connections that are due, and lists the watched ones. Returns the next visit's
+ * time. */
 static uint64_t visit_due(struct watch_list* list, uint64_t now) {
     uint64_t next = NEVER;
     list->count = 0;
@@ -336,7 +341,8 @@ static uint64_t visit_due(struct watch_list* list, uint64_t now) {
     return next;
 }
 
-/* A time that was planned while the thread looked at the others has not woken it. */
+/* Returns the earliest visit_at. A visit that was scheduled while the thread was busy with other
+ * connections has not woken it, so it checks again before sleeping. */
 static uint64_t first_visit(void) {
     uint64_t first = NEVER;
     for (struct link* at = process.all.next; at != &process.all; at = at->next) {
@@ -367,7 +373,7 @@ static void* serve_all(void* unused) {
         process.has_lost_one = false;
         pthread_mutex_unlock(&process.lock);
         const int ready = poll(list.each, (nfds_t)list.count, poll_ms(wake_at, now_us()));
-        atomic_store(&process.wake_at, 0); /* it is awake */
+        atomic_store(&process.wake_at, 0); /* 0: the thread is awake and needs no wakeup */
         if (ready > 0 && list.each[0].revents != 0) {
             wakeup_clear(&process.wake);
         }
@@ -393,11 +399,12 @@ static void unlock_process(void) {
     pthread_mutex_unlock(&process.lock);
 }
 
-/* The child has no thread, and transport.c closes the sockets. */
+/* Runs in the child of a fork(). It has no background thread, and transport.c closes the
+ * sockets. */
 static void disown_all(void) {
     list_clear(&process.all);
     list_clear(&process.unattended);
-    wakeup_close(&process.news); /* its waiter is the parent's */
+    wakeup_close(&process.news); /* the thread that waits on it is in the parent */
     close_wakeup();
     unlock_process();
 }
@@ -406,7 +413,7 @@ static void watch_forks(void) {
     pthread_atfork(lock_process, unlock_process, disown_all);
 }
 
-/* Returns 0 or an errno. */
+/* Starts the background thread. Returns 0 or an errno value. */
 static int start_serving(void) {
     if (!wakeup_open(&process.wake)) {
         return errno;
@@ -428,7 +435,8 @@ bool connection_open(struct connection* connection,
     pthread_mutex_init(&connection->lock, NULL);
     connection->closed = true;
     int error = transport_open(&connection->transport, core, routers, port, false) ? 0 : errno;
-    /* After the transport's handlers, so that fork() takes this lock before lock_lists(). */
+    /* Register after the transport's fork handlers, so that fork() takes process.lock before
+     * lock_lists(). */
     pthread_once(&once, watch_forks);
     connection->core = core;
     lock_process();

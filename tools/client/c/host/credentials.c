@@ -15,7 +15,7 @@
 
 static const ph_identity kNoFiles;
 
-/* Tells the program why the identity cannot be used. `path` may be NULL. Returns false. */
+/* Tells the application why the identity cannot be used. `path` may be NULL. Returns false. */
 static bool fail(const ph_identity* identity, const char* path, const char* cause) {
     const struct identity told = {
         .host = {.notify = identity->notify, .context = identity->context}};
@@ -61,7 +61,7 @@ bool credentials_open(const ph_identity* identity, ph_id* id, ph_key* key, bool*
                       ph_key_open(identity, key))) {
         return false;
     }
-    /* A program may keep its id for a later run, when a key in memory is gone. */
+    /* An application may keep its id for a later run, when a key in memory is gone. */
     const bool wants_random_id = is_nil_id(id) && identity->key_file == NULL;
     const struct identity with_key = {.host = {.crypto = *libcrypto_table(),
                                                .key = *has_key && !wants_random_id ? key : NULL,
@@ -73,10 +73,10 @@ bool credentials_open(const ph_identity* identity, ph_id* id, ph_key* key, bool*
 /* --- the host of a core --- */
 
 struct credentials {
-    ph_identity identity; /* without its paths */
-    void* crypto;         /* the context of the table */
-    bool has_secret;      /* the core has got one */
-    char secret_file[];   /* absolute, since the program may change its directory */
+    ph_identity identity; /* only `notify` and `context`; the paths are NULL */
+    void* crypto;         /* context for the ph_crypto functions; NULL without a key */
+    bool has_secret;      /* a secret has been read at least once */
+    char secret_file[];   /* absolute path, since the working directory may change */
 };
 
 static size_t read_secret(void* context, char secret[PH_SECRET_MAX]) {

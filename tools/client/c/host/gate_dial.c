@@ -50,7 +50,7 @@ static bool is_connected(struct tcp_stream* stream, const struct gate_url* url) 
 
 enum { LOGIN_HEADER_BYTES = 1440 };
 
-/* Without a login, the line is empty. */
+/* Returns the HTTP header line for Basic authentication, or "" without a login. */
 static const char* login_header(char line[LOGIN_HEADER_BYTES],
                                 const char* name,
                                 const char* login) {
@@ -104,8 +104,8 @@ static void ask_upgrade(struct dial* dial, const struct gate_url* url) {
     dial->step = DIAL_UPGRADE;
 }
 
-/* Returns the head of a response with this status; else NULL. A server that is busy or cannot reach
- * the next one may do better soon. */
+/* Returns the head of a response with this status; else NULL. Statuses 408, 429 and 5xx may be
+ * temporary, so they count as a lost connection, not as a refusal. */
 static const char* read_response(struct dial* dial, const char* who, unsigned long wanted) {
     const char* const head = websocket_read_head(&dial->socket);
     if (head == NULL) {

@@ -8,7 +8,7 @@
 
 enum dial_step { DIAL_NONE, DIAL_TCP, DIAL_PROXY, DIAL_TLS, DIAL_UPGRADE, DIAL_OPEN };
 
-/* After a failure, its stream has ended with the cause. */
+/* One connection attempt. After a failure, socket.tcp has the end state and the cause. */
 struct dial {
     enum dial_step step;
     bool is_busy; /* the response was 429 or 503 */
@@ -16,10 +16,10 @@ struct dial {
     char key[WEBSOCKET_KEY_BYTES + 1];
 };
 
-/* `address` is the proxy's, if the gate has one. */
+/* Starts connecting to `address`, which is the proxy's if the gate has one. */
 void dial_begin(struct dial* dial,
                 const struct gate_url* url,
                 const struct router_address* address);
-/* Goes on until DIAL_OPEN, as far as the socket allows. */
+/* Advances towards DIAL_OPEN as far as possible without blocking. */
 void dial_advance(struct dial* dial, const struct gate_url* url);
 void dial_close(struct dial* dial);

@@ -8,18 +8,18 @@
 #include "host/system.h"
 #include "host/websocket/libraries.h"
 
-/* Numbers of OpenSSL's headers. */
+/* Constants copied from OpenSSL's headers. */
 enum { SSL_CTRL_SERVER_NAME = 55, SSL_CTRL_LEAST_VERSION = 123, TLS_1_3 = 0x0304 };
 
 enum { VERIFY_PEER = 1, FILE_PEM = 1, NO_PARTIAL_WILDCARDS = 4, PARTIAL_CHAIN = 0x80000 };
 
-/* Tells a file from another one, and from its earlier contents. */
+/* Identifies a file and its version, to detect that it was replaced or changed. */
 struct file_mark {
     uint64_t device, inode, bytes, changed_at, changed_at_ns, is_systems;
 };
 
-/* Reading the system's authorities takes 50 ms, so the agents of a process share the last result.
- * See lock_lists(). */
+/* Loading the system's CA certificates takes 50 ms, so the agents of a process share the last
+ * SSL_CTX. Guarded by lock_lists(). */
 static void* last_context;
 static struct file_mark last_mark;
 
@@ -54,7 +54,8 @@ void gate_tls_release(void) {
     keep_context(NULL, (struct file_mark){0});
 }
 
-/* `file` NULL: the system's authorities. Returns an SSL_CTX to free, or NULL. */
+/* Returns an SSL_CTX that trusts the CAs in `file`, or the system's if that is NULL. The caller
+ * frees it. Returns NULL on failure. */
 static void* context_for(const char* file) {
     const struct file_mark mark = mark_of(file);
     /* Where file times are coarse, another change could leave the mark as it is. This check needs
@@ -82,7 +83,7 @@ static void* context_for(const char* file) {
     return context;
 }
 
-/* An address is no server name (RFC 6066, 3). */
+/* Requires a certificate for `host`. An IP address is not sent as SNI (RFC 6066, 3). */
 static bool expect_name(void* tls, const char* host) {
     openssl.SSL_set_verify(tls, VERIFY_PEER, NULL);
     openssl.SSL_set_hostflags(tls, NO_PARTIAL_WILDCARDS);
@@ -92,10 +93,10 @@ static bool expect_name(void* tls, const char* host) {
             openssl.SSL_ctrl(tls, SSL_CTRL_SERVER_NAME, 0, (void*)host) == 1);
 }
 
-/* Returns the file that cannot be used, or NULL. */
+/* Loads the client's certificate and key. Returns the file that cannot be used, or NULL. */
 static const char* show_certificate(void* tls, const struct gate_url* url) {
     const char* const key = url->key_file != NULL ? url->key_file : url->cert_file;
-    openssl.SSL_set_default_passwd_cb_userdata(tls, ""); /* else it would ask at the terminal */
+    openssl.SSL_set_default_passwd_cb_userdata(tls, ""); /* no password prompt at the terminal */
     if (openssl.SSL_use_certificate_chain_file(tls, url->cert_file) != 1) {
         return url->cert_file;
     }
@@ -105,7 +106,8 @@ static const char* show_certificate(void* tls, const struct gate_url* url) {
                : key;
 }
 
-/* A query string that was appended after the fragment ends up in a file's name. */
+/* Length of a file name for error texts. It excludes a query string that was appended after the
+ * URL's fragment, and so became part of the name. */
 static int shown_bytes(const char* file) {
     return (int)strcspn(file, "?");
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Whom a client trusts, and what it shows. */
+/* TLS setup for gates: the CAs that the client trusts, and its own certificate. */
 #pragma once
 
 #include "host/gate_url.h"
@@ -8,5 +8,5 @@
 /* Begins TLS 1.3, which verifies the gate's certificate and name. If a file cannot be used, the
  * stream ends with the cause. */
 void gate_tls_begin(struct tcp_stream* stream, const struct gate_url* url);
-/* Frees the authorities that the process has read. */
+/* Frees the process's cached CA certificates. */
 void gate_tls_release(void);

@@ -17,7 +17,7 @@ bool is_gate_url(const char* text) {
     return strstr(text, "://") != NULL;
 }
 
-/* Copies a piece to the room at `*end`. */
+/* Copies `bytes` of text and a NUL to `*end`, advances `*end`, and returns the copy. */
 static char* keep(char** end, const char* text, size_t bytes) {
     char* const copy = memcpy(*end, text, bytes);
     copy[bytes] = 0;
@@ -46,7 +46,7 @@ static bool is_printable(const char* text) {
     return *text == 0;
 }
 
-/* Cuts HOST, HOST:PORT, [IPv6] or [IPv6]:PORT apart. `found` has the default port. */
+/* Cuts HOST, HOST:PORT, [IPv6] or [IPv6]:PORT apart. On entry, `found` has the default port. */
 static bool read_authority(char* text, struct host_and_port* found) {
     const bool bracketed = *text == '[';
     char* const end = text + strcspn(text, bracketed ? "]" : ":@[]");
@@ -136,7 +136,7 @@ static bool is_exempt(const struct host_and_port* gate) {
     return false;
 }
 
-/* [http://][USER:PASSWORD@]HOST[:PORT][/] */
+/* Parses [http://][USER:PASSWORD@]HOST[:PORT][/]. Returns an error text, or NULL. */
 static const char* read_proxy(struct gate_url* url, char* text) {
     text += strncasecmp(text, "http://", 7) == 0 ? 7 : 0;
     if (is_gate_url(text)) {
@@ -156,7 +156,7 @@ static const char* read_proxy(struct gate_url* url, char* text) {
                : "HTTPS_PROXY is invalid; use http://HOST:PORT";
 }
 
-/* --- the whole --- */
+/* --- the complete URL --- */
 
 static const char* read_parts(struct gate_url* url, const char* text, const char* proxy) {
     char* end = url->texts;

@@ -12,21 +12,21 @@ struct host_and_port {
 };
 
 struct gate_url {
-    const char* fault; /* why it cannot be used; NULL: it can */
-    const char* shown; /* for messages: without credentials and files */
+    const char* fault; /* why the URL cannot be used; NULL if it can */
+    const char* shown; /* the URL for error texts, without credentials and files */
     bool has_tls;
     struct host_and_port gate;
-    const char* name;                           /* to verify: the host without a trailing dot */
+    const char* name;                           /* name to verify: the host without a final dot */
     const char* login;                          /* USER:PASSWORD; may be NULL */
     const char* authority;                      /* host and port as they were written */
     const char* path;                           /* with the query, without the first slash */
     const char *ca_file, *cert_file, *key_file; /* each may be NULL */
-    struct host_and_port proxy;                 /* without a host: none */
+    struct host_and_port proxy;                 /* proxy.host is NULL if there is no proxy */
     const char* proxy_login;                    /* USER:PASSWORD; may be NULL */
-    char* texts;                                /* all lie in it */
+    char* texts;                                /* one allocation for the URL's strings */
 };
 
 bool is_gate_url(const char* text);
-/* False: no memory. */
+/* Parses a URL; a syntax error sets url->fault. Returns false only if out of memory. */
 bool gate_url_read(struct gate_url* url, const char* text);
 void gate_url_free(struct gate_url* url);

@@ -12,7 +12,8 @@ enum { QUEUED_MAX = 32 << 10, READY_MAX = 8 };
 
 /* --- opening and closing --- */
 
-/* A name that cannot be used gets an address all the same. Its first attempt tells the cause. */
+/* Parses a gate's URL, and points `name` at the gate or its proxy. An invalid URL gets a dummy
+ * address, so that its first connection attempt reports the cause. False: out of memory. */
 static bool read_url(struct gates* gates, struct router_name* name, struct gate_url* url) {
     if (!gate_url_read(url, name->host)) {
         return false;
@@ -58,7 +59,8 @@ void gates_mark(const struct gates* gates, unsigned name, struct router_address*
     }
 }
 
-/* A child that has the socket until its exec() would keep it in the set. */
+/* Closes the connection. Removes the socket from the set explicitly, since a forked child that
+ * holds it until exec() would keep it there. */
 static void hang_up(struct gates* gates, struct gate* gate) {
     struct websocket* const socket = &gate->dial.socket;
     if (gate->dial.step == DIAL_OPEN) {
@@ -98,7 +100,7 @@ void gates_abandon(struct gates* gates) {
 
 /* --- one connection --- */
 
-/* UINT_MAX: its address has left the list. */
+/* Returns the gate's index in the router list, or UINT_MAX if its address has left the list. */
 static unsigned router_of(const struct gates* gates, const struct gate* gate) {
     for (unsigned i = 0; i < gates->core->registration.routers; ++i) {
         if (memcmp(router_list_address(gates->list, i), &gate->address, sizeof gate->address) ==
@@ -109,7 +111,7 @@ static unsigned router_of(const struct gates* gates, const struct gate* gate) {
     return UINT_MAX;
 }
 
-/* NULL: no memory. */
+/* Finds or creates the gate for an address. Returns NULL if out of memory. */
 static struct gate* gate_at(struct gates* gates, const struct router_address* address) {
     struct gate* gate = gates->first;
     while (gate != NULL && memcmp(&gate->address, address, sizeof *address) != 0) {
@@ -124,7 +126,8 @@ static struct gate* gate_at(struct gates* gates, const struct router_address* ad
     return gate;
 }
 
-/* Sends what waits, and has the set watch the socket. gates_work() takes the end of a stream. */
+/* Flushes the stream, and updates the events that the set watches. gates_work() handles a stream
+ * that has ended. */
 static void settle(struct gates* gates, struct gate* gate) {
     struct tcp_stream* const stream = &gate->dial.socket.tcp;
     tcp_flush(stream);
@@ -201,7 +204,7 @@ bool gates_read(struct gates* gates, uint8_t* buffer, size_t size) {
     struct gate* const first = gates->first;
     const bool is_alone = !gates->has_udp && first != NULL && first->next == NULL;
     void* ready[READY_MAX] = {first};
-    const unsigned count = is_alone ? first->events != 0 /* that spares a system call */
+    const unsigned count = is_alone ? first->events != 0 /* saves the system call */
                                     : system_set_ready(gates->set, ready);
     bool has_datagrams = gates->set < 0;
     gates->frames = gates->malformed = 0;
@@ -228,7 +231,7 @@ static void take_end(struct gates* gates, struct gate* gate, unsigned router) {
     redial_ended(&gate->redial, gates->core, router, failure, cause);
 }
 
-/* False: nothing is left to do now. */
+/* Performs the next step of redial_next(). Returns false if there is nothing to do now. */
 static bool take_step(struct gates* gates, struct gate* gate, uint64_t* due) {
     struct websocket* const socket = &gate->dial.socket;
     const unsigned router = router_of(gates, gate);

@@ -12,29 +12,29 @@ struct gate {
     const struct gate_url* url;
     struct redial redial;
     struct dial dial;
-    short events; /* that the set watches; 0: it lacks the socket */
+    short events; /* poll() events that the set watches; 0: the socket is not in it */
 };
 
 struct gates {
     int set;
     ph_core* core;
     const struct router_list* list;
-    struct gate_url* urls; /* one for each name; that of a router has no texts */
+    struct gate_url* urls; /* one per name in `list`; `texts` is NULL for a plain router */
     struct gate* first;
     bool has_udp;
-    /* What the last read has brought. The opening or the end of a connection counts like a frame,
-     * since gates_work() must follow. */
+    /* Frames that the last gates_read() received, and the malformed ones among them. The opening or
+     * the end of a connection counts like a frame, since gates_work() must follow. */
     uint64_t frames, malformed;
 };
 
-/* Aims the names of gates at their hosts or proxies. `*made` is NULL if the list has no gate.
- * False: see errno. */
+/* Creates the gates, and points their names in `list` at their hosts or proxies. `*made` is NULL if
+ * the list has no gate. False: see errno. */
 bool gates_open(struct gates** made, struct router_list* list, ph_core* core);
-/* Ends each connection in order, as far as that needs no wait. */
+/* Closes each connection gracefully, as far as that is possible without blocking. */
 void gates_close(struct gates* gates);
 /* In the child of a fork(): closes the descriptors, and sends nothing. */
 void gates_abandon(struct gates* gates);
-/* False: see errno. */
+/* Adds the transport's UDP socket to the set. Returns false and sets errno on failure. */
 bool gates_watch_udp(struct gates* gates, int fd);
 
 /* The same host and port may serve several gates, and a router. So the address of a gate also has
@@ -51,9 +51,9 @@ void gates_send(struct gates* gates,
                 const uint8_t* frames,
                 size_t bytes,
                 uint64_t now);
-/* Whether enough waits for this gate. The set is readable when that may have changed. */
+/* Whether this gate's send queue is full. The set is readable when that may have changed. */
 bool gates_are_full(struct gates* gates, const struct router_address* to);
-/* Gives what has come to the core. Returns whether the UDP socket is readable. */
+/* Passes received frames to the core. Returns whether the UDP socket is readable. */
 bool gates_read(struct gates* gates, uint8_t* buffer, size_t size);
 /* Begins and ends connections. Returns when to call it again. */
 uint64_t gates_work(struct gates* gates, uint64_t now);

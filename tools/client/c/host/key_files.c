@@ -30,7 +30,7 @@ static void text_delete(struct text* text) {
     free(text);
 }
 
-/* NULL: failed, see errno. */
+/* Reads up to FILE_MAX bytes. Returns NULL and sets errno on failure. */
 static struct text* read_text(int fd) {
     struct text* const text = malloc(sizeof *text);
     const ssize_t count = text != NULL ? read(fd, text->bytes, FILE_MAX) : -1;
@@ -80,7 +80,7 @@ static bool is_secret(const char* text, size_t bytes) {
     return bytes >= SECRET_MIN && bytes <= PH_SECRET_MAX;
 }
 
-/* LF, or CR without an LF behind it. */
+/* Whether `at` ends a line: an LF, or a CR that no LF follows. */
 static bool is_line_end(const char* at, const char* end) {
     return *at == '\n' || (*at == '\r' && (at + 1 == end || at[1] != '\n'));
 }
@@ -130,7 +130,7 @@ size_t secret_file_read(const char* path, char secret[PH_SECRET_MAX], char cause
 
 /* --- keys --- */
 
-/* The file appears complete. If several processes create it at once, the first text stays. Returns
+/* Creates a file atomically. If several processes create it at once, the first text stays. Returns
  * 0 or an errno. */
 static int create_file(const char* path, const char* text, size_t bytes) {
     const char* const slash = strrchr(path, '/');
@@ -143,7 +143,7 @@ static int create_file(const char* path, const char* text, size_t bytes) {
     if (fd < 0) {
         return errno;
     }
-    errno = ENOSPC; /* a short write sets none */
+    errno = ENOSPC; /* a short write does not set errno */
     const bool created = write(fd, text, bytes) == (ssize_t)bytes && fsync(fd) == 0 &&
                          (link(temporary, path) == 0 || errno == EEXIST);
     const int error = created ? 0 : errno;

@@ -82,7 +82,7 @@ static void load(void) {
 
     loaded = library_load(chosen_names, kSymbols, sizeof kSymbols / sizeof *kSymbols);
     if (loaded) {
-        /* The thread of an open agent still uses libcrypto while the program exits. */
+        /* The thread of an open agent still uses libcrypto while the application exits. */
         lib.OPENSSL_init_crypto(INIT_NO_ATEXIT, NULL);
     }
 }
@@ -98,8 +98,8 @@ bool libcrypto_load(void) {
     return loaded;
 }
 
-/* Clears the thread's errors after a failure, or the program's own use of OpenSSL would find them.
- */
+/* Clears the thread's errors after a failure, or the application's own use of OpenSSL would find
+ * them. */
 static bool checked(bool succeeded) {
     if (!succeeded) {
         lib.ERR_clear_error();
@@ -107,7 +107,7 @@ static bool checked(bool succeeded) {
     return succeeded;
 }
 
-/* --- the table --- */
+/* --- the functions of ph_crypto --- */
 
 static bool random_bytes(void* context, void* to, size_t bytes) {
     (void)context;
@@ -256,7 +256,7 @@ static void* open_usual_pem(const char* text, size_t bytes) {
 }
 
 static void* open_any_pem(const char* text, size_t bytes) {
-    char password[] = ""; /* so that libcrypto asks for none */
+    char password[] = ""; /* keeps libcrypto from prompting for one */
     void* const source = lib.BIO_new_mem_buf(text, (int)bytes);
     void* const opened =
         source != NULL ? lib.PEM_read_bio_PrivateKey(source, NULL, NULL, password) : NULL;

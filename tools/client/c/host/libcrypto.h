@@ -9,14 +9,16 @@ enum { PEM_BYTES_MAX = 256 };
 /* Loads libcrypto by one of its usual names. Only the first call of a process, of this function or
  * the next, tries that. False: there is no libcrypto. */
 bool libcrypto_load(void);
-/* The same with other file names, which are separated by colons. The first that fits is taken. */
+/* Like libcrypto_load(), with a colon-separated list of file names. The first usable one wins. */
 void libcrypto_choose(const char* names);
-/* The table without a context, so without SipHash. If there is no libcrypto, it has only random. */
+/* Returns the ph_crypto functions without a context, which `siphash` needs. Without libcrypto, only
+ * `random` is set. */
 const ph_crypto* libcrypto_table(void);
 
 /* The functions below need a loaded libcrypto. */
 
-/* The context for the table of one core. NULL: libcrypto has no SipHash, or there is no memory. */
+/* Creates the ph_crypto context for one core. NULL: libcrypto has no SipHash, or there is no
+ * memory. */
 void* libcrypto_new_context(void);
 void libcrypto_delete_context(void* context);
 

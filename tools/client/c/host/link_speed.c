@@ -5,13 +5,13 @@
 #include "host/system.h"
 
 enum {
-    BUSY_BYTES = 312500,    /* in a period: 250 Mbit/s */
-    FAST_BYTES = 1875000,   /* 1.5 Gbit/s */
-    QUEUE_BYTES = 32 << 10, /* in the socket; with more, the link is the limit */
-    SAMPLE_BYTES = 128 << 10,
-    STANDING_SAMPLES = 4,         /* fewer are a burst */
-    LONG_RTTS = 3,                /* fewer may come from a late thread */
-    LOSSES_PER_PERIOD = 8,        /* likewise */
+    BUSY_BYTES = 312500,      /* per kPeriod, 250 Mbit/s: enough to try padding */
+    FAST_BYTES = 1875000,     /* per kPeriod, 1.5 Gbit/s: enough to keep padding */
+    QUEUE_BYTES = 32 << 10,   /* with this much unsent in the socket, the link is the bottleneck */
+    SAMPLE_BYTES = 128 << 10, /* bytes sent between samples of the socket's queue */
+    STANDING_SAMPLES = 4,     /* samples in a row that mean congestion; fewer are a burst */
+    LONG_RTTS = 3,         /* long RTTs in a row that mean congestion; fewer may be a late thread */
+    LOSSES_PER_PERIOD = 8, /* losses per kLossPeriod that mean congestion */
     HEARTBEAT_PADDING = 32 << 10, /* less padding is not worth an extra heartbeat */
 };
 
@@ -19,7 +19,8 @@ static const uint64_t kPeriod = 10 * MS;
 static const uint64_t kFastFor = 50 * MS;
 static const uint64_t kTrial = 20 * MS, kBetweenTrials = 500 * MS;
 static const uint64_t kLanRoundTrip = 1 * MS, kBetweenHeartbeats = 200 * MS;
-/* Spans several regular heartbeats, since congestion control empties a queue now and then. */
+/* How long a link counts as congested. This spans several regular heartbeats, since congestion
+ * control empties a queue now and then. */
 static const uint64_t kCongestedFor = 3000 * MS;
 static const uint64_t kLossPeriod = 1000 * MS;
 

@@ -8,23 +8,23 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* All zero: nothing was sent. */
+/* What a sender knows about its link to the router. All zero is the initial state. */
 struct link_speed {
-    size_t sent; /* in this period */
+    size_t sent; /* bytes sent in the period that ends at `period_ends` */
     uint64_t period_ends;
     uint64_t pads_until, trial_at;
 
-    bool is_nearby;     /* the router is on loopback, or the round trip is short */
-    unsigned long_rtts; /* consecutive */
+    bool is_nearby;     /* the router is on loopback, or the RTT is under 1 ms */
+    unsigned long_rtts; /* consecutive RTTs of 1 ms or more */
     uint64_t congested_until;
     size_t unsampled;        /* bytes sent since the socket's queue was sampled */
-    unsigned queued_samples; /* consecutive */
-    unsigned losses;         /* in the period that ends at `losses_until` */
+    unsigned queued_samples; /* consecutive samples that showed a queue */
+    unsigned losses;         /* frames lost in the period that ends at `losses_until` */
     uint64_t losses_until;
 
-    uint64_t padding;      /* bytes sent and received since the last extra heartbeat */
-    uint64_t heartbeat_at; /* the earliest time for the next one */
-    bool had_capacity;     /* at the last one */
+    uint64_t padding;      /* padding bytes sent and received since the last extra heartbeat */
+    uint64_t heartbeat_at; /* earliest time for the next extra heartbeat */
+    bool had_capacity;     /* link_speed_has_capacity() at the last extra heartbeat */
 };
 
 static inline bool link_speed_has_capacity(const struct link_speed* speed, uint64_t now) {
@@ -35,12 +35,12 @@ static inline bool link_speed_allows_padding(const struct link_speed* speed, uin
     return now < speed->pads_until || link_speed_has_capacity(speed, now);
 }
 
-/* Before the bytes are given to this socket. */
+/* Accounts for outgoing bytes. Call it before passing them to the socket `fd`. */
 void link_speed_count(struct link_speed* speed, int fd, size_t bytes, uint64_t now);
-/* The round trip to the router shows a queue at any hop, in either direction. */
+/* Records an RTT to the router, which reveals a queue at any hop, in either direction. */
 void link_speed_take_rtt(struct link_speed* speed, uint64_t rtt, uint64_t now);
-/* A shallow queue or a policer drops frames without delaying heartbeats. */
+/* Records lost frames: a shallow queue or a policer drops frames without delaying heartbeats. */
 void link_speed_take_losses(struct link_speed* speed, unsigned losses, uint64_t now);
-/* Whether to send an extra heartbeat now: to measure the round trip while padding is in use, or to
- * stop the router's padding. */
+/* Whether to send an extra heartbeat now: to measure the RTT while padding is in use, or to stop
+ * the router's padding. */
 bool link_speed_wants_heartbeat(struct link_speed* speed, uint64_t now);

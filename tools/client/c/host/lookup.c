@@ -7,11 +7,12 @@
 
 #include "host/addresses.h"
 
-static const uint64_t kRecent = 1000 * MS; /* since a lookup began */
+/* A result is reusable this long after its lookup began. */
+static const uint64_t kRecent = 1000 * MS;
 
 struct lookup {
     struct lookup* next;
-    struct link waiting; /* its users, while it runs */
+    struct link waiting; /* the lookup_users to wake when the lookup ends */
     unsigned users;
     bool running;
     uint64_t recent_until;
@@ -20,7 +21,7 @@ struct lookup {
     char host[];
 };
 
-/* The newest first. lock_lists() guards the list and all its members. */
+/* All lookups of the process, newest first. lock_lists() guards the list and all its members. */
 static struct lookup* lookups;
 
 static struct lookup_result resolve(const char* host, uint16_t port, int flags) {
@@ -54,7 +55,7 @@ struct lookup_result lookup_numeric(const struct router_name* name) {
     return resolve(name->host, name->port, AI_NUMERICHOST);
 }
 
-/* With the lock. */
+/* The caller holds lock_lists(). */
 static void free_unused(uint64_t now) {
     for (struct lookup** at = &lookups; *at != NULL;) {
         struct lookup* const lookup = *at;
@@ -96,7 +97,7 @@ void lookups_forked(void) {
     }
 }
 
-/* With the lock. */
+/* The caller holds lock_lists(). */
 static struct lookup* start(const struct router_name* name, uint64_t now) {
     const size_t bytes = strlen(name->host) + 1;
     struct lookup* const lookup = malloc(sizeof *lookup + bytes);
@@ -147,7 +148,7 @@ bool lookup_take(struct lookup_user* user, struct lookup_result* result) {
     if (running) {
         return false;
     }
-    const struct lookup_result* const shared = &user->lookup->result; /* it changes no more */
+    const struct lookup_result* const shared = &user->lookup->result; /* immutable from now on */
     const size_t bytes = shared->count * sizeof *shared->addresses;
     *result = (struct lookup_result){.error = bytes != 0 ? EAI_MEMORY : shared->error};
     if (bytes != 0 && (result->addresses = malloc(bytes)) != NULL) {

@@ -7,29 +7,29 @@
 #include "protocol/registration/router_list.h"
 
 struct lookup_result {
-    int error; /* of getaddrinfo() */
+    int error; /* result of getaddrinfo(); 0: success */
     unsigned count;
-    struct router_address* addresses; /* for free() */
+    struct router_address* addresses; /* the receiver of the result must free() it */
 };
 
-/* One agent's share in a lookup. All zero: it has none. */
+/* One agent's reference to a shared lookup. All zero: it has none. */
 struct lookup_user {
-    struct link link; /* while the lookup runs */
+    struct link link; /* node in lookup->waiting while the lookup runs */
     struct lookup* lookup;
     const struct poller* poller; /* may be NULL; the lookup's thread wakes it at its end */
-    int error;                   /* of the last lookup */
+    int error;                   /* getaddrinfo() code of the last failed lookup */
 };
 
-/* Reads a host that is an address. Never waits. */
+/* Parses a host that is a numeric address. Never blocks. */
 struct lookup_result lookup_numeric(const struct router_name* name);
 /* Joins a lookup of the name that is running, or with `recent` one that has just ended. Else it
  * begins one. False: no memory or no thread. */
 bool lookup_begin(struct lookup_user* user, const struct router_name* name, bool recent);
-/* False: it is still running. Else the user has left it. */
+/* Copies the result and leaves the lookup. Returns false if the lookup is still running. */
 bool lookup_take(struct lookup_user* user, struct lookup_result* result);
-/* The poller is not woken afterwards. */
+/* Leaves the lookup, if any. The user's poller is not woken afterwards. */
 void lookup_leave(struct lookup_user* user);
 /* Frees the results that nobody uses. */
 void lookups_release(void);
-/* In the child of a fork(), with lock_lists(). */
+/* Fails the running lookups in the child of a fork(). The caller holds lock_lists(). */
 void lookups_forked(void);

@@ -13,7 +13,7 @@ static inline uint64_t clock_us(clockid_t clock) {
     return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-/* The time of every core that has a transport. */
+/* Monotonic time in microseconds: the clock of every core that has a transport. */
 static inline uint64_t now_us(void) {
     return clock_us(CLOCK_MONOTONIC);
 }
@@ -23,7 +23,8 @@ static inline struct timespec time_of(uint64_t us) {
                              .tv_nsec = (long)(us % 1000000) * 1000};
 }
 
-/* A thread must not be cancelled in a system call while it has a lock. */
+/* Disables cancellation, and returns the state for allow_cancel(). A thread must not be cancelled
+ * in a system call while it has a lock. */
 static inline int hold_cancel(void) {
     int before;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
@@ -41,10 +42,12 @@ static inline void close_fd(int* fd) {
     *fd = -1;
 }
 
-/* The transports and the lookups of the process. No other lock is taken after this one. */
+/* Guards the process's lists of transports and lookups, and the cached TLS context. No other lock
+ * may be taken while it is held. */
 void lock_lists(void);
 void unlock_lists(void);
 /* The new thread blocks all signals. Returns 0 or an errno. */
 int start_thread(pthread_t* thread, void* (*function)(void*), void* argument);
-/* The number in a variable of the environment, if it is within the limits; else the upper one. */
+/* Returns the number in an environment variable, or `most` if it is unset, invalid or out of
+ * range. */
 unsigned setting(const char* name, unsigned least, unsigned most);

@@ -9,8 +9,8 @@
 
 enum { SECRET_FILE_BYTES_MAX = 64 << 10 };
 
-/* Docker, Podman and Kubernetes mount secrets there, read-only, with an owner and a mode that the
- * container's user cannot choose. Only the container sees the mount. */
+/* Docker, Podman and Kubernetes mount secrets under /run/secrets, read-only, with an owner and a
+ * mode that the container's user cannot choose. Only the container sees the mount. */
 static inline bool is_mounted_secret(int fd, const char* path) {
     const char* const below = strstr(path, "/var/") == path ? path + strlen("/var") : path;
     struct statvfs mount;
@@ -18,7 +18,7 @@ static inline bool is_mounted_secret(int fd, const char* path) {
            fstatvfs(fd, &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0;
 }
 
-/* A group may share a secret. */
+/* Whether a file is private enough: its group may have access, but other users may not. */
 static inline bool may_hold_secret(int fd, const char* path, mode_t mode) {
     return (mode & S_IRWXO) == 0 || is_mounted_secret(fd, path);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The GSO batches (trains) of one system call. posthaste-gate uses this too. */
+/* The GSO batches of one send system call. posthaste-gate uses this too. */
 #pragma once
 
 #include <sys/uio.h>
@@ -7,14 +7,14 @@
 #include "protocol/transport/gso_layout.h"
 
 enum {
-    TX_BURST = 64, /* datagrams or trains */
+    TX_BURST = 64, /* GSO batches or single datagrams per system call */
     TX_BURST_DATAGRAMS = 4 * GSO_BATCH_DATAGRAMS,
 };
 
 struct tx_burst {
     unsigned count, datagrams;
     struct gso_batch gso_batch[TX_BURST];
-    const uint8_t* datagram[TX_BURST_DATAGRAMS]; /* where each begins */
+    const uint8_t* datagram[TX_BURST_DATAGRAMS]; /* start of each datagram */
     bool shares;
 };
 
@@ -22,14 +22,14 @@ static inline bool tx_burst_is_full(const struct tx_burst* burst) {
     return burst->count == TX_BURST || burst->datagrams == TX_BURST_DATAGRAMS;
 }
 
-/* `shares`: the router accepts shared datagrams. */
+/* Empties the burst. `shares`: the router accepts shared datagrams. */
 void tx_burst_clear(struct tx_burst* burst, bool shares);
 void tx_burst_begin_gso(struct tx_burst* burst, const uint8_t* frame, size_t bytes);
-/* Adds the frame to the last train, if it fits. */
+/* Adds the frame to the last GSO batch, if it fits. */
 enum gso_batch_place tx_burst_join_gso(
     struct tx_burst* burst, const uint8_t* frame, size_t bytes, bool pads_freely, bool has_gso);
-/* Marks the shared datagrams of a train, and pads them. Returns the number of parts, which is at
- * most two per datagram. */
+/* Marks the shared datagrams of a GSO batch, and pads them. Returns the number of parts, which is
+ * at most two per datagram. */
 size_t tx_burst_lay_out(const struct gso_batch* gso_batch,
                         const uint8_t* const* datagram,
                         bool shares,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What differs between operating systems. system_linux.c has the fast way. system_posix.c has the
- * way for all other systems, and for Linux with -DPH_POSIX. The other file compiles to nothing. */
+/* Platform abstraction. system_linux.c implements it with Linux's faster calls. system_posix.c does
+ * so for other systems, and for Linux with -DPH_POSIX. The unused file compiles to nothing. */
 #pragma once
 
 #include <assert.h>
@@ -22,41 +22,43 @@
 
 enum {
     SYSTEM_HAS_GSO = SYSTEM_LINUX,
-    SYSTEM_HAS_POLLER_FD = SYSTEM_LINUX, /* a program can wait for a poller like for a socket */
+    /* An application can wait for a poller like for a socket. */
+    SYSTEM_HAS_POLLER_FD = SYSTEM_LINUX,
 };
 
-/* NULL if the process has more rights than its user. */
+/* Like getenv(), but returns NULL if the process has elevated privileges, as with setuid. */
 const char* system_getenv(const char* name);
 
 /* --- UDP sockets --- */
 
-/* A datagram or a train. */
+/* A datagram or a GSO batch. */
 struct system_message {
     struct msghdr header;
-    unsigned bytes; /* that were received */
+    unsigned bytes; /* number of bytes received */
 };
 
-/* Control data with the length of a train's datagrams. */
+/* Control data with the length of a GSO batch's datagrams. */
 struct gso_batch_control {
     _Alignas(struct cmsghdr) uint8_t room[32];
 };
 
-/* It does not block, is closed by exec(), sends no IP fragments (RFC 8085, 3.2), and takes trains
- * if it can. -1: see errno. */
+/* Opens a UDP socket that is non-blocking and close-on-exec, sends no IP fragments (RFC 8085, 3.2),
+ * and uses GRO if available. Returns -1 and sets errno on failure. */
 int system_socket(int family, int buffer_bytes);
-/* Of the route of a connected socket. 0: not known. */
+/* Returns the MTU of a connected socket's route, or 0 if unknown. */
 unsigned system_mtu(int fd, int family);
 /* Bytes that wait in the socket for the link. 0: none, or not known. */
 size_t system_unsent(int fd);
 /* Makes `fd` a descriptor of the socket `other`. */
 bool system_replace_socket(int fd, int other);
-/* Both return how many messages they have passed, at least 1. Else -1: see errno. */
+/* Both return the number of messages transferred, at least 1, or -1 and set errno. */
 int system_receive(int fd, struct system_message* messages, unsigned count);
 int system_send(int fd, struct system_message* messages, unsigned count);
 #if SYSTEM_LINUX
-/* Makes a message a train of datagrams of this length. */
+/* Marks a message as a GSO batch whose datagrams have `each` bytes. */
 void system_mark_gso_batch(struct msghdr* header, struct gso_batch_control* control, size_t each);
-/* The length of the datagrams of a received train. 0: the control data are about something else. */
+/* The length of the datagrams of a received GSO batch. 0: the control data are about something
+ * else. */
 size_t system_gso_batch_length(const struct cmsghdr* control);
 #else
 #define system_mark_gso_batch(header, control, each) ((void)(control), assert(!"a train"))
@@ -66,11 +68,12 @@ size_t system_gso_batch_length(const struct cmsghdr* control);
 /* --- gates: only on Linux --- */
 
 #if SYSTEM_LINUX
-/* It does not block, and is closed by exec(). -1: see errno. */
+/* Opens a non-blocking, close-on-exec TCP socket. Returns -1 and sets errno on failure. */
 int system_tcp_socket(int family);
 /* A set of descriptors, which is readable while one of them is ready. -1: see errno. */
 int system_set_open(void);
-/* Changes the events of poll() for which it watches `fd`; 0 is none. False: see errno. */
+/* Changes the poll() events that the set watches on `fd` from `before` to `events`; 0 is none.
+ * False: see errno. */
 bool system_set_change(int set, int fd, short before, short events, void* owner);
 /* Returns the number of owners that are ready, at most 8. It does not wait. */
 unsigned system_set_ready(int set, void* owners[8]);
@@ -91,18 +94,18 @@ struct wakeup {
 
 static const struct wakeup kClosedWakeup = {-1, -1};
 
-/* False: see errno. */
+/* Returns false and sets errno on failure. */
 bool wakeup_open(struct wakeup* wakeup);
 void wakeup_close(struct wakeup* wakeup);
 void wakeup_set(const struct wakeup* wakeup);
 void wakeup_clear(const struct wakeup* wakeup);
 
-/* Two sockets and an alarm, for which one thread waits while other threads change them. All have
- * the lock that poller_wait() gives up. On Linux a change does not wake the thread. */
+/* Two sockets and an alarm, for which one thread waits while other threads change them. All of them
+ * hold the lock that poller_wait() gives up. On Linux a change does not wake the thread. */
 struct poller {
     struct pollfd socket[2];
-    uint64_t alarm_at;    /* by now_us(); UINT64_MAX: none */
-    struct wakeup reader; /* for a thread that waits in system_wait() instead */
+    uint64_t alarm_at;    /* on the clock of now_us(); UINT64_MAX: no alarm */
+    struct wakeup reader; /* wakes a caller that waits in system_wait() instead */
 #if SYSTEM_LINUX
     int set, timer;
 #else
@@ -137,8 +140,9 @@ static inline int poller_fd(const struct poller* poller) {
 #endif
 }
 
-/* Two descriptors that a thread of the program waits to read. It is the caller's variable, since
- * AddressSanitizer misjudges a frame with variables that cancellation has skipped. */
+/* Two descriptors that a thread of the application waits to read. The caller owns this struct,
+ * because AddressSanitizer misjudges a stack frame with local variables that thread cancellation
+ * has unwound. */
 struct system_wait {
     struct pollfd ready[2];
     struct timespec time;

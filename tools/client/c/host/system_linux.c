@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The fast way for Linux. */
+/* Implements system.h for Linux. */
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE
 #endif
@@ -28,7 +28,7 @@ _Static_assert(sizeof(struct system_message) == sizeof(struct mmsghdr) &&
                    offsetof(struct system_message, bytes) == offsetof(struct mmsghdr, msg_len),
                "the kernel takes a system_message as an mmsghdr");
 
-/* A kernel without GRO refuses that option, and delivers each datagram by itself. */
+/* A kernel without GRO refuses UDP_GRO, and delivers datagrams one by one. */
 int system_socket(int family, int buffer_bytes) {
     const int fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), yes = 1;
     if (fd >= 0) {
@@ -146,7 +146,7 @@ void wakeup_clear(const struct wakeup* wakeup) {
     }
 }
 
-/* `bit` is the one that poller_wait() returns. */
+/* Calls epoll_ctl(). poller_wait() returns `bit` when `fd` is readable. */
 static bool control(
     const struct poller* poller, int change, int fd, uint32_t events, unsigned bit) {
     return epoll_ctl(poller->set, change, fd, &(struct epoll_event){events, {.u32 = bit}}) == 0;
@@ -182,7 +182,7 @@ void poller_change(struct poller* poller, unsigned index, short events) {
     control(poller, EPOLL_CTL_MOD, poller->socket[index].fd, epoll_events(events), 1U << index);
 }
 
-/* The time 0 stops a timer. */
+/* A time of 0 disarms a timerfd, so UINT64_MAX (no alarm) becomes 0, and 0 becomes 1. */
 void poller_set_alarm(struct poller* poller, uint64_t at) {
     const struct itimerspec when = {.it_value = time_of(at == UINT64_MAX ? 0 : at != 0 ? at : 1)};
     poller->alarm_at = at;
@@ -199,7 +199,7 @@ unsigned poller_wait(struct poller* poller, pthread_mutex_t* lock) {
     if (lock != NULL) {
         pthread_mutex_unlock(lock);
     }
-    do { /* after SIGSTOP, what has come is read before a timer takes it for lost */
+    do { /* retry after SIGSTOP, to read what arrived before a timer declares it lost */
         count = epoll_wait(poller->set, event, sizeof event / sizeof *event, lock != NULL ? -1 : 0);
     } while (count < 0 && errno == EINTR);
     if (lock != NULL) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The way for systems other than Linux, with the calls that macOS has. */
+/* Implements system.h for systems other than Linux, using only calls that macOS has. */
 #include "host/system.h"
 
 #if !SYSTEM_LINUX
@@ -47,7 +47,7 @@ int system_socket(int family, int buffer_bytes) {
     return fd;
 }
 
-/* BSD kernels do not tell it, so probes must find the size. */
+/* BSD kernels do not report a route's MTU, so probes must find it. */
 unsigned system_mtu(int fd, int family) {
     (void)fd;
     (void)family;
@@ -134,7 +134,8 @@ void poller_close(struct poller* poller) {
     wakeup_close(&poller->changed);
 }
 
-/* poll() does not see changes. Only one that needs the thread sooner is worth waking it. */
+/* Wakes the polling thread if `needed`. A running poll() does not see changes to the poller, but
+ * only a change that needs the thread sooner is worth a wakeup. */
 static void restart_wait_if(struct poller* poller, bool needed) {
     if (poller->waits && needed) {
         poller->waits = false;
@@ -199,7 +200,7 @@ bool system_can_wait_for(int fd) {
     return fd >= 0 && fd < FD_SETSIZE;
 }
 
-/* poll() cannot change the signal mask, and counts in milliseconds. */
+/* Uses pselect(), because poll() cannot change the signal mask, and counts in milliseconds. */
 int system_wait(struct system_wait* wait, const sigset_t* mask) {
     struct pollfd* const ready = wait->ready;
     assert(system_can_wait_for(ready[0].fd) && system_can_wait_for(ready[1].fd));

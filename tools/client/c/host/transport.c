@@ -10,15 +10,16 @@
 #include "host/credentials.h"
 #include "host/gate_tls.h"
 
-enum { IPV4_SAVES = 20 }; /* bytes of the IP header, against IPv6 */
+enum { IPV4_SAVES = 20 }; /* an IPv4 header is this many bytes shorter than an IPv6 header */
 
 /* Nothing wakes a transport without a poller. It looks for the result of a lookup after a quarter
  * of the time that has passed, within these limits. */
 static const uint64_t kLookupPollMin = 1 * MS, kLookupPollMax = 100 * MS;
-static const uint64_t kFullSocket = 1 * MS; /* until it is tried again */
+static const uint64_t kFullSocket = 1 * MS; /* delay before retrying a full socket */
 
 static atomic_uint buffer_users;
-static struct link open_transports = {&open_transports, &open_transports}; /* see lock_lists() */
+/* Guarded by lock_lists(). */
+static struct link open_transports = {&open_transports, &open_transports};
 
 /* Without CLOCK_BOOTTIME, as on macOS, CLOCK_MONOTONIC itself counts suspended time. */
 static int64_t suspended_us(void) {
@@ -44,7 +45,7 @@ void process_buffers_release(void) {
 
 /* --- names --- */
 
-/* Takes over the result. */
+/* Stores the usable addresses of a name in the router list, and frees `found.addresses`. */
 static void take_addresses(struct transport* transport, unsigned name, struct lookup_result found) {
     const bool only_ipv4 = !transport->connected && transport->channel[0].family == AF_INET;
     unsigned usable = 0;
@@ -167,7 +168,7 @@ static bool open_sockets(struct transport* transport) {
     return true;
 }
 
-/* Takes the hosts that are addresses. False: no memory. */
+/* Resolves the numeric hosts, and prepares lookups for the others. False: out of memory. */
 static bool read_names(struct transport* transport) {
     struct router_list* const list = &transport->routers;
     bool needs_lookups = false;
@@ -254,7 +255,7 @@ bool transport_open(struct transport* transport,
         errno = error;
         return false;
     }
-    if (!with_poller) { /* until a router has IPv6; the core's buffers cannot grow later */
+    if (!with_poller) { /* assume IPv4 at first; the core's buffers cannot grow later */
         core->deliveries.datagram_bytes = core->deliveries.datagram_max += IPV4_SAVES;
     }
     core->out.offers_sharing = true;
@@ -296,7 +297,8 @@ bool transport_open_with_core(struct transport* transport,
                               const ph_identity* identity,
                               const ph_key* key,
                               bool with_poller) {
-    ph_core* const core = core_open(options, identity, key, 1, now_us()); /* the transport counts */
+    /* Router count set later. */
+    ph_core* const core = core_open(options, identity, key, 1, now_us());
     if (core == NULL) {
         errno = EINVAL;
         return false;
@@ -322,7 +324,8 @@ void transport_close_with_core(struct transport* transport) {
 
 /* --- work --- */
 
-/* Returns when to call it again. */
+/* Runs the first lookups, and starts the registration when they allow. Returns when to call
+ * again. */
 static uint64_t start(struct transport* transport, uint64_t now) {
     const uint64_t poll_at = transport->lookups != NULL ? run_lookups(transport, now) : NEVER;
     const uint64_t start_at = router_list_start(&transport->routers, transport->core, now);

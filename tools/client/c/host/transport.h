@@ -12,47 +12,47 @@
 #include "protocol/core.h"
 #include "protocol/transport/gso.h"
 
-/* The way to one router. */
+/* The socket and address for one router. */
 struct channel {
-    int fd; /* the number never changes; without a poller both channels have the same */
+    int fd; /* constant; both channels share one socket unless transport.connected */
     int family;
-    struct router_address router; /* it may have left the list */
-    bool has_registered;          /* from its present port */
+    struct router_address router; /* may no longer be in the router list */
+    bool has_registered;          /* the agent has registered from this socket's current port */
 };
 
-/* A transport with a poller has two connected sockets, so the kernel finds the way once and not for
- * each datagram. One is for the router that has the registration, and one for the next router. Both
- * are read, so messages that the old router still forwards arrive. With gates in the list it has
- * one UDP socket at most, and its poller watches their set. */
+/* A transport with a poller has two connected sockets, so the kernel looks up the route once and
+ * not for each datagram. One is for the router that has the registration, and one for the next
+ * router. Both are read, so messages that the old router still forwards arrive. With gates in the
+ * list it has one UDP socket at most, and its poller watches their set. */
 struct transport {
     ph_core* core;
     bool has_poller;
-    bool connected; /* it has a poller, and no gates */
+    bool connected; /* uses connected sockets: there is a poller, and no gates */
     bool forked;    /* this is the copy in a child: it has no descriptors, and locks may be held */
     struct poller poller;
     struct link in_process;
     struct router_list routers;
     struct gates* gates;         /* NULL: the list has none */
     struct lookup_user* lookups; /* one for each name; NULL if all are numeric */
-    int lookup_error;            /* of getaddrinfo(), for the last name that had no address */
+    int lookup_error;            /* getaddrinfo() code of the last name without an address */
     struct channel channel[2];
     unsigned joined;        /* index of the channel that carries messages */
-    bool moving;            /* the other one carries the registers */
-    unsigned moves, joins;  /* as last seen in the registration */
-    unsigned moves_on_port; /* without a poller: since the last registration, trials aside */
+    bool moving;            /* changing routers: the other channel carries the registers */
+    unsigned moves, joins;  /* the registration's counters, as last seen */
+    unsigned moves_on_port; /* unconnected socket: moves from this port, except router checks */
     int previous_port;      /* a socket that holds the port of an earlier registration; -1: none */
     uint64_t previous_until;
     bool mtu_is_stale;
-    struct gso_state gso; /* to the router that has the registration */
+    struct gso_state gso; /* GSO state of the path to the current router */
     struct link_speed speed;
-    unsigned ipv6_bytes;   /* of the longest datagram over IPv6 */
-    size_t buffer_bytes;   /* that the kernel has granted for receiving */
-    size_t backlog_bytes;  /* of the core's output that the socket has not taken */
+    unsigned ipv6_bytes;   /* size of the longest datagram over IPv6 */
+    size_t buffer_bytes;   /* receive buffer size that the kernel granted */
+    size_t backlog_bytes;  /* bytes of the core's output that the socket has not taken */
     bool awaits_room;      /* the output is blocked until the socket is writable */
-    bool long_gso_batches; /* came with the last read */
+    bool long_gso_batches; /* the last read returned large GSO batches */
     bool drained;          /* the last read has emptied the socket */
-    uint64_t empty_at;     /* when a read last did */
-    uint64_t datagrams;    /* that the core has got */
+    uint64_t empty_at;     /* when a read last emptied the socket */
+    uint64_t datagrams;    /* count of frames passed to the core */
     uint64_t foreign;      /* datagrams that came from no router */
     uint64_t malformed;    /* datagrams that were no frames for an agent */
 };
@@ -65,9 +65,9 @@ bool transport_open(struct transport* transport,
                     const char* routers,
                     uint16_t port,
                     bool with_poller);
-/* Before the core is deleted. Does nothing if the transport is closed, or all zero. */
+/* Call it before deleting the core. Does nothing if the transport is closed, or all zero. */
 void transport_close(struct transport* transport);
-/* The same two with a core of core_open(). */
+/* Like transport_open() and transport_close(), but these also create and delete the core. */
 bool transport_open_with_core(struct transport* transport,
                               const char* routers,
                               const ph_options* options,
@@ -75,12 +75,12 @@ bool transport_open_with_core(struct transport* transport,
                               const ph_key* key,
                               bool with_poller);
 void transport_close_with_core(struct transport* transport);
-/* Has the poller watch the sockets as the transport needs it. `reads_messages` false: it leaves
- * the datagrams of the socket for messages to another thread. */
+/* Updates the events that the poller watches. If `reads_messages` is false, the poller ignores
+ * input on the message socket, which another thread reads. */
 void transport_watch(struct transport* transport, bool reads_messages);
 /* Reads the sockets that poller_wait() has returned. */
 void transport_read_ready(struct transport* transport, unsigned readable);
-/* Gives one batch of datagrams from a channel's socket to the core. Returns the time. */
+/* Gives one batch of datagrams from a channel's socket to the core. Returns the current time. */
 uint64_t transport_read_channel(struct transport* transport, unsigned index);
 /* Does what is due in the core, takes the results of lookups, and sends. What the socket does not
  * take stays in the core's output. Returns when to call it again. */
@@ -102,7 +102,7 @@ void process_buffers_hold(void);
 void process_buffers_release(void);
 
 /* --- between the transport's own files --- */
-/* -1: see errno. */
+/* Opens a UDP socket with the configured buffer size. Returns -1 and sets errno on failure. */
 int transport_socket(int family);
 /* Aims the channels at the routers that the core has chosen, and sets the size of datagrams. */
 void transport_follow(struct transport* transport, uint64_t now);

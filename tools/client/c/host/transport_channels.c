@@ -1,25 +1,25 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The ways to the routers: their source ports, and the MTU of this host on them. */
+/* The channels to the routers: their source ports, and this host's MTU towards them. */
 #include <unistd.h>
 
 #include "host/addresses.h"
 #include "host/process.h"
 #include "host/transport.h"
 
-enum { SOCKET_BYTES = 4 << 20 }; /* asked for; the system may grant less */
+enum { SOCKET_BYTES = 4 << 20 }; /* requested buffer size; the system may grant less */
 
-enum { IPV4_UDP = 28, IPV6_UDP = 48 }; /* bytes of the headers */
+enum { IPV4_UDP = 28, IPV6_UDP = 48 }; /* bytes of the IP and UDP headers */
 
 enum { JUMBO_MTU = 9000 };
 
-static const uint64_t kHoldPort = 30000 * MS; /* the default lease */
+static const uint64_t kHoldPort = 30000 * MS; /* keep an old port for the default lease */
 
 int transport_socket(int family) {
     return system_socket(family, (int)setting("POSTHASTE_SOCKET_BUFFER", 1, SOCKET_BYTES));
 }
 
-/* A router that has not learnt of the move would take "port unreachable" for the agent's end. So a
- * socket that nobody reads takes the port. */
+/* A router that has not learnt of the move would take "port unreachable" for the agent's end. So an
+ * unread socket keeps the old port bound for kHoldPort. */
 static void hold_port(struct transport* transport, const struct socket_address* own, uint64_t now) {
     close_fd(&transport->previous_port);
     const int fd = transport->previous_port = system_socket(own->any.sa_family, 1);
@@ -31,9 +31,9 @@ static void hold_port(struct transport* transport, const struct socket_address* 
     }
 }
 
-/* NAT and balancers keep a flow at its router, also at a dead one. Linux gives up a port of its own
- * choice when a socket is disconnected (__udp_disconnect()), and takes another with the next use.
- */
+/* Switches to a new source port, because NAT and load balancers pin a flow to its router, even a
+ * dead one. Linux gives up a port of its own choice when a socket is disconnected
+ * (__udp_disconnect()), and takes another with the next use. */
 static void change_port(struct transport* transport, struct channel* channel, uint64_t now) {
     const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
     struct socket_address own = {.bytes = sizeof own.v6};
@@ -46,7 +46,8 @@ static void change_port(struct transport* transport, struct channel* channel, ui
     }
 }
 
-/* If this fails, the router seems silent, and the next one is asked. */
+/* Connects a channel to its router. If this fails, the router seems silent, and the next one is
+ * asked. */
 static void connect_channel(struct transport* transport, unsigned index) {
     struct channel* const channel = &transport->channel[index];
     const int family = family_of(&channel->router);
@@ -59,7 +60,7 @@ static void connect_channel(struct transport* transport, unsigned index) {
             return;
         }
         channel->family = family;
-        wakeup_set(&transport->poller.reader); /* it may be waiting for the previous socket */
+        wakeup_set(&transport->poller.reader); /* a reader may be polling the previous socket */
     }
     const struct socket_address router = socket_address_of(&channel->router, family);
     connect(channel->fd, &router.any, router.bytes);
@@ -72,15 +73,15 @@ static void take_join(struct transport* transport) {
         transport->speed = (struct link_speed){0};
         transport->mtu_is_stale = true;
         if (transport->connected) {
-            wakeup_set(&transport->poller.reader); /* it may be waiting for the other channel */
+            wakeup_set(&transport->poller.reader); /* a reader may be polling the other channel */
         }
     }
     transport->channel[transport->joined].has_registered = true;
     transport->moves_on_port = 0;
 }
 
-/* A single socket also carries the messages. So it keeps its port until it has tried each router.
- */
+/* Points a channel at the router that the core has chosen. An unconnected socket also carries the
+ * messages, so it keeps its port until it has tried every router. */
 static void take_move(struct transport* transport, uint64_t now) {
     const struct registration* const r = &transport->core->registration;
     const unsigned index = transport->joined ^ transport->moving;
@@ -96,7 +97,8 @@ static void take_move(struct transport* transport, uint64_t now) {
     }
 }
 
-/* Only a connected socket has a route. 0: not known. */
+/* Returns the MTU of the route to a router, or 0 if unknown. Uses a temporary socket, because only
+ * a connected one has a route. */
 static unsigned mtu_towards(const struct router_address* router) {
     const struct socket_address to = socket_address_of(router, family_of(router));
     int fd = transport_socket(to.any.sa_family);
@@ -109,7 +111,7 @@ static unsigned mtu_towards(const struct router_address* router) {
 static void fit_datagrams(struct transport* transport) {
     struct deliveries* const all = &transport->core->deliveries;
     const struct router_address* const router = &transport->channel[transport->joined].router;
-    const bool v6 = family_of(router) == AF_INET6 || is_gate(router); /* as it may be behind it */
+    const bool v6 = family_of(router) == AF_INET6 || is_gate(router); /* a gate may use IPv6 */
     const unsigned headers = v6 ? IPV6_UDP : IPV4_UDP;
     const unsigned mtu = is_gate(router) ? 0 : mtu_towards(router);
     all->datagram_bytes =

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads the datagrams of a socket into the core. With UDP GRO one of them may be a train of 64 KiB.
- * So the buffers belong to the process, and an agent has one only while it reads. */
+/* Reads the datagrams of a socket into the core. With UDP GRO one of them may be a GSO batch of 64
+ * KiB. So the buffers belong to the process, and an agent has one only while it reads. */
 #include <stdlib.h>
 #include <sys/time.h>
 
@@ -8,8 +8,8 @@
 #include "host/transport.h"
 
 enum {
-    SLOTS = 32,          /* datagrams or trains of one system call */
-    GSO_BATCH_SLOTS = 4, /* while long trains come: more would not stay in the processor's cache */
+    SLOTS = 32,          /* datagrams or GSO batches per system call */
+    GSO_BATCH_SLOTS = 4, /* slots used for large GSO batches; more would not fit the CPU cache */
     SLOT_BYTES = (64 << 10) + 192, /* the excess spreads the slots over the sets of the cache */
     SPARE_BUFFERS = 8,
 };
@@ -17,7 +17,7 @@ enum {
 struct slot {
     struct iovec part;
     struct socket_address source;
-    _Alignas(struct cmsghdr) uint8_t control[64]; /* a time, and the length in a train */
+    _Alignas(struct cmsghdr) uint8_t control[64]; /* timestamp and GRO segment size */
 };
 
 /* Only the pages that datagrams have touched take memory. */
@@ -65,8 +65,8 @@ void receive_buffers_free(void) {
 
 /* What the kernel has noted about a datagram. */
 struct notes {
-    uint64_t came_at; /* by CLOCK_REALTIME */
-    size_t each;      /* bytes of each datagram of a train, but for the last one */
+    uint64_t came_at; /* arrival time in us of CLOCK_REALTIME; NEVER if unknown */
+    size_t each;      /* bytes of each datagram of a GSO batch, but for the last one */
 };
 
 static struct notes notes_of(struct system_message* message) {
@@ -86,19 +86,21 @@ static struct notes notes_of(struct system_message* message) {
 
 /* --- a host that is short of processors --- */
 
-enum {
-    BUSY_READS = 16
-}; /* late ones, each within kBusyFor of the previous; one stall is no sign */
+/* The host counts as busy after this many late reads, each within kBusyFor of the previous one. A
+ * single stall is not enough. */
+enum { BUSY_READS = 16 };
 
-static const uint64_t kBusyWait = 10 * MS; /* of a datagram in its socket makes a read late */
+static const uint64_t kBusyWait = 10 * MS; /* a read is late if a datagram waited this long */
 static const uint64_t kBusyFor = 250 * MS;
-static const uint64_t kBusyTimeout = 200 * MS;
+static const uint64_t kBusyTimeout = 200 * MS; /* minimum first RTO on a busy host */
 
-/* Of all agents of the process. An update that is lost in a race does no harm. */
+/* Time of the last late read, and the count of them, for the whole process. An update that is lost
+ * in a race does no harm. */
 static _Atomic uint64_t late_at;
 static atomic_uint late_reads;
 
-/* Other agents on such a host are late too. Repetitions would only take more of their time. */
+/* Detects a host that is short of CPU time, and then raises the RTO. Other agents on that host are
+ * late too, and retransmissions would only add load. */
 static void note_wait(ph_core* core, uint64_t waited, uint64_t now) {
     unsigned count = now < late_at + kBusyFor ? late_reads : 0;
     if (waited >= kBusyWait) {
@@ -129,7 +131,7 @@ static bool is_router(const struct transport* transport, const struct socket_add
     return found;
 }
 
-/* A datagram, or a train of them. Returns the bytes of the frames. */
+/* Passes the frames of a datagram or GSO batch to the core. Returns their bytes without padding. */
 static size_t give_to_core(struct transport* transport,
                            struct datagrams all,
                            uint64_t came_at,
@@ -150,7 +152,8 @@ static size_t give_to_core(struct transport* transport,
     return frame_bytes;
 }
 
-/* Excludes the time for which the program has left the response in the socket. */
+/* Records a heartbeat's RTT. Excludes the time for which the application has left the response in
+ * the socket. */
 static void take_rtt(struct transport* transport, uint64_t asked_at, uint64_t real_arrival) {
     if (!is_loopback(&transport->channel[transport->joined].router)) {
         const uint64_t real_now = clock_us(CLOCK_REALTIME), now = now_us();
@@ -218,7 +221,7 @@ uint64_t transport_read_channel(struct transport* transport, unsigned index) {
     const int fd = transport->channel[index].fd;
     struct buffer* const buffer = buffer_take();
     if (buffer == NULL) {
-        transport->drained = recv(fd, &(char){0}, 1, 0) < 0; /* lost, or the reader would spin */
+        transport->drained = recv(fd, &(char){0}, 1, 0) < 0; /* drop it, or the reader spins */
         return now_us();
     }
     const bool reads_socket = transport->gates == NULL || read_gates(transport, buffer);

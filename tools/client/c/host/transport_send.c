@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Sends the output of a core: which datagram leaves by which channel, and in which train. */
+/* Sends the output of a core: which datagram leaves by which channel, and in which GSO batch. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -7,11 +7,12 @@
 #include "host/transport.h"
 
 enum {
-    TX_BURST_BYTES = 8 * GSO_BATCH_BYTES, /* what the socket does not take is tagged again */
-    /* What the kernel counts for a datagram of an Ethernet frame, besides its bytes. */
+    TX_BURST_BYTES = 8 * GSO_BATCH_BYTES, /* limited, since unsent frames are tagged again */
+    /* Socket buffer bytes that the kernel charges for an Ethernet-sized datagram beyond its
+     * data. */
     OVERHEAD_ALONE = 852,
     OVERHEAD_IN_GSO_BATCH = 148,
-    GATE_BURST_BYTES = 2 << 20, /* a gate queues so much for a connection */
+    GATE_BURST_BYTES = 2 << 20, /* what a gate queues per connection */
 };
 
 /* BSD kernels report a full queue of the device by ENOBUFS. The socket stays writable then. */
@@ -19,13 +20,15 @@ static bool is_full(int error) {
     return error == EAGAIN || error == ENOBUFS;
 }
 
-/* The kernel has no GSO, the device no checksum offload, or the path takes only shorter ones. */
+/* Whether a send error rejects GSO: the kernel has no GSO, the device no checksum offload, or the
+ * path takes only shorter datagrams. */
 static bool refuses_gso(int error) {
     return error == EIO || error == EINVAL || error == EMSGSIZE || error == ENOPROTOOPT ||
            error == EOPNOTSUPP;
 }
 
-/* Returns how many are done with. If not all are, errno means a full socket or a refused train. */
+/* Returns the number of GSO batches sent or dropped. If some remain, errno indicates a full socket
+ * or a refusal of GSO. */
 static unsigned send_burst(struct transport* transport,
                            unsigned index,
                            const struct tx_burst* burst) {
@@ -58,13 +61,14 @@ static unsigned send_burst(struct transport* transport,
         if (done < 0 && (is_full(errno) || (gso_batch[sent].frames > 1 && refuses_gso(errno)))) {
             break;
         }
-        /* No route now, or an ICMP error: what matters is sent again. */
+        /* Skip a batch that failed (no route, ICMP error); the core retransmits what matters. */
         sent += done > 0 ? (unsigned)done : 1;
     }
     return sent;
 }
 
-/* Sends copies of a frame that lie one behind the other, as one train. Else like send_burst(). */
+/* Sends `count` adjacent copies of a frame as one GSO batch. On false, errno is as after
+ * send_burst(). */
 static bool send_copies(struct transport* transport,
                         unsigned index,
                         const uint8_t* first,
@@ -81,7 +85,7 @@ static bool send_copies(struct transport* transport,
     return send_burst(transport, index, &burst) == 1;
 }
 
-/* To the router that does not have the agent yet. */
+/* Sends a frame to the router that the agent is moving to. */
 static void send_to_next(struct transport* transport,
                          const uint8_t* frame,
                          size_t bytes,
@@ -94,7 +98,7 @@ static void send_to_next(struct transport* transport,
     }
 }
 
-/* False: it has not left. */
+/* Tests GSO by sending a heartbeat twice in one GSO batch. Returns false if it was not sent. */
 static bool send_probe(struct transport* transport,
                        const uint8_t* beat,
                        size_t bytes,
@@ -114,7 +118,7 @@ static bool send_probe(struct transport* transport,
     return false;
 }
 
-/* False: the frame does not fit the last train. */
+/* False: the frame does not fit the last GSO batch. */
 static bool join_gso_batch(struct transport* transport,
                            struct tx_burst* burst,
                            const uint8_t* frame,
@@ -130,7 +134,8 @@ static bool join_gso_batch(struct transport* transport,
     return place != NOT_IN_GSO_BATCH;
 }
 
-/* Takes frames from the core until the batch is full. Some leave at once, ahead of it. */
+/* Takes frames from the core until the burst is full. GSO probes and frames for the next router are
+ * sent at once, ahead of the burst. */
 static void fill(struct transport* transport, struct tx_burst* burst, uint64_t now) {
     const struct output* const out = &transport->core->out;
     const size_t end = min_u64(out->used, out->taken + TX_BURST_BYTES);
@@ -183,7 +188,7 @@ static void send_output(struct transport* transport, uint64_t now) {
     out->taken = out->used = 0;
 }
 
-/* Frames that lie one behind the other leave as one message. */
+/* Sends the core's output to a gate. Adjacent frames leave as one WebSocket message. */
 static void send_to_gate(struct transport* transport, uint64_t now) {
     const struct router_address* const gate = &transport->channel[transport->joined].router;
     struct output* const out = &transport->core->out;
@@ -213,7 +218,8 @@ static void send_to_gate(struct transport* transport, uint64_t now) {
     out->taken = out->used = 0;
 }
 
-/* The heartbeat leaves ahead of the output, which might fill a queue on the way. */
+/* Sends a heartbeat that tests GSO. It leaves ahead of the output, which might fill a queue on the
+ * way. */
 static void probe_for_gso(struct transport* transport, uint64_t now) {
     struct output* const out = &transport->core->out;
     const struct output waiting = *out;
@@ -244,7 +250,7 @@ static void overtake_backlog(struct transport* transport) {
     }
 }
 
-/* Heartbeats measure the round trip, and tell the router whether it may pad freely. */
+/* Heartbeats measure the RTT, and tell the router whether it may pad freely. */
 static void update_padding(struct transport* transport, uint64_t now) {
     ph_core* const core = transport->core;
     const struct registration* const r = &core->registration;
@@ -280,7 +286,7 @@ void transport_send(struct transport* transport, uint64_t now) {
     allow_cancel(before);
     /* Unlike padding, fillers travel beyond the router, so a nearby router does not allow them. */
     transport->core->out.pads = transport->gso.pass && now < transport->speed.pads_until;
-    /* The kernel gives back what was read in steps of a quarter of the buffer. */
+    /* The kernel releases receive buffer space in steps of a quarter of the buffer. */
     const size_t each =
         all->datagram_bytes + (transport->gso.pass ? OVERHEAD_IN_GSO_BATCH : OVERHEAD_ALONE);
     const size_t room = has_gate ? GATE_BURST_BYTES : transport->buffer_bytes / 4 * 3;

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* For a list of F(result, name, parameters...). */
+/* Declares a function pointer for each entry of a list of F(result, name, parameters...). */
 #define AS_MEMBER(result, name, ...) result (*name)(__VA_ARGS__); /* NOLINT(*-parentheses) */
 
 struct symbol {
@@ -14,5 +14,5 @@ struct symbol {
     void* member; /* gets the function's address */
 };
 
-/* Takes the first of the files that has all symbols. Colons divide `names`. False: none has. */
+/* Loads the first file in the colon-separated `names` that has all symbols. False: none has. */
 bool library_load(const char* names, const struct symbol* symbols, size_t count);
